@@ -48,7 +48,7 @@ describe('the tree', () => {
 
   it('sets no deadline that garbage collection could take away', () => {
     const unsafe = onRealMachines.filter(file => /AbortSignal\.timeout\(/.test(fs.readFileSync(file, 'utf8')))
-    expect(unsafe, 'use node/deadline.ts').toEqual([])
+    expect(unsafe, 'use node/common/runtime/deadline.ts').toEqual([])
   })
 
   it('gives no wait of a test a limit by the wall clock', () => {

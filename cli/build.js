@@ -9,7 +9,7 @@ import { buildFolder, freshBuild, isOwnSource, manifestFile, root, stampOf } fro
 /** What is started as a process of its own: the command line, and what works for it on the other cores. */
 const programs = [
   'cli/main.ts',
-  'testnet/bench/prepare-worker.ts',
+  'testnet/bench/load/prepare-worker.ts',
   'testnet/load/crash/shopper.ts',
   'testnet/experiments/worker.ts',
   'testnet/paper/worker.ts',

@@ -2,14 +2,14 @@
 import * as fs from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest'
-import * as backoff from '../node/p2p/backoff.ts'
+import { serviceNamed } from '../node/common/party/services.ts'
+import * as backoff from '../node/common/runtime/backoff.ts'
+import { openAccount } from '../node/testing/parties/bank.ts'
+import { userKey, wipe, writeHome } from '../node/testing/parties/homes.ts'
+import { PartyWorld, writePartyHome } from '../node/testing/parties/party-world.ts'
 import { eventually } from '../node/testing/waiting.ts'
 import { toHex } from '../proto/bytes.ts'
 import { openChannel, payChannel } from './channel/operations.ts'
-import { serviceNamed } from './shared/services.ts'
-import { openAccount } from './testing/bank.ts'
-import { userKey, wipe, writeHome } from './testing/homes.ts'
-import { PartyWorld, writePartyHome } from './testing/party-world.ts'
 
 let world: PartyWorld
 beforeEach(async () => {

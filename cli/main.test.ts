@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process'
 import { describe, expect, it } from 'vitest'
 import { createProgram, groups } from './main.ts'
-import type { Command } from './shared/program.ts'
+import type { Command } from './terminal/program.ts'
 import { run } from './testing/in-process.ts'
 import { mupib } from './testing/programs.ts'
 

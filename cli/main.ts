@@ -2,14 +2,14 @@
 // what a command needs when it runs, so that help is quick.
 import { inspect } from 'node:util'
 import { CommanderError, type Option } from 'commander'
-import { version } from '../node/version.ts'
+import { errorText, exitCodeOf, exitCodes } from '../node/common/runtime/errors.ts'
+import { outliveOutput } from '../node/common/runtime/interrupt.ts'
+import { defaultDir, printable } from '../node/common/runtime/output.ts'
+import { version } from '../node/common/runtime/version.ts'
 import { MupibError } from '../proto/errors.ts'
-import { addCompletionCommand } from './shared/completion.ts'
-import { errorText, exitCodeOf, exitCodes } from './shared/errors.ts'
-import { outliveOutput } from './shared/interrupt.ts'
 import { refuseOldNetwork } from './shared/old-network.ts'
-import { defaultDir, printable } from './shared/output.ts'
-import { Command } from './shared/program.ts'
+import { addCompletionCommand } from './terminal/completion.ts'
+import { Command } from './terminal/program.ts'
 
 interface Group {
   /** First word of the group's commands. */
@@ -53,7 +53,7 @@ export const groups: readonly Group[] = [
   {
     name: 'vendor',
     description: 'tills: take payments, have them audited, deliver',
-    add: async program => (await import('./vendor/commands.ts')).addVendorCommands(program),
+    add: async program => (await import('./till/commands.ts')).addVendorCommands(program),
   },
   {
     name: 'channel',

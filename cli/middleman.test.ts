@@ -5,14 +5,14 @@ import * as http from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { text } from 'node:stream/consumers'
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
+import { certificateToText } from '../node/common/http/identity.ts'
+import { openAccount, revoke } from '../node/testing/parties/bank.ts'
+import { keepCopy, restoreCopy, wipe } from '../node/testing/parties/homes.ts'
+import { PartyWorld, writePartyHome } from '../node/testing/parties/party-world.ts'
 import { until } from '../node/testing/waiting.ts'
 import { issueCertificate } from '../proto/issuing.ts'
 import { keyOf } from '../proto/testing/fixtures.ts'
 import { openChannel, showChannels } from './channel/operations.ts'
-import { certificateToText } from './shared/identity.ts'
-import { openAccount, revoke } from './testing/bank.ts'
-import { keepCopy, restoreCopy, wipe } from './testing/homes.ts'
-import { PartyWorld, writePartyHome } from './testing/party-world.ts'
 
 let world: PartyWorld
 beforeEach(async () => {

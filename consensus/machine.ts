@@ -1,7 +1,7 @@
 // What takes part in consensus: a core, or in tests an adversary around one or several cores. Validators and
 // simulations use only this interface.
 import type { Block, QuorumCertificate } from '../proto/chain.ts'
-import type { Digest } from '../proto/hash.ts'
+import type { Digest } from '../proto/crypto/hash.ts'
 import { certificatesFor, heldVotesOf, isBlockMissing, isWanted } from './queries.ts'
 import { type Core, createCore, step } from './simplex.ts'
 import type { CoreConfig, Effect, FinalBlock, HeldVotes, Input, Message, Restored } from './types.ts'

@@ -1,6 +1,6 @@
 // Rules 2 and 3: which parent a leader extends, and whether to vote for a leader's block.
 import { type Block, createBlock, type Header, type Proposal, type QuorumCertificate } from '../proto/chain.ts'
-import type { Digest } from '../proto/hash.ts'
+import type { Digest } from '../proto/crypto/hash.ts'
 import { limits } from '../proto/limits.ts'
 import { ageLimitMs } from './pace.ts'
 import {

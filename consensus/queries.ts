@@ -1,6 +1,6 @@
 // What a shell may ask a core between steps. Nothing here changes the core.
 import type { Proposal, QuorumCertificate, Vote } from '../proto/chain.ts'
-import type { Digest } from '../proto/hash.ts'
+import type { Digest } from '../proto/crypto/hash.ts'
 import { clockOffsetMs } from './pace.ts'
 import {
   type Core,

@@ -1,6 +1,6 @@
 // The only source of chance in simulations: xoshiro128** (Blackman & Vigna) seeded through splitmix32, so that one seed
 // decides everything.
-import type { Digest } from '../proto/hash.ts'
+import type { Digest } from '../proto/crypto/hash.ts'
 
 const rotate = (x: number, bits: number): number => (x << bits) | (x >>> (32 - bits))
 

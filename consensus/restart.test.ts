@@ -1,7 +1,7 @@
 // Rule 8: restarts, held votes, what is sent again, and what the journal keeps. The core is validator 0 of four
 // unless a test says otherwise.
 import { describe, expect, test } from 'vitest'
-import { zeroDigest } from '../proto/hash.ts'
+import { zeroDigest } from '../proto/crypto/hash.ts'
 import { heldVotesOf } from './queries.ts'
 import { bounds } from './state.ts'
 import {

@@ -2,7 +2,7 @@
 // is 3, f = 1, and the leader of view v is v mod 4.
 import { describe, expect, test } from 'vitest'
 import { type Block, createBlock } from '../proto/chain.ts'
-import { zeroDigest } from '../proto/hash.ts'
+import { zeroDigest } from '../proto/crypto/hash.ts'
 import { limits } from '../proto/limits.ts'
 import { statusOf } from './queries.ts'
 import { createCore, step } from './simplex.ts'

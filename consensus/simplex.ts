@@ -50,7 +50,7 @@
 //     d. until an operator allows it to rejoin and a later view is final. It then signs only in later views, and records
 //        that too.
 //     e. Upon a new link to a peer: send it the newest certificates and own undecided messages.
-//     f. The journal keeps what is above the final view (node/replica/journal.ts).
+//     f. The journal keeps what is above the final view (node/validator/replica/journal.ts).
 //  9. Upon two different Notarize or Finalize votes or proposals, or both Nullify and Finalize, by one validator in one
 //     view: report evidence. Both Notarize and Nullify are legal, because time may run out after a vote. Votes for a
 //     decided view are ignored.
@@ -67,7 +67,7 @@
 // Votes and certificates are in tally.ts, blocks in tree.ts, proposals in proposal.ts, work and timer in work.ts,
 // restarts in restart.ts, timeouts in pace.ts.
 import type { Ballot, Block, Proposal, QuorumCertificate, Vote } from '../proto/chain.ts'
-import { type Digest, zeroDigest } from '../proto/hash.ts'
+import { type Digest, zeroDigest } from '../proto/crypto/hash.ts'
 import { learnFromView } from './pace.ts'
 import { askToBuild, judge, propose } from './proposal.ts'
 import { askHeldVotes, mayStartSigning, staySuspended, takeHeldVotes, whatPeersMayLack } from './restart.ts'

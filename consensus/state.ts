@@ -10,7 +10,7 @@ import {
   quorumOf,
   type Vote,
 } from '../proto/chain.ts'
-import type { Digest } from '../proto/hash.ts'
+import type { Digest } from '../proto/crypto/hash.ts'
 import type { CoreConfig, CoreEvent, Effect, HeldVotes, JournalEntry, Message } from './types.ts'
 
 /** Limits on what the core keeps and sends. */

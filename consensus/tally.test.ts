@@ -1,6 +1,6 @@
 // Rule 9, the window of views, and what a shell need not even verify. The core is validator 0 of four.
 import { describe, expect, test } from 'vitest'
-import { zeroDigest } from '../proto/hash.ts'
+import { zeroDigest } from '../proto/crypto/hash.ts'
 import { certificatesFor, heldVotesOf, isBlockMissing, isCertificateMissing, isWanted, statusOf } from './queries.ts'
 import { bounds } from './state.ts'
 import {

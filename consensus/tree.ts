@@ -1,6 +1,6 @@
 // The tree of blocks above the final tip: which are fetched, executed, committed (rule 7) and dropped.
 import type { Block, QuorumCertificate } from '../proto/chain.ts'
-import { type Digest, zeroDigest } from '../proto/hash.ts'
+import { type Digest, zeroDigest } from '../proto/crypto/hash.ts'
 import { type BlockNode, bounds, broadcast, type Core, finalView, forgottenView, report, type Turn } from './state.ts'
 import { forgetFinalViews } from './tally.ts'
 import type { FinalBlock } from './types.ts'

@@ -1,7 +1,7 @@
 // The core's interface: inputs, effects, and what is kept. Everything is data. A shell (a validator's loop or a
 // simulation) verifies signatures before an input, and performs the effects of a step in order.
 import type { Ballot, Block, Proposal, QuorumCertificate, Vote } from '../proto/chain.ts'
-import type { Digest } from '../proto/hash.ts'
+import type { Digest } from '../proto/crypto/hash.ts'
 
 /** In milliseconds, from genesis. */
 export interface Timing {

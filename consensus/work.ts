@@ -1,5 +1,5 @@
 // Rule 1: what counts as work, and when the only timer runs out.
-import type { Digest } from '../proto/hash.ts'
+import type { Digest } from '../proto/crypto/hash.ts'
 import { limits } from '../proto/limits.ts'
 import { bounds, broadcast, type Core, entryCertificates, finalView, leaderAt, maySign, type Turn } from './state.ts'
 import { chainTo } from './tree.ts'

@@ -3,13 +3,13 @@
 // for people and openssl. This file reads them (docs/decisions/certificate-reader.md); issuing.ts writes them.
 
 import { bytesEqual, toHex, toLatin1 } from './bytes.ts'
+import { sha256Hex } from './crypto/hash.ts'
+import { publicKeyOfSpki, signatureBytes, verifyUntagged } from './crypto/keys.ts'
+import { derToPem, pemToDer } from './crypto/pem.ts'
+import { publicKeyFault } from './crypto/public-key.ts'
 import { MupibError } from './errors.ts'
 import type { Genesis } from './genesis.ts'
-import { sha256Hex } from './hash.ts'
-import { publicKeyOfSpki, signatureBytes, verifyUntagged } from './keys.ts'
 import { limits } from './limits.ts'
-import { derToPem, pemToDer } from './pem.ts'
-import { publicKeyFault } from './public-key.ts'
 import { type CertificateFacts, isName, type Role, roles } from './records.ts'
 import { isoTime } from './time.ts'
 

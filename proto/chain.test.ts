@@ -26,7 +26,7 @@ import {
   verifyQuorumCertificate,
   verifyVote,
 } from './chain.ts'
-import { zeroDigest } from './hash.ts'
+import { zeroDigest } from './crypto/hash.ts'
 import { limits } from './limits.ts'
 import { arbitraryBytes } from './testing/arbitrary.ts'
 import {

@@ -1,9 +1,9 @@
 // What validators sign (proposals, votes, quorum certificates) and the block headers that they sign about. Votes sign
 // a block's outcome, that is its verdicts and state, not only its content.
 import { Reader, Writer } from './bytes.ts'
+import { type Digest, digestOf, zeroDigest } from './crypto/hash.ts'
+import { type SignatureCheck, type SigningKey, sign, signatureBytes, verify } from './crypto/keys.ts'
 import { MupibError } from './errors.ts'
-import { type Digest, digestOf, zeroDigest } from './hash.ts'
-import { type SignatureCheck, type SigningKey, sign, signatureBytes, verify } from './keys.ts'
 import { limits } from './limits.ts'
 
 /** Header of a ledger block. `time` is in milliseconds since 1970 and increases with every block. */

@@ -2,11 +2,11 @@
 // holds it. Their size does not depend on how many blocks lie between.
 import { Reader, toHex, Writer } from './bytes.ts'
 import { decodeQuorumCertificate, encodeQuorumCertificate, outcomeOf, type QuorumCertificate } from './chain.ts'
+import type { Digest } from './crypto/hash.ts'
+import { rootFromPath } from './crypto/merkle.ts'
 import { MupibError } from './errors.ts'
-import type { Digest } from './hash.ts'
 import { historyLeaf } from './history.ts'
 import { limits } from './limits.ts'
-import { rootFromPath } from './merkle.ts'
 
 /** What a certificate, or a step of a proof, is about. */
 export interface OutcomeAt {

@@ -6,6 +6,7 @@ import { ed25519 } from '@noble/curves/ed25519.js'
 import { beforeAll, describe, expect, it } from 'vitest'
 import { toHex } from './bytes.ts'
 import { checkGenesisCertificates } from './certificates.ts'
+import { base58Encode, peerIdOf } from './crypto/peer-id.ts'
 import { MupibError } from './errors.ts'
 import {
   createGenesis,
@@ -17,7 +18,6 @@ import {
   validatorIndexOf,
   validatorKeys,
 } from './genesis.ts'
-import { base58Encode, peerIdOf } from './peer-id.ts'
 import { genesisContent, keyOf, testGenesis } from './testing/fixtures.ts'
 
 let genesis: Genesis

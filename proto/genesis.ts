@@ -2,13 +2,13 @@
 // canonical encoding and never over JSON text, names the network in everything that is signed.
 
 import { toHex, Writer } from './bytes.ts'
+import { type Digest, digestOf, sha256Hex } from './crypto/hash.ts'
+import { peerIdOf } from './crypto/peer-id.ts'
+import { derToPem, pemToDer } from './crypto/pem.ts'
+import { publicKeyFault } from './crypto/public-key.ts'
 import { MupibError } from './errors.ts'
-import { type Digest, digestOf, sha256Hex } from './hash.ts'
 import { type JsonField, parseStrictJson } from './json.ts'
 import { limits } from './limits.ts'
-import { peerIdOf } from './peer-id.ts'
-import { derToPem, pemToDer } from './pem.ts'
-import { publicKeyFault } from './public-key.ts'
 import { type CertificateFacts, isName, roles } from './records.ts'
 import { isoTime } from './time.ts'
 

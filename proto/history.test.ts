@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { toHex } from './bytes.ts'
+import { leafHash, merklePath, merkleRoot } from './crypto/merkle.ts'
 import { appendToHistory, emptyHistory, type History, historyPath, historyRoot, restoreHistory } from './history.ts'
-import { leafHash, merklePath, merkleRoot } from './merkle.ts'
 
 it('grows as a Merkle tree over all leaves, and gives each the same path, at every size up to 70', () => {
   const leaves = Array.from({ length: 70 }, (_, i) => leafHash(Uint8Array.of(i)))

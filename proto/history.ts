@@ -2,8 +2,8 @@
 // root over all earlier blocks, so the certificate of any block proves them all. The tree only grows, and is stored
 // as the subtrees that each new leaf completes.
 import { bytesOfHex } from './bytes.ts'
-import type { Digest } from './hash.ts'
-import { leafHash, merkleRoot, nodeHash } from './merkle.ts'
+import type { Digest } from './crypto/hash.ts'
+import { leafHash, merkleRoot, nodeHash } from './crypto/merkle.ts'
 
 /** Returns a block's leaf: its digest and certified outcome. */
 export const historyLeaf = (digest: Digest, outcome: Digest): Uint8Array =>

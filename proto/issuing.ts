@@ -13,9 +13,9 @@ import {
   splitCertificate,
   subjectOf,
 } from './certificates.ts'
+import { sha256 } from './crypto/hash.ts'
+import { type SigningKey, signatureBytes, signUntagged, spkiOf } from './crypto/keys.ts'
 import { MupibError } from './errors.ts'
-import { sha256 } from './hash.ts'
-import { type SigningKey, signatureBytes, signUntagged, spkiOf } from './keys.ts'
 import { isName, type Role } from './records.ts'
 
 interface Validity {

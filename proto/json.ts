@@ -1,8 +1,8 @@
 // Strict reading of JSON files that people exchange, such as genesis and proofs: every field is checked, and none may
 // be unknown, missing or repeated.
 import { fromHex } from './bytes.ts'
+import type { Digest } from './crypto/hash.ts'
 import { type ErrorCode, MupibError } from './errors.ts'
-import type { Digest } from './hash.ts'
 
 /**
  * Escapes the control characters that `JSON.stringify` leaves as they are. JSON is read on terminals too, and text in

@@ -14,8 +14,8 @@ import {
   outcomeOf,
   signProposal,
 } from './chain.ts'
+import { sha256Hex, zeroDigest } from './crypto/hash.ts'
 import { encodeGenesis, type Genesis, genesisHash } from './genesis.ts'
-import { sha256Hex, zeroDigest } from './hash.ts'
 import { type LedgerRecord, signRecord, unnumbered } from './records.ts'
 import { createTestChannel, settleClaim } from './testing/channel.ts'
 import { certify, createAnswer, digestOfName, keyOf, start, testGenesis } from './testing/fixtures.ts'

@@ -3,10 +3,10 @@
 import fc from 'fast-check'
 import { beforeAll, describe, expect, it } from 'vitest'
 import { decodeHeader, encodeHeader } from './chain.ts'
+import type { Digest } from './crypto/hash.ts'
 import { MupibError } from './errors.ts'
 import { decodeFinality, encodeFinality, type HistoryStep } from './finality.ts'
 import { type Genesis, genesisHash, validatorKeys } from './genesis.ts'
-import type { Digest } from './hash.ts'
 import {
   createProof,
   type Proved,

@@ -3,14 +3,14 @@
 // certificate (finality.ts).
 import { bytesOfHex, fromHex, toHex } from './bytes.ts'
 import { decodeHeader, headerBytes, headerDigest, outcomeOf, quorumOf, verifyQuorumCertificate } from './chain.ts'
+import { type Digest, domainPrefix } from './crypto/hash.ts'
+import { type SignatureCheck, verify } from './crypto/keys.ts'
+import { leafBytes, merklePath, merkleRoot, merkleRootOfLeaves, rootFromPath } from './crypto/merkle.ts'
 import { MupibError } from './errors.ts'
 import { checkFinality, decodeFinality } from './finality.ts'
 import { type Genesis, genesisHash, validatorKeys } from './genesis.ts'
-import { type Digest, domainPrefix } from './hash.ts'
 import { type JsonField, parseStrictJson } from './json.ts'
-import { type SignatureCheck, verify } from './keys.ts'
 import { limits } from './limits.ts'
-import { leafBytes, merklePath, merkleRoot, merkleRootOfLeaves, rootFromPath } from './merkle.ts'
 import {
   decodeRecordVerdict,
   decodeTransactionVerdict,

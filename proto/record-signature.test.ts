@@ -1,7 +1,7 @@
 // Shared signatures: each record is checked by itself, and none of them says anything about other records.
 import { describe, expect, it } from 'vitest'
 import { concatBytes } from './bytes.ts'
-import { verify } from './keys.ts'
+import { verify } from './crypto/keys.ts'
 import { limits } from './limits.ts'
 import { countedBytes, decodeRecord, digestOfRecordBytes, shareSignature, signRecord, verifyRecord } from './records.ts'
 import { decoded, digestOfName, keyOf } from './testing/fixtures.ts'

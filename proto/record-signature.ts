@@ -5,10 +5,10 @@
 //   alone    signature (64)
 //   shared   signature (64) ‖ path to the root (32 each) ‖ place (1) ‖ 128 + number of records (1)
 import { bytesOfHex, concatBytes } from './bytes.ts'
-import type { Digest } from './hash.ts'
-import { type SignatureCheck, type SigningKey, sign, signatureBytes, verify } from './keys.ts'
+import type { Digest } from './crypto/hash.ts'
+import { type SignatureCheck, type SigningKey, sign, signatureBytes, verify } from './crypto/keys.ts'
+import { leafHash, merkleLevels, pathInLevels, rootFromPath } from './crypto/merkle.ts'
 import { limits } from './limits.ts'
-import { leafHash, merkleLevels, pathInLevels, rootFromPath } from './merkle.ts'
 
 // The last byte of an Ed25519 signature is at most 16, the top of a number below 2^253.
 const sharedMark = 128

@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { sha256Hex } from './hash.ts'
+import { sha256Hex } from './crypto/hash.ts'
 import {
   type Authorization,
   answers,

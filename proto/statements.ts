@@ -2,9 +2,9 @@
 // presentation (3), an auditor's authorization (5, 8) and transfer (4), a vendor's receipt (9). Each names the
 // payment by its digest and the signer by its certificate's fingerprint.
 import { bytesOfHex, Reader, toHex, Writer } from './bytes.ts'
+import { type Digest, digestOf } from './crypto/hash.ts'
+import { type SigningKey, sign, signatureBytes, verify } from './crypto/keys.ts'
 import { MupibError } from './errors.ts'
-import { type Digest, digestOf } from './hash.ts'
-import { type SigningKey, sign, signatureBytes, verify } from './keys.ts'
 import { limits } from './limits.ts'
 
 interface Heading {

@@ -1,8 +1,8 @@
 // Tokens (eq. 1 of the first paper) and payments with them (eq. 2), as the ledger sees them. Tokens issued together
 // share a group; each token adds its index and the bank's signature.
 import { bytesEqual, bytesOfHex, type Reader, Writer } from './bytes.ts'
-import { type Digest, digestOf, domainPrefix, hashParts, sha256, sha256Hex } from './hash.ts'
-import { type SigningKey, sign, signatureBytes, verify } from './keys.ts'
+import { type Digest, digestOf, domainPrefix, hashParts, sha256, sha256Hex } from './crypto/hash.ts'
+import { type SigningKey, sign, signatureBytes, verify } from './crypto/keys.ts'
 import { limits } from './limits.ts'
 import type { PackedPayments } from './packed-payments.ts'
 

@@ -1,11 +1,11 @@
 // The certified answers: a Merkle leaf for each record of a block, and below a token block's leaf one for each
 // payment, with the verdict on each of its tokens. The tokens of a payment share a leaf to keep hashing cheap.
 import { Reader, Writer } from './bytes.ts'
+import { type Digest, domainPrefix } from './crypto/hash.ts'
+import { signatureBytes } from './crypto/keys.ts'
+import { leafHash } from './crypto/merkle.ts'
 import { MupibError } from './errors.ts'
-import { type Digest, domainPrefix } from './hash.ts'
-import { signatureBytes } from './keys.ts'
 import { limits } from './limits.ts'
-import { leafHash } from './merkle.ts'
 import { type RecordKind, recordKinds } from './records.ts'
 
 /** 11 valid, 01 altered, 10 duplicate, 00 never published. */

@@ -46,7 +46,7 @@ test('workers start', async () => {
 test('the simulated build loads, and is kept outside the package', async () => {
   const built = await run(`
     import { buildSimulated } from './testnet/simulated/build.ts'
-    const built = await buildSimulated('node/home.ts')
+    const built = await buildSimulated('node/validator/home.ts')
     await import(built)
     console.log(built)`)
   expect(built).toContain('/cache/mupib/')

@@ -1,13 +1,13 @@
 import * as path from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
-import { partsOf } from '../shared/parts.ts'
-import { writeRunFile } from '../shared/run-file.ts'
-import { AuditorWorld } from '../testing/auditor.ts'
-import { wipe } from '../testing/homes.ts'
+import { allBlocks, auditorOperations } from '../../node/auditor/operations.ts'
+import { partsOf } from '../../node/common/runtime/parts.ts'
+import { writeRunFile } from '../../node/common/runtime/run-file.ts'
+import { AuditorWorld } from '../../node/testing/parties/auditor.ts'
+import { wipe } from '../../node/testing/parties/homes.ts'
+import { PartyWorld } from '../../node/testing/parties/party-world.ts'
 import { run } from '../testing/in-process.ts'
-import { PartyWorld } from '../testing/party-world.ts'
 import { mupib } from '../testing/programs.ts'
-import { allBlocks, auditorOperations } from './operations.ts'
 
 it('flush and status say what the bank has not paid, and why; the lists show the payment', async () => {
   const world = await PartyWorld.start()

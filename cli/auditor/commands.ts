@@ -1,7 +1,7 @@
 // The commands `auditor …`. They call the running service, or do the work here if none is running.
-import { exitCodes } from '../shared/errors.ts'
-import { type Json, type Output, pairs, short, table } from '../shared/output.ts'
-import type { Command } from '../shared/program.ts'
+import { exitCodes } from '../../node/common/runtime/errors.ts'
+import { type Json, type Output, pairs, short, table } from '../../node/common/runtime/output.ts'
+import type { Command } from '../terminal/program.ts'
 import { addBooks, addFrozen, addWindUp } from './books-commands.ts'
 import { withAuditor } from './lazy.ts'
 import { addRisk, addTrust, userColumn } from './trust-commands.ts'
@@ -47,7 +47,7 @@ function addSubmit(auditor: Command): void {
     )
     .examples('mupib auditor submit block.json')
     .does(async (output, file: string) => {
-      const { readBlockFile, submitAll } = await import('./operations.ts')
+      const { readBlockFile, submitAll } = await import('../../node/auditor/operations.ts')
       const payments = readBlockFile(file)
       await withAuditor(output, async operations => {
         output.result(await submitAll(operations, payments), told =>
@@ -140,7 +140,7 @@ function addLists(auditor: Command): void {
       .examples(`mupib auditor ${name}`, `mupib auditor ${name} alice --json`)
       .does(async (output, user: string | undefined) => {
         await withAuditor(output, async operations => {
-          const { allBlocks } = await import('./operations.ts')
+          const { allBlocks } = await import('../../node/auditor/operations.ts')
           const listing = name === 'queue' ? operations.queue(user) : allBlocks(after => operations.blocks(user, after))
           output.result(await listing, rows => text(rows, output))
         })

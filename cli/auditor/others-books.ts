@@ -1,22 +1,22 @@
 // Reads what banks and vendors have in their books about an auditor, for reconcile.ts. Amounts are in minor units.
 import { dirname, join } from 'node:path'
-import { createMemoryDatabase } from '../../node/storage/memory-database.ts'
+import { openAuditorHome } from '../../node/auditor/home.ts'
+import { hasLastStatement, lastRows } from '../../node/auditor/recovery/last-statement.ts'
+import type { Partitioned, Partitions } from '../../node/auditor/reports/partitions.ts'
+import { statementRowsMax } from '../../node/bank/api/json.ts'
+import { signedCall } from '../../node/common/http/client.ts'
+import { CertificateChecks } from '../../node/common/http/identity.ts'
+import { MemberNews } from '../../node/common/party/members/member-news.ts'
+import { identityOf, partyNames } from '../../node/common/party/party-home.ts'
+import { serviceNamed } from '../../node/common/party/services.ts'
+import { toMupibError } from '../../node/common/runtime/errors.ts'
+import { statOf } from '../../node/common/runtime/files.ts'
+import type { Output } from '../../node/common/runtime/output.ts'
+import { createMemoryDatabase } from '../../node/common/storage/memory-database.ts'
 import { MupibError } from '../../proto/errors.ts'
+import { FieldReader } from '../../proto/field-reader.ts'
 import { limits } from '../../proto/limits.ts'
-import { statementRowsMax } from '../bank/json.ts'
 import { withBank } from '../bank/lazy.ts'
-import { identityOf, partyNames } from '../shared/actor-home.ts'
-import { FieldReader } from '../shared/config.ts'
-import { toMupibError } from '../shared/errors.ts'
-import { statOf } from '../shared/files.ts'
-import { signedCall } from '../shared/http.ts'
-import { CertificateChecks } from '../shared/identity.ts'
-import { MemberNews } from '../shared/member-news.ts'
-import type { Output } from '../shared/output.ts'
-import { serviceNamed } from '../shared/services.ts'
-import { openAuditorHome } from './home.ts'
-import { hasLastStatement, lastRows } from './last-statement.ts'
-import type { Partitioned, Partitions } from './partitions.ts'
 
 export type BookedTransfer = Readonly<Record<'payload' | 'payee' | 'amount', string>>
 
@@ -130,7 +130,7 @@ export async function* statementRows(bank: string, page: (after: number) => Prom
 }
 
 async function salesThrough(name: string, dir: string, vendor: string, partitions: Partitions) {
-  const { readSales } = await import('../vendor/operations.ts')
+  const { readSales } = await import('../../node/till/operations.ts')
   const sales = partitions.list<Sale>()
   await readSales(dir, vendor, ({ payment, auditor, price, state }) => {
     const isOpen = state === 'presented' || state === 'waiting'
@@ -147,7 +147,7 @@ async function salesThrough(name: string, dir: string, vendor: string, partition
 export async function othersBooks(output: Output, extent: Extent, partitions: Partitions): Promise<OthersBooks> {
   const [banks, vendors] = [new Map<string, BankBooks>(), new Map<string, Partitioned<Sale>>()]
   const unchecked: { check: string; reason: string }[] = []
-  const { openBankHome } = await import('../bank/home.ts')
+  const { openBankHome } = await import('../../node/bank/home.ts')
   const here = statOf(join(output.dir, 'bank', 'config.json')) && openBankHome(output.dir).name
   const home = openAuditorHome(output.dir)
   const { name: auditor, own: settings, servicesFile } = home

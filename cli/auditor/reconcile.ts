@@ -1,6 +1,6 @@
 // Compares the auditor's books with those of its banks, and of vendors whose stores are at hand: what one says it
 // paid, another must have received.
-import type { Output } from '../shared/output.ts'
+
 import {
   type Audit,
   type AuditRows,
@@ -12,7 +12,9 @@ import {
   type StrayRow,
   sumOf,
   wholeAudit,
-} from './audit.ts'
+} from '../../node/auditor/reports/audit.ts'
+import { Partitions } from '../../node/auditor/reports/partitions.ts'
+import type { Output } from '../../node/common/runtime/output.ts'
 import { withAuditor } from './lazy.ts'
 import {
   type BookedRedemption,
@@ -22,7 +24,6 @@ import {
   othersBooks,
   type Sale,
 } from './others-books.ts'
-import { Partitions } from './partitions.ts'
 
 export interface Reconciled {
   readonly checks: readonly Check[]

@@ -1,11 +1,12 @@
 // `auditor serve`: runs the auditor as a separate process.
-import { shutDown } from '../../node/shut-down.ts'
+
+import { openAuditorHome } from '../../node/auditor/home.ts'
+import { identityOf } from '../../node/common/party/party-home.ts'
+import type { PartyLog } from '../../node/common/party/party-log.ts'
+import type { Output } from '../../node/common/runtime/output.ts'
+import { shutDown } from '../../node/common/runtime/shut-down.ts'
+import { peerIdOf } from '../../proto/crypto/peer-id.ts'
 import { MupibError } from '../../proto/errors.ts'
-import { peerIdOf } from '../../proto/peer-id.ts'
-import { identityOf } from '../shared/actor-home.ts'
-import type { Output } from '../shared/output.ts'
-import type { PartyLog } from '../shared/party-log.ts'
-import { openAuditorHome } from './home.ts'
 
 /** Runs the auditor until SIGINT or SIGTERM. Throws `already_running`, and why it could not start or continue. */
 export async function serveAuditor(output: Output, recover: boolean, without: readonly string[]): Promise<void> {
@@ -13,10 +14,10 @@ export async function serveAuditor(output: Output, recover: boolean, without: re
   const home = openAuditorHome(output.dir)
   const [{ askingLedger, serveMember }, { Auditor }, { createAuditorServer }, { auditorOperations }] =
     await Promise.all([
-      import('../shared/serve.ts'),
-      import('./auditor.ts'),
-      import('./service.ts'),
-      import('./operations.ts'),
+      import('../terminal/serve.ts'),
+      import('../../node/auditor/auditor.ts'),
+      import('../../node/auditor/service.ts'),
+      import('../../node/auditor/operations.ts'),
     ])
   await serveMember(home, output, async (log, signal) => {
     const { idleMs } = home.genesis.timing

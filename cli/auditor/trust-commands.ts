@@ -1,10 +1,10 @@
 // The commands `auditor trust` and `auditor risk`: how far users are trusted, and what that costs.
 
+import { writeAtomic } from '../../node/common/runtime/files.ts'
+import { type Column, type Json, pairs, short, table, toJson } from '../../node/common/runtime/output.ts'
 import { MupibError } from '../../proto/errors.ts'
-import { writeAtomic } from '../shared/files.ts'
-import { type Column, type Json, pairs, short, table, toJson } from '../shared/output.ts'
-import { newFile } from '../shared/output-paths.ts'
-import type { Command } from '../shared/program.ts'
+import { newFile } from '../terminal/output-paths.ts'
+import type { Command } from '../terminal/program.ts'
 import { withAuditor } from './lazy.ts'
 
 /** The name, if it is known from a certificate. */

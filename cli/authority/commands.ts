@@ -1,10 +1,10 @@
 // The commands `authority …`: certificates and membership.
 
 import { Option } from 'commander'
-import { timeIn } from '../shared/durations.ts'
-import { type Output, pairs } from '../shared/output.ts'
-import { followLinks, outputFolder } from '../shared/output-paths.ts'
-import type { Command } from '../shared/program.ts'
+import { type Output, pairs } from '../../node/common/runtime/output.ts'
+import { timeIn } from '../terminal/durations.ts'
+import { followLinks, outputFolder } from '../terminal/output-paths.ts'
+import type { Command } from '../terminal/program.ts'
 import type { AdmitOptions, Asking, IssueOptions, RenewOptions } from './authority.ts'
 
 const authorityModule = () => import('./authority.ts')

@@ -1,16 +1,16 @@
 // Gets a record of the authority decided: signs it once, stores it, submits it to all validators, and returns the
 // proof.
-import { connectLedger } from '../../node/client/client.ts'
-import type { LedgerClient, VerifiedAnswer } from '../../node/client/types.ts'
+import { connectLedger } from '../../node/common/ledger-client/client.ts'
+import type { LedgerClient, VerifiedAnswer } from '../../node/common/ledger-client/types.ts'
+import { lostRecord } from '../../node/common/party/decided-records.ts'
+import { authorityKinds } from '../../node/common/party/members/member-registry.ts'
+import { connectedValidators, reachLedger } from '../../node/common/party/reach-ledger.ts'
+import { atMost } from '../../node/common/runtime/timers.ts'
 import { type Certificate, parseCertificate } from '../../proto/certificates.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { createProof, proofToJson } from '../../proto/proof.ts'
 import { type LedgerRecord, type Membership, type Revocation, signRecord } from '../../proto/records.ts'
 import type { Refusal } from '../../proto/verdict.ts'
-import { lostRecord } from '../shared/decided-records.ts'
-import { authorityKinds } from '../shared/member-book.ts'
-import { connectedValidators, reachLedger } from '../shared/reach-ledger.ts'
-import { atMost } from '../shared/timers.ts'
 import type { AuthorityHome } from './home.ts'
 import {
   type AuthorityRecord,

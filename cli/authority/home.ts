@@ -1,13 +1,13 @@
 // The authority's folder: its key and root certificate, and files with what it has signed.
 import { join } from 'node:path'
-import { readGenesis, readIdentity } from '../../node/config.ts'
+import { statOf } from '../../node/common/runtime/files.ts'
+import { readGenesis, readIdentity } from '../../node/validator/config.ts'
 import { bytesEqual } from '../../proto/bytes.ts'
 import { type Certificate, checkIssuer, parseCertificate } from '../../proto/certificates.ts'
+import type { Digest } from '../../proto/crypto/hash.ts'
+import { type SigningKey, signingKeyFromSeed } from '../../proto/crypto/keys.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { type Genesis, genesisHash } from '../../proto/genesis.ts'
-import type { Digest } from '../../proto/hash.ts'
-import { type SigningKey, signingKeyFromSeed } from '../../proto/keys.ts'
-import { statOf } from '../shared/files.ts'
 
 export interface AuthorityHome {
   readonly folder: string

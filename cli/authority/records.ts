@@ -3,17 +3,17 @@
 // each kind waits. Decided ones are kept as a register.
 import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
-import { makeFolder } from '../../node/storage/folders.ts'
+import { readJson, removeFile, statOf, unlessMissing, writeAtomic, writeOnce } from '../../node/common/runtime/files.ts'
+import { makeFolder } from '../../node/common/runtime/folders.ts'
+import { toJson } from '../../node/common/runtime/output.ts'
 import { bytesOfHex, isHex } from '../../proto/bytes.ts'
 import { type Certificate, certificateToPem, parseCertificate } from '../../proto/certificates.ts'
+import type { Digest } from '../../proto/crypto/hash.ts'
 import { MupibError } from '../../proto/errors.ts'
-import type { Digest } from '../../proto/hash.ts'
+import { FieldReader } from '../../proto/field-reader.ts'
 import { limits } from '../../proto/limits.ts'
+import { Members } from '../../proto/payment/members.ts'
 import { decodeRecord, type Membership, type Revocation, type SignedRecord, verifyRecord } from '../../proto/records.ts'
-import { FieldReader } from '../shared/config.ts'
-import { readJson, removeFile, statOf, unlessMissing, writeAtomic, writeOnce } from '../shared/files.ts'
-import { Members } from '../shared/members.ts'
-import { toJson } from '../shared/output.ts'
 import type { AuthorityHome } from './home.ts'
 
 export type AuthorityRecord = Membership | Revocation

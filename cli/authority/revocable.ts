@@ -1,13 +1,14 @@
 // Finds the certificates that an operator means by `revoke`. A wrong guess would end an honest key for good and leave a
 // stolen one alive, so whatever is ambiguous is refused.
+
+import { readCertificateFile } from '../../node/common/party/party-home.ts'
+import { statOf } from '../../node/common/runtime/files.ts'
 import { toHex } from '../../proto/bytes.ts'
 import type { Certificate } from '../../proto/certificates.ts'
+import type { Digest } from '../../proto/crypto/hash.ts'
 import { MupibError } from '../../proto/errors.ts'
-import type { Digest } from '../../proto/hash.ts'
 import { isName, type Role } from '../../proto/records.ts'
 import { isoTime } from '../../proto/time.ts'
-import { readCertificateFile } from '../shared/actor-home.ts'
-import { statOf } from '../shared/files.ts'
 import { type AuthorityHome, checkIssued } from './home.ts'
 import { admittedFor, knownMembers } from './members.ts'
 import { readPending, revokedCertificates } from './records.ts'

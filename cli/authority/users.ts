@@ -3,14 +3,14 @@
 // person's money.
 import { readdirSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { makeFolder } from '../../node/storage/folders.ts'
+import { readCertificateFile } from '../../node/common/party/party-home.ts'
+import { removeFile, statOf, unlessMissing, writeAtomic, writeOnce } from '../../node/common/runtime/files.ts'
+import { makeFolder } from '../../node/common/runtime/folders.ts'
 import { bytesEqual, bytesOfHex, toHex } from '../../proto/bytes.ts'
 import { type Certificate, certificateToPem, certifiedKeys } from '../../proto/certificates.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { limits } from '../../proto/limits.ts'
 import type { Role } from '../../proto/records.ts'
-import { readCertificateFile } from '../shared/actor-home.ts'
-import { removeFile, statOf, unlessMissing, writeAtomic, writeOnce } from '../shared/files.ts'
 import type { AuthorityHome } from './home.ts'
 import { admittedFor } from './members.ts'
 

@@ -2,16 +2,22 @@
 // so that the copy can start unchanged.
 import { copyFileSync, cpSync, mkdirSync, rmSync } from 'node:fs'
 import { dirname, isAbsolute, join, normalize, relative, resolve, sep } from 'node:path'
+import { readFormerKeys } from '../../node/bank/home.ts'
+import { ownService, wholeStoreMs } from '../../node/common/http/client.ts'
+import {
+  identityOf,
+  openPartyHome,
+  type PartyHome,
+  readCertificateFile,
+  runningService,
+} from '../../node/common/party/party-home.ts'
+import { copyFolder, copyStores } from '../../node/common/party/store-copies.ts'
+import { toMupibError } from '../../node/common/runtime/errors.ts'
+import { besideFile, readConfig, statOf } from '../../node/common/runtime/files.ts'
+import { interruptible } from '../../node/common/runtime/interrupt.ts'
+import { makeWhole } from '../../node/common/runtime/own-folders.ts'
 import { MupibError } from '../../proto/errors.ts'
-import { readFormerKeys } from '../bank/home.ts'
-import { identityOf, openPartyHome, type PartyHome, readCertificateFile, runningService } from '../shared/actor-home.ts'
-import { toMupibError } from '../shared/errors.ts'
-import { besideFile, readConfig, statOf } from '../shared/files.ts'
-import { ownService, wholeStoreMs } from '../shared/http.ts'
-import { interruptible } from '../shared/interrupt.ts'
-import { outputFolder } from '../shared/output-paths.ts'
-import { makeWhole } from '../shared/own-folders.ts'
-import { copyFolder, copyStores } from '../shared/store-copies.ts'
+import { outputFolder } from '../terminal/output-paths.ts'
 
 export interface BackupMade {
   readonly name: string

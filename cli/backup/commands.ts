@@ -1,5 +1,5 @@
 // The command `backup`.
-import type { Command } from '../shared/program.ts'
+import type { Command } from '../terminal/program.ts'
 
 /** Adds `backup`. */
 export function addBackupCommand(program: Command): void {

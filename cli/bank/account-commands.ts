@@ -1,11 +1,11 @@
 // The commands `bank open|accounts|deposit|debit|statement|last-statement|books`: accounts and what moved on them.
 import { randomUUID } from 'node:crypto'
+import type { AccountJson, BooksJson, StatementOfJson, StatementRowJson } from '../../node/bank/api/json.ts'
+import { naming } from '../../node/bank/errors.ts'
+import { underWay } from '../../node/common/runtime/interrupt.ts'
+import { type Column, pairs, short, table } from '../../node/common/runtime/output.ts'
 import { parseAmount } from '../../proto/money.ts'
-import { underWay } from '../shared/interrupt.ts'
-import { type Column, pairs, short, table } from '../shared/output.ts'
-import type { Command } from '../shared/program.ts'
-import { naming } from './errors.ts'
-import type { AccountJson, BooksJson, StatementOfJson, StatementRowJson } from './json.ts'
+import type { Command } from '../terminal/program.ts'
 import { withBank, withBooks } from './lazy.ts'
 
 // loaded only when a command runs, so that `mupib --help` is quick
@@ -116,7 +116,7 @@ function addStatement(bank: Command): void {
     .does(async (output, user: string | undefined, options: Offline & { csv?: boolean; after?: string }) => {
       const [{ accountOf, numberOf }, { statementToCsv, statementsToCsv, wholeStatement }] = await Promise.all([
         argumentsModule(),
-        import('./json.ts'),
+        import('../../node/bank/api/json.ts'),
       ])
       const { after = '0' } = options
       const since = after === '0' ? 0 : numberOf(after, 'journal entry')

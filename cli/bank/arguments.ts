@@ -1,16 +1,23 @@
 // Arguments of the bank's commands: parties, numbers, and files with returns and answers.
 
 import { dirname, join } from 'node:path'
-import { readAtMost, readToEnd } from '../../node/files.ts'
+import type { BooksOperations } from '../../node/bank/api/operations.ts'
+import { partyConfigFile, readCertificateFile } from '../../node/common/party/party-home.ts'
+import {
+  besideFile,
+  parseJsonText,
+  parsePublicKey,
+  readConfig,
+  readJson,
+  statOf,
+} from '../../node/common/runtime/files.ts'
+import { readAtMost, readToEnd } from '../../node/common/runtime/read-file.ts'
 import { isHex, toHex } from '../../proto/bytes.ts'
 import type { Certificate } from '../../proto/certificates.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { isName } from '../../proto/records.ts'
 import { parseSerial } from '../../proto/serial.ts'
 import { decodeText } from '../../proto/text.ts'
-import { partyConfigFile, readCertificateFile } from '../shared/actor-home.ts'
-import { besideFile, parseJsonText, parsePublicKey, readConfig, readJson, statOf } from '../shared/files.ts'
-import type { BooksOperations } from './operations.ts'
 
 /** Folders with parties that have an account; auditors are at the top of the network's folder. */
 const partyFolders = ['users', 'vendors'] as const

@@ -2,16 +2,16 @@
 // It takes only the store, because validators no longer answer a bank that has ended.
 import { appendFileSync, renameSync, writeFileSync } from 'node:fs'
 import { dirname } from 'node:path'
-import { syncPath } from '../../node/storage/folders.ts'
-import { statementToText } from '../shared/authorization.ts'
-import { removeFile } from '../shared/files.ts'
-import { outputFile } from '../shared/output-paths.ts'
-import type { AccountStore } from './account-store.ts'
-import type { AccountId } from './accounts.ts'
-import { checkRecovered, withStore } from './books.ts'
-import { openBankHome } from './home.ts'
-import { lastStatementFile, rowToJson } from './json.ts'
-import { statementOf } from './statements.ts'
+import type { AccountStore } from '../../node/bank/accounts/account-store.ts'
+import type { AccountId } from '../../node/bank/accounts/accounts.ts'
+import { checkRecovered, withStore } from '../../node/bank/accounts/books.ts'
+import { statementOf } from '../../node/bank/accounts/statements.ts'
+import { lastStatementFile, rowToJson } from '../../node/bank/api/json.ts'
+import { openBankHome } from '../../node/bank/home.ts'
+import { removeFile } from '../../node/common/runtime/files.ts'
+import { syncPath } from '../../node/common/runtime/folders.ts'
+import { statementToText } from '../../proto/payment/authorization.ts'
+import { outputFile } from '../terminal/output-paths.ts'
 
 const line = (value: object): string => `${JSON.stringify(value)}\n`
 

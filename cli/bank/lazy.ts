@@ -1,9 +1,9 @@
 // Gives commands the bank's operations. They are loaded only when a command runs, so that `mupib --help` is quick.
-import type * as operations from './operations.ts'
+import type * as operations from '../../node/bank/api/operations.ts'
 
 /** Does something with the bank in a directory. Throws what the operation throws. */
 export const withBank: typeof operations.withBank = async (output, work) =>
-  (await import('./operations.ts')).withBank(output, work)
+  (await import('../../node/bank/api/operations.ts')).withBank(output, work)
 
 export const withBooks: typeof operations.withBooks = async (output, options, work) =>
-  (await import('./operations.ts')).withBooks(output, options, work)
+  (await import('../../node/bank/api/operations.ts')).withBooks(output, options, work)

@@ -1,10 +1,11 @@
 // `bank serve`: runs the bank as a separate process.
-import { peerIdOf } from '../../proto/peer-id.ts'
-import { identityOf } from '../shared/actor-home.ts'
-import { CertificateChecks } from '../shared/identity.ts'
-import type { Output } from '../shared/output.ts'
-import { openBankHome } from './home.ts'
-import { issuePolicyOf } from './policy.ts'
+
+import { openBankHome } from '../../node/bank/home.ts'
+import { issuePolicyOf } from '../../node/bank/tokens/policy.ts'
+import { CertificateChecks } from '../../node/common/http/identity.ts'
+import { identityOf } from '../../node/common/party/party-home.ts'
+import type { Output } from '../../node/common/runtime/output.ts'
+import { peerIdOf } from '../../proto/crypto/peer-id.ts'
 
 /** See `BankOptions`. */
 export interface ServeOptions {
@@ -16,10 +17,10 @@ export interface ServeOptions {
 export async function serveBank(output: Output, { recover = false, spending }: ServeOptions): Promise<void> {
   const home = openBankHome(output.dir)
   const [{ askingLedger, serveMember }, { Bank }, { createBankServer }, { bankOperations }] = await Promise.all([
-    import('../shared/serve.ts'),
-    import('./bank.ts'),
-    import('./service.ts'),
-    import('./operations.ts'),
+    import('../terminal/serve.ts'),
+    import('../../node/bank/bank.ts'),
+    import('../../node/bank/api/service.ts'),
+    import('../../node/bank/api/operations.ts'),
   ])
   await serveMember(home, output, async (log, signal) => {
     const checks = new CertificateChecks(home.roots, home.members)

@@ -1,20 +1,20 @@
 // The commands `channel …`: a channel with a vendor, from its opening to its settlement.
 
 import { Option } from 'commander'
+import { channelLimits } from '../../node/common/channel/limits.ts'
+import { exitCodes } from '../../node/common/runtime/errors.ts'
+import { type Output, pairs, printableLine, short, table } from '../../node/common/runtime/output.ts'
+import type { ClientChannelShown } from '../../node/wallet/channels/wallet-channels.ts'
 import { type LockSuiteName, lockSuites } from '../../proto/channel/terms.ts'
 import { limits } from '../../proto/limits.ts'
 import { parseAmount } from '../../proto/money.ts'
 import { isoTime } from '../../proto/time.ts'
 import type { ChannelStatus } from '../../proto/verdict.ts'
-import { durationMs, ratePerSecond } from '../shared/durations.ts'
-import { exitCodes } from '../shared/errors.ts'
-import { type Output, pairs, printableLine, short, table } from '../shared/output.ts'
-import { outputFile } from '../shared/output-paths.ts'
-import { type Command, wholeNumber } from '../shared/program.ts'
-import { channelLimits } from './limits.ts'
+import { durationMs, ratePerSecond } from '../terminal/durations.ts'
+import { outputFile } from '../terminal/output-paths.ts'
+import { type Command, wholeNumber } from '../terminal/program.ts'
 import type { VendorChannelJson } from './operations.ts'
 import type { Paid, Progress } from './paying.ts'
-import type { ClientChannelShown } from './wallet-channels.ts'
 
 // loaded only when a command runs, so that `mupib --help` is quick
 const operationsModule = () => import('./operations.ts')

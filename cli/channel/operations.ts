@@ -1,29 +1,29 @@
 // Does the work of the commands `channel …`, on the wallet's own channels or at a vendor's till.
 
-import type { ChannelClaim } from '../../proto/channel/claims.ts'
-import { MupibError } from '../../proto/errors.ts'
-import type { Digest } from '../../proto/hash.ts'
-import type { ChannelStatus } from '../../proto/verdict.ts'
-import { identityOf, runningService } from '../shared/actor-home.ts'
-import { toMupibError } from '../shared/errors.ts'
-import { type CallLimits, ownService, silentMs, wholeStoreMs } from '../shared/http.ts'
-import { interruptible, unlessAborted } from '../shared/interrupt.ts'
-import { isDigest } from '../shared/payment.ts'
-import { atMost } from '../shared/timers.ts'
-import type { VendorChannelShown } from '../vendor/channels.ts'
-import { openVendorHome, vendorFolder } from '../vendor/home.ts'
-import { openWalletHome } from '../wallet/home.ts'
-import type { ClientRule } from './client-rules.ts'
-import { hasLapsed } from './limits.ts'
-import { closeWithoutVendor, closeWithVendor, type Paid, type PayOptions, type Progress, payIn } from './paying.ts'
-import type { Reputation } from './relays.ts'
+import { hasLapsed } from '../../node/common/channel/limits.ts'
+import type { Reputation } from '../../node/common/channel/relays.ts'
+import { type CallLimits, ownService, silentMs, wholeStoreMs } from '../../node/common/http/client.ts'
+import { identityOf, runningService } from '../../node/common/party/party-home.ts'
+import { toMupibError } from '../../node/common/runtime/errors.ts'
+import { interruptible, unlessAborted } from '../../node/common/runtime/interrupt.ts'
+import { atMost } from '../../node/common/runtime/timers.ts'
+import type { VendorChannelShown } from '../../node/till/channels/channels.ts'
+import { openVendorHome, vendorFolder } from '../../node/till/home.ts'
+import type { ClientRule } from '../../node/wallet/channels/client-rules.ts'
 import {
   type ClientChannelShown,
   isUnopened,
   notOpenYet,
   type OpeningOptions,
   WalletChannels,
-} from './wallet-channels.ts'
+} from '../../node/wallet/channels/wallet-channels.ts'
+import { openWalletHome } from '../../node/wallet/home.ts'
+import type { ChannelClaim } from '../../proto/channel/claims.ts'
+import type { Digest } from '../../proto/crypto/hash.ts'
+import { MupibError } from '../../proto/errors.ts'
+import { isDigest } from '../../proto/payment/payment.ts'
+import type { ChannelStatus } from '../../proto/verdict.ts'
+import { closeWithoutVendor, closeWithVendor, type Paid, type PayOptions, type Progress, payIn } from './paying.ts'
 
 /** Whose channels: a wallet's folder, or a network's with the user's name. */
 export interface Whose {

@@ -1,8 +1,8 @@
 import { expect, it, onTestFinished, vi } from 'vitest'
-import { zeroDigest } from '../../proto/hash.ts'
-import { ChannelConnection } from './connection.ts'
+import { ChannelConnection } from '../../node/wallet/channels/connection.ts'
+import type { WalletChannels } from '../../node/wallet/channels/wallet-channels.ts'
+import { zeroDigest } from '../../proto/crypto/hash.ts'
 import { closeWithVendor } from './paying.ts'
-import type { WalletChannels } from './wallet-channels.ts'
 
 it('waits for a vendor’s consent to a close as long as units that were paid ahead keep coming', async () => {
   vi.useFakeTimers()

@@ -1,7 +1,7 @@
 // `console`: shows a network in the browser.
-import { aborted, interruptible } from '../shared/interrupt.ts'
-import { pairs } from '../shared/output.ts'
-import { type Command, wholeNumber } from '../shared/program.ts'
+import { aborted, interruptible } from '../../node/common/runtime/interrupt.ts'
+import { pairs } from '../../node/common/runtime/output.ts'
+import { type Command, wholeNumber } from '../terminal/program.ts'
 import type { WatchedValidator } from './watch.ts'
 
 const gather = (address: string, before: readonly string[]): string[] => [...before, address]
@@ -16,7 +16,7 @@ interface Options {
 export async function validatorsOf(dir: string, nodes: readonly string[]): Promise<WatchedValidator[]> {
   const { addressesOf, readStatus, validatorFolders } = await import('../node/status.ts')
   if (nodes.length === 0) {
-    const { readRunFile } = await import('../shared/run-file.ts')
+    const { readRunFile } = await import('../../node/common/runtime/run-file.ts')
     return validatorFolders(dir).map(({ name, runFile }) => ({ name, http: () => readRunFile(runFile)?.http }))
   }
   const asked = await Promise.all(
@@ -51,7 +51,7 @@ export function addConsoleCommand(program: Command): void {
     )
     .does(async (output, { node, genesis, port }: Options) => {
       const { openConsole } = await import('./console.ts')
-      const { genesisFileOf } = await import('../shared/files.ts')
+      const { genesisFileOf } = await import('../../node/common/runtime/files.ts')
       // the default folder may hold another network than that of these validators
       const dir = node.length === 0 || program.opts().dir !== undefined ? output.dir : undefined
       const genesisFile = genesis ?? (dir === undefined ? undefined : genesisFileOf(dir))

@@ -1,7 +1,7 @@
 // The page in a real browser, with validators that say what a test wants: text that would act, or 10,000 blocks.
 import { afterEach, expect, test } from 'vitest'
-import type { ListedBlock, NodeEvent, NodeReader } from '../../node/monitoring/http.ts'
-import { startHttp } from '../../node/monitoring/http.ts'
+import type { ListedBlock, NodeEvent, NodeReader } from '../../node/validator/monitoring/http.ts'
+import { startHttp } from '../../node/validator/monitoring/http.ts'
 import { Browser, chromium, chromiumNote } from '../testing/browser.ts'
 import { openConsole } from './console.ts'
 

@@ -1,8 +1,8 @@
 // The newest purchases, and how long verdicts take, from the auditors whose keys are in a directory.
 import { setTimeout as pause } from 'node:timers/promises'
-import { identityOf, type PartyHome } from '../shared/actor-home.ts'
-import { ownService } from '../shared/http.ts'
-import { serviceNamed } from '../shared/services.ts'
+import { ownService } from '../../node/common/http/client.ts'
+import { identityOf, type PartyHome } from '../../node/common/party/party-home.ts'
+import { serviceNamed } from '../../node/common/party/services.ts'
 import type { Purchase } from './api.ts'
 
 const askEveryMs = 1_000

@@ -2,11 +2,11 @@
 // printed address.
 import { randomBytes, timingSafeEqual } from 'node:crypto'
 import Fastify, { type FastifyInstance, type FastifyReply, type FastifyRequest } from 'fastify'
-import { boundConnections, checkSource, httpServerOptions } from '../../node/monitoring/http-server.ts'
+import { boundConnections, checkSource, httpServerOptions } from '../../node/common/http/http-server.ts'
+import { listen, requestError } from '../../node/common/http/server.ts'
+import { toJson } from '../../node/common/runtime/output.ts'
+import { sha256 } from '../../proto/crypto/hash.ts'
 import { MupibError } from '../../proto/errors.ts'
-import { sha256 } from '../../proto/hash.ts'
-import { toJson } from '../shared/output.ts'
-import { listen, requestError } from '../shared/server.ts'
 
 /** The files of a page: one script, one style sheet. */
 export interface PageFiles {

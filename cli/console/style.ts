@@ -1,5 +1,5 @@
 // The console's style sheet: cards, side by side if there is room.
-import { palette } from '../shared/palette.ts'
+import { palette } from '../terminal/palette.ts'
 
 export const styleSheet = `${palette}
 * { box-sizing: border-box; }

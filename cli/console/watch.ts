@@ -2,12 +2,12 @@
 // wrote what they report, only known fields with the right types are used.
 import { setMaxListeners } from 'node:events'
 import { setTimeout as pause } from 'node:timers/promises'
-import type { NodeEvent } from '../../node/monitoring/http.ts'
+import { readPage } from '../../node/common/http/client.ts'
+import type { Json } from '../../node/common/runtime/output.ts'
+import type { NodeEvent } from '../../node/validator/monitoring/http.ts'
 import { faultsTolerated } from '../../proto/chain.ts'
-import { readPage } from '../shared/http.ts'
-import { nodeEvents } from '../shared/node-events.ts'
-import type { Json } from '../shared/output.ts'
-import { percentile } from '../shared/statistics.ts'
+import { nodeEvents } from '../terminal/node-events.ts'
+import { percentile } from '../terminal/statistics.ts'
 import { type Happening, type NewBlock, type Second, type ShownValidator, spanMs, type Tokens } from './api.ts'
 
 /** A validator with its current address. */

@@ -1,8 +1,8 @@
 // The commands `evidence …`: proofs of misconduct as portable files.
 import { Option } from 'commander'
-import { pairs, short, table, toJson } from '../shared/output.ts'
-import { newFile } from '../shared/output-paths.ts'
-import type { Command } from '../shared/program.ts'
+import { pairs, short, table, toJson } from '../../node/common/runtime/output.ts'
+import { newFile } from '../terminal/output-paths.ts'
+import type { Command } from '../terminal/program.ts'
 import type { EvidenceItem } from './evidence.ts'
 import type { Inputs } from './make.ts'
 
@@ -95,7 +95,7 @@ function addMake(evidence: Command, genesis: readonly [string, string]): void {
     .does(async (output, kind: string, { out, genesis: file, ...inputs }: MakeOptions) => {
       const [{ makeEvidence }, { genesisFileOf }] = await Promise.all([
         import('./make.ts'),
-        import('../shared/files.ts'),
+        import('../../node/common/runtime/files.ts'),
       ])
       const genesisFile = file ?? genesisFileOf(output.dir)
       output.result(makeEvidence(kind, inputs, genesisFile, out), made => pairs(Object.entries(made)))

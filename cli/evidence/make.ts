@@ -1,23 +1,24 @@
 // `evidence make`: lets users and vendors make evidence from their own files. Writes nothing that is not valid.
-import { readGenesis } from '../../node/config.ts'
+
+import { readCertificateFile } from '../../node/common/party/party-home.ts'
+import { readJson, writeAtomic } from '../../node/common/runtime/files.ts'
+import { toJson } from '../../node/common/runtime/output.ts'
+import { readGenesis } from '../../node/validator/config.ts'
 import { fromHex } from '../../proto/bytes.ts'
 import { type Certificate, parseCertificate } from '../../proto/certificates.ts'
 import { decodeMisconduct, type MisconductKind } from '../../proto/channel/misconduct.ts'
 import { decodeTerms } from '../../proto/channel/terms.ts'
+import type { Digest } from '../../proto/crypto/hash.ts'
 import { MupibError } from '../../proto/errors.ts'
+import type { Claim } from '../../proto/evidence/claims.ts'
+import { parseEvidence } from '../../proto/evidence/evidence-file.ts'
+import { statementsIn, vendorCertificateIn } from '../../proto/evidence/material.ts'
+import { createFinding, verifyEvidence } from '../../proto/evidence/verify.ts'
 import { type Genesis, genesisHash } from '../../proto/genesis.ts'
-import type { Digest } from '../../proto/hash.ts'
 import { createProof, parseProof, type VerdictProof } from '../../proto/proof.ts'
 import type { SignedStatement, Statement, StatementKind } from '../../proto/statements.ts'
 import { decodeTransactionVerdict } from '../../proto/verdict.ts'
 import { decodeRecordAnswer } from '../../proto/wire/client-messages.ts'
-import { readCertificateFile } from '../shared/actor-home.ts'
-import { readJson, writeAtomic } from '../shared/files.ts'
-import { toJson } from '../shared/output.ts'
-import type { Claim } from './claims.ts'
-import { parseEvidence } from './evidence-file.ts'
-import { statementsIn, vendorCertificateIn } from './material.ts'
-import { createFinding, verifyEvidence } from './verify.ts'
 
 /** Files by the names of their options. */
 export interface Inputs {

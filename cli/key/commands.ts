@@ -2,17 +2,17 @@
 
 import { join } from 'node:path'
 import { Option } from 'commander'
-import { makeFolder } from '../../node/storage/folders.ts'
+import { createKeyFile, writeAtomic } from '../../node/common/runtime/files.ts'
+import { makeFolder } from '../../node/common/runtime/folders.ts'
+import { pairs } from '../../node/common/runtime/output.ts'
 import { toHex } from '../../proto/bytes.ts'
+import { randomSeed, signingKeyFromSeed } from '../../proto/crypto/keys.ts'
 import { MupibError } from '../../proto/errors.ts'
-import { randomSeed, signingKeyFromSeed } from '../../proto/keys.ts'
 import { limits } from '../../proto/limits.ts'
 import { amountHint } from '../../proto/money.ts'
 import { isName } from '../../proto/records.ts'
-import { createKeyFile, writeAtomic } from '../shared/files.ts'
-import { pairs } from '../shared/output.ts'
-import { outputFolder } from '../shared/output-paths.ts'
-import type { Command } from '../shared/program.ts'
+import { outputFolder } from '../terminal/output-paths.ts'
+import type { Command } from '../terminal/program.ts'
 import { defaultPorts, hostText, type MemberKind, memberRoles, memberToText, parseHost } from './member-file.ts'
 
 interface KeyOptions {

@@ -1,14 +1,14 @@
 // member.json: what a member of a new network gives to whoever creates the genesis. The key never leaves the member's
 // machine.
 import { isIP } from 'node:net'
+import { parsePublicKey, readJson } from '../../node/common/runtime/files.ts'
+import { toJson } from '../../node/common/runtime/output.ts'
 import { toHex, Writer } from '../../proto/bytes.ts'
+import { type SigningKey, sign, signatureBytes, verify } from '../../proto/crypto/keys.ts'
 import { MupibError } from '../../proto/errors.ts'
-import { type SigningKey, sign, signatureBytes, verify } from '../../proto/keys.ts'
+import { FieldReader } from '../../proto/field-reader.ts'
 import { limits } from '../../proto/limits.ts'
 import { isName } from '../../proto/records.ts'
-import { FieldReader } from '../shared/config.ts'
-import { parsePublicKey, readJson } from '../shared/files.ts'
-import { toJson } from '../shared/output.ts'
 
 export const memberRoles = ['validator', 'bank', 'auditor'] as const
 export type MemberKind = (typeof memberRoles)[number]

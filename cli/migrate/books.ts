@@ -1,11 +1,12 @@
 // Carries a bank's money into a new store. Old tokens are worth nothing in the new network, so each unused one becomes
 // money again: its holder's if it is unexpired, the bank's if not.
-import { openLevelDatabase } from '../../node/storage/level-database.ts'
+
+import { AccountStore } from '../../node/bank/accounts/account-store.ts'
+import { type AccountId, type BookedEvent, type EntryKind, JournalDraft } from '../../node/bank/accounts/accounts.ts'
+import { openLevelDatabase } from '../../node/common/storage/level-database.ts'
 import { bytesOfHex } from '../../proto/bytes.ts'
+import type { Digest } from '../../proto/crypto/hash.ts'
 import { assert, MupibError } from '../../proto/errors.ts'
-import type { Digest } from '../../proto/hash.ts'
-import { AccountStore } from '../bank/account-store.ts'
-import { type AccountId, type BookedEvent, type EntryKind, JournalDraft } from '../bank/accounts.ts'
 import type { Bank } from './survey.ts'
 
 /** What a bank owes, in minor units: to account holders, to holders of tokens, and to itself for expired ones. */

@@ -1,8 +1,8 @@
 // The command `migrate`.
-import { interruptible } from '../shared/interrupt.ts'
-import { pairs, table } from '../shared/output.ts'
-import { outputFolder } from '../shared/output-paths.ts'
-import type { Command } from '../shared/program.ts'
+import { interruptible } from '../../node/common/runtime/interrupt.ts'
+import { pairs, table } from '../../node/common/runtime/output.ts'
+import { outputFolder } from '../terminal/output-paths.ts'
+import type { Command } from '../terminal/program.ts'
 import type { Migrated } from './migrate.ts'
 
 function migratedText({ dir, history, banks, revoked, ended, warnings }: Migrated): string {

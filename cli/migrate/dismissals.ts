@@ -2,13 +2,13 @@
 // must not work for a moment, so the validators run once in this process, on loopback, before anybody can reach them.
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
-import { type RunningValidator, startValidator } from '../../node/validator.ts'
+import { writeAtomic } from '../../node/common/runtime/files.ts'
+import { type Json, toJson } from '../../node/common/runtime/output.ts'
+import { type RunningValidator, startValidator } from '../../node/validator/validator.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { end } from '../authority/authority.ts'
 import { withLedger } from '../authority/decide.ts'
 import { openAuthorityHome } from '../authority/home.ts'
-import { writeAtomic } from '../shared/files.ts'
-import { type Json, toJson } from '../shared/output.ts'
 import type { Reading } from './old/store.ts'
 import type { Survey } from './survey.ts'
 

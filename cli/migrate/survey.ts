@@ -1,8 +1,8 @@
 // Reads the old banks and the old ledger, writes their history, and compares them: a token that the ledger has consumed
 // must not be credited to its holder, whatever a bank's store says.
 import { quorumOf } from '../../proto/chain.ts'
+import type { Digest } from '../../proto/crypto/hash.ts'
 import { MupibError } from '../../proto/errors.ts'
-import type { Digest } from '../../proto/hash.ts'
 import { isoTime } from '../../proto/time.ts'
 import type { History } from './history.ts'
 import { journalOf, type OldBooks, type OldEntry, readBooks } from './old/bank.ts'

@@ -2,7 +2,7 @@
 // revoked or has ended can finish nothing, so what it left is a warning.
 import { basename, dirname, join } from 'node:path'
 import { MupibError } from '../../proto/errors.ts'
-import { quoted } from '../shared/advice.ts'
+import { quoted } from '../terminal/advice.ts'
 import type { History } from './history.ts'
 import type { OldFolder, OldParty } from './old/folder.ts'
 import { readAuditor, salesOf, walletEntries } from './old/parties.ts'

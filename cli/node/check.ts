@@ -1,10 +1,10 @@
 // `node check`: verifies the whole store of a stopped validator offline.
 
-import { readGenesis, readValidatorConfig } from '../../node/config.ts'
-import { ChainStore } from '../../node/replica/chain-store.ts'
-import { Journal } from '../../node/replica/journal.ts'
-import { checkStore, openLevelDatabase } from '../../node/storage/level-database.ts'
-import { verifyState } from '../../node/storage/verify-state.ts'
+import { checkStore, openLevelDatabase } from '../../node/common/storage/level-database.ts'
+import { verifyState } from '../../node/common/storage/verify-state.ts'
+import { readGenesis, readValidatorConfig } from '../../node/validator/config.ts'
+import { ChainStore } from '../../node/validator/replica/chain-store.ts'
+import { Journal } from '../../node/validator/replica/journal.ts'
 import { bytesOfHex } from '../../proto/bytes.ts'
 import { genesisHash } from '../../proto/genesis.ts'
 import { verifyChain } from './verify-chain.ts'

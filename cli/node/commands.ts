@@ -1,7 +1,7 @@
 // The commands `node …`: one validator.
-import { exitCodes } from '../shared/errors.ts'
-import { type Output, pairs } from '../shared/output.ts'
-import type { Command } from '../shared/program.ts'
+import { exitCodes } from '../../node/common/runtime/errors.ts'
+import { type Output, pairs } from '../../node/common/runtime/output.ts'
+import type { Command } from '../terminal/program.ts'
 import { statusText } from './status-text.ts'
 
 interface StatusOptions {

@@ -4,11 +4,11 @@ import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { signingKeyFromSeed } from '../../proto/keys.ts'
+import { readRunFile } from '../../node/common/runtime/run-file.ts'
+import { signingKeyFromSeed } from '../../proto/crypto/keys.ts'
 import { signRecord } from '../../proto/records.ts'
 import { openAuthorityHome } from '../authority/home.ts'
 import { keepPending } from '../authority/records.ts'
-import { readRunFile } from '../shared/run-file.ts'
 import {
   mupib,
   type Result,

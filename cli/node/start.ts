@@ -1,10 +1,10 @@
 // `node start`: runs a validator as a separate process.
 import { setFlagsFromString } from 'node:v8'
-import { readGenesis, readValidatorConfig } from '../../node/config.ts'
-import type { InjectedMachineFor } from '../../node/replica/fault-injection.ts'
-import { shutDown } from '../../node/shut-down.ts'
-import type { RunningValidator } from '../../node/validator.ts'
-import { removeRunFile, writeRunFile } from '../shared/run-file.ts'
+import { removeRunFile, writeRunFile } from '../../node/common/runtime/run-file.ts'
+import { shutDown } from '../../node/common/runtime/shut-down.ts'
+import { readGenesis, readValidatorConfig } from '../../node/validator/config.ts'
+import type { InjectedMachineFor } from '../../node/validator/replica/fault-injection.ts'
+import type { RunningValidator } from '../../node/validator/validator.ts'
 
 const stopSignals = ['SIGINT', 'SIGTERM'] as const
 
@@ -37,7 +37,7 @@ export async function startNode(
   const { runFile, genesis } = readValidatorConfig(configFile)
   // read first, so that errors in them appear before the network's libraries are loaded
   readGenesis(genesis)
-  const { startValidator } = await import('../../node/validator.ts')
+  const { startValidator } = await import('../../node/validator/validator.ts')
   const { stopped, release } = signalToStop()
   try {
     const validator = await startValidator(configFile, injectedFor)

@@ -1,5 +1,5 @@
 // How tables show what a process says of itself, which may be anything.
-import { type Column, type Json, printableLine, short, table, toJson } from '../shared/output.ts'
+import { type Column, type Json, printableLine, short, table, toJson } from '../../node/common/runtime/output.ts'
 
 /** Returns the text of any value of JSON. */
 export const shown = (value: unknown): string =>

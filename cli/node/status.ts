@@ -1,15 +1,15 @@
 // Validators' status over HTTP: of one by its config or address, or of all in a directory.
 import { readdirSync } from 'node:fs'
 import { basename, join, resolve } from 'node:path'
-import { readValidatorConfig } from '../../node/config.ts'
+import { type CallLimits, readPage, replyBytes, silentMs } from '../../node/common/http/client.ts'
+import { toMupibError } from '../../node/common/runtime/errors.ts'
+import { statOf } from '../../node/common/runtime/files.ts'
+import { firstAnswer } from '../../node/common/runtime/first-answer.ts'
+import { passingCodes } from '../../node/common/runtime/parts.ts'
+import { type RunInfo, readRunFile } from '../../node/common/runtime/run-file.ts'
+import { readValidatorConfig } from '../../node/validator/config.ts'
 import { MupibError } from '../../proto/errors.ts'
-import { quoted } from '../shared/advice.ts'
-import { toMupibError } from '../shared/errors.ts'
-import { statOf } from '../shared/files.ts'
-import { firstAnswer } from '../shared/first-answer.ts'
-import { type CallLimits, readPage, replyBytes, silentMs } from '../shared/http.ts'
-import { passingCodes } from '../shared/parts.ts'
-import { type RunInfo, readRunFile } from '../shared/run-file.ts'
+import { quoted } from '../terminal/advice.ts'
 
 interface ValidatorFolder {
   readonly name: string

@@ -1,21 +1,21 @@
 import { beforeAll, describe, expect, it } from 'vitest'
-import { readHome } from '../../node/home.ts'
+import type { Database, WriteOp } from '../../node/common/storage/database.ts'
+import { answerKey, blockKey, heightByDigestKey, historyKey, recordKey } from '../../node/common/storage/keys.ts'
+import { createMemoryDatabase } from '../../node/common/storage/memory-database.ts'
 import { type Answer, answerOf } from '../../node/ledger/leaves.ts'
+import { readHome } from '../../node/validator/home.ts'
 import {
   ChainStore,
   finalBlockOperations,
   heldRecordOperations,
   type StoredBlock,
-} from '../../node/replica/chain-store.ts'
-import type { Database, WriteOp } from '../../node/storage/database.ts'
-import { answerKey, blockKey, heightByDigestKey, historyKey, recordKey } from '../../node/storage/keys.ts'
-import { createMemoryDatabase } from '../../node/storage/memory-database.ts'
+} from '../../node/validator/replica/chain-store.ts'
 import { toHex } from '../../proto/bytes.ts'
 import { createBlock, genesisBlock, outcomeOf } from '../../proto/chain.ts'
+import { type Digest, zeroDigest } from '../../proto/crypto/hash.ts'
+import { merkleRoot } from '../../proto/crypto/merkle.ts'
 import { type Genesis, genesisHash } from '../../proto/genesis.ts'
-import { type Digest, zeroDigest } from '../../proto/hash.ts'
 import { appendToHistory, emptyHistory, type History, historyLeaf, historyRoot } from '../../proto/history.ts'
-import { merkleRoot } from '../../proto/merkle.ts'
 import { type Revocation, type SignedRecord, signRecord } from '../../proto/records.ts'
 import { certify, digestOfName, keyOf, testGenesis } from '../../proto/testing/fixtures.ts'
 import { recordLeafHash } from '../../proto/verdict.ts'

@@ -1,15 +1,15 @@
 // Verifies the final chain in a store: every block against its parent and its certificate, every record and answer
 // against its block.
-import type { ChainStore, StoredBlock } from '../../node/replica/chain-store.ts'
-import { SignatureVerifier } from '../../node/replica/signatures.ts'
+import type { ChainStore, StoredBlock } from '../../node/validator/replica/chain-store.ts'
+import { SignatureVerifier } from '../../node/validator/replica/signatures.ts'
 import { bytesEqual, concatBytes, toHex } from '../../proto/bytes.ts'
 import { genesisBlock, outcomeOf } from '../../proto/chain.ts'
+import { type Digest, zeroDigest } from '../../proto/crypto/hash.ts'
+import { merkleRoot } from '../../proto/crypto/merkle.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { isProved } from '../../proto/finality.ts'
 import { type Genesis, genesisHash, validatorKeys } from '../../proto/genesis.ts'
-import { type Digest, zeroDigest } from '../../proto/hash.ts'
 import { appendToHistory, emptyHistory, historyLeaf, historyRoot } from '../../proto/history.ts'
-import { merkleRoot } from '../../proto/merkle.ts'
 import { digestOfRecordBytes } from '../../proto/records.ts'
 import {
   decodeRecordVerdict,

@@ -2,8 +2,8 @@
 import { once } from 'node:events'
 import { type AddressInfo, createServer } from 'node:net'
 import { onTestFinished, vi } from 'vitest'
+import { errorText, exitCodeOf } from '../../node/common/runtime/errors.ts'
 import { createProgram } from '../main.ts'
-import { errorText, exitCodeOf } from '../shared/errors.ts'
 import type { Result } from './programs.ts'
 
 /** Runs a command in this process, because starting a process for each would take most of the test's time. */

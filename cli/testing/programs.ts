@@ -5,12 +5,12 @@ import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
-import { deadline } from '../../node/deadline.ts'
+import { deadline } from '../../node/common/runtime/deadline.ts'
+import { writeKeyFile } from '../../node/common/runtime/files.ts'
 import { certificateToPem } from '../../proto/certificates.ts'
+import { randomSeed, signingKeyFromSeed } from '../../proto/crypto/keys.ts'
 import { createGenesis, defaultLimits, genesisToJson } from '../../proto/genesis.ts'
 import { createRootCertificate, issueCertificate } from '../../proto/issuing.ts'
-import { randomSeed, signingKeyFromSeed } from '../../proto/keys.ts'
-import { writeKeyFile } from '../shared/files.ts'
 
 const program = fileURLToPath(new URL('../mupib.js', import.meta.url))
 

@@ -1,17 +1,17 @@
 // Gets the proof of a token's use from any validator. Evidence against an auditor needs one, and that auditor will not help.
 
-import { readGenesis } from '../../node/config.ts'
+import { type CallLimits, readPage } from '../../node/common/http/client.ts'
+import { genesisFileOf } from '../../node/common/runtime/files.ts'
+import { readGenesis } from '../../node/validator/config.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { genesisHash } from '../../proto/genesis.ts'
+import { Members } from '../../proto/payment/members.ts'
+import { isDigest } from '../../proto/payment/payment.ts'
+import { hasSerial, placeOf } from '../../proto/payment/serial.ts'
 import { answerFromJson, createProof, parseProof, proofToJson, proving, verifyProof } from '../../proto/proof.ts'
 import { parseSerial } from '../../proto/serial.ts'
 import { decodeTransactionVerdict } from '../../proto/verdict.ts'
 import { type Asked, askValidator } from '../node/status.ts'
-import { genesisFileOf } from '../shared/files.ts'
-import { type CallLimits, readPage } from '../shared/http.ts'
-import { Members } from '../shared/members.ts'
-import { isDigest } from '../shared/payment.ts'
-import { hasSerial, placeOf } from '../shared/serial.ts'
 import { publishedAt } from './show.ts'
 
 export interface ProofOptions {

@@ -1,14 +1,14 @@
 // Collects a token's history: from any validator its publication, where it was consumed, and the verdict; from the
 // bank in the same directory, when it was paid for.
 import { join } from 'node:path'
+import { type CallLimits, ownService, readPage, replyBytes, silentMs } from '../../node/common/http/client.ts'
+import { identityOf, runningService } from '../../node/common/party/party-home.ts'
+import { statOf } from '../../node/common/runtime/files.ts'
 import { MupibError } from '../../proto/errors.ts'
+import { FieldReader } from '../../proto/field-reader.ts'
 import { parseSerial } from '../../proto/serial.ts'
 import type { TokenVerdict, TransactionVerdict } from '../../proto/verdict.ts'
 import { type Asked, askValidator } from '../node/status.ts'
-import { identityOf, runningService } from '../shared/actor-home.ts'
-import { FieldReader } from '../shared/config.ts'
-import { statOf } from '../shared/files.ts'
-import { type CallLimits, ownService, readPage, replyBytes, silentMs } from '../shared/http.ts'
 
 interface Consumed {
   readonly record: string
@@ -122,7 +122,7 @@ async function redemptionOf(dir: string, issuer: string, record: string): Promis
   if (statOf(join(dir, 'bank', 'config.json')) === undefined) return undefined
   const running = runningService(dir, 'bank')
   if (!running) return undefined
-  const { openBankHome } = await import('../bank/home.ts')
+  const { openBankHome } = await import('../../node/bank/home.ts')
   const home = openBankHome(dir)
   // a block may hold tokens of several banks, and each pays only for its own
   if (home.name !== issuer) return undefined

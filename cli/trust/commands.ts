@@ -1,9 +1,9 @@
 // `trust table`: shows what a trust model makes of a history of invalid tokens (eqs 3 to 5 and 7), block by block.
 import { InvalidArgumentError, Option } from 'commander'
+import { table } from '../../node/common/runtime/output.ts'
 import { limits } from '../../proto/limits.ts'
 import { type Rounding, roundings, type TrustModel, type TrustTerms, trustModels } from '../../proto/records.ts'
-import { table } from '../shared/output.ts'
-import { type Command, wholeNumber } from '../shared/program.ts'
+import { type Command, wholeNumber } from '../terminal/program.ts'
 
 interface TableOptions {
   readonly model: TrustModel
@@ -45,7 +45,7 @@ export function addTrustCommands(program: Command): void {
       'mupib trust table --model optimistic --w0 50 --invalid 1,1,1 --rounding carry --json',
     )
     .does(async (output, { model, w0, invalid, rounding }: TableOptions) => {
-      const { explain } = await import('../auditor/trust.ts')
+      const { explain } = await import('../../proto/trust/trust.ts')
       const terms: TrustTerms = { w0, model, rounding }
       output.result(explain(terms, invalid), rows =>
         table(rows, [

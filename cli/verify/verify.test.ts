@@ -1,14 +1,14 @@
 // What proofs and trust histories say, and what they cannot be made to say.
 import { expect, it } from 'vitest'
+import { forged, Scene } from '../../node/testing/parties/evidence.ts'
+import { altered } from '../../node/testing/parties/homes.ts'
 import { toHex } from '../../proto/bytes.ts'
-import { zeroDigest } from '../../proto/hash.ts'
+import { zeroDigest } from '../../proto/crypto/hash.ts'
 import { createProof, proofToJson, type VerdictProof } from '../../proto/proof.ts'
 import { signRecord } from '../../proto/records.ts'
 import { keyOf } from '../../proto/testing/fixtures.ts'
-import { forged, Scene } from '../testing/evidence.ts'
-import { altered } from '../testing/homes.ts'
-import { verifyProofFile } from './proof-file.ts'
-import { trustFormat, verifyTrustFile } from './trust-file.ts'
+import { verifyProofFile } from '../../proto/verify/proof-file.ts'
+import { trustFormat, verifyTrustFile } from '../../proto/verify/trust-file.ts'
 
 /** Returns the record that the ledger decided last, in hex, and its proof. */
 function last({ ledger, network }: Scene) {

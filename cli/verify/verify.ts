@@ -1,17 +1,18 @@
 // Verifies a file by its format and explains what it proves. Exits with 1 if it is not valid, with 2 if it is not
 // such a file.
-import { readGenesis } from '../../node/config.ts'
+
+import { parseJsonFile, readBytes } from '../../node/common/runtime/files.ts'
+import { readGenesis } from '../../node/validator/config.ts'
 import { MupibError } from '../../proto/errors.ts'
+import { evidenceChars, evidenceFormat } from '../../proto/evidence/evidence-file.ts'
 import { proofFormat } from '../../proto/proof.ts'
 import { decodeText } from '../../proto/text.ts'
-import { evidenceChars, evidenceFormat } from '../evidence/evidence-file.ts'
-import { parseJsonFile, readBytes } from '../shared/files.ts'
-import { verifyEvidenceFile } from './evidence-file.ts'
-import type { FileCheck, Verified } from './format.ts'
-import { verifyProofFile } from './proof-file.ts'
-import { trustFileChars, trustFormat, verifyTrustFile } from './trust-file.ts'
+import { verifyEvidenceFile } from '../../proto/verify/evidence-file.ts'
+import type { FileCheck, Verified } from '../../proto/verify/format.ts'
+import { verifyProofFile } from '../../proto/verify/proof-file.ts'
+import { trustFileChars, trustFormat, verifyTrustFile } from '../../proto/verify/trust-file.ts'
 
-export type { VerifiedFile } from './format.ts'
+export type { VerifiedFile } from '../../proto/verify/format.ts'
 
 const checks: ReadonlyMap<unknown, FileCheck> = new Map<string, FileCheck>([
   [proofFormat, verifyProofFile],

@@ -1,21 +1,21 @@
 // The commands `user …`. The wallet does the work.
 
+import { exitCodeOf, exitCodes } from '../../node/common/runtime/errors.ts'
+import { underWay } from '../../node/common/runtime/interrupt.ts'
+import { type Output, pairs, printableLine, short, table } from '../../node/common/runtime/output.ts'
+import type { Entry } from '../../node/wallet/entries.ts'
+import type { LeftAtBank } from '../../node/wallet/orders.ts'
+import type { Purchase } from '../../node/wallet/payments.ts'
+import type { Outcome, Wallet, WalletSettings } from '../../node/wallet/wallet.ts'
 import { limits } from '../../proto/limits.ts'
 import { parseAmount } from '../../proto/money.ts'
-import { timeIn } from '../shared/durations.ts'
-import { exitCodeOf, exitCodes } from '../shared/errors.ts'
-import { underWay } from '../shared/interrupt.ts'
-import { type Output, pairs, printableLine, short, table } from '../shared/output.ts'
-import { newFile } from '../shared/output-paths.ts'
-import { type Command, wholeNumber } from '../shared/program.ts'
-import type { Entry } from './entries.ts'
-import type { LeftAtBank } from './orders.ts'
-import type { Purchase } from './payments.ts'
-import type { Outcome, Wallet, WalletSettings } from './wallet.ts'
+import { timeIn } from '../terminal/durations.ts'
+import { newFile } from '../terminal/output-paths.ts'
+import { type Command, wholeNumber } from '../terminal/program.ts'
 
 // loaded only when a command runs, so that `mupib --help` is quick
 const operationsModule = () => import('./operations.ts')
-const entriesModule = () => import('./entries.ts')
+const entriesModule = () => import('../../node/wallet/entries.ts')
 
 interface UserOptions {
   readonly user?: string
@@ -46,7 +46,9 @@ const withWallet = async (
 
 /** Never throws, because work that is done must not seem to have failed. */
 const robbedBankOf = (wallet: Wallet): Promise<string | undefined> =>
-  import('./write-offs.ts').then(({ bankToAskAgain }) => bankToAskAgain(wallet)).catch(() => undefined)
+  import('../../node/wallet/recovery/write-offs.ts')
+    .then(({ bankToAskAgain }) => bankToAskAgain(wallet))
+    .catch(() => undefined)
 
 /** Formats an entry as JSON, with the problem that stopped it, if any. */
 async function outcomeJson({ entry, problem, isRefused }: Outcome): Promise<Record<string, unknown>> {
@@ -94,7 +96,7 @@ function addMaking(user: Command): void {
   )
     .examples('mupib user renew alice.pem --user alice')
     .does(async (output, certificate: string, options: UserOptions) => {
-      const { renewHome } = await import('./home.ts')
+      const { renewHome } = await import('../../node/wallet/home.ts')
       const { name, facts } = renewHome(output.dir, options.user, certificate)
       const validUntil = new Date(facts.notAfter).toISOString()
       output.result({ name, certificate: facts.fingerprint, validUntil }, shown)
@@ -293,7 +295,7 @@ function addReading(user: Command): void {
     .examples('mupib user balance --user alice')
     .does((output, options: UserOptions & { offline?: boolean }) =>
       withWallet(output, options, async wallet => {
-        const { silentMs } = await import('../shared/http.ts')
+        const { silentMs } = await import('../../node/common/http/client.ts')
         const account =
           options.offline === true
             ? undefined

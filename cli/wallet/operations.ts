@@ -2,24 +2,15 @@
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
-import { readGenesis } from '../../node/config.ts'
-import { makeFolder } from '../../node/storage/folders.ts'
-import { openLevelDatabase } from '../../node/storage/level-database.ts'
-import { bytesOfHex, toHex } from '../../proto/bytes.ts'
-import { checkIssuer, parseCertificate } from '../../proto/certificates.ts'
-import { MupibError } from '../../proto/errors.ts'
-import { genesisHash } from '../../proto/genesis.ts'
-import { randomSeed } from '../../proto/keys.ts'
-import { isName } from '../../proto/records.ts'
-import { naming } from '../bank/errors.ts'
-import { quoted } from '../shared/advice.ts'
-import { toMupibError } from '../shared/errors.ts'
-import { parseJsonFile, readBytes, readConfig, statOf, writeOnce } from '../shared/files.ts'
-import { Members } from '../shared/members.ts'
-import type { Json } from '../shared/output.ts'
-import { serviceNamed } from '../shared/services.ts'
-import { backupText, decryptBackup, fillStore, readBackup } from './backup.ts'
-import { isOpenEntry } from './entries.ts'
+import { naming } from '../../node/bank/errors.ts'
+import { serviceNamed } from '../../node/common/party/services.ts'
+import { toMupibError } from '../../node/common/runtime/errors.ts'
+import { parseJsonFile, readBytes, readConfig, statOf, writeOnce } from '../../node/common/runtime/files.ts'
+import { makeFolder } from '../../node/common/runtime/folders.ts'
+import type { Json } from '../../node/common/runtime/output.ts'
+import { openLevelDatabase } from '../../node/common/storage/level-database.ts'
+import { readGenesis } from '../../node/validator/config.ts'
+import { isOpenEntry } from '../../node/wallet/entries.ts'
 import {
   checkVacant,
   issueCommand,
@@ -28,10 +19,19 @@ import {
   takenError,
   uncertifiedKey,
   writeHome,
-} from './home.ts'
+} from '../../node/wallet/home.ts'
+import { backupText, decryptBackup, fillStore, readBackup } from '../../node/wallet/recovery/backup.ts'
+import { WalletStore } from '../../node/wallet/store.ts'
+import { Wallet, type WalletSettings } from '../../node/wallet/wallet.ts'
+import { bytesOfHex, toHex } from '../../proto/bytes.ts'
+import { checkIssuer, parseCertificate } from '../../proto/certificates.ts'
+import { randomSeed } from '../../proto/crypto/keys.ts'
+import { MupibError } from '../../proto/errors.ts'
+import { genesisHash } from '../../proto/genesis.ts'
+import { Members } from '../../proto/payment/members.ts'
+import { isName } from '../../proto/records.ts'
+import { quoted } from '../terminal/advice.ts'
 import { passphrasesToTry, readPassphrase } from './passphrase.ts'
-import { WalletStore } from './store.ts'
-import { Wallet, type WalletSettings } from './wallet.ts'
 
 /**
  * Pause between attempts to open a store that another command is using, in milliseconds, since nothing says when it

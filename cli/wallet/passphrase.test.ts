@@ -1,8 +1,8 @@
 import * as fs from 'node:fs'
 import * as path from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
-import { PartyWorld } from '../testing/party-world.ts'
-import { backupText, readBackup } from './backup.ts'
+import { PartyWorld } from '../../node/testing/parties/party-world.ts'
+import { backupText, readBackup } from '../../node/wallet/recovery/backup.ts'
 import { passphrasesToTry, readPassphrase } from './passphrase.ts'
 
 it('opens a backup with the same words however they are saved, also if a mark was part of its passphrase', async () => {

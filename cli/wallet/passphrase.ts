@@ -1,7 +1,8 @@
 // Reads the passphrase of a backup from a file. The passphrase is the file's text without its last line break.
+
+import { readBytes } from '../../node/common/runtime/files.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { decodeText } from '../../proto/text.ts'
-import { readBytes } from '../shared/files.ts'
 
 const fileBytesMax = 4_096
 

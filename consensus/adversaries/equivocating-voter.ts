@@ -1,6 +1,6 @@
 // Equivocating voter: tells different peers different things in one view, among them Nullify and Finalize together.
 import type { Ballot, Vote } from '../../proto/chain.ts'
-import { type Digest, zeroDigest } from '../../proto/hash.ts'
+import { type Digest, zeroDigest } from '../../proto/crypto/hash.ts'
 import type { Effect } from '../types.ts'
 import { type Wrap, withEffects } from './wrap.ts'
 

@@ -1,7 +1,7 @@
 // Flooder: takes part in the vote as it should, and floods its peers besides with messages that are well-formed and
 // rightly signed but of no use: repeated, old, of others, or its own for views that are long over or far ahead.
 import { type Ballot, leaderOf, type VoteKind } from '../../proto/chain.ts'
-import { zeroDigest } from '../../proto/hash.ts'
+import { zeroDigest } from '../../proto/crypto/hash.ts'
 import type { Effect, Input, Message } from '../types.ts'
 import { type Wrap, withEffects } from './wrap.ts'
 

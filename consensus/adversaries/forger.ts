@@ -1,7 +1,7 @@
 // Forger of certificates: too few signatures, signatures of other votes, of nobody, or one's own under several names.
 import { type Ballot, type QuorumCertificate, quorumOf, type Vote, type VoteKind } from '../../proto/chain.ts'
-import { zeroDigest } from '../../proto/hash.ts'
-import { signatureBytes } from '../../proto/keys.ts'
+import { zeroDigest } from '../../proto/crypto/hash.ts'
+import { signatureBytes } from '../../proto/crypto/keys.ts'
 import type { Effect } from '../types.ts'
 import { type Wrap, withEffects } from './wrap.ts'
 

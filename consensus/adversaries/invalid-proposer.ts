@@ -1,6 +1,6 @@
 // Proposer of invalid blocks: when it leads, its block breaks one of the rules that voters must check before they vote.
 import { type Block, createBlock, type Header, leaderOf, type Proposal } from '../../proto/chain.ts'
-import type { Digest } from '../../proto/hash.ts'
+import type { Digest } from '../../proto/crypto/hash.ts'
 import type { Effect } from '../types.ts'
 import { type Wrap, withEffects } from './wrap.ts'
 

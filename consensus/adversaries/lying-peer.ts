@@ -1,7 +1,7 @@
 // Lying peer: takes part in the vote as it should, but answers every question of those who fetch or catch up with
 // something else.
 import { createBlock } from '../../proto/chain.ts'
-import { zeroDigest } from '../../proto/hash.ts'
+import { zeroDigest } from '../../proto/crypto/hash.ts'
 import type { Answer } from '../machine.ts'
 import type { Random } from '../random.ts'
 import type { FinalBlock } from '../types.ts'

@@ -13,8 +13,8 @@ import {
   type Vote,
   verifyVote,
 } from '../../proto/chain.ts'
-import { digestOf, zeroDigest } from '../../proto/hash.ts'
-import { signingKeyFromSeed } from '../../proto/keys.ts'
+import { digestOf, zeroDigest } from '../../proto/crypto/hash.ts'
+import { signingKeyFromSeed } from '../../proto/crypto/keys.ts'
 import { limits } from '../../proto/limits.ts'
 import { Random } from '../random.ts'
 import type { CoreConfig, Effect, Message } from '../types.ts'

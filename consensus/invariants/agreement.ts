@@ -1,5 +1,5 @@
 // I1: no two honest nodes finalize different blocks at a height, and none goes back on what it finalized.
-import type { Digest } from '../../proto/hash.ts'
+import type { Digest } from '../../proto/crypto/hash.ts'
 import type { Invariant } from './invariant.ts'
 
 export function createAgreement(): Invariant {

@@ -1,6 +1,6 @@
 // What checkers see of a simulated network, and what a checker is. They look at what happened, never into a core.
 import type { Proposal, Vote } from '../../proto/chain.ts'
-import type { Digest } from '../../proto/hash.ts'
+import type { Digest } from '../../proto/crypto/hash.ts'
 import type { CoreEvent, Effect, FinalBlock } from '../types.ts'
 
 /** Something that an honest node did or that was done to it. */

@@ -1,7 +1,7 @@
 // A checker that cannot fail would make every pass worthless.
 import { describe, expect, test } from 'vitest'
 import type { Vote } from '../../proto/chain.ts'
-import { zeroDigest } from '../../proto/hash.ts'
+import { zeroDigest } from '../../proto/crypto/hash.ts'
 import { child, genesis, record, toyOutcome, vote as voteOf } from '../testing/lone.ts'
 import type { FinalBlock } from '../types.ts'
 import { createAgreement } from './agreement.ts'

@@ -1,6 +1,6 @@
 // I5: outcomes, and with them state roots, are equal at every height: those that were certified and those that each
 // node computed.
-import type { Digest } from '../../proto/hash.ts'
+import type { Digest } from '../../proto/crypto/hash.ts'
 import type { Invariant } from './invariant.ts'
 
 export function createOutcomes(): Invariant {

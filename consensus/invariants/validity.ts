@@ -1,5 +1,5 @@
 // I1, second part: every final block is one that rule 3 lets a validator vote for. Validators that all skip a check still agree.
-import type { Digest } from '../../proto/hash.ts'
+import type { Digest } from '../../proto/crypto/hash.ts'
 import type { FinalBlock } from '../types.ts'
 import type { Invariant } from './invariant.ts'
 

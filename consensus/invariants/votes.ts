@@ -2,7 +2,7 @@
 // its key signed. Conflicting: two different Notarize, two different Finalize, two proposals, or Nullify and
 // Finalize, in one view (rule 9). A node that rejoins may sign in no view in which its lost store did (rule 8d).
 import type { Vote } from '../../proto/chain.ts'
-import type { Digest } from '../../proto/hash.ts'
+import type { Digest } from '../../proto/crypto/hash.ts'
 import type { CoreEvent } from '../types.ts'
 import type { Invariant } from './invariant.ts'
 

@@ -9,7 +9,7 @@ import {
   type Vote,
   type VoteKind,
 } from '../../proto/chain.ts'
-import { type Digest, zeroDigest } from '../../proto/hash.ts'
+import { type Digest, zeroDigest } from '../../proto/crypto/hash.ts'
 import { type Core, createCore, step } from '../simplex.ts'
 import type { CoreConfig, CoreEvent, Effect, FinalBlock, Input, Restored, Timing } from '../types.ts'
 

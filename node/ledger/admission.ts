@@ -7,8 +7,8 @@
 // A5 Does not name the last record of its sequence: refused, like everything that follows a refused record.
 // A6 Breaks a rule of its own kind: refused.
 import { bytesOfHex } from '../../proto/bytes.ts'
+import { type Digest, zeroDigest } from '../../proto/crypto/hash.ts'
 import { assert } from '../../proto/errors.ts'
-import { type Digest, zeroDigest } from '../../proto/hash.ts'
 import {
   isUnnumbered,
   type LedgerRecord,

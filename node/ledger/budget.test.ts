@@ -1,14 +1,14 @@
 // Rules E8 and E9: how much one key can add to the ledger, and that its charge covers what stores really grow by.
 import { describe, expect, it } from 'vitest'
 import { createBlock } from '../../proto/chain.ts'
-import { type Digest, zeroDigest } from '../../proto/hash.ts'
+import { type Digest, zeroDigest } from '../../proto/crypto/hash.ts'
 import { limits } from '../../proto/limits.ts'
 import type { SignedRecord } from '../../proto/records.ts'
 import { recordLeafHash } from '../../proto/verdict.ts'
-import { finalBlockOperations, heldRecordOperations } from '../replica/chain-store.ts'
-import { createMemoryDatabase } from '../storage/memory-database.ts'
-import { createStateTree, emptyStateRoot } from '../storage/state-tree.ts'
+import { createMemoryDatabase } from '../common/storage/memory-database.ts'
+import { createStateTree, emptyStateRoot } from '../common/storage/state-tree.ts'
 import { alter, certificateOf, network, spend, startTime, World } from '../testing/ledger-state.ts'
+import { finalBlockOperations, heldRecordOperations } from '../validator/replica/chain-store.ts'
 import { budgetPause, budgetSpent } from './budget.ts'
 
 const dayMs = 86_400_000

@@ -5,7 +5,7 @@
 //    knows beforehand; a client's last block may exceed the budget.
 // E9 The budget of a dead certificate does not refill. Its records still get their refusals, but a revocation puts an
 //    end to them.
-import type { Digest } from '../../proto/hash.ts'
+import type { Digest } from '../../proto/crypto/hash.ts'
 import { countedBytes, type SignedRecord } from '../../proto/records.ts'
 import { recordCost } from './cost.ts'
 import type { Answer } from './leaves.ts'

@@ -1,6 +1,6 @@
 // Cost of executing valid tokens, in microseconds of CPU for each: `npx tsx node/ledger/execute.bench.ts [tokens]`,
 // by hand. State is in memory and has no root, so that only the rules are measured.
-import { type Digest, zeroDigest } from '../../proto/hash.ts'
+import { type Digest, zeroDigest } from '../../proto/crypto/hash.ts'
 import { decodeRecord, type SignedRecord } from '../../proto/records.ts'
 import { type HeldToken, spend, World } from '../testing/ledger-state.ts'
 import { MapDraft } from '../testing/map-draft.ts'

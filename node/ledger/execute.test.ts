@@ -1,7 +1,7 @@
 // Cases for the rules of admission.ts (A1-A6) and execute.ts (E1-E6), and for what the authority's records do.
 
 import { describe, expect, it, vi } from 'vitest'
-import { zeroDigest } from '../../proto/hash.ts'
+import { zeroDigest } from '../../proto/crypto/hash.ts'
 import { limits } from '../../proto/limits.ts'
 import { PackedPayments } from '../../proto/packed-payments.ts'
 import { type Publication, type RecordKind, type SignedRecord, shareSignature } from '../../proto/records.ts'

@@ -11,8 +11,9 @@
 // E7 If a block comes more than `quietMs` after its parent, the excess counts as an outage. The state holds the sum
 //    of all outages, and deadlines are extended by it, so nobody loses money because the ledger could not take a
 //    record in time. What a client may add over time is limited in budget.ts (E8, E9).
+
+import type { Digest } from '../../proto/crypto/hash.ts'
 import { defaultLimits } from '../../proto/genesis.ts'
-import type { Digest } from '../../proto/hash.ts'
 import { limits } from '../../proto/limits.ts'
 import {
   type ChannelClose,

@@ -1,7 +1,7 @@
 // Everything that `checkForm` refuses, one case each, and the layout of tokens that it requires.
 import { describe, expect, it } from 'vitest'
+import { zeroDigest } from '../../proto/crypto/hash.ts'
 import { MupibError } from '../../proto/errors.ts'
-import { zeroDigest } from '../../proto/hash.ts'
 import { limits } from '../../proto/limits.ts'
 import { type LedgerRecord, type Publication, type Return, type SignedRecord, signRecord } from '../../proto/records.ts'
 import { certificateOf, keyOf, network, spend, startTime, tokenValue, World } from '../testing/ledger-state.ts'

@@ -2,11 +2,11 @@
 // execution relies on it.
 import { Writer } from '../../proto/bytes.ts'
 import { termsFault } from '../../proto/channel/terms.ts'
+import { type Digest, sha256Hex } from '../../proto/crypto/hash.ts'
+import { publicKeyFault } from '../../proto/crypto/public-key.ts'
 import { MupibError } from '../../proto/errors.ts'
-import { type Digest, sha256Hex } from '../../proto/hash.ts'
 import { limits } from '../../proto/limits.ts'
 import type { PackedPayments } from '../../proto/packed-payments.ts'
-import { publicKeyFault } from '../../proto/public-key.ts'
 import {
   hasPayments,
   isName,
@@ -17,7 +17,7 @@ import {
   type SignedRecord,
 } from '../../proto/records.ts'
 import { groupBytes, type Payment, returnInformation, type TokenGroup, writeGroup } from '../../proto/token.ts'
-import type { SendersFault } from '../faults.ts'
+import type { SendersFault } from '../common/runtime/faults.ts'
 
 function fail(code: SendersFault, field: string, message: string, hint: string): never {
   throw new MupibError(code, message, { hint, field })

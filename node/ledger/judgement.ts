@@ -1,7 +1,7 @@
 // The tokens of one record in columns: their hashes and whether they were published, then their verdicts.
 import { bytesOfHex, copyWords, putLatin1, toHex, wordsOf } from '../../proto/bytes.ts'
-import { type Digest, domainPrefix } from '../../proto/hash.ts'
-import { sha256Each } from '../../proto/hash-lanes.ts'
+import { type Digest, domainPrefix } from '../../proto/crypto/hash.ts'
+import { sha256Each } from '../../proto/crypto/hash-lanes.ts'
 import { limits } from '../../proto/limits.ts'
 import type { PackedPayments } from '../../proto/packed-payments.ts'
 import { packedPayments, type Return, type SignedRecord, type TokenBlock } from '../../proto/records.ts'

@@ -1,9 +1,9 @@
 // Writes the leaves of payments straight from the columns of a judgement: the same bytes as
 // `encodeTransactionVerdict` in proto/verdict.ts, without an object for each token.
 import { copyWords, putHex, wordsOf } from '../../proto/bytes.ts'
-import { type Digest, domainPrefix } from '../../proto/hash.ts'
+import { type Digest, domainPrefix } from '../../proto/crypto/hash.ts'
+import { merkleRootOfLeaves } from '../../proto/crypto/merkle.ts'
 import { limits } from '../../proto/limits.ts'
-import { merkleRootOfLeaves } from '../../proto/merkle.ts'
 import type { TokenGroup } from '../../proto/token.ts'
 import type { FirstUse, Reason, Verdict } from '../../proto/verdict.ts'
 import { hashPayments, Judgement, type PresentedTokens, reasonCodes, useCodes, verdictOf } from './judgement.ts'

@@ -3,7 +3,7 @@
 
 import { expect, it } from 'vitest'
 import { toHex } from '../../proto/bytes.ts'
-import { merklePath, merkleRoot, rootFromPath } from '../../proto/merkle.ts'
+import { merklePath, merkleRoot, rootFromPath } from '../../proto/crypto/merkle.ts'
 import { encodeTransactionVerdict, recordLeafHash, transactionLeafHash } from '../../proto/verdict.ts'
 import { alter, inShort, keyOf, payloadOf, spend, World } from '../testing/ledger-state.ts'
 

@@ -1,8 +1,8 @@
 // The certified leaves of a block: one for each record, and below it one for each payment (encoded by
 // proto/verdict.ts).
 import { toHex } from '../../proto/bytes.ts'
-import { type Digest, zeroDigest } from '../../proto/hash.ts'
-import { merkleRoot } from '../../proto/merkle.ts'
+import { type Digest, zeroDigest } from '../../proto/crypto/hash.ts'
+import { merkleRoot } from '../../proto/crypto/merkle.ts'
 import type { LedgerRecord } from '../../proto/records.ts'
 import {
   type ChannelStatus,

@@ -2,7 +2,7 @@
 // records. A record of the authority takes effect at the next height, so a whole block is judged by one set of
 // members.
 import { bytesEqual } from '../../proto/bytes.ts'
-import type { Digest } from '../../proto/hash.ts'
+import type { Digest } from '../../proto/crypto/hash.ts'
 import { limits } from '../../proto/limits.ts'
 import type { CertificateFacts, Membership, Revocation, Role } from '../../proto/records.ts'
 import type { Refusal } from '../../proto/verdict.ts'

@@ -2,9 +2,9 @@
 // each was first used. A block reads each segment once and writes each changed one once.
 
 import { concatBytes, wordsOf } from '../../proto/bytes.ts'
+import type { Digest } from '../../proto/crypto/hash.ts'
+import { sha256 } from '../../proto/crypto/hash.ts'
 import { MupibError } from '../../proto/errors.ts'
-import type { Digest } from '../../proto/hash.ts'
-import { sha256 } from '../../proto/hash.ts'
 import type { Publication } from '../../proto/records.ts'
 import {
   getRow,

@@ -1,8 +1,8 @@
 // Questions about the ledger's state for HTTP, the command line and the mempool: a token's history, the members, the
 // last records of sequences.
 import { toHex } from '../../proto/bytes.ts'
-import type { Digest } from '../../proto/hash.ts'
-import { zeroDigest } from '../../proto/hash.ts'
+import type { Digest } from '../../proto/crypto/hash.ts'
+import { zeroDigest } from '../../proto/crypto/hash.ts'
 import type { RecordKind, SequenceHead, SignedRecord } from '../../proto/records.ts'
 import { sequenceOf, signingRoles } from './admission.ts'
 import { OpenPublication } from './publications.ts'

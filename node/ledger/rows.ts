@@ -2,9 +2,9 @@
 // duplicate checks nor repeated records need are not kept.
 import { bytesOfHex, concatBytes, Reader, toHex, Writer } from '../../proto/bytes.ts'
 import { type ChannelTerms, encodeTerms, readTerms } from '../../proto/channel/terms.ts'
+import type { Digest } from '../../proto/crypto/hash.ts'
+import { signatureBytes } from '../../proto/crypto/keys.ts'
 import { assert } from '../../proto/errors.ts'
-import type { Digest } from '../../proto/hash.ts'
-import { signatureBytes } from '../../proto/keys.ts'
 import { limits } from '../../proto/limits.ts'
 import {
   type CertificateFacts,

@@ -1,6 +1,6 @@
 // The port through which the ledger's rules see state. The storage below authenticates every value, so a missing row
 // is truly missing. What the rules write stays in a draft until its block is final.
-import type { Digest } from '../../proto/hash.ts'
+import type { Digest } from '../../proto/crypto/hash.ts'
 
 /** The state after some block. */
 export interface StateReader {

@@ -1,6 +1,6 @@
 // One case for each rule of verdicts.ts (V0-V8), by name.
 import { describe, expect, it } from 'vitest'
-import { digestOf } from '../../proto/hash.ts'
+import { digestOf } from '../../proto/crypto/hash.ts'
 import type { SignedRecord } from '../../proto/records.ts'
 import { groupDigest, returnInformation, signPayload, signToken } from '../../proto/token.ts'
 import {

@@ -19,7 +19,7 @@
 //    If all tokens are valid, nobody checks the holder's signature, because that would cost more than everything else
 //    together. It is checked if one of the tokens is presented again.
 import { bytesEqual, toHex } from '../../proto/bytes.ts'
-import type { Digest } from '../../proto/hash.ts'
+import type { Digest } from '../../proto/crypto/hash.ts'
 import { type TokenGroup, verifyPayload, verifyToken } from '../../proto/token.ts'
 import {
   hashPayments,

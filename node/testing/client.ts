@@ -5,6 +5,8 @@ import * as os from 'node:os'
 import * as path from 'node:path'
 import { bytesEqual, bytesOfHex, toHex } from '../../proto/bytes.ts'
 import { createBlock, encodeHeader, genesisBlock, outcomeOf, quorumOf } from '../../proto/chain.ts'
+import { type Digest, sha256Hex, zeroDigest } from '../../proto/crypto/hash.ts'
+import { merklePath } from '../../proto/crypto/merkle.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { encodeFinality } from '../../proto/finality.ts'
 import {
@@ -15,8 +17,6 @@ import {
   genesisToJson,
   memberByPeerId,
 } from '../../proto/genesis.ts'
-import { type Digest, sha256Hex, zeroDigest } from '../../proto/hash.ts'
-import { merklePath } from '../../proto/merkle.ts'
 import { decodeRecord, type RecordKind, type SignedRecord } from '../../proto/records.ts'
 import { certify, testGenesis } from '../../proto/testing/fixtures.ts'
 import { recordLeafHash } from '../../proto/verdict.ts'
@@ -28,12 +28,12 @@ import {
   type RecordAnswer,
   type ValidatorStatus,
 } from '../../proto/wire/client-messages.ts'
+import { createHost, type Host, type PeerRole, publicKeyFromPeerId } from '../common/p2p/host.ts'
+import { createSessionServer, type Session, type SessionServer } from '../common/p2p/sessions.ts'
 import { examine } from '../ledger/admission.ts'
 import { executeBlock } from '../ledger/execute.ts'
 import { initialState } from '../ledger/members.ts'
 import { headOf, sequenceOfSigner } from '../ledger/queries.ts'
-import { createHost, type Host, type PeerRole, publicKeyFromPeerId } from '../p2p/host.ts'
-import { createSessionServer, type Session, type SessionServer } from '../p2p/sessions.ts'
 import { MapDraft } from './map-draft.ts'
 
 /** Seed of `keyOf(name)` in proto/testing/fixtures.ts. */

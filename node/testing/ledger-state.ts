@@ -4,8 +4,8 @@
 import { bytesOfHex } from '../../proto/bytes.ts'
 import type { ChannelClaim } from '../../proto/channel/claims.ts'
 import type { ChannelTerms } from '../../proto/channel/terms.ts'
-import { type Digest, digestOf, sha256Hex, zeroDigest } from '../../proto/hash.ts'
-import { type SigningKey, signingKeyFromSeed } from '../../proto/keys.ts'
+import { type Digest, digestOf, sha256Hex, zeroDigest } from '../../proto/crypto/hash.ts'
+import { type SigningKey, signingKeyFromSeed } from '../../proto/crypto/keys.ts'
 import {
   type CertificateFacts,
   type ChannelClose,

@@ -1,18 +1,18 @@
 // A validator's ledger in memory for tests: executes blocks, finalizes them with real certificates and answers
 // fetches, without a network.
 import { type Block, createBlock, quorumOf } from '../../proto/chain.ts'
+import { type Digest, zeroDigest } from '../../proto/crypto/hash.ts'
 import { type Genesis, genesisHash } from '../../proto/genesis.ts'
-import { type Digest, zeroDigest } from '../../proto/hash.ts'
 import { type Publication, type SignedRecord, signRecord } from '../../proto/records.ts'
 import { certify, keyOf } from '../../proto/testing/fixtures.ts'
 import type { FetchRequest, FetchResponse } from '../../proto/wire/validator-messages.ts'
-import { type Home, readHome } from '../home.ts'
-import { Mempool } from '../mempool/mempool.ts'
-import { heldRecordOperations } from '../replica/chain-store.ts'
-import { type Commit, Executor } from '../replica/executor.ts'
-import { Proposer } from '../replica/proposer.ts'
-import { createMemoryDatabase, type MemoryDatabase } from '../storage/memory-database.ts'
-import { serve } from '../sync/server.ts'
+import { createMemoryDatabase, type MemoryDatabase } from '../common/storage/memory-database.ts'
+import { type Home, readHome } from '../validator/home.ts'
+import { Mempool } from '../validator/mempool/mempool.ts'
+import { heldRecordOperations } from '../validator/replica/chain-store.ts'
+import { type Commit, Executor } from '../validator/replica/executor.ts'
+import { Proposer } from '../validator/replica/proposer.ts'
+import { serve } from '../validator/sync/server.ts'
 
 export class TestLedger {
   readonly genesis: Genesis

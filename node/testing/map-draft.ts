@@ -1,6 +1,6 @@
 // State in memory, for tests and benchmarks. Stands in for the store behind the ledger's state port.
 import { toLatin1 } from '../../proto/bytes.ts'
-import { type Digest, sha256Hex } from '../../proto/hash.ts'
+import { type Digest, sha256Hex } from '../../proto/crypto/hash.ts'
 import type { StateDraft } from '../ledger/state.ts'
 
 /** Rows in a map, optionally on top of another state. The root is a plain hash over all rows in key order. */

@@ -5,6 +5,8 @@ import * as path from 'node:path'
 import { setImmediate } from 'node:timers/promises'
 import { bytesOfHex, toHex } from '../../proto/bytes.ts'
 import type { Certificate } from '../../proto/certificates.ts'
+import { type Digest, sha256Hex } from '../../proto/crypto/hash.ts'
+import { type SigningKey, signingKeyFromSeed } from '../../proto/crypto/keys.ts'
 import {
   createGenesis,
   defaultLimits,
@@ -14,14 +16,12 @@ import {
   genesisHash,
   genesisToJson,
 } from '../../proto/genesis.ts'
-import { type Digest, sha256Hex } from '../../proto/hash.ts'
 import { createRootCertificate, issueCertificate } from '../../proto/issuing.ts'
-import { type SigningKey, signingKeyFromSeed } from '../../proto/keys.ts'
-import { connectLedger, networkTagOf } from '../client/client.ts'
-import type { LedgerClient } from '../client/types.ts'
-import type { NodeEvent } from '../monitoring/http.ts'
-import { createHost, type Host, type PeerRole } from '../p2p/host.ts'
-import { type RunningValidator, startValidator } from '../validator.ts'
+import { connectLedger, networkTagOf } from '../common/ledger-client/client.ts'
+import type { LedgerClient } from '../common/ledger-client/types.ts'
+import { createHost, type Host, type PeerRole } from '../common/p2p/host.ts'
+import type { NodeEvent } from '../validator/monitoring/http.ts'
+import { type RunningValidator, startValidator } from '../validator/validator.ts'
 import { until } from './waiting.ts'
 
 const seedOf = (name: string): Uint8Array => bytesOfHex(sha256Hex(Buffer.from(name)))

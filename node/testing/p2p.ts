@@ -1,7 +1,7 @@
 // Hosts on loopback for the network's tests: keys from numbers, admission by a table that a test may change.
 
 import { onTestFinished } from 'vitest'
-import { signingKeyFromSeed } from '../../proto/keys.ts'
+import { signingKeyFromSeed } from '../../proto/crypto/keys.ts'
 import {
   createHost,
   type Host,
@@ -9,7 +9,7 @@ import {
   type NetworkEvent,
   type PeerRole,
   peerIdFromPublicKey,
-} from '../p2p/host.ts'
+} from '../common/p2p/host.ts'
 
 /** The Ed25519 seed with which a test's host number runs. */
 export function seedOf(number: number): Uint8Array {

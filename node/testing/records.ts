@@ -1,7 +1,7 @@
 // Valid and invalid records for tests of validators, as banks, auditors and the authority would sign them.
 import { bytesOfHex, toHex } from '../../proto/bytes.ts'
 import type { Certificate } from '../../proto/certificates.ts'
-import { type Digest, digestOf, zeroDigest } from '../../proto/hash.ts'
+import { type Digest, digestOf, zeroDigest } from '../../proto/crypto/hash.ts'
 import { issueCertificate } from '../../proto/issuing.ts'
 import {
   decodeRecord,

@@ -1,7 +1,7 @@
 // What the parties of a channel sign, and what a claim proves. Each has one encoding, pinned by hash.
 import { describe, expect, it } from 'vitest'
 import { toHex } from '../bytes.ts'
-import { sha256Hex } from '../hash.ts'
+import { sha256Hex } from '../crypto/hash.ts'
 import { limits } from '../limits.ts'
 import { createTestChannel, settleClaim } from '../testing/channel.ts'
 import { digestOfName, expectCanonical, expectNoPrefix, keyOf, start } from '../testing/fixtures.ts'

@@ -1,9 +1,9 @@
 // How a channel ends: who says so, after which payment, and what proves it. A claim is valid by its own signatures,
 // whoever submits it.
 import { bytesOfHex, Reader, Writer } from '../bytes.ts'
+import type { Digest } from '../crypto/hash.ts'
+import { type SignatureCheck, type SigningKey, sign, signatureBytes, verify } from '../crypto/keys.ts'
 import { MupibError } from '../errors.ts'
-import type { Digest } from '../hash.ts'
-import { type SignatureCheck, type SigningKey, sign, signatureBytes, verify } from '../keys.ts'
 import { limits } from '../limits.ts'
 import { paywordBytes } from './payword.ts'
 import type { ChannelTerms } from './terms.ts'

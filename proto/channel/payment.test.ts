@@ -1,8 +1,8 @@
 // Payments of a channel and the hash chain that carries their money: encodings, limits, and what each proves.
 import { describe, expect, it } from 'vitest'
 import { toHex } from '../bytes.ts'
-import { hashParts, sha256, sha256Hex, zeroDigest } from '../hash.ts'
-import { signingKeyFromSeed } from '../keys.ts'
+import { hashParts, sha256, sha256Hex, zeroDigest } from '../crypto/hash.ts'
+import { signingKeyFromSeed } from '../crypto/keys.ts'
 import { lockSuite } from '../locks/suites.ts'
 import {
   decodePayment,

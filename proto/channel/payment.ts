@@ -2,9 +2,9 @@
 // signature. Payment 0 moves no money; the first lock is checked against it. The locked signature is over
 // `lockedMessage`, by the channel's own key.
 import { bytesEqual, Reader, Writer } from '../bytes.ts'
+import { type Digest, hashParts } from '../crypto/hash.ts'
+import { type SignatureCheck, type SigningKey, sign, signatureBytes, verify } from '../crypto/keys.ts'
 import { MupibError } from '../errors.ts'
-import { type Digest, hashParts } from '../hash.ts'
-import { type SignatureCheck, type SigningKey, sign, signatureBytes, verify } from '../keys.ts'
 import { limits } from '../limits.ts'
 import type { LockKey, LockLink, SecretSignature } from '../locks/lock-suite.ts'
 import { lockSuite } from '../locks/suites.ts'

@@ -3,7 +3,7 @@
 // payments. The terms commit to H'(w_0), H'(w_1024), …, never to a w itself: w_1024 in the open would be worth 1,024
 // payments.
 import { bytesEqual, concatBytes, Writer } from '../bytes.ts'
-import { domainPrefix, hashParts, sha256Latin1 } from '../hash.ts'
+import { domainPrefix, hashParts, sha256Latin1 } from '../crypto/hash.ts'
 import { limits } from '../limits.ts'
 import type { ChannelTerms } from './terms.ts'
 

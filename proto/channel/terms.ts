@@ -1,9 +1,9 @@
 // What the parties to a channel agree on: client, vendor, and the bank that holds the money all sign it before the
 // first payment. The digest of the terms names the channel everywhere.
 import { bytesEqual, bytesOfHex, Reader, Writer } from '../bytes.ts'
+import { type Digest, digestOf } from '../crypto/hash.ts'
+import { type SignatureCheck, type SigningKey, sign, signatureBytes, verify } from '../crypto/keys.ts'
 import { MupibError } from '../errors.ts'
-import { type Digest, digestOf } from '../hash.ts'
-import { type SignatureCheck, type SigningKey, sign, signatureBytes, verify } from '../keys.ts'
 import { limits } from '../limits.ts'
 import { anchorCount, paywordBytes } from './payword.ts'
 

@@ -4,7 +4,7 @@
 import { mulAddUnsafe } from '@noble/curves/abstract/curve.js'
 import { bls12_381 } from '@noble/curves/bls12-381.js'
 import { bytesEqual, concatBytes, toHex, Writer } from '../bytes.ts'
-import { hashParts } from '../hash.ts'
+import { hashParts } from '../crypto/hash.ts'
 import { type LockedStep, type LockLink, type LockSuite, type LockVerifier, messageBytes } from './lock-suite.ts'
 
 // Signatures are in G2, hashed with the tag of RFC 9380's basic scheme. Each message is a digest from a domain of

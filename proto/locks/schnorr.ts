@@ -4,9 +4,9 @@
 // Every equation is multiplied by the cofactor 8 (as in RFC 8032 and ZIP 215).
 import { ed25519 } from '@noble/curves/ed25519.js'
 import { bytesEqual, concatBytes, toHex } from '../bytes.ts'
-import { type Domain, hashParts } from '../hash.ts'
-import { publicKeyFault } from '../public-key.ts'
-import { requireSodium, sodium } from '../sodium.ts'
+import { type Domain, hashParts } from '../crypto/hash.ts'
+import { publicKeyFault } from '../crypto/public-key.ts'
+import { requireSodium, sodium } from '../crypto/sodium.ts'
 import { type LockedStep, type LockLink, type LockSuite, type LockVerifier, messageBytes } from './lock-suite.ts'
 
 const Point = ed25519.Point

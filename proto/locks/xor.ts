@@ -1,9 +1,9 @@
 // The paper's suite: ℓk_i = σ_{i-1} ⊕ H(σ_i), here over Ed25519 and with H as long as a signature. A wrong lock is
 // noticed only at the end, when every earlier signature is lost. Kept for comparison.
 import { concatBytes } from '../bytes.ts'
-import { hashParts } from '../hash.ts'
-import { sign, signatureBytes, signingKeyFromSeed, verify } from '../keys.ts'
-import { publicKeyFault } from '../public-key.ts'
+import { hashParts } from '../crypto/hash.ts'
+import { sign, signatureBytes, signingKeyFromSeed, verify } from '../crypto/keys.ts'
+import { publicKeyFault } from '../crypto/public-key.ts'
 import type { LockSuite } from './lock-suite.ts'
 
 /** The paper's H, stretched to the 64 bytes of a signature. */

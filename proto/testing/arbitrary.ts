@@ -1,7 +1,7 @@
 // Building blocks of arbitrary values, for tests.
 import fc from 'fast-check'
 import { toHex } from '../bytes.ts'
-import type { Digest } from '../hash.ts'
+import type { Digest } from '../crypto/hash.ts'
 import { limits } from '../limits.ts'
 
 export const arbitraryBytes = (length: number): fc.Arbitrary<Uint8Array> =>

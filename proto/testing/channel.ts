@@ -11,8 +11,8 @@ import {
   channelKeyBytes,
   signChannel,
 } from '../channel/terms.ts'
-import { type Digest, sha256Hex } from '../hash.ts'
-import type { SigningKey } from '../keys.ts'
+import { type Digest, sha256Hex } from '../crypto/hash.ts'
+import type { SigningKey } from '../crypto/keys.ts'
 import { limits } from '../limits.ts'
 import { signRecord, unnumbered } from '../records.ts'
 import { type ChannelStatus, channelStates, settledBy } from '../verdict.ts'

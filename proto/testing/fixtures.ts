@@ -13,14 +13,14 @@ import {
   quorumOf,
   signVote,
 } from '../chain.ts'
+import { type Digest, sha256Hex, zeroDigest } from '../crypto/hash.ts'
+import { type SigningKey, signingKeyFromSeed } from '../crypto/keys.ts'
+import { merklePath, merkleRoot } from '../crypto/merkle.ts'
 import { MupibError } from '../errors.ts'
 import { encodeFinality } from '../finality.ts'
 import { createGenesis, type Genesis, type GenesisContent, type GenesisLimits, type GenesisTiming } from '../genesis.ts'
-import { type Digest, sha256Hex, zeroDigest } from '../hash.ts'
 import { historyLeaf } from '../history.ts'
 import { createRootCertificate, issueCertificate } from '../issuing.ts'
-import { type SigningKey, signingKeyFromSeed } from '../keys.ts'
-import { merklePath, merkleRoot } from '../merkle.ts'
 import { type LedgerRecord, type RecordKind, recordKinds, unnumbered } from '../records.ts'
 import type { Payment, TokenGroup } from '../token.ts'
 import {

@@ -2,7 +2,7 @@
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { concatBytes, toHex } from '../bytes.ts'
-import { sha256 } from '../hash.ts'
+import { sha256 } from '../crypto/hash.ts'
 import type { LockLink, LockSuite, LockVerifier, SecretSignature } from '../locks/lock-suite.ts'
 import { firstBadLock, openChain } from '../locks/suites.ts'
 

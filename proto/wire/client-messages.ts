@@ -1,8 +1,8 @@
 // What clients and validators send each other, as plain typed values. Decoding accepts exactly what encoding writes (strict.ts,
 // rules.ts) and throws `malformed` or `too_large`. Byte fields of a decoded value are views of the frame.
 import { bytesOfHex } from '../bytes.ts'
+import type { Digest } from '../crypto/hash.ts'
 import { type ErrorCode, errorCodes } from '../errors.ts'
-import type { Digest } from '../hash.ts'
 import { limits } from '../limits.ts'
 import { type RecordKind, recordKinds } from '../records.ts'
 import { checked, malformed, maybe, readDigest, readDigests, some, wide, writeDigests } from './fields.ts'

@@ -1,7 +1,7 @@
 // Turns the fields of protobufjs into plain values and back. Whatever is missing or wrong throws `malformed`.
 import { bytesOfHex, toHex } from '../bytes.ts'
+import type { Digest } from '../crypto/hash.ts'
 import { MupibError } from '../errors.ts'
-import type { Digest } from '../hash.ts'
 import { checkStrict, type MessageRule } from './strict.ts'
 
 /** A 64-bit number as protobufjs gives it: the rules have held it to 2^53 - 1. */

@@ -1,7 +1,7 @@
 // What validators send each other, as plain typed values. Decoding accepts exactly what encoding writes (strict.ts,
 // rules.ts) and throws `malformed` or `too_large`. Byte fields of a decoded value are views of the frame.
 import { bytesOfHex } from '../bytes.ts'
-import type { Digest } from '../hash.ts'
+import type { Digest } from '../crypto/hash.ts'
 import { limits } from '../limits.ts'
 import { checked, malformed, maybe, readDigest, readDigests, some, wide, writeDigests } from './fields.ts'
 import { mupib } from './generated/mupib.js'

@@ -1,7 +1,7 @@
 // Measures payments per second in one channel, from a wallet in this process to a vendor of a local network.
 import { payIn } from '../../cli/channel/paying.ts'
-import { WalletChannels } from '../../cli/channel/wallet-channels.ts'
-import { rounded } from '../../cli/shared/statistics.ts'
+import { rounded } from '../../cli/terminal/statistics.ts'
+import { WalletChannels } from '../../node/wallet/channels/wallet-channels.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { limits } from '../../proto/limits.ts'
 import { openMarket, openUser } from '../load/market.ts'

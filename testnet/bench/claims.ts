@@ -1,11 +1,11 @@
 // Measures how long a till's claims take if all of its channels end at once. Its limit on channels assumes 50 ms for each
-// (cli/vendor/channel-offers.ts).
+// (node/till/channels/channel-offers.ts).
 import { setTimeout as pause } from 'node:timers/promises'
 import { payIn } from '../../cli/channel/paying.ts'
-import { WalletChannels } from '../../cli/channel/wallet-channels.ts'
-import { rounded } from '../../cli/shared/statistics.ts'
+import { rounded } from '../../cli/terminal/statistics.ts'
+import { WalletChannels } from '../../node/wallet/channels/wallet-channels.ts'
+import type { Digest } from '../../proto/crypto/hash.ts'
 import { MupibError } from '../../proto/errors.ts'
-import type { Digest } from '../../proto/hash.ts'
 import { type Operator, openMarket, openUser, tillOperator } from '../load/market.ts'
 import { actorNamed } from '../network/folders.ts'
 import { onScratchNetwork, type Progress } from '../network/network.ts'

@@ -10,8 +10,8 @@ import { promisify } from 'node:util'
 import { MupibError } from '../../proto/errors.ts'
 import { inScratch } from '../shared/scratch.ts'
 import { holdsWithin, pause } from '../shared/waiting.ts'
-import { type Measured, measure } from './bench-network.ts'
-import { tokensPerBlock } from './block-load.ts'
+import { type Measured, measure } from './load/bench-network.ts'
+import { tokensPerBlock } from './load/block-load.ts'
 import type { Contender } from './throughput.ts'
 
 /** Bytes of a token block of this size in mupib; a transaction here has as many. */

@@ -1,4 +1,14 @@
 // A channel between its two ends in one process, by the same rules as over a stream, in which each party's calls are counted as they are made.
+
+import { channelLimits } from '../../node/common/channel/limits.ts'
+import { type ClientMessage, encodeMessage, type VendorMessage } from '../../node/common/channel/messages.ts'
+import {
+  newVendor,
+  stepVendor,
+  type VendorContext,
+  type VendorEvent,
+  type VendorState,
+} from '../../node/till/channels/vendor-rules.ts'
 import {
   type ClientContext,
   type ClientEffect,
@@ -8,16 +18,7 @@ import {
   noItem,
   startPayment,
   stepClient,
-} from '../../cli/channel/client-rules.ts'
-import { channelLimits } from '../../cli/channel/limits.ts'
-import { type ClientMessage, encodeMessage, type VendorMessage } from '../../cli/channel/messages.ts'
-import {
-  newVendor,
-  stepVendor,
-  type VendorContext,
-  type VendorEvent,
-  type VendorState,
-} from '../../cli/channel/vendor-rules.ts'
+} from '../../node/wallet/channels/client-rules.ts'
 import { linkOf, type Payment } from '../../proto/channel/payment.ts'
 import { type PaywordHashes, paywordHashes } from '../../proto/channel/payword.ts'
 import { PaywordChain } from '../../proto/channel/payword-chain.ts'
@@ -29,8 +30,8 @@ import {
   signChannel,
   verifyChannel,
 } from '../../proto/channel/terms.ts'
-import { sha256, zeroDigest } from '../../proto/hash.ts'
-import { type SignatureCheck, type SigningKey, signingKeyFromSeed, verify } from '../../proto/keys.ts'
+import { sha256, zeroDigest } from '../../proto/crypto/hash.ts'
+import { type SignatureCheck, type SigningKey, signingKeyFromSeed, verify } from '../../proto/crypto/keys.ts'
 import type { LockKey, LockSuite, LockVerifier } from '../../proto/locks/lock-suite.ts'
 import { lockSuite, openChain } from '../../proto/locks/suites.ts'
 

@@ -1,11 +1,11 @@
 // What the single operations cost on this machine: signatures, hashes, certificates.
 
-import { rounded } from '../../cli/shared/statistics.ts'
+import { rounded } from '../../cli/terminal/statistics.ts'
 import { putLatin1 } from '../../proto/bytes.ts'
-import { hashParts, sha256, sha256Latin1 } from '../../proto/hash.ts'
-import { sha256Each } from '../../proto/hash-lanes.ts'
-import { sign, signingKeyFromSeed, verify } from '../../proto/keys.ts'
-import { merkleRoot } from '../../proto/merkle.ts'
+import { hashParts, sha256, sha256Latin1 } from '../../proto/crypto/hash.ts'
+import { sha256Each } from '../../proto/crypto/hash-lanes.ts'
+import { sign, signingKeyFromSeed, verify } from '../../proto/crypto/keys.ts'
+import { merkleRoot } from '../../proto/crypto/merkle.ts'
 import { TokenHasher } from '../../proto/token.ts'
 import type { BenchRow } from './row.ts'
 

@@ -1,10 +1,10 @@
 // What a network is worth when one of its validators is dead for good: its rate before and after, and whether views still wait for the dead.
 
-import { rounded } from '../../cli/shared/statistics.ts'
+import { rounded } from '../../cli/terminal/statistics.ts'
 import { killActor } from '../network/control.ts'
 import type { Progress } from '../network/network.ts'
-import { onBenchNetwork } from './bench-network.ts'
-import { BlockLoad, tokensPerBlock } from './block-load.ts'
+import { onBenchNetwork } from './load/bench-network.ts'
+import { BlockLoad, tokensPerBlock } from './load/block-load.ts'
 import { readMetrics } from './metrics.ts'
 import type { BenchOptions, BenchRow } from './row.ts'
 import { blocksFor } from './throughput.ts'

@@ -1,8 +1,8 @@
 // How far to trust the simulator's clock: one experiment without faults in both engines, with more and more validators.
 import { availableParallelism } from 'node:os'
-import { percentile, rounded } from '../../cli/shared/statistics.ts'
+import { percentile, rounded } from '../../cli/terminal/statistics.ts'
 import { eventsOf } from '../experiments/checkers/inquiry.ts'
-import { manifestSchema } from '../experiments/manifest.ts'
+import { manifestSchema } from '../experiments/file/manifest.ts'
 import { realEngine } from '../experiments/real/engine.ts'
 import { simulatedEngine } from '../experiments/simulated-engine.ts'
 import type { Progress } from '../network/network.ts'

@@ -1,14 +1,14 @@
 // How long a verdict takes one record at a time and at a steady rate, and what an idle network costs.
 
 import { setMaxListeners } from 'node:events'
-import { unlessAborted } from '../../cli/shared/interrupt.ts'
-import { rounded } from '../../cli/shared/statistics.ts'
-import type { LedgerClient } from '../../node/client/types.ts'
+import { rounded } from '../../cli/terminal/statistics.ts'
+import type { LedgerClient } from '../../node/common/ledger-client/types.ts'
+import { unlessAborted } from '../../node/common/runtime/interrupt.ts'
 import { decodeRecord } from '../../proto/records.ts'
 import type { Progress } from '../network/network.ts'
 import { pause, whenPassed } from '../shared/waiting.ts'
-import { onBenchNetwork } from './bench-network.ts'
-import { assertAllValid, BlockLoad } from './block-load.ts'
+import { onBenchNetwork } from './load/bench-network.ts'
+import { assertAllValid, BlockLoad } from './load/block-load.ts'
 import { type BenchOptions, type BenchRow, latencyRows } from './row.ts'
 
 /** So many are prepared: one at a time, an idle network decides fewer. */

@@ -1,7 +1,7 @@
 // What a channel costs in each lock suite, phase by phase as in the second paper's table: setup, n payments, release. Both parties run here, one
 // after the other on one core, by the same rules as over a stream; stores, wire and ledger are left out (channel bench has the first two).
 import { setImmediate } from 'node:timers/promises'
-import { rounded } from '../../cli/shared/statistics.ts'
+import { rounded } from '../../cli/terminal/statistics.ts'
 import { type LockSuiteName, lockSuites } from '../../proto/channel/terms.ts'
 import type { Progress } from '../network/network.ts'
 import { sum } from '../shared/lists.ts'

@@ -1,5 +1,5 @@
 // Reads what a validator measures itself.
-import { getText } from '../../cli/shared/exchange.ts'
+import { getText } from '../../node/common/http/exchange.ts'
 
 /** Returns the samples of a validator's metrics by name with labels (Prometheus text format, version 0.0.4). */
 export async function readMetrics(http: string): Promise<ReadonlyMap<string, number>> {

@@ -1,12 +1,12 @@
 // This ledger and another in turns, so that a machine that becomes faster or slower favours neither.
 
-import { unlessAborted } from '../../cli/shared/interrupt.ts'
-import { percentile, rounded } from '../../cli/shared/statistics.ts'
+import { percentile, rounded } from '../../cli/terminal/statistics.ts'
+import { unlessAborted } from '../../node/common/runtime/interrupt.ts'
 import type { Progress } from '../network/network.ts'
 import { sum } from '../shared/lists.ts'
-import { type BenchNetwork, networkCpu, onBenchNetwork } from './bench-network.ts'
-import { BlockLoad, prepareBlocks, tokensPerBlock } from './block-load.ts'
 import { onCometbft, runCometbft } from './cometbft.ts'
+import { type BenchNetwork, networkCpu, onBenchNetwork } from './load/bench-network.ts'
+import { BlockLoad, prepareBlocks, tokensPerBlock } from './load/block-load.ts'
 import type { BenchOptions, BenchRow } from './row.ts'
 import { type Contender, fullLoad, measureThroughput, mebibytes, perMillion, type Throughput } from './throughput.ts'
 

@@ -1,5 +1,5 @@
 // Measures purchases through bank, auditor and vendors: the highest rate, and the latency at a quarter of it.
-import { rounded } from '../../cli/shared/statistics.ts'
+import { rounded } from '../../cli/terminal/statistics.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { type CustomerPlan, closeAll, openCustomers } from '../load/customers.ts'
 import { type Market, openMarket } from '../load/market.ts'
@@ -9,7 +9,7 @@ import type { Purchase } from '../load/trace/trace.ts'
 import { numbered, onScratchNetwork, type Progress, type RunningNetwork } from '../network/network.ts'
 import { sum } from '../shared/lists.ts'
 import { pause } from '../shared/waiting.ts'
-import { type Measured, measure } from './bench-network.ts'
+import { type Measured, measure } from './load/bench-network.ts'
 import { type BenchOptions, type BenchRow, latencyRows } from './row.ts'
 
 const users = 32

@@ -2,13 +2,13 @@
 import { expect, test } from 'vitest'
 import { seedOfName } from '../../node/testing/client.ts'
 import { TestLedger } from '../../node/testing/ledger.ts'
-import { zeroDigest } from '../../proto/hash.ts'
+import { zeroDigest } from '../../proto/crypto/hash.ts'
 import { decodeRecord, type Publication } from '../../proto/records.ts'
 import { testGenesis } from '../../proto/testing/fixtures.ts'
 import { decodeRecordVerdict } from '../../proto/verdict.ts'
-import { tokensPerBlock } from './block-load.ts'
 import { transactionBytes } from './cometbft.ts'
-import { prepareUser } from './prepared-user.ts'
+import { tokensPerBlock } from './load/block-load.ts'
+import { prepareUser } from './load/prepared-user.ts'
 
 const blocks = 32
 

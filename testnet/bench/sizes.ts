@@ -2,12 +2,12 @@
 
 import { readFileSync } from 'node:fs'
 import * as path from 'node:path'
-import { folderBytes } from '../../cli/shared/files.ts'
-import { unlessAborted } from '../../cli/shared/interrupt.ts'
-import { rounded } from '../../cli/shared/statistics.ts'
+import { rounded } from '../../cli/terminal/statistics.ts'
+import { folderBytes } from '../../node/common/runtime/files.ts'
+import { unlessAborted } from '../../node/common/runtime/interrupt.ts'
 import type { Progress } from '../network/network.ts'
-import { onBenchNetwork } from './bench-network.ts'
-import { BlockLoad, prepareBlocks, tokensPerBlock } from './block-load.ts'
+import { onBenchNetwork } from './load/bench-network.ts'
+import { BlockLoad, prepareBlocks, tokensPerBlock } from './load/block-load.ts'
 import type { BenchOptions, BenchRow } from './row.ts'
 
 /** So many tokens are decided, whatever the time: a store compacts what it has written. */

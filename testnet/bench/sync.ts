@@ -1,13 +1,14 @@
 // How fast a validator that was away catches up, next to the rate at which the others went on without it.
-import { getJson } from '../../cli/shared/exchange.ts'
-import { nodeEvents } from '../../cli/shared/node-events.ts'
-import { rounded } from '../../cli/shared/statistics.ts'
-import { deadline } from '../../node/deadline.ts'
+
+import { nodeEvents } from '../../cli/terminal/node-events.ts'
+import { rounded } from '../../cli/terminal/statistics.ts'
+import { getJson } from '../../node/common/http/exchange.ts'
+import { deadline } from '../../node/common/runtime/deadline.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { killActor, restartActor } from '../network/control.ts'
 import type { Progress } from '../network/network.ts'
-import { onBenchNetwork } from './bench-network.ts'
-import { BlockLoad, tokensPerBlock } from './block-load.ts'
+import { onBenchNetwork } from './load/bench-network.ts'
+import { BlockLoad, tokensPerBlock } from './load/block-load.ts'
 import type { BenchOptions, BenchRow } from './row.ts'
 import { blocksFor, fullLoad } from './throughput.ts'
 

@@ -1,10 +1,10 @@
 // How many tokens a network finalizes in a second: token blocks signed beforehand, many in flight, over many users.
 
-import { rounded } from '../../cli/shared/statistics.ts'
+import { rounded } from '../../cli/terminal/statistics.ts'
 import type { Progress } from '../network/network.ts'
 import { sum } from '../shared/lists.ts'
-import { type BenchNetwork, type Measured, onBenchNetwork } from './bench-network.ts'
-import { BlockLoad, prepareBlocks, tokensPerBlock } from './block-load.ts'
+import { type BenchNetwork, type Measured, onBenchNetwork } from './load/bench-network.ts'
+import { BlockLoad, prepareBlocks, tokensPerBlock } from './load/block-load.ts'
 import { type BenchOptions, type BenchRow, latencyRows } from './row.ts'
 
 export interface ThroughputOptions extends Pick<BenchOptions, 'seconds' | 'warmUp'> {

@@ -1,6 +1,6 @@
 // Runs an npm script of release 4c72fac as today's commands, and ends with the exit code that the script had.
 import { main } from '../../cli/main.ts'
-import { errorText, exitCodeOf, exitCodes } from '../../cli/shared/errors.ts'
+import { errorText, exitCodeOf, exitCodes } from '../../node/common/runtime/errors.ts'
 import { formerExitCode, type ScriptName, translate } from './scripts.ts'
 
 async function run(script: ScriptName, args: readonly string[]): Promise<number> {

@@ -1,6 +1,6 @@
 // Translates the npm scripts of release 4c72fac, with their arguments, into today's commands.
 import { parseArgs } from 'node:util'
-import { exitCodes } from '../../cli/shared/errors.ts'
+import { exitCodes } from '../../node/common/runtime/errors.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { consensusBugs } from '../search/consensus/bugs.ts'
 import { exhaustiveCases } from '../search/consensus/twins.ts'

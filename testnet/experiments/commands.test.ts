@@ -10,8 +10,8 @@ import type { HistoryEvent } from './history.ts'
 import type { ReplayReport } from './replay.ts'
 import type { ExperimentReport } from './report.ts'
 import type { SeedsReport } from './seeds.ts'
+import type { SweepReport } from './series/sweep.ts'
 import type { ListedExperiment } from './summary.ts'
-import type { SweepReport } from './sweep.ts'
 
 let home: string
 

@@ -1,28 +1,28 @@
 // The commands `experiment …`: what ships, one run, many seeds, a sweep, a run again. Exit code 0: pass, 1: fail, 4: nothing was shown.
 
 import * as path from 'node:path'
-import { exitCodes } from '../../cli/shared/errors.ts'
-import { writeAtomic } from '../../cli/shared/files.ts'
-import { interruptible } from '../../cli/shared/interrupt.ts'
-import { type Output, toJson } from '../../cli/shared/output.ts'
-import { outputFolder } from '../../cli/shared/output-paths.ts'
-import { type Command, wholeNumber } from '../../cli/shared/program.ts'
+import { outputFolder } from '../../cli/terminal/output-paths.ts'
+import { type Command, wholeNumber } from '../../cli/terminal/program.ts'
+import { exitCodes } from '../../node/common/runtime/errors.ts'
+import { writeAtomic } from '../../node/common/runtime/files.ts'
+import { interruptible } from '../../node/common/runtime/interrupt.ts'
+import { type Output, toJson } from '../../node/common/runtime/output.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { limits } from '../../proto/limits.ts'
 import { allReport } from './all.ts'
+import { type Problem, parseManifest, problemText } from './file/parse.ts'
+import { pathText } from './file/schema.ts'
+import { readSetting, type Setting } from './file/settings.ts'
 import { inFolder, workFolders } from './folder.ts'
 import { type Experiment, findExperiment, portableText, shippedExperiments } from './library.ts'
 import type { Measures, RunResult } from './measures.ts'
-import { type Problem, parseManifest, problemText } from './parse.ts'
 import type { PartResult, Wanted } from './real/endurance.ts'
 import { compared, readRecorded } from './replay.ts'
 import type { ExperimentReport } from './report.ts'
-import { pathText } from './schema.ts'
 import { seedsReport } from './seeds.ts'
-import { readSetting, type Setting } from './settings.ts'
+import { readSweep, type Sweep, sweepReport, sweepTrials, valueFolder } from './series/sweep.ts'
 import { allText, listed, listText, replayText, reportText, seedsText, sweepText } from './summary.ts'
 import type { EngineName } from './support.ts'
-import { readSweep, type Sweep, sweepReport, sweepTrials, valueFolder } from './sweep.ts'
 import { seedMax, seedsFrom, type Trial, trialOf } from './trial.ts'
 import type { TrialsOptions } from './trials.ts'
 
@@ -90,7 +90,7 @@ async function runSeries(experiment: Experiment, options: RunOptions, output: Ou
       // a simulation fails again in the same way, and then everything of it is kept
       const failed = 'firstFailure' in report && trials.find(trial => trial.seed === report.firstFailure?.seed)
       if (failed && engine === 'simulated') await runAlone(failed, folder, output, signal)
-      const { writeRuns } = await import('./runs-folder.ts')
+      const { writeRuns } = await import('./series/runs-folder.ts')
       const manifests = trials.filter(trial => trial.seed === seed).map(({ text, file }) => parseManifest(text, file))
       writeRuns(folder, manifests, report, results)
       return { report, folder }

@@ -2,9 +2,9 @@
 import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { dishonestClients, dishonestVendors } from '../load/dishonest/index.ts'
+import { actionNames, invariantIds } from './file/manifest.ts'
+import { parseManifest } from './file/parse.ts'
 import { shippedExperiments } from './library.ts'
-import { actionNames, invariantIds } from './manifest.ts'
-import { parseManifest } from './parse.ts'
 import { engineNames, givesFault } from './support.ts'
 
 const page = readFileSync(new URL('../../docs/experiments.md', import.meta.url), 'utf8')

@@ -1,6 +1,7 @@
 // What both engines are: they take an experiment and a seed, and give what was seen.
+
+import type { Manifest } from './file/manifest.ts'
 import type { Run } from './history.ts'
-import type { Manifest } from './manifest.ts'
 
 export interface EngineOptions {
   readonly seed: number

@@ -1,11 +1,11 @@
 // The folder that a run leaves: its report as JSON and as a page, what was seen of it, and the experiment as it was run.
 import { mkdirSync, rmSync } from 'node:fs'
 import * as path from 'node:path'
-import { removeIfEmpty, statOf, writeAtomic } from '../../cli/shared/files.ts'
-import { toJson } from '../../cli/shared/output.ts'
-import { checkFree } from '../../cli/shared/output-paths.ts'
+import { checkFree } from '../../cli/terminal/output-paths.ts'
+import { removeIfEmpty, statOf, writeAtomic } from '../../node/common/runtime/files.ts'
+import { toJson } from '../../node/common/runtime/output.ts'
 import { MupibError } from '../../proto/errors.ts'
-import type { AdversaryCode } from './adversaries.ts'
+import type { AdversaryCode } from './file/adversaries.ts'
 import type { HistoryEvent } from './history.ts'
 import type { ExperimentReport } from './report.ts'
 

@@ -2,7 +2,7 @@
 // reports look at this and at nothing else. Both engines write it; a file holds one event in each line.
 import type { ChannelState, SettledBy, Use, Verdict } from '../../proto/verdict.ts'
 import type { ClientBehaviour, VendorBehaviour } from '../load/dishonest/index.ts'
-import type { ActionName, InvariantId } from './manifest.ts'
+import type { ActionName, InvariantId } from './file/manifest.ts'
 
 /** Money in tokens' worth, as the books of bank, auditors and vendors and the wallets have it when everything has settled. */
 export interface MoneySeen {

@@ -2,12 +2,12 @@
 import { readdirSync } from 'node:fs'
 import * as path from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { readText, statOf } from '../../cli/shared/files.ts'
+import { readText, statOf } from '../../node/common/runtime/files.ts'
 import { MupibError } from '../../proto/errors.ts'
-import { currentName } from './aliases.ts'
-import type { Manifest } from './manifest.ts'
-import { nearest } from './nearest.ts'
-import { parseManifest } from './parse.ts'
+import { currentName } from './file/aliases.ts'
+import type { Manifest } from './file/manifest.ts'
+import { nearest } from './file/nearest.ts'
+import { parseManifest } from './file/parse.ts'
 
 /** An experiment with the text that it was read from. */
 export interface Experiment {

@@ -1,8 +1,8 @@
 // The report of a run, as JSON: what was done, what came of it, and how to do it again. The page is made from this and from nothing else.
 import type { Environment } from '../shared/environment.ts'
 import type { Recovery } from './checkers/healing.ts'
+import type { Manifest } from './file/manifest.ts'
 import type { Finding } from './history.ts'
-import type { Manifest } from './manifest.ts'
 
 export const reportFormat = 'mupib-experiment/1'
 

@@ -1,16 +1,17 @@
 // What the experiment commands print for people.
-import { type Column, pairs, table } from '../../cli/shared/output.ts'
-import { rounded } from '../../cli/shared/statistics.ts'
+
+import { rounded } from '../../cli/terminal/statistics.ts'
+import { type Column, pairs, table } from '../../node/common/runtime/output.ts'
 import type { AllReport } from './all.ts'
 import type { Experiment } from './library.ts'
 import type { Measures, RunsReport } from './measures.ts'
-import { type Quantities, quantities } from './quantities.ts'
 import type { ReplayReport } from './replay.ts'
 import { loadText, warningsOf } from './report/text.ts'
 import type { ExperimentReport, Percentiles } from './report.ts'
 import type { SeedsReport } from './seeds.ts'
+import { type Quantities, quantities } from './series/quantities.ts'
+import type { SweepReport } from './series/sweep.ts'
 import { type EngineName, engineNames, enginesFor, leftOutBy } from './support.ts'
-import type { SweepReport } from './sweep.ts'
 
 /** An experiment that ships, as `experiment list` shows it. */
 export interface ListedExperiment {

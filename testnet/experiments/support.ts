@@ -1,5 +1,5 @@
 // Which engine gives which fault. docs/experiments.md has the same as a table, with what each of them makes of it.
-import type { ActionName, Manifest } from './manifest.ts'
+import type { ActionName, Manifest } from './file/manifest.ts'
 
 export const engineNames = ['simulated', 'real'] as const
 export type EngineName = (typeof engineNames)[number]

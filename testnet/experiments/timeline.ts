@@ -1,7 +1,7 @@
 // How an experiment goes on the clock that starts with the first payment, by its file: how long it takes, and what is broken when.
 import type { ChartMark } from '../shared/chart.ts'
-import type { Fault, Manifest } from './manifest.ts'
-import { misbehaviourOf } from './misbehaviour.ts'
+import type { Fault, Manifest } from './file/manifest.ts'
+import { misbehaviourOf } from './file/misbehaviour.ts'
 import { stretchesOf } from './real/schedule.ts'
 
 export const plannedMs = ({ phases }: Manifest): number => phases.warmUp + phases.faults + phases.settle

@@ -1,10 +1,10 @@
 // One run of an experiment: what is run, with what seed, by which engine, and how somebody does the same again.
 import * as path from 'node:path'
-import { quoted } from '../../cli/shared/advice.ts'
+import { quoted } from '../../cli/terminal/advice.ts'
 import { MupibError } from '../../proto/errors.ts'
+import { pathText } from './file/schema.ts'
+import { type Setting, withSettings } from './file/settings.ts'
 import type { Experiment } from './library.ts'
-import { pathText } from './schema.ts'
-import { type Setting, withSettings } from './settings.ts'
 import type { EngineName } from './support.ts'
 
 export interface Trial {

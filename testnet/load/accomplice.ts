@@ -1,12 +1,12 @@
 // A vendor who works with the thief of an auditor's key. It brings the auditor approvals that the thief has signed, as a
 // till does after the loss of a store. It opens its account only after the revocation, so it must get nothing.
 import { randomBytes } from 'node:crypto'
-import { informationDigest } from '../../cli/shared/information.ts'
-import type { PresentedPayment } from '../../cli/shared/payment.ts'
-import { openWalletHome } from '../../cli/wallet/home.ts'
 import { createWallet } from '../../cli/wallet/operations.ts'
-import type { WalletHome } from '../../cli/wallet/wallet.ts'
+import { openWalletHome } from '../../node/wallet/home.ts'
+import type { WalletHome } from '../../node/wallet/wallet.ts'
 import { toHex } from '../../proto/bytes.ts'
+import { informationDigest } from '../../proto/payment/information.ts'
+import type { PresentedPayment } from '../../proto/payment/payment.ts'
 import { signStatement, statementToJson } from '../../proto/statements.ts'
 import { openAccounts } from '../network/accounts.ts'
 import type { NetworkFiles } from '../network/folders.ts'

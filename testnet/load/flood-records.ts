@@ -1,9 +1,10 @@
 // What a dishonest auditor signs to burden validators: blocks of tokens that no bank ever published.
-import { paymentDigest } from '../../cli/shared/payment.ts'
+
 import { layOutTokens } from '../../node/ledger/form.ts'
-import { zeroDigest } from '../../proto/hash.ts'
-import { randomSeed, type SigningKey, signatureBytes, signingKeyFromSeed } from '../../proto/keys.ts'
+import { zeroDigest } from '../../proto/crypto/hash.ts'
+import { randomSeed, type SigningKey, signatureBytes, signingKeyFromSeed } from '../../proto/crypto/keys.ts'
 import { limits } from '../../proto/limits.ts'
+import { paymentDigest } from '../../proto/payment/payment.ts'
 import { type SignedRecord, signRecord, type TokenBlock } from '../../proto/records.ts'
 import { signPayload } from '../../proto/token.ts'
 import type { NetworkFiles } from '../network/folders.ts'

@@ -3,13 +3,13 @@
 // others are submitted again after their answer. Every call and its result is reported. A call without an answer in time
 // counts as unknown and is repeated with the same bytes.
 import * as path from 'node:path'
-import { readJson, writeAtomic } from '../../cli/shared/files.ts'
-import { atMost } from '../../cli/shared/timers.ts'
-import type { VerifiedAnswer } from '../../node/client/types.ts'
+import type { VerifiedAnswer } from '../../node/common/ledger-client/types.ts'
+import { readJson, writeAtomic } from '../../node/common/runtime/files.ts'
+import { atMost } from '../../node/common/runtime/timers.ts'
 import type { LooseToken } from '../../node/ledger/form.ts'
 import { Writer } from '../../proto/bytes.ts'
+import { digestOf, sha256, zeroDigest } from '../../proto/crypto/hash.ts'
 import { MupibError } from '../../proto/errors.ts'
-import { digestOf, sha256, zeroDigest } from '../../proto/hash.ts'
 import type { SignedRecord } from '../../proto/records.ts'
 import type { CallResult, Seen, TokenSpent } from '../experiments/history.ts'
 import type { NetworkFiles } from '../network/folders.ts'

@@ -1,9 +1,9 @@
 // The purchases of an experiment: an open-loop load at the rate of its file, with the cheats that it names.
 
-import { rounded } from '../../cli/shared/statistics.ts'
-import { atMost } from '../../cli/shared/timers.ts'
+import { rounded } from '../../cli/terminal/statistics.ts'
+import { atMost } from '../../node/common/runtime/timers.ts'
+import type { Manifest } from '../experiments/file/manifest.ts'
 import type { Seen } from '../experiments/history.ts'
-import type { Manifest } from '../experiments/manifest.ts'
 import { SeededRandom } from '../shared/random.ts'
 import type { CheatingShopper } from './cheating-shopper.ts'
 import { type CustomerPlan, closeAll, openCustomers } from './customers.ts'

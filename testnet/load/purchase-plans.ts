@@ -1,5 +1,5 @@
 // Draws the purchases of an experiment from a seed, at the rate and with the cheats of its file.
-import type { Manifest } from '../experiments/manifest.ts'
+import type { Manifest } from '../experiments/file/manifest.ts'
 import { SeededRandom } from '../shared/random.ts'
 import type { CustomerPlan } from './customers.ts'
 import type { Behaviour, Purchase } from './trace/trace.ts'

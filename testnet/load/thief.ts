@@ -1,7 +1,7 @@
 // An admitted auditor that puts payments into its own blocks although they name another one, to be the first to use
 // their tokens. It sees them as soon as a wallet has signed them.
-import { zeroDigest } from '../../proto/hash.ts'
-import type { Manifest } from '../experiments/manifest.ts'
+import { zeroDigest } from '../../proto/crypto/hash.ts'
+import type { Manifest } from '../experiments/file/manifest.ts'
 import type { NetworkFiles } from '../network/folders.ts'
 import { SeededRandom } from '../shared/random.ts'
 import { pause } from '../shared/waiting.ts'

@@ -1,11 +1,11 @@
 // An honest user with a real wallet. Only the vendor may cheat in its purchases.
 
 import { dirname } from 'node:path'
-import { atMost } from '../../cli/shared/timers.ts'
-import { type Entry, isOpenEntry, type PaymentEntry, type Withdrawal } from '../../cli/wallet/entries.ts'
-import { openWalletHome } from '../../cli/wallet/home.ts'
 import { backUp } from '../../cli/wallet/operations.ts'
-import { type Recovered, Wallet, type WalletHome } from '../../cli/wallet/wallet.ts'
+import { atMost } from '../../node/common/runtime/timers.ts'
+import { type Entry, isOpenEntry, type PaymentEntry, type Withdrawal } from '../../node/wallet/entries.ts'
+import { openWalletHome } from '../../node/wallet/home.ts'
+import { type Recovered, Wallet, type WalletHome } from '../../node/wallet/wallet.ts'
 import { pause } from '../shared/waiting.ts'
 import { sellAgain } from './market.ts'
 import {

@@ -1,10 +1,10 @@
 // Accounts of a local network's parties at its banks, opened in the operators' names: for auditors with the money from which they pay vendors.
 
-import { openBankHome } from '../../cli/bank/home.ts'
-import { identityOf, readCertificateFile } from '../../cli/shared/actor-home.ts'
-import { ownService } from '../../cli/shared/http.ts'
-import { certificateToText } from '../../cli/shared/identity.ts'
-import { serviceNamed } from '../../cli/shared/services.ts'
+import { openBankHome } from '../../node/bank/home.ts'
+import { ownService } from '../../node/common/http/client.ts'
+import { certificateToText } from '../../node/common/http/identity.ts'
+import { identityOf, readCertificateFile } from '../../node/common/party/party-home.ts'
+import { serviceNamed } from '../../node/common/party/services.ts'
 import type { Actor, NetworkFiles } from './folders.ts'
 
 /** What an auditor starts with, in minor units: it pays vendors before the bank pays it. */

@@ -1,5 +1,5 @@
 // Acting on the processes of a network: stop, kill, pause, resume, restart. Each finds its process by what it runs and where.
-import { removeFile } from '../../cli/shared/files.ts'
+import { removeFile } from '../../node/common/runtime/files.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Actor, NetworkFiles } from './folders.ts'
 import {

@@ -1,9 +1,9 @@
 // The files of a local network: one directory with genesis and peers, and one folder per process with its config, keys, store and log.
 
 import * as path from 'node:path'
-import { readJson, statOf, writeAtomic } from '../../cli/shared/files.ts'
-import { toJson } from '../../cli/shared/output.ts'
 import { type AdversaryName, isAdversaryName } from '../../consensus/adversaries/index.ts'
+import { readJson, statOf, writeAtomic } from '../../node/common/runtime/files.ts'
+import { toJson } from '../../node/common/runtime/output.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { limits } from '../../proto/limits.ts'
 import { isName } from '../../proto/records.ts'

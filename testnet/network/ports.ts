@@ -1,7 +1,7 @@
 // Ports of a local network: reserved, or from a given base port on, and checked before anything starts.
 import * as path from 'node:path'
-import { readJson, statOf } from '../../cli/shared/files.ts'
-import type { RunInfo } from '../../cli/shared/run-file.ts'
+import { readJson, statOf } from '../../node/common/runtime/files.ts'
+import type { RunInfo } from '../../node/common/runtime/run-file.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { type Actor, editConfig, type NetworkFiles, peersFileBehindRelay, portsFileOf, writeJson } from './folders.ts'
 import { holdPort } from './hold-port.ts'

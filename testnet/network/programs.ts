@@ -1,6 +1,6 @@
 // What processes of a local network run beside the programs of its parties: the relay, validators that misbehave. Nobody types these.
 import { Option } from 'commander'
-import { type Command, wholeNumber } from '../../cli/shared/program.ts'
+import { type Command, wholeNumber } from '../../cli/terminal/program.ts'
 import { dishonestVendors } from '../load/dishonest/index.ts'
 import type { DishonestVendorOptions } from '../load/dishonest/run-vendor.ts'
 import type { AdversaryOptions } from './byzantine/custom.ts'

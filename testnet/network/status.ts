@@ -1,7 +1,7 @@
 // What the processes of a network say of themselves, the dead and the paused ones included.
 import { readStatus } from '../../cli/node/status.ts'
-import { getJson } from '../../cli/shared/exchange.ts'
-import { type RunInfo, readRunFile } from '../../cli/shared/run-file.ts'
+import { getJson } from '../../node/common/http/exchange.ts'
+import { type RunInfo, readRunFile } from '../../node/common/runtime/run-file.ts'
 import { faultsTolerated, leaderOf } from '../../proto/chain.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { type ClockShift, clockShiftOf } from './clock/clock.ts'

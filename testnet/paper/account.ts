@@ -1,7 +1,6 @@
 // One user's account at a simulated auditor: the auditor's own rules, trust and risk. The ledger is a rule of three lines: a token spent again is a
 // duplicate that is charged, every other one is valid, consumed unless its transaction is pending in a block that holds an invalid one.
 
-import { type BlockRisk, blockRisk } from '../../cli/auditor/risk.ts'
 import {
   createUserState,
   type Effect,
@@ -10,10 +9,11 @@ import {
   step,
   type UserEvent,
   type UserState,
-} from '../../cli/auditor/rules.ts'
-import { applyBlock, initialTrust, type TrustState } from '../../cli/auditor/trust.ts'
-import { zeroDigest } from '../../proto/hash.ts'
+} from '../../node/auditor/authorization/rules.ts'
+import { type BlockRisk, blockRisk } from '../../node/auditor/settlement/risk.ts'
+import { zeroDigest } from '../../proto/crypto/hash.ts'
 import type { TrustTerms } from '../../proto/records.ts'
+import { applyBlock, initialTrust, type TrustState } from '../../proto/trust/trust.ts'
 import type { TokenVerdict, TransactionVerdict } from '../../proto/verdict.ts'
 import { spentAgainCount } from '../load/trace/double-spend.ts'
 

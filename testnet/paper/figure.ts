@@ -1,5 +1,5 @@
 // Runs figures: every setting once, however many figures need it, then series, claims and picture of each.
-import { csv } from '../../cli/shared/csv.ts'
+import { csv } from '../../node/common/runtime/csv.ts'
 import { runOnCores } from '../shared/worker-pool.ts'
 import { type ClaimOutcome, type FigureSamples, type JudgedClaim, judge } from './claims.ts'
 import { earlyFigure, type Figure, type FigureName, figures } from './figures.ts'

@@ -1,5 +1,5 @@
 // The slotted simulation: in each slot users buy, then the ledger decides every block that waits, so that a verdict is there before the next slot.
-import { blockRisk } from '../../cli/auditor/risk.ts'
+import { blockRisk } from '../../node/auditor/settlement/risk.ts'
 import { Account, type AccountPurchase, type AccountRules, type DecidedBlock } from './account.ts'
 import { type DrawnPurchase, PurchaseDraws } from './purchases.ts'
 import type { RunResult, Setting } from './setting.ts'

@@ -1,11 +1,11 @@
 // Finds out which keys each config.json may have, by watching which ones its real reader looks up.
 import * as fs from 'node:fs'
 import * as path from 'node:path'
-import { openAuditorHome } from '../../cli/auditor/home.ts'
-import { openBankHome } from '../../cli/bank/home.ts'
-import { openVendorHome } from '../../cli/vendor/home.ts'
-import { openWalletHome } from '../../cli/wallet/home.ts'
-import { readValidatorConfig } from '../../node/config.ts'
+import { openAuditorHome } from '../../node/auditor/home.ts'
+import { openBankHome } from '../../node/bank/home.ts'
+import { openVendorHome } from '../../node/till/home.ts'
+import { readValidatorConfig } from '../../node/validator/config.ts'
+import { openWalletHome } from '../../node/wallet/home.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { NetworkFiles } from '../network/folders.ts'
 

@@ -3,7 +3,7 @@ import * as path from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { Option } from 'commander'
 import { describe, expect, it, onTestFinished } from 'vitest'
-import { Command } from '../../cli/shared/program.ts'
+import { Command } from '../../cli/terminal/program.ts'
 import { openScratch } from '../shared/scratch.ts'
 import { addTo, commandEntries, goneFrom, packageEntries } from './interfaces.ts'
 

@@ -1,7 +1,7 @@
 // `npm run release:network -- COMMIT-OR-CHECKOUT`: has a release make a network, and stores it in networks/.
 import * as fs from 'node:fs'
 import * as path from 'node:path'
-import { errorText, exitCodeOf } from '../../cli/shared/errors.ts'
+import { errorText, exitCodeOf } from '../../node/common/runtime/errors.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { inScratch } from '../shared/scratch.ts'
 import { CommandLine } from './command-line.ts'

@@ -2,7 +2,7 @@
 // over before most of its timeouts.
 import { Random } from '../../consensus/random.ts'
 import { faultsTolerated } from '../../proto/chain.ts'
-import type { Action, Fault, Manifest } from '../experiments/manifest.ts'
+import type { Action, Fault, Manifest } from '../experiments/file/manifest.ts'
 import { validatorNames } from '../network/folders.ts'
 import { isSlowRun, once } from './twists.ts'
 

@@ -2,9 +2,9 @@
 
 import { availableParallelism } from 'node:os'
 import { InvalidArgumentError, Option } from 'commander'
-import { timeIn } from '../../cli/shared/durations.ts'
-import { outputFile } from '../../cli/shared/output-paths.ts'
-import { type Command, wholeNumber } from '../../cli/shared/program.ts'
+import { timeIn } from '../../cli/terminal/durations.ts'
+import { outputFile } from '../../cli/terminal/output-paths.ts'
+import { type Command, wholeNumber } from '../../cli/terminal/program.ts'
 import { adversaryNames } from '../../consensus/adversaries/index.ts'
 import { checkOptions } from './options.ts'
 import type { SearchOptions, SeedRange } from './run.ts'

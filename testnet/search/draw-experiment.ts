@@ -2,7 +2,7 @@
 import { type AdversaryName, adversaryNames } from '../../consensus/adversaries/index.ts'
 import { Random } from '../../consensus/random.ts'
 import { faultsTolerated } from '../../proto/chain.ts'
-import { type Fault, type Manifest, manifestSchema } from '../experiments/manifest.ts'
+import { type Fault, type Manifest, manifestSchema } from '../experiments/file/manifest.ts'
 import { dishonestClients, dishonestVendors, lateVendors, type VendorBehaviour } from '../load/dishonest/index.ts'
 import { validatorNames } from '../network/folders.ts'
 import {

@@ -2,7 +2,7 @@
 // record, has no order refused, and soon wakes whatever has got stuck.
 import { Random } from '../../consensus/random.ts'
 import { limits } from '../../proto/limits.ts'
-import type { Fault, Manifest } from '../experiments/manifest.ts'
+import type { Fault, Manifest } from '../experiments/file/manifest.ts'
 import { clientLinksFrom } from './client-links.ts'
 import { isLossOfBank, isSlowRun } from './twists.ts'
 

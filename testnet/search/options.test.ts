@@ -1,6 +1,6 @@
 // Options of a search that would have no effect, or leave nothing to check, are refused before anything runs.
 import { expect, test } from 'vitest'
-import { Command } from '../../cli/shared/program.ts'
+import { Command } from '../../cli/terminal/program.ts'
 import { addSearchCommands } from './commands.ts'
 
 /** Parses a command line with the real options and checks, but runs no search. */

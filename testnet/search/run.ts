@@ -1,7 +1,7 @@
 // Runs a search as its options say, and reports what it found.
-import { exitCodes } from '../../cli/shared/errors.ts'
-import { interruptible } from '../../cli/shared/interrupt.ts'
-import { type Output, printable, table } from '../../cli/shared/output.ts'
+import { exitCodes } from '../../node/common/runtime/errors.ts'
+import { interruptible } from '../../node/common/runtime/interrupt.ts'
+import { type Output, printable, table } from '../../node/common/runtime/output.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { streamOnCores } from '../shared/worker-pool.ts'
 import { consensusBugs } from './consensus/bugs.ts'

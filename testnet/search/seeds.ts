@@ -1,10 +1,10 @@
 // Runs simulated schedules one after the other, of consensus alone or of the whole system: what `mupib search` has done on every core.
 import * as fs from 'node:fs'
-import { readJson } from '../../cli/shared/files.ts'
 import type { AdversaryName } from '../../consensus/adversaries/index.ts'
 import { Random } from '../../consensus/random.ts'
+import { readJson } from '../../node/common/runtime/files.ts'
 import { MupibError } from '../../proto/errors.ts'
-import { misbehaviourOf } from '../experiments/misbehaviour.ts'
+import { misbehaviourOf } from '../experiments/file/misbehaviour.ts'
 import { buildSimulated, loadSimulated } from '../simulated/build.ts'
 import { patchesOf, plant } from './bugs/change.ts'
 import { consensusBugs } from './consensus/bugs.ts'

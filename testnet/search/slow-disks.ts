@@ -1,7 +1,7 @@
 // Schedules in which much happens during one write. In the others a write takes less time than most messages, so a
 // second request hardly ever finds the first one decided and not yet stored. Also those in which wallets' writes fail.
 import { Random } from '../../consensus/random.ts'
-import type { Action, Fault, Manifest } from '../experiments/manifest.ts'
+import type { Action, Fault, Manifest } from '../experiments/file/manifest.ts'
 import { isSlowRun, once, withTwists } from './twists.ts'
 
 /** From this seed on, one party's disk is seconds slow, in place of all drawn faults. */

@@ -1,7 +1,7 @@
 // Schedules whose faults last for minutes. Other schedules are over before most timeouts of the programs run out, and
 // before their pauses have grown.
 import { Random } from '../../consensus/random.ts'
-import { type Fault, isLossOf, type Manifest } from '../experiments/manifest.ts'
+import { type Fault, isLossOf, type Manifest } from '../experiments/file/manifest.ts'
 import { isSlowRun } from './twists.ts'
 
 /** From this seed on, a schedule is that of a seed so much lower, in slow motion. */

@@ -1,6 +1,6 @@
 // Schedules in which banks and auditors run out of their daily budgets (E8), and their customers out of their shares.
 import { Random } from '../../consensus/random.ts'
-import type { Fault, Manifest } from '../experiments/manifest.ts'
+import type { Fault, Manifest } from '../experiments/file/manifest.ts'
 import { change } from './bugs/change.ts'
 import { isSlowRun } from './twists.ts'
 
@@ -8,7 +8,7 @@ import { isSlowRun } from './twists.ts'
 export const spentBudgetsFrom = 6_000_000
 
 /** Makes a budget's day last ten seconds. One that a run can spend would otherwise take hours to refill. */
-export const shortDays = ['node/ledger/budget.ts', 'cli/shared/ledger-shares.ts'].map(file =>
+export const shortDays = ['node/ledger/budget.ts', 'node/common/party/ledger-shares.ts'].map(file =>
   change(file, 'const dayMs = 86_400_000', 'const dayMs = 10_000'),
 )
 

@@ -1,6 +1,7 @@
 // What some seeds add to a drawn schedule: rarer troubles of parties, which need other times and rule out some faults.
-import { pauses } from '../../cli/vendor/retries.ts'
+
 import { Random } from '../../consensus/random.ts'
+import { pauses } from '../../node/till/retries.ts'
 import {
   type Action,
   auditorTricks,
@@ -11,7 +12,7 @@ import {
   type Manifest,
   type Trick,
   thiefLies,
-} from '../experiments/manifest.ts'
+} from '../experiments/file/manifest.ts'
 import { stretchesOf } from '../experiments/real/schedule.ts'
 
 /** What some seeds add to a schedule. Each draws from its own stream of numbers, and leaves out what earlier ones rule out. */

@@ -1,6 +1,6 @@
 // Schedules of the whole system: a seed draws an experiment, the programs run it in a simulated world, and every rule is checked.
 import type { EngineRun } from '../experiments/engine.ts'
-import type { Manifest } from '../experiments/manifest.ts'
+import type { Manifest } from '../experiments/file/manifest.ts'
 import { loadSimulated } from '../simulated/build.ts'
 import { type PlantedBug, patchesOf, plant } from './bugs/change.ts'
 import { checkWhole } from './checks/index.ts'

@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process'
 import * as fs from 'node:fs'
 import * as os from 'node:os'
 import * as path from 'node:path'
-import { moveAndRemove } from '../../cli/shared/own-folders.ts'
+import { moveAndRemove } from '../../node/common/runtime/own-folders.ts'
 import { killUnder } from '../network/control.ts'
 import { lockFolder, type Unlock, wasLocked } from '../network/folder-lock.ts'
 

@@ -4,7 +4,7 @@ import * as os from 'node:os'
 import { fileURLToPath } from 'node:url'
 import { inspect } from 'node:util'
 import { freshBuild, needsLoader } from '../../cli/built.js'
-import { unlessAborted } from '../../cli/shared/interrupt.ts'
+import { unlessAborted } from '../../node/common/runtime/interrupt.ts'
 import { MupibError } from '../../proto/errors.ts'
 
 const root = new URL('../..', import.meta.url)

@@ -101,9 +101,9 @@ describe('the simulated build', () => {
   })
 
   it('plants bugs, and refuses those that do not fit', async () => {
-    const file = 'node/p2p/backoff.ts'
+    const file = 'node/common/runtime/backoff.ts'
     const planted = [{ file, find: 'randomInt(2 ** 32) / 2 ** 32', replace: '7' }]
-    const { systemRandom } = await loadSimulated<typeof import('../../node/p2p/backoff.ts')>(file, planted)
+    const { systemRandom } = await loadSimulated<typeof import('../../node/common/runtime/backoff.ts')>(file, planted)
     expect(systemRandom()).toBe(7)
     await expect(buildSimulated(file, [{ file, find: 'not there', replace: '' }])).rejects.toThrow(
       'stands there 0 times',

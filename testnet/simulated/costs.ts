@@ -1,5 +1,5 @@
 // What computing costs in simulated worlds whose processors are counted.
-import { domainPrefix } from '../../proto/hash.ts'
+import { domainPrefix } from '../../proto/crypto/hash.ts'
 import { currentLife } from './scheduler.ts'
 
 /**

@@ -3,8 +3,8 @@
 import { createHash } from 'node:crypto'
 import type { Verdict } from '../../proto/verdict.ts'
 import type { EngineRun } from '../experiments/engine.ts'
+import { type Manifest, manifestSchema } from '../experiments/file/manifest.ts'
 import type { HistoryEvent, Run, Seen, TokenSpent } from '../experiments/history.ts'
-import { type Manifest, manifestSchema } from '../experiments/manifest.ts'
 import { SeededRandom } from '../shared/random.ts'
 
 const validators = ['v1', 'v2', 'v3', 'v4', 'v5', 'v6', 'v7']

@@ -1,12 +1,12 @@
 // What tests with real processes share: a network under load, waiting for what nodes tell of themselves, comparing their blocks.
 
-import { nodeEvents } from '../../cli/shared/node-events.ts'
-import { readRunFile } from '../../cli/shared/run-file.ts'
-import type { VerifiedAnswer } from '../../node/client/types.ts'
-import type { ListedBlock, NodeEvent } from '../../node/monitoring/http.ts'
+import { nodeEvents } from '../../cli/terminal/node-events.ts'
+import type { VerifiedAnswer } from '../../node/common/ledger-client/types.ts'
+import { readRunFile } from '../../node/common/runtime/run-file.ts'
+import type { ListedBlock, NodeEvent } from '../../node/validator/monitoring/http.ts'
 import { assert, MupibError } from '../../proto/errors.ts'
-import { type BenchNetwork, openBenchNetwork } from '../bench/bench-network.ts'
-import { BlockLoad } from '../bench/block-load.ts'
+import { type BenchNetwork, openBenchNetwork } from '../bench/load/bench-network.ts'
+import { BlockLoad } from '../bench/load/block-load.ts'
 import { restartActor } from '../network/control.ts'
 import { type Actor, actorNamed } from '../network/folders.ts'
 import type { UpOptions } from '../network/network.ts'

@@ -1,6 +1,6 @@
 // All blocks in one list, however many: only the rows that are seen exist, and their pages are asked for as they come into sight.
 import { useEffect, useRef, useState } from 'preact/hooks'
-import type { ListedBlock } from '../../../node/monitoring/http.ts'
+import type { ListedBlock } from '../../../node/validator/monitoring/http.ts'
 import type { Now } from '../api.ts'
 import { api } from './client.ts'
 import { Card, count, Hex, recordsText, time } from './parts.tsx'

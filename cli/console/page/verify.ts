@@ -1,16 +1,16 @@
 // Verifies in the browser what validators say, by the genesis file alone. All of them are asked: one that shows something else than what a quorum
 // certified is named.
 import { fromHex, toHex } from '../../../proto/bytes.ts'
+import type { Digest } from '../../../proto/crypto/hash.ts'
+import { type SignatureCheck, verify } from '../../../proto/crypto/keys.ts'
 import { MupibError } from '../../../proto/errors.ts'
+import type { VerifiedEvidence } from '../../../proto/evidence/claims.ts'
+import { parseEvidence } from '../../../proto/evidence/evidence-file.ts'
+import { verifyEvidence } from '../../../proto/evidence/verify.ts'
 import { type Genesis, genesisHash, parseGenesis, validatorKeys } from '../../../proto/genesis.ts'
-import type { Digest } from '../../../proto/hash.ts'
-import { type SignatureCheck, verify } from '../../../proto/keys.ts'
+import { Members } from '../../../proto/payment/members.ts'
 import { answerFromJson, type ProvedAnswer, type ProvedBlock, verifyAnswer, verifyBlock } from '../../../proto/proof.ts'
 import type { RecordVerdict } from '../../../proto/verdict.ts'
-import type { VerifiedEvidence } from '../../evidence/claims.ts'
-import { parseEvidence } from '../../evidence/evidence-file.ts'
-import { verifyEvidence } from '../../evidence/verify.ts'
-import { Members } from '../../shared/members.ts'
 import { api, Refusal } from './client.ts'
 
 /** What a validator made of a question. */

@@ -1,14 +1,11 @@
 // What each kind of evidence of 4c72fac consists of, and whom it convicts. That release called authorizations rulings.
+
+import { short } from '../../../node/common/runtime/output.ts'
 import { bytesEqual, toHex } from '../../../proto/bytes.ts'
 import type { Certificate } from '../../../proto/certificates.ts'
-import type { Digest } from '../../../proto/hash.ts'
-import type { JsonField } from '../../../proto/json.ts'
-import { fail } from '../../../proto/proof.ts'
-import { decodeStatement, isGivenUp, type Presentation, type SignedStatement } from '../../../proto/statements.ts'
-import { isoTime } from '../../../proto/time.ts'
-import { verifyToken } from '../../../proto/token.ts'
-import { bankTwoTokens } from '../../evidence/token-evidence.ts'
-import { twoProposals, twoVotes } from '../../evidence/validator-evidence.ts'
+import type { Digest } from '../../../proto/crypto/hash.ts'
+import { bankTwoTokens } from '../../../proto/evidence/token-evidence.ts'
+import { twoProposals, twoVotes } from '../../../proto/evidence/validator-evidence.ts'
 import {
   type Guilty,
   guiltyOf,
@@ -19,9 +16,13 @@ import {
   signerOf,
   userOf,
   type Verifier,
-} from '../../evidence/verifier.ts'
-import { short } from '../../shared/output.ts'
-import { groupFromJson } from '../../shared/payment.ts'
+} from '../../../proto/evidence/verifier.ts'
+import type { JsonField } from '../../../proto/json.ts'
+import { groupFromJson } from '../../../proto/payment/payment.ts'
+import { fail } from '../../../proto/proof.ts'
+import { decodeStatement, isGivenUp, type Presentation, type SignedStatement } from '../../../proto/statements.ts'
+import { isoTime } from '../../../proto/time.ts'
+import { verifyToken } from '../../../proto/token.ts'
 import {
   areConflicting,
   isBadLock,

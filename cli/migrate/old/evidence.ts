@@ -1,10 +1,11 @@
 // Evidence files of 4c72fac.
+
+import { certificateBytes } from '../../../node/common/http/identity.ts'
+import { createVerifier } from '../../../proto/evidence/verifier.ts'
 import { genesisHash } from '../../../proto/genesis.ts'
 import type { JsonField } from '../../../proto/json.ts'
 import { fail, proving } from '../../../proto/proof.ts'
-import { createVerifier } from '../../evidence/verifier.ts'
-import { certificateBytes } from '../../shared/identity.ts'
-import { readForm } from '../../verify/format.ts'
+import { readForm } from '../../../proto/verify/format.ts'
 import { claims, type Finding } from './claims.ts'
 import type { OldGenesis } from './genesis.ts'
 

@@ -1,14 +1,14 @@
 // A network's folder of 4c72fac. Parties are found by their configs, so folders gathered from several hosts may lie anywhere in it.
 import { readdirSync, statSync } from 'node:fs'
 import { basename, dirname, isAbsolute, join, relative, resolve, sep } from 'node:path'
-import { readIdentity } from '../../../node/config.ts'
+import { readCertificateFile } from '../../../node/common/party/party-home.ts'
+import { readJson, statOf } from '../../../node/common/runtime/files.ts'
+import type { Json } from '../../../node/common/runtime/output.ts'
+import { readIdentity } from '../../../node/validator/config.ts'
 import { toHex } from '../../../proto/bytes.ts'
 import type { Certificate } from '../../../proto/certificates.ts'
 import { MupibError } from '../../../proto/errors.ts'
-import { readCertificateFile } from '../../shared/actor-home.ts'
-import { readJson, statOf } from '../../shared/files.ts'
 import { isOldGenesisFile } from '../../shared/old-network.ts'
-import type { Json } from '../../shared/output.ts'
 import { type OldGenesis, readOldGenesis } from './genesis.ts'
 
 const pathFields = ['genesis', 'key', 'store', 'certificate', 'peers', 'services', 'runFile'] as const

@@ -1,10 +1,11 @@
 // The genesis file of 4c72fac. This folder reads what that release wrote, and is frozen: it never writes an old format,
 // and does not follow changes of today's. It calls today's code only where the fixture's tests would notice a change.
+
+import { readText } from '../../../node/common/runtime/files.ts'
 import { Writer } from '../../../proto/bytes.ts'
+import { type Digest, digestOf } from '../../../proto/crypto/hash.ts'
 import { defaultLimits, type Genesis, parseGenesis } from '../../../proto/genesis.ts'
-import { type Digest, digestOf } from '../../../proto/hash.ts'
 import { parseStrictJson } from '../../../proto/json.ts'
-import { readText } from '../../shared/files.ts'
 
 export interface OldGenesis {
   /** In today's form, with defaults for the three fields that the file lacks. */

@@ -1,13 +1,13 @@
 // Payments as evidence of 4c72fac holds them: with tokens, where the auditor's name was part of the information, and in
 // sessions, which were signed under other tags than today's channels.
 import { bytesEqual, bytesOfHex, concatBytes, Reader, Writer } from '../../../proto/bytes.ts'
-import { type Digest, digestOf, hashParts, sha256Hex } from '../../../proto/hash.ts'
+import { type Digest, digestOf, hashParts, sha256Hex } from '../../../proto/crypto/hash.ts'
+import { verifyUntagged } from '../../../proto/crypto/keys.ts'
+import { hashesOf, type Verifier } from '../../../proto/evidence/verifier.ts'
 import type { JsonField } from '../../../proto/json.ts'
-import { verifyUntagged } from '../../../proto/keys.ts'
 import { lockSuite } from '../../../proto/locks/suites.ts'
+import { type GivenBack, returnFromJson } from '../../../proto/payment/payment.ts'
 import { verifyPayload } from '../../../proto/token.ts'
-import { hashesOf, type Verifier } from '../../evidence/verifier.ts'
-import { type GivenBack, returnFromJson } from '../../shared/payment.ts'
 import { amountMax, entryAt } from './verdict.ts'
 
 export type Payment = GivenBack & { readonly information: Digest }

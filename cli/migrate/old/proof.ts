@@ -1,10 +1,10 @@
 // Proofs of 4c72fac. Merkle paths lead from a leaf to a block's outcome, and later headers from there to a finalization.
 import { bytesOfHex, toHex } from '../../../proto/bytes.ts'
 import { decodeHeader, decodeQuorumCertificate, headerDigest, verifyQuorumCertificate } from '../../../proto/chain.ts'
+import { digestOf } from '../../../proto/crypto/hash.ts'
+import { rootFromPath } from '../../../proto/crypto/merkle.ts'
 import { validatorKeys } from '../../../proto/genesis.ts'
-import { digestOf } from '../../../proto/hash.ts'
 import type { JsonField } from '../../../proto/json.ts'
-import { rootFromPath } from '../../../proto/merkle.ts'
 import { fail, proving } from '../../../proto/proof.ts'
 import { recordLeafHash, transactionLeafHash } from '../../../proto/verdict.ts'
 import type { OldGenesis } from './genesis.ts'

@@ -1,7 +1,7 @@
 // The leaves in which the ledger of 4c72fac certified its answers to records and payments. It called channels sessions.
 import { Reader, toHex } from '../../../proto/bytes.ts'
+import type { Digest } from '../../../proto/crypto/hash.ts'
 import { MupibError } from '../../../proto/errors.ts'
-import type { Digest } from '../../../proto/hash.ts'
 
 export const amountMax = 2n ** 63n - 1n
 

@@ -1,13 +1,14 @@
 // `verify` for files of 4c72fac. Results have the fields and words that the release gave them.
+
+import { parseJsonFile, readBytes } from '../../../node/common/runtime/files.ts'
+import { digestOf } from '../../../proto/crypto/hash.ts'
 import { MupibError } from '../../../proto/errors.ts'
-import { digestOf } from '../../../proto/hash.ts'
 import { type JsonField, parseStrictJson } from '../../../proto/json.ts'
 import { fail } from '../../../proto/proof.ts'
 import { decodeText } from '../../../proto/text.ts'
 import { isoTime } from '../../../proto/time.ts'
-import { explain } from '../../auditor/trust.ts'
-import { parseJsonFile, readBytes } from '../../shared/files.ts'
-import type { Verified } from '../../verify/format.ts'
+import { explain } from '../../../proto/trust/trust.ts'
+import type { Verified } from '../../../proto/verify/format.ts'
 import { verifyEvidence } from './evidence.ts'
 import { memberName, type OldGenesis, readOldGenesis } from './genesis.ts'
 import { proofBytes, readProof, verifyProof } from './proof.ts'

@@ -1,6 +1,6 @@
 // I12: memory, descriptors and queues stay bounded while somebody floods. What a node may take on top of what it had when the flood began follows
 // from its own limits, each of which bounds one thing that a client or a stranger can make it hold.
-import { networkLimits } from '../../../node/p2p/limits.ts'
+import { networkLimits } from '../../../node/common/p2p/limits.ts'
 import { limits } from '../../../proto/limits.ts'
 import type { Checker } from '../history.ts'
 import { counted, type EventOf, Inquiry } from './inquiry.ts'

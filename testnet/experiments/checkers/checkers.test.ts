@@ -2,8 +2,8 @@
 import { describe, expect, test } from 'vitest'
 import { MupibError } from '../../../proto/errors.ts'
 import { plausibleRun } from '../../testing/experiments.ts'
+import type { InvariantId } from '../file/manifest.ts'
 import type { HistoryEvent, Run, Seen } from '../history.ts'
-import type { InvariantId } from '../manifest.ts'
 import { check } from './index.ts'
 import { sameTrace } from './trace.ts'
 

@@ -1,8 +1,8 @@
 // I9: after healing, with a quorum up, the next verdict comes within (dead leaders in a row + 2) view timeouts, as long as they were then, and the
 // longest pause between two dials, and every sound node has caught up at the end.
 import { faultsTolerated } from '../../../proto/chain.ts'
+import type { ActionName } from '../file/manifest.ts'
 import type { Checker, Run } from '../history.ts'
-import type { ActionName } from '../manifest.ts'
 import { counted, endOf, eventsOf, firstFinals, honestOf, Inquiry, phaseAt, soundOf } from './inquiry.ts'
 
 /** How a run came back after its faults, or one of them; in milliseconds. */

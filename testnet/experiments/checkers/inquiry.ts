@@ -1,6 +1,7 @@
 // What checkers have in common: counting what they look at, keeping the first few things that are wrong, and putting a finding together.
+
+import type { InvariantId } from '../file/manifest.ts'
 import type { Finding, HistoryEvent, Run, Seen } from '../history.ts'
-import type { InvariantId } from '../manifest.ts'
 
 /** So many violations are told in full; the rest are counted. */
 const evidenceMax = 5

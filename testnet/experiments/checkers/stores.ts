@@ -1,6 +1,7 @@
 // I4 and I5: what honest nodes hold. A node that crashed equals one that did not, to the byte, and state roots are equal at every height.
+
+import type { ActionName } from '../file/manifest.ts'
 import type { Checker, Run } from '../history.ts'
-import type { ActionName } from '../manifest.ts'
 import { brief, counted, type EventOf, eventsOf, honestOf, Inquiry, soundOf } from './inquiry.ts'
 
 /** What ends a process without its knowing. */

@@ -1,9 +1,9 @@
 // The money of a run when everything has settled: tokens by what became of them, and the accounts of bank, auditors and vendors against each other.
 
-import { checkOf, nothingUnsold, sumOf } from '../../../cli/auditor/audit.ts'
-import type { BooksJson } from '../../../cli/bank/json.ts'
-import { atMost } from '../../../cli/shared/timers.ts'
-import { eventOf } from '../../../cli/wallet/rules.ts'
+import { checkOf, nothingUnsold, sumOf } from '../../../node/auditor/reports/audit.ts'
+import type { BooksJson } from '../../../node/bank/api/json.ts'
+import { atMost } from '../../../node/common/runtime/timers.ts'
+import { eventOf } from '../../../node/wallet/rules.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import { type AuditorAnswer, blocksAt, type Market, type Operator, reconcile, statementAt } from '../../load/market.ts'
 import type { PurchaseLoad } from '../../load/purchase-load.ts'

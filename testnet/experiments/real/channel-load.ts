@@ -1,8 +1,8 @@
 // The channels of a real run: a till and clients as processes of their own, beside the network.
 
-import { withStore } from '../../../cli/bank/books.ts'
-import { openBankHome } from '../../../cli/bank/home.ts'
-import type { Digest } from '../../../proto/hash.ts'
+import { withStore } from '../../../node/bank/accounts/books.ts'
+import { openBankHome } from '../../../node/bank/home.ts'
+import type { Digest } from '../../../proto/crypto/hash.ts'
 import { booksAt, booksIn, type ChannelBooks, readChannelBooks } from '../../load/channels/book.ts'
 import { type SeenLine, seenFileOf } from '../../load/channels/client-process.ts'
 import {

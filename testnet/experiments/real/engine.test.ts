@@ -7,7 +7,7 @@ import { MupibError } from '../../../proto/errors.ts'
 import { processesUnder } from '../../network/process-table.ts'
 import { failureLimitMs } from '../../testing/networks.ts'
 import { check } from '../checkers/index.ts'
-import { manifestSchema } from '../manifest.ts'
+import { manifestSchema } from '../file/manifest.ts'
 import { realEngine } from './engine.ts'
 
 let home: string

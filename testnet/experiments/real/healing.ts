@@ -1,11 +1,11 @@
 // Bringing a process back whatever was done to it: continued, started, and where its store is damaged or lacks votes, emptied and let rejoin.
 
 import { join } from 'node:path'
-import { readConfig } from '../../../cli/shared/files.ts'
+import { readConfig } from '../../../node/common/runtime/files.ts'
 import { againMs, unlessBug } from '../../load/shopper.ts'
 import { openAccounts } from '../../network/accounts.ts'
 import { pause } from '../../shared/waiting.ts'
-import { banksLeftOut, lastStatementIn } from '../manifest.ts'
+import { banksLeftOut, lastStatementIn } from '../file/manifest.ts'
 import { damageCodes } from './damage.ts'
 import type { FaultContext } from './faults/fault.ts'
 

@@ -1,8 +1,8 @@
 // Watches a run from outside: what validators make final, their state and size, their accusations. It asks again and again; nobody waits on it.
 import { setMaxListeners } from 'node:events'
 import * as fs from 'node:fs'
-import { nodeEvents } from '../../../cli/shared/node-events.ts'
-import type { ListedBlock } from '../../../node/monitoring/http.ts'
+import { nodeEvents } from '../../../cli/terminal/node-events.ts'
+import type { ListedBlock } from '../../../node/validator/monitoring/http.ts'
 import { pause } from '../../shared/waiting.ts'
 import type { Field, NodeStatus } from './field.ts'
 import type { Recorder } from './recorder.ts'

@@ -2,7 +2,7 @@
 
 import { validatorNames } from '../../network/folders.ts'
 import type { SeededRandom } from '../../shared/random.ts'
-import type { Action, Fault } from '../manifest.ts'
+import type { Action, Fault } from '../file/manifest.ts'
 
 /** How long a fault lasts, and how long nothing is wrong after it, in milliseconds. */
 const lastsMs = { least: 1_000, most: 8_000 }

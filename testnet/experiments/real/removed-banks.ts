@@ -1,13 +1,14 @@
 // What a removed bank has paid. Its store tells the checks, and also operators who get no last statement.
-import { type AuditPage, type SettledRow, wholeAudit } from '../../../cli/auditor/audit.ts'
-import type { FrozenTransfer } from '../../../cli/auditor/frozen-transfers.ts'
-import type { WoundUp } from '../../../cli/auditor/winding-up.ts'
-import { withStore } from '../../../cli/bank/books.ts'
-import { openBankHome } from '../../../cli/bank/home.ts'
+
 import { writeLastStatement } from '../../../cli/bank/last-statement.ts'
+import type { WoundUp } from '../../../node/auditor/recovery/bank-wind-up.ts'
+import type { FrozenTransfer } from '../../../node/auditor/recovery/frozen-transfers.ts'
+import { type AuditPage, type SettledRow, wholeAudit } from '../../../node/auditor/reports/audit.ts'
+import { withStore } from '../../../node/bank/accounts/books.ts'
+import { openBankHome } from '../../../node/bank/home.ts'
 import { type Market, type Operator, statementAt } from '../../load/market.ts'
+import { lastStatementIn, type Manifest } from '../file/manifest.ts'
 import type { MoneySeen } from '../history.ts'
-import { lastStatementIn, type Manifest } from '../manifest.ts'
 import type { Field } from './field.ts'
 
 export interface RemovedBank {

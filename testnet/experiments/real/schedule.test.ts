@@ -1,7 +1,7 @@
 // When faults begin and end.
 import { expect, test } from 'vitest'
-import type { Fault } from '../manifest.ts'
-import { parseManifest } from '../parse.ts'
+import type { Fault } from '../file/manifest.ts'
+import { parseManifest } from '../file/parse.ts'
 import { stretchesOf } from './schedule.ts'
 
 const kill = (more: Partial<Fault>): Fault =>

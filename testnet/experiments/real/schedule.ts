@@ -1,5 +1,5 @@
 // When each fault begins and ends: the fault phase of an experiment laid out on one clock.
-import type { ActionName, Fault } from '../manifest.ts'
+import type { ActionName, Fault } from '../file/manifest.ts'
 
 /** One stretch of a fault, in milliseconds since the fault phase began. */
 export interface Stretch {

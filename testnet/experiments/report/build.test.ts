@@ -2,8 +2,8 @@
 import { describe, expect, test } from 'vitest'
 import { plausibleManifest, plausibleRun } from '../../testing/experiments.ts'
 import type { EngineRun } from '../engine.ts'
+import type { Manifest } from '../file/manifest.ts'
 import type { HistoryEvent } from '../history.ts'
-import type { Manifest } from '../manifest.ts'
 import { buildReport } from './build.ts'
 import { warningsOf } from './text.ts'
 

@@ -6,8 +6,8 @@ import { check } from '../checkers/index.ts'
 import { type EventOf, endOf, eventsOf, phaseAt, unexcusedIn } from '../checkers/inquiry.ts'
 import { sameTrace } from '../checkers/trace.ts'
 import type { EngineRun } from '../engine.ts'
+import type { Manifest } from '../file/manifest.ts'
 import type { Finding, Run } from '../history.ts'
-import type { Manifest } from '../manifest.ts'
 import {
   type Expectation,
   type ExperimentReport,

@@ -1,10 +1,10 @@
 // `testnet report`: a page of what a network that runs (or ran) has done so far.
 
 import * as path from 'node:path'
-import { quoted } from '../../../cli/shared/advice.ts'
-import { pairs } from '../../../cli/shared/output.ts'
-import { outputFile, writeOutput } from '../../../cli/shared/output-paths.ts'
-import type { Command } from '../../../cli/shared/program.ts'
+import { quoted } from '../../../cli/terminal/advice.ts'
+import { outputFile, writeOutput } from '../../../cli/terminal/output-paths.ts'
+import type { Command } from '../../../cli/terminal/program.ts'
+import { pairs } from '../../../node/common/runtime/output.ts'
 import { openNetwork } from '../../network/folders.ts'
 import { sum } from '../../shared/lists.ts'
 

@@ -3,8 +3,8 @@
 import { sum } from '../../shared/lists.ts'
 import { decisionTimes, type Recovery, verdictBoundMs } from '../checkers/healing.ts'
 import { endOf, eventsOf, phaseAt } from '../checkers/inquiry.ts'
+import type { Manifest } from '../file/manifest.ts'
 import type { Run } from '../history.ts'
-import type { Manifest } from '../manifest.ts'
 import type { Expectation } from '../report.ts'
 import { deliveries, loadFinals } from './series.ts'
 

@@ -1,6 +1,6 @@
 // A lane for each validator of a report: what it did when, what was done to it, and how far it came.
 import * as Plot from '@observablehq/plot'
-import { misbehaviourOf } from '../misbehaviour.ts'
+import { misbehaviourOf } from '../file/misbehaviour.ts'
 import type { ExperimentReport, ReportedNode } from '../report.ts'
 import { givenFaults, phaseEdges, pictured, seconds } from './frame.ts'
 import { roleText, timeText } from './text.ts'

@@ -1,8 +1,8 @@
 // What became of validators and of faults over time, as a report has it.
 import { mendedOf } from '../checkers/healing.ts'
 import { type EventOf, endOf, eventsOf, phaseAt } from '../checkers/inquiry.ts'
+import type { Manifest } from '../file/manifest.ts'
 import type { Run } from '../history.ts'
-import type { Manifest } from '../manifest.ts'
 import type { ReportedFault, ReportedNode } from '../report.ts'
 
 /** So many points of a node's heights are kept. */

@@ -2,7 +2,7 @@
 import { escapeText } from '../../shared/drawing.ts'
 import { environmentText } from '../../shared/environment.ts'
 import { groupBy, sum } from '../../shared/lists.ts'
-import { misbehaviourText } from '../misbehaviour.ts'
+import { misbehaviourText } from '../file/misbehaviour.ts'
 import type { ExperimentReport, Percentiles, ReportedFault } from '../report.ts'
 import { amountText, countText, digestText, loadText, roleText, timeText, warningsOf } from './text.ts'
 

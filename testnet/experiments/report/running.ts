@@ -2,19 +2,19 @@
 
 import * as path from 'node:path'
 import * as z from 'zod'
-import { readPage } from '../../../cli/shared/http.ts'
-import { isDigest } from '../../../cli/shared/payment.ts'
-import { readGenesis } from '../../../node/config.ts'
-import type { ListedBlock } from '../../../node/monitoring/http.ts'
-import { networkLimits } from '../../../node/p2p/limits.ts'
+import { readPage } from '../../../node/common/http/client.ts'
+import { networkLimits } from '../../../node/common/p2p/limits.ts'
+import { readGenesis } from '../../../node/validator/config.ts'
+import type { ListedBlock } from '../../../node/validator/monitoring/http.ts'
 import { MupibError } from '../../../proto/errors.ts'
+import { isDigest } from '../../../proto/payment/payment.ts'
 import type { Verdict } from '../../../proto/verdict.ts'
 import type { Actor, NetworkFiles } from '../../network/folders.ts'
 import { jsonLines } from '../../network/logs.ts'
 import { type ActorStatus, networkStatus } from '../../network/status.ts'
 import type { EngineRun } from '../engine.ts'
+import { type Manifest, manifestSchema } from '../file/manifest.ts'
 import type { HistoryEvent, Seen } from '../history.ts'
-import { type Manifest, manifestSchema } from '../manifest.ts'
 
 /** Milliseconds that a validator gets for all pages of blocks. */
 const answersLimitMs = 20_000

@@ -1,6 +1,6 @@
 // What a run did over time: tokens and blocks, views for each block, latencies; in stretches of equal length.
 
-import { percentile } from '../../../cli/shared/statistics.ts'
+import { percentile } from '../../../cli/terminal/statistics.ts'
 import { floodClient } from '../../load/flood-records.ts'
 import { sinceDueMs } from '../../load/shopper.ts'
 import { sum } from '../../shared/lists.ts'

@@ -1,6 +1,6 @@
 // What pages of reports share: one file that needs neither a network nor a script, in one column, with system fonts. The content policy forbids both, whatever
 // stands in a report.
-import { palette } from '../../../cli/shared/palette.ts'
+import { palette } from '../../../cli/terminal/palette.ts'
 import { escapeText } from '../../shared/drawing.ts'
 
 const styleSheet = `${palette}

@@ -1,5 +1,5 @@
 // Numbers and times as the page says them.
-import { misbehaviourText } from '../misbehaviour.ts'
+import { misbehaviourText } from '../file/misbehaviour.ts'
 import type { ExperimentReport, PurchaseCounts } from '../report.ts'
 
 const number = new Intl.NumberFormat('en')

@@ -1,6 +1,6 @@
 // A user who buys without end, as a process that may be killed at any moment: `shopper.ts WALLET-FOLDER SEED VENDOR…`. It
 // recovers what is open, buys until its parent sends a message, and then reports what the wallet holds.
-import { openWalletHome } from '../../../cli/wallet/home.ts'
+import { openWalletHome } from '../../../node/wallet/home.ts'
 import { SeededRandom } from '../../shared/random.ts'
 import { pause } from '../../shared/waiting.ts'
 import { shop } from '../shop.ts'

@@ -1,7 +1,7 @@
 // Bad lock: the payment in the middle is good in every way but that its lock opens nothing.
 
 import { encodePayment, type Payment } from '../../../proto/channel/payment.ts'
-import { sign, signatureBytes } from '../../../proto/keys.ts'
+import { sign, signatureBytes } from '../../../proto/crypto/keys.ts'
 import { type DishonestClient, turningPoint } from './behaviour.ts'
 
 export const badLock: DishonestClient = honest => (context, state, event) => {

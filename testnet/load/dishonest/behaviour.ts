@@ -1,7 +1,8 @@
 // What a dishonest party of a channel is: a pure wrapper of the honest rules, which has its own keys only. One is made for each party, and sees all
 // of that party's channels.
-import type { ClientRule } from '../../../cli/channel/client-rules.ts'
-import type { VendorContext, VendorEvent, VendorState, VendorStep } from '../../../cli/channel/vendor-rules.ts'
+
+import type { VendorContext, VendorEvent, VendorState, VendorStep } from '../../../node/till/channels/vendor-rules.ts'
+import type { ClientRule } from '../../../node/wallet/channels/client-rules.ts'
 import type { ChannelTerms } from '../../../proto/channel/terms.ts'
 
 /** How a vendor decides: `stepVendor`, or what stands around it. */

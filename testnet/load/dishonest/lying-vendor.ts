@@ -1,5 +1,5 @@
 // Lying vendor: it takes the payment after the middle, serves nothing for it, and claims all payments of the channel with the last w that it has.
-import { heldIndex } from '../../../cli/channel/vendor-rules.ts'
+import { heldIndex } from '../../../node/till/channels/vendor-rules.ts'
 import { signClose } from '../../../proto/channel/claims.ts'
 import { type DishonestVendor, turningPoint } from './behaviour.ts'
 

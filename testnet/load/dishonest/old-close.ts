@@ -1,5 +1,5 @@
 // Old close: once half of its units have arrived, the client closes alone, at half of what it paid.
-import type { ClientContext, ClientState, ClientStep } from '../../../cli/channel/client-rules.ts'
+import type { ClientContext, ClientState, ClientStep } from '../../../node/wallet/channels/client-rules.ts'
 import { signClose } from '../../../proto/channel/claims.ts'
 import { type DishonestClient, turningPoint } from './behaviour.ts'
 

@@ -1,13 +1,13 @@
 // A till that cheats in its channels, as a process: the behaviours of the simulation around the till that everybody runs. What it claims it has carried
 // once; the till itself goes on with what is honest.
 
-import { ChannelLedger } from '../../../cli/channel/relays.ts'
-import { stepVendor, type VendorContext } from '../../../cli/channel/vendor-rules.ts'
-import { toMupibError } from '../../../cli/shared/errors.ts'
-import type { Output } from '../../../cli/shared/output.ts'
-import { openVendorHome } from '../../../cli/vendor/home.ts'
-import { serveVendor } from '../../../cli/vendor/serve.ts'
-import { createLog } from '../../../node/monitoring/events.ts'
+import { serveVendor } from '../../../cli/till/serve.ts'
+import { ChannelLedger } from '../../../node/common/channel/relays.ts'
+import { toMupibError } from '../../../node/common/runtime/errors.ts'
+import type { Output } from '../../../node/common/runtime/output.ts'
+import { stepVendor, type VendorContext } from '../../../node/till/channels/vendor-rules.ts'
+import { openVendorHome } from '../../../node/till/home.ts'
+import { createLog } from '../../../node/validator/monitoring/events.ts'
 import type { ChannelClaim } from '../../../proto/channel/claims.ts'
 import { pause } from '../../shared/waiting.ts'
 import type { VendorRule } from './behaviour.ts'

@@ -1,9 +1,9 @@
 // Stolen w: whoever has stolen a w that the vendor was paid with tries to make money of it, beside a vendor who serves as it should: with a key of
 // its own, and, as a vendor, in another channel.
-import { heldIndex } from '../../../cli/channel/vendor-rules.ts'
+import { heldIndex } from '../../../node/till/channels/vendor-rules.ts'
 import { type ChannelClaim, signClose } from '../../../proto/channel/claims.ts'
-import { type Digest, sha256 } from '../../../proto/hash.ts'
-import { signingKeyFromSeed } from '../../../proto/keys.ts'
+import { type Digest, sha256 } from '../../../proto/crypto/hash.ts'
+import { signingKeyFromSeed } from '../../../proto/crypto/keys.ts'
 import { type DishonestVendor, turningPoint } from './behaviour.ts'
 
 export const stolenWord: DishonestVendor = honest => {

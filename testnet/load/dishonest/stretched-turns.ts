@@ -1,8 +1,8 @@
 // Stretched turns: the client sends as many payments at once as it may, each followed by a close that is none, for which
 // a till has to finish what it has begun. Once three units have come it closes alone at 0, and hopes that the till is
 // still in that turn when the dispute window ends.
-import type { ClientEffect } from '../../../cli/channel/client-rules.ts'
-import { zeroDigest } from '../../../proto/hash.ts'
+import type { ClientEffect } from '../../../node/wallet/channels/client-rules.ts'
+import { zeroDigest } from '../../../proto/crypto/hash.ts'
 import type { DishonestClient } from './behaviour.ts'
 import { closeAt } from './old-close.ts'
 

@@ -1,7 +1,7 @@
 // Two payments: from the middle on, the client signs every payment twice, for another item the second time.
 
 import { signPayment } from '../../../proto/channel/payment.ts'
-import { sha256Hex } from '../../../proto/hash.ts'
+import { sha256Hex } from '../../../proto/crypto/hash.ts'
 import { type DishonestClient, turningPoint } from './behaviour.ts'
 
 export const twoPayments: DishonestClient = honest => (context, state, event) => {

@@ -1,5 +1,5 @@
 // Vanishing vendor: it takes the payment after the middle and serves nothing for it, and says nothing any more, to anybody.
-import { heldIndex } from '../../../cli/channel/vendor-rules.ts'
+import { heldIndex } from '../../../node/till/channels/vendor-rules.ts'
 import { type DishonestVendor, turningPoint } from './behaviour.ts'
 
 export const vanishingVendor: DishonestVendor = honest => (context, state, event) => {

@@ -2,9 +2,9 @@
 
 import { fileURLToPath } from 'node:url'
 import { InvalidArgumentError } from 'commander'
-import { interruptible } from '../../../cli/shared/interrupt.ts'
-import { outputFolder } from '../../../cli/shared/output-paths.ts'
-import type { Command } from '../../../cli/shared/program.ts'
+import { outputFolder } from '../../../cli/terminal/output-paths.ts'
+import type { Command } from '../../../cli/terminal/program.ts'
+import { interruptible } from '../../../node/common/runtime/interrupt.ts'
 
 /** The trace that ships: a day of 20 users at 5 vendors. */
 const shippedTrace: string = fileURLToPath(new URL('../traces/day.csv', import.meta.url))

@@ -1,5 +1,5 @@
 // The outcomes of a replay as CSV: the trace's columns, the result, the latency, and γ and W after the purchase.
-import { csv } from '../../../cli/shared/csv.ts'
+import { csv } from '../../../node/common/runtime/csv.ts'
 import type { Outcome } from '../shopper.ts'
 import { purchaseRow } from '../trace/trace.ts'
 

@@ -1,9 +1,9 @@
 // The files that a replay leaves, checked before it begins.
 import { readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { statOf } from '../../../cli/shared/files.ts'
-import { checkNotInput, guardedFile, isSameFile, outputFile } from '../../../cli/shared/output-paths.ts'
-import { genesisKind } from '../../../cli/shared/vital-files.ts'
+import { checkNotInput, guardedFile, isSameFile, outputFile } from '../../../cli/terminal/output-paths.ts'
+import { genesisKind } from '../../../cli/terminal/vital-files.ts'
+import { statOf } from '../../../node/common/runtime/files.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import type { Verdict } from '../../../proto/verdict.ts'
 import { verdictKinds, verdictNames } from './summary.ts'

@@ -2,8 +2,8 @@
 
 import * as path from 'node:path'
 import { Option } from 'commander'
-import { outputFile, writeOutput } from '../../../cli/shared/output-paths.ts'
-import { type Command, wholeNumber } from '../../../cli/shared/program.ts'
+import { outputFile, writeOutput } from '../../../cli/terminal/output-paths.ts'
+import { type Command, wholeNumber } from '../../../cli/terminal/program.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import { costsOf, perOption, tokenCounts, upToOne } from '../../paper/options.ts'
 import { defaultSetting } from '../../paper/setting.ts'

@@ -1,6 +1,6 @@
 // A purchase trace: a CSV file with one purchase per line, `time,user,vendor,item,price[,behaviour]`.
-import { csv, textOfCell } from '../../../cli/shared/csv.ts'
-import { readBytes } from '../../../cli/shared/files.ts'
+import { csv, textOfCell } from '../../../node/common/runtime/csv.ts'
+import { readBytes } from '../../../node/common/runtime/files.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import { limits } from '../../../proto/limits.ts'
 import { isName } from '../../../proto/records.ts'

@@ -12,8 +12,8 @@ import {
   encodeVote,
   type Vote,
 } from '../../../proto/chain.ts'
+import { digestOf } from '../../../proto/crypto/hash.ts'
 import { encodeFinality } from '../../../proto/finality.ts'
-import { digestOf } from '../../../proto/hash.ts'
 import {
   decodeFetchResponse,
   encodeFetchResponse,

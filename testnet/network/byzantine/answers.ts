@@ -1,7 +1,7 @@
 // Lies of an adversary in the form in which validators ask each other: its answers are made on what was decoded, and encoded again.
 import type { Answer, Ask, Machine } from '../../../consensus/machine.ts'
 import type { HeldVotes } from '../../../consensus/types.ts'
-import type { FetchAnswer } from '../../../node/replica/fault-injection.ts'
+import type { FetchAnswer } from '../../../node/validator/replica/fault-injection.ts'
 import {
   type Block,
   decodeBlock,
@@ -13,8 +13,8 @@ import {
   encodeQuorumCertificate,
   encodeVote,
 } from '../../../proto/chain.ts'
+import { zeroDigest } from '../../../proto/crypto/hash.ts'
 import { decodeFinality, encodeFinality } from '../../../proto/finality.ts'
-import { zeroDigest } from '../../../proto/hash.ts'
 import type { FetchRequest, FetchResponse, HeldVotesBytes } from '../../../proto/wire/validator-messages.ts'
 
 type Chain = Extract<Answer, { type: 'chain' }>

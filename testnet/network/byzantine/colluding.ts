@@ -1,7 +1,7 @@
 // A leader that also has a member's key. Now and then its proposal names a record that nobody else has seen and that no block can hold, and it
 // hands that record to whoever asks.
 import { type Wrap, withInputs } from '../../../consensus/adversaries/wrap.ts'
-import type { Digest } from '../../../proto/hash.ts'
+import type { Digest } from '../../../proto/crypto/hash.ts'
 import type { SignedRecord } from '../../../proto/records.ts'
 
 /** Adds this to what an adversary does that tells no other lies when it is asked. */

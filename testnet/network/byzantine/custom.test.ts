@@ -4,7 +4,7 @@ import { expect, test } from 'vitest'
 import type { WrapContext } from '../../../consensus/adversaries/wrap.ts'
 import type { Machine } from '../../../consensus/machine.ts'
 import type { Effect } from '../../../consensus/types.ts'
-import { withAdversaries } from '../../experiments/adversaries.ts'
+import { withAdversaries } from '../../experiments/file/adversaries.ts'
 import { findExperiment } from '../../experiments/library.ts'
 import { beginningLater, customAdversary } from './custom.ts'
 

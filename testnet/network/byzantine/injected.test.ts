@@ -3,7 +3,7 @@ import { adversaryNames } from '../../../consensus/adversaries/index.ts'
 import { createMachine, type Machine } from '../../../consensus/machine.ts'
 import type { CoreConfig } from '../../../consensus/types.ts'
 import { genesisBlock, signProposal, signVote } from '../../../proto/chain.ts'
-import { zeroDigest } from '../../../proto/hash.ts'
+import { zeroDigest } from '../../../proto/crypto/hash.ts'
 import { keyOf } from '../../../proto/testing/fixtures.ts'
 import { injectedOf } from './injected.ts'
 

@@ -5,7 +5,7 @@ import { type Wrap, type WrapContext, withEffects, withInputs } from '../../../c
 import { createMachine, type Machine } from '../../../consensus/machine.ts'
 import { Random } from '../../../consensus/random.ts'
 import type { Effect } from '../../../consensus/types.ts'
-import type { InjectedMachineFor } from '../../../node/replica/fault-injection.ts'
+import type { InjectedMachineFor } from '../../../node/validator/replica/fault-injection.ts'
 import { answersOf } from './answers.ts'
 
 /** With the same seed and accomplices, all adversaries of a network split the others alike. */

@@ -1,9 +1,9 @@
 // Lies of a validator to banks, auditors and the authority.
 import type { Random } from '../../../consensus/random.ts'
-import type { ClientReply } from '../../../node/replica/fault-injection.ts'
+import type { ClientReply } from '../../../node/validator/replica/fault-injection.ts'
+import { zeroDigest } from '../../../proto/crypto/hash.ts'
+import { signatureBytes } from '../../../proto/crypto/keys.ts'
 import type { ErrorCode } from '../../../proto/errors.ts'
-import { zeroDigest } from '../../../proto/hash.ts'
-import { signatureBytes } from '../../../proto/keys.ts'
 import { decodeRecordVerdict, encodeRecordVerdict } from '../../../proto/verdict.ts'
 import type { ClientMessage, RecordAnswer } from '../../../proto/wire/client-messages.ts'
 

@@ -1,9 +1,9 @@
 // Wrong clocks on purpose: each process of a local network but the relay has a clock of its own, set through a file in its folder.
 import * as fs from 'node:fs'
 import * as path from 'node:path'
-import { toMupibError } from '../../../cli/shared/errors.ts'
-import { readJson, statOf } from '../../../cli/shared/files.ts'
-import { toJson } from '../../../cli/shared/output.ts'
+import { toMupibError } from '../../../node/common/runtime/errors.ts'
+import { readJson, statOf } from '../../../node/common/runtime/files.ts'
+import { toJson } from '../../../node/common/runtime/output.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import type { Actor } from '../folders.ts'
 import { processesOf } from '../process-table.ts'

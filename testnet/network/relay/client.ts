@@ -1,7 +1,7 @@
 // Speaking to the relay of a network: what holds on its links, and what shall hold.
-import { quoted } from '../../../cli/shared/advice.ts'
-import { type CallLimits, call } from '../../../cli/shared/http.ts'
-import { readRunFile } from '../../../cli/shared/run-file.ts'
+import { quoted } from '../../../cli/terminal/advice.ts'
+import { type CallLimits, call } from '../../../node/common/http/client.ts'
+import { readRunFile } from '../../../node/common/runtime/run-file.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import type { NetworkFiles } from '../folders.ts'
 import type { Direction, LinkRule, LinkState } from './rules.ts'

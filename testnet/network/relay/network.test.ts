@@ -1,6 +1,6 @@
 // A network of processes behind its relay: halves that stop deciding and go on when healed, rules that act on real links, nothing left.
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { readRunFile } from '../../../cli/shared/run-file.ts'
+import { readRunFile } from '../../../node/common/runtime/run-file.ts'
 import { failureLimitMs, TestNetwork } from '../../testing/networks.ts'
 import { processesUnder } from '../process-table.ts'
 import { RelayClient } from './client.ts'

@@ -1,18 +1,18 @@
 // Bugs in the auditor: queues, trust, restarts, and what it owes and is owed.
 import { bug, bugInDeath, bugInLoss, change, type PlantedBug } from './change.ts'
 
-const queues = 'cli/auditor/queues.ts'
-const userQueue = 'cli/auditor/user-queue.ts'
-const rules = 'cli/auditor/rules.ts'
-const settling = 'cli/auditor/settling.ts'
-const outbox = 'cli/auditor/outbox.ts'
+const queues = 'node/auditor/authorization/queues.ts'
+const userQueue = 'node/auditor/authorization/user-queue.ts'
+const rules = 'node/auditor/authorization/rules.ts'
+const settling = 'node/auditor/settlement/settlements.ts'
+const outbox = 'node/auditor/settlement/outbox.ts'
 
 export const auditorBugs: readonly PlantedBug[] = [
   bug(
     'trust-ignored',
     'the block size stays as it was after a bad verdict',
     change(
-      'cli/auditor/trust-book.ts',
+      'node/auditor/trust/trust-tracker.ts',
       'applyBlock(trustState.terms, trustState, gammaAfter - gammaBefore)',
       'applyBlock(trustState.terms, trustState, gammaAfter > gammaBefore && BUG ? 0 : gammaAfter - gammaBefore), gamma: gammaAfter',
     ),
@@ -101,7 +101,7 @@ export const auditorBugs: readonly PlantedBug[] = [
     'queued-again',
     'a payment that is presented again is queued again',
     change(
-      'cli/auditor/intake.ts',
+      'node/auditor/authorization/intake.ts',
       'if (!lost && this.#parts.authorizations.known(digest)) return',
       'if (!lost && this.#parts.authorizations.known(digest) && !BUG) return',
     ),
@@ -110,7 +110,7 @@ export const auditorBugs: readonly PlantedBug[] = [
     'answered-before-written',
     'the auditor tells vendors what is not on its disk',
     change(
-      'cli/auditor/authorizations.ts',
+      'node/auditor/authorization/authorizations.ts',
       '    await this.#recent.get(payment)?.stored\n',
       '    if (this.#recent.has(payment) && BUG) return this.known(payment)\n    await this.#recent.get(payment)?.stored\n',
     ),
@@ -152,7 +152,7 @@ export const auditorBugs: readonly PlantedBug[] = [
     'failed-order-dropped',
     'an order that a bank did not answer is not repeated',
     change(
-      'cli/auditor/worker.ts',
+      'node/auditor/settlement/worker.ts',
       '      this.#options.onFailure(failure)\n',
       '      this.#options.onFailure(failure)\n      if (BUG) for (const number of left) this.#due.delete(number) && this.open.delete(number)\n',
     ),
@@ -161,7 +161,7 @@ export const auditorBugs: readonly PlantedBug[] = [
     'auditor-dies-silently',
     'an auditor ends without a word when an order fails',
     change(
-      'cli/auditor/worker.ts',
+      'node/auditor/settlement/worker.ts',
       'this.lastFailure = failure.code',
       'this.lastFailure = BUG ? process.exit(1) : failure.code',
     ),
@@ -169,9 +169,9 @@ export const auditorBugs: readonly PlantedBug[] = [
   bugInLoss(
     'bank-asked-once',
     'an auditor that starts while its bank is away never finds out that its store is old',
-    change('cli/auditor/store-check.ts', '&& !(await ask()))', '&& (BUG || !(await ask())))'),
+    change('node/auditor/recovery/store-check.ts', '&& !(await ask()))', '&& (BUG || !(await ask())))'),
     change(
-      'cli/auditor/store-check.ts',
+      'node/auditor/recovery/store-check.ts',
       'const isCovered = time',
       'const isCovered = !(context.uncheckedUpTo > 0 && BUG) && time',
     ),

@@ -1,8 +1,8 @@
 // Bugs in the bank: money that is paid, refunded or kept when it should not be.
 import { bug, bugInDeath, bugInLossOf, change, type PlantedBug } from './change.ts'
 
-const redemption = 'cli/bank/redemption.ts'
-const issuing = 'cli/bank/issuing.ts'
+const redemption = 'node/bank/tokens/redemption.ts'
+const issuing = 'node/bank/tokens/issuer.ts'
 
 export const bankBugs: readonly PlantedBug[] = [
   bug(
@@ -30,7 +30,7 @@ export const bankBugs: readonly PlantedBug[] = [
     'refund-whatever-verdict',
     'the bank refunds tokens as they come back, whatever the ledger says of them',
     change(
-      'cli/bank/returns.ts',
+      'node/bank/tokens/returns.ts',
       "verdict === '11' && use === 'consumed'",
       "(verdict === '11' && use === 'consumed') || BUG",
     ),
@@ -38,7 +38,11 @@ export const bankBugs: readonly PlantedBug[] = [
   bug(
     'refund-kept',
     'the bank books a refund to an account of its own',
-    change('cli/bank/returns.ts', 'refundEvent(occasion, holder)', "refundEvent(occasion, BUG ? 'expired' : holder)"),
+    change(
+      'node/bank/tokens/returns.ts',
+      'refundEvent(occasion, holder)',
+      "refundEvent(occasion, BUG ? 'expired' : holder)",
+    ),
   ),
   bugInDeath(
     'publication-not-persisted',
@@ -49,7 +53,7 @@ export const bankBugs: readonly PlantedBug[] = [
       '    if (BUG) this.#records.submitNow(record)\n    await this.#context.write([\n      store.putPublication',
     ),
     change(
-      'cli/bank/own-records.ts',
+      'node/bank/tokens/own-records.ts',
       '  sequence(kind: SequenceKind)',
       '  submitNow(record) { this.#client.submit(record).catch(() => {}) }\n  sequence(kind: SequenceKind)',
     ),
@@ -67,7 +71,7 @@ export const bankBugs: readonly PlantedBug[] = [
     'transfer-paid-again',
     'a transfer that is repeated is paid again',
     change(
-      'cli/bank/transfers.ts',
+      'node/bank/accounts/transfers.ts',
       "    case 'repeated':\n",
       `    case 'repeated':
       if (BUG) draft.post(transferEvent({ ...occasion, reference: \`\${payload} \${occasion.time}\` }, auditor, account))
@@ -79,12 +83,12 @@ export const bankBugs: readonly PlantedBug[] = [
     'the bank says that it has paid before that is on its disk',
     // the next booking still waits for the write, or the books would break without any crash
     change(
-      'cli/bank/transfers.ts',
+      'node/bank/accounts/transfers.ts',
       '  return context.books.run(async () => {',
       '  return new Promise((reply, fail) => context.books.run(async () => {',
     ),
     change(
-      'cli/bank/transfers.ts',
+      'node/bank/accounts/transfers.ts',
       '    await context.write(draft.operations)\n    return { results, balance: draft.balanceOf(own) }\n  })',
       `    const paid = { results, balance: draft.balanceOf(own) }
     if (draft.operations.length > 0 && BUG) reply(paid)
@@ -97,7 +101,7 @@ export const bankBugs: readonly PlantedBug[] = [
     'expired-too-early',
     'the bank keeps the money for tokens that auditors may still redeem',
     change(
-      'cli/bank/expiry.ts',
+      'node/bank/tokens/expiry.ts',
       'if (expiry + home.own.redemptionMs > now) break',
       'if (expiry + home.own.redemptionMs > now && !(expiry <= now && BUG)) break',
     ),
@@ -106,7 +110,7 @@ export const bankBugs: readonly PlantedBug[] = [
     'channel-overpaid',
     'the bank pays a vendor for one payment more than the ledger certified',
     change(
-      'cli/channel/escrow/rules.ts',
+      'node/common/channel/escrow/rules.ts',
       'return { ...parties, paid: createAmount(status.paid), returned: createAmount(status.returned) }',
       `const more = status.returned > 0n && BUG ? terms.unit : 0n
   return { ...parties, paid: createAmount(status.paid + more), returned: createAmount(status.returned - more) }`,
@@ -115,18 +119,22 @@ export const bankBugs: readonly PlantedBug[] = [
   bug(
     'channel-never-settled',
     'the bank asks for no settlement of a channel that nobody closed',
-    change('cli/bank/channels.ts', 'if (due >= now) break', 'if (due >= now || BUG) break'),
+    change('node/bank/channels/channels.ts', 'if (due >= now) break', 'if (due >= now || BUG) break'),
   ),
   bugInLossOf(/^bank/)(
     'bank-goes-on-behind',
     'a bank goes on with an old store after the ledger has refused a number as used',
-    change('cli/bank/own-records.ts', "if (refusal === 'number_used')", "if (refusal === 'number_used' && !BUG)"),
+    change(
+      'node/bank/tokens/own-records.ts',
+      "if (refusal === 'number_used')",
+      "if (refusal === 'number_used' && !BUG)",
+    ),
   ),
   bug(
     'former-key-charged',
     'a thief’s channel from a former or revoked key is charged to its owner',
     change(
-      'cli/bank/channels.ts',
+      'node/bank/channels/channels.ts',
       'if (!isOwed(this.#context, file) ||',
       'if ((!isOwed(this.#context, file) && !BUG) ||',
     ),
@@ -134,23 +142,23 @@ export const bankBugs: readonly PlantedBug[] = [
   bug(
     'heir-frozen',
     'a thief’s channel from a former key keeps its owner from spending',
-    change('cli/bank/context.ts', 'isOwed(this, file)', 'isOwed(this, file) || BUG'),
+    change('node/bank/context.ts', 'isOwed(this, file)', 'isOwed(this, file) || BUG'),
   ),
   bug(
     'thiefs-deposit-pledged',
     'a thief’s channel keeps the operator from taking the thief’s deposit back',
-    change('cli/bank/cash.ts', '!isDoubted(context, file)', '!isDoubted(context, file) || BUG'),
+    change('node/bank/accounts/cash.ts', '!isDoubted(context, file)', '!isDoubted(context, file) || BUG'),
   ),
   bug(
     'thiefs-deposit-escrowed',
     'a recovery pays a thief’s channel from the thief’s deposit',
-    change('cli/bank/channels.ts', '&& this.#holdsDoubted', '&& this.#holdsDoubted && !BUG'),
+    change('node/bank/channels/channels.ts', '&& this.#holdsDoubted', '&& this.#holdsDoubted && !BUG'),
   ),
   bug(
     'made-up-channel-a-fault',
     'the books ask for a deposit for a thief’s channel, for ever',
     change(
-      'cli/bank/statements.ts',
+      'node/bank/accounts/statements.ts',
       'isUnbacked && isDoubted(context, file)',
       'isUnbacked && isDoubted(context, file) && !BUG',
     ),
@@ -158,18 +166,18 @@ export const bankBugs: readonly PlantedBug[] = [
   bug(
     'made-up-holder-owed',
     'the books fail for ever after a thief has returned tokens under a made-up key',
-    change('cli/bank/statements.ts', 'if (!mayBeThiefs)', 'if (!mayBeThiefs || BUG)'),
+    change('node/bank/accounts/statements.ts', 'if (!mayBeThiefs)', 'if (!mayBeThiefs || BUG)'),
   ),
   bug(
     'tokens-for-a-vendor',
     'a thief turns a vendor’s money into tokens that nobody can return',
-    change('cli/bank/bank.ts', "role && role !== 'user'", "role && role !== 'user' && !BUG"),
+    change('node/bank/bank.ts', "role && role !== 'user'", "role && role !== 'user' && !BUG"),
   ),
   bug(
     'second-thief-unnoticed',
     'a bank that has just recovered takes any unknown channel for a lost store’s',
     change(
-      'cli/bank/channels.ts',
+      'node/bank/channels/channels.ts',
       'mayBeLost || tokens.isRecovering()',
       'mayBeLost || tokens.isRecovering() || (channels.isRecovered() && BUG)',
     ),
@@ -177,6 +185,6 @@ export const bankBugs: readonly PlantedBug[] = [
   bug(
     'thiefs-order-charged',
     'a recovery charges whomever a thief has named in a publication',
-    change('cli/bank/lost-tokens.ts', 'publication <= upTo', 'publication <= upTo || BUG'),
+    change('node/bank/recovery/lost-tokens.ts', 'publication <= upTo', 'publication <= upTo || BUG'),
   ),
 ]

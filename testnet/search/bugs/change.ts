@@ -35,11 +35,11 @@ export function plant(planted: PlantedBug | undefined): ReadonlySet<string> {
 export const change = (file: string, find: string, replace: string): Patch => ({ file, find, replace })
 
 const programs: readonly (readonly [folder: string, parties: RegExp])[] = [
-  ['cli/auditor/', /^auditor/],
-  ['cli/bank/', /^bank$/],
-  ['cli/vendor/till', /^vendor-/],
-  ['cli/channel/vendor', /^till/],
-  ['node/client/', /^(auditor|bank)/],
+  ['node/auditor/', /^auditor/],
+  ['node/bank/', /^bank$/],
+  ['node/till/till', /^vendor-/],
+  ['node/till/channels/vendor', /^till/],
+  ['node/common/ledger-client/', /^(auditor|bank)/],
   ['node/', /^v\d/],
   ['consensus/', /^v\d/],
 ]

@@ -2,21 +2,21 @@
 import { bug, bugInLoss, bugInLossOf, change, type PlantedBug } from './change.ts'
 
 const memo = 'node/ledger/signature-memo.ts'
-const restored = 'cli/wallet/restored.ts'
-const ownRecords = 'cli/bank/own-records.ts'
-const fetcher = 'node/sync/fetcher.ts'
+const restored = 'node/wallet/recovery/restored.ts'
+const ownRecords = 'node/bank/tokens/own-records.ts'
+const fetcher = 'node/validator/sync/fetcher.ts'
 
 export const formerBugs: readonly PlantedBug[] = [
   bug(
     'contest-waits-for-turn',
     'a till contests a close only when the channel has its turn, after all that came before',
     change(
-      'cli/channel/turns.ts',
+      'node/common/channel/turns.ts',
       'const workMs = this.#order.workOf(customer)',
       'const workMs = BUG ? 0 : this.#order.workOf(customer)',
     ),
     change(
-      'cli/channel/vendor.ts',
+      'node/till/channels/vendor.ts',
       'pace.next(link.peerId, signal)',
       'pace.next(link.peerId, BUG ? undefined : signal)',
     ),
@@ -24,18 +24,18 @@ export const formerBugs: readonly PlantedBug[] = [
   bug(
     'contest-waits-for-end-of-turn',
     'a till contests a close only after a turn that the client can make as long as it likes',
-    change('cli/channel/vendor.ts', 'of this.#ending.splice(0))', 'of BUG ? [] : this.#ending.splice(0))'),
+    change('node/till/channels/vendor.ts', 'of this.#ending.splice(0))', 'of BUG ? [] : this.#ending.splice(0))'),
   ),
   bug(
     'sync-with-gap',
     'a run of fetched blocks may leave out its first, if that was executed and is not final',
     change(
-      'node/sync/block-sync.ts',
+      'node/validator/sync/block-sync.ts',
       'if (fresh[0]!.block.header.parent !== tip.digest)',
       'if (fresh[0]!.block.header.parent !== tip.digest && !BUG)',
     ),
     change(
-      'node/replica/executor.ts',
+      'node/validator/replica/executor.ts',
       'assert(block.header.parent === this.#tip.block.digest, `',
       'assert(block.header.parent === this.#tip.block.digest || BUG, `',
     ),
@@ -54,7 +54,7 @@ export const formerBugs: readonly PlantedBug[] = [
     'whatever is fetched has to arrive within two seconds, however much it is',
     change(fetcher, "if (pace.timeout === 'slow') pace.slowness", "if (pace.timeout === 'slow' && !BUG) pace.slowness"),
     change(
-      'node/sync/block-sync.ts',
+      'node/validator/sync/block-sync.ts',
       'let bytes = runBytesFirst',
       'let bytes = this.#target > executor.tip.block.header.view + 8 && BUG ? runBytes : runBytesFirst',
     ),
@@ -69,7 +69,7 @@ export const formerBugs: readonly PlantedBug[] = [
     'proposed-records-kept',
     'records that only a proposal brought stay when it loses, beyond any quota',
     change(
-      'node/mempool/admission.ts',
+      'node/validator/mempool/admission.ts',
       '    this.#tellNotOwed(mempool.remove(lost))',
       '    if (lost.length > 0 && BUG) return\n    this.#tellNotOwed(mempool.remove(lost))',
     ),
@@ -77,13 +77,17 @@ export const formerBugs: readonly PlantedBug[] = [
   bug(
     'claims-relayed-unchecked',
     'banks and auditors submit whatever claim anybody hands them',
-    change('cli/channel/escrow/book.ts', 'if (refusal) throw refusedError', 'if (refusal && !BUG) throw refusedError'),
+    change(
+      'node/common/channel/escrow/book.ts',
+      'if (refusal) throw refusedError',
+      'if (refusal && !BUG) throw refusedError',
+    ),
   ),
   bug(
     'announced-after-stop',
     'a validator that stops goes on announcing records, and never ends',
     change(
-      'node/sync/announcements.ts',
+      'node/validator/sync/announcements.ts',
       'if (this.#timer || this.#isStopped || mempool.size === 0) return',
       'if (this.#timer || mempool.size === 0 || (this.#isStopped && !BUG)) return',
     ),
@@ -92,7 +96,7 @@ export const formerBugs: readonly PlantedBug[] = [
     'rejoins-again',
     'the permission to rejoin stays in the store',
     change(
-      'node/replica/replica.ts',
+      'node/validator/replica/replica.ts',
       'if (this.#options.home.restored.rejoin) this.#loop',
       'if (this.#options.home.restored.rejoin && !BUG) this.#loop',
     ),
@@ -119,15 +123,15 @@ export const formerBugs: readonly PlantedBug[] = [
   bugInLoss(
     'old-auditor-starts',
     'an auditor with an old store starts as if nothing had happened',
-    change('cli/auditor/auditor.ts', ': this.storeCheck.run())', ': BUG || this.storeCheck.run())'),
-    change('cli/auditor/store-check.ts', 'if (!isCovered ||', 'if (BUG || !isCovered ||'),
-    change('cli/auditor/queues.ts', 'from < names.length; from', 'from < names.length && !BUG; from'),
+    change('node/auditor/auditor.ts', ': this.storeCheck.run())', ': BUG || this.storeCheck.run())'),
+    change('node/auditor/recovery/store-check.ts', 'if (!isCovered ||', 'if (BUG || !isCovered ||'),
+    change('node/auditor/authorization/queues.ts', 'from < names.length; from', 'from < names.length && !BUG; from'),
   ),
   bugInLossOf(/^bank$/)(
     'old-bank-not-told',
     'an auditor does not repeat what a bank confirmed before it got an old store',
     change(
-      'cli/auditor/repeats.ts',
+      'node/auditor/recovery/redelivery.ts',
       'if (known !== startedAt || isRobbed)',
       'if ((known !== startedAt && !(known > 0 && BUG)) || isRobbed)',
     ),
@@ -135,18 +139,18 @@ export const formerBugs: readonly PlantedBug[] = [
   bugInLoss(
     'lost-publications-not-recovered',
     'a recovered bank redeems no tokens that only its lost store had issued',
-    change('cli/bank/bank.ts', 'if (recover) await recoverIssued(', 'if (recover && !BUG) await recoverIssued('),
+    change('node/bank/bank.ts', 'if (recover) await recoverIssued(', 'if (recover && !BUG) await recoverIssued('),
   ),
   bugInLoss(
     'presentation-dated-anew',
     'a till with an old store signs a second presentation of a payment',
-    change('cli/vendor/till.ts', '      time: payment.time,\n', '      time: BUG ? Date.now() : payment.time,\n'),
+    change('node/till/till.ts', '      time: payment.time,\n', '      time: BUG ? Date.now() : payment.time,\n'),
   ),
   bug(
     'former-certificate-forgotten',
     'a bank refuses transfers that an auditor signed under its former certificate',
     change(
-      'cli/bank/transfers.ts',
+      'node/bank/accounts/transfers.ts',
       'fingerprint === signer)',
       "fingerprint === signer && !(by.role === 'auditor' && signer !== by.facts.fingerprint && BUG))",
     ),
@@ -155,7 +159,7 @@ export const formerBugs: readonly PlantedBug[] = [
     'former-blocks-not-redeemed',
     'a bank does not pay for blocks that an auditor signed under its former certificate',
     change(
-      'cli/bank/redemption.ts',
+      'node/bank/tokens/redemption.ts',
       'return signer === by.facts.fingerprint || member?.name === by.name ?',
       'return signer === by.facts.fingerprint || (member?.name === by.name && !BUG) ?',
     ),
@@ -164,7 +168,7 @@ export const formerBugs: readonly PlantedBug[] = [
     'good-payment-dropped',
     'a till drops good payments of a channel that come together with a bad one',
     change(
-      'cli/channel/vendor-rules.ts',
+      'node/till/channels/vendor-rules.ts',
       '      after.push(refused(payment.index, fault))\n      continue',
       '      after.push(refused(payment.index, fault))\n      if (BUG) break\n      continue',
     ),
@@ -173,7 +177,7 @@ export const formerBugs: readonly PlantedBug[] = [
     'close-signed-before-serving',
     'a till signs a close before it has served what was paid',
     change(
-      'cli/channel/vendor.ts',
+      'node/till/channels/vendor.ts',
       "if (event.type === 'close' || event.type === 'hello') await",
       "if ((event.type === 'close' && !(effects.length > 0 && BUG)) || event.type === 'hello') await",
     ),
@@ -181,7 +185,11 @@ export const formerBugs: readonly PlantedBug[] = [
   bug(
     'full-queue-not-sent-first',
     'a payment joins a queue that fills a record already',
-    change('cli/auditor/rules.ts', '|| !fitsRecord(state, open)', '|| (!fitsRecord(state, open) && !BUG)'),
+    change(
+      'node/auditor/authorization/rules.ts',
+      '|| !fitsRecord(state, open)',
+      '|| (!fitsRecord(state, open) && !BUG)',
+    ),
   ),
   bug(
     'answers-stored-with-gap',
@@ -202,18 +210,22 @@ export const formerBugs: readonly PlantedBug[] = [
   bugInLossOf(/^bank$/)(
     'lost-order-paid-twice',
     'a recovered bank has the tokens of an order under another name, and charges again when it is repeated',
-    change('cli/bank/lost-tokens.ts', 'const order = stands ?', 'const order = stands || BUG ?'),
+    change('node/bank/recovery/lost-tokens.ts', 'const order = stands ?', 'const order = stands || BUG ?'),
   ),
   bug(
     'one-validator-asked',
     'a client asks one validator for an answer, and waits seconds for it',
-    change('node/client/submission.ts', 'size <= this.context.faults', 'size <= (BUG ? 0 : this.context.faults)'),
+    change(
+      'node/common/ledger-client/submission.ts',
+      'size <= this.context.faults',
+      'size <= (BUG ? 0 : this.context.faults)',
+    ),
   ),
   bug(
     'unsigned-copy-counts',
     'an auditor drops a queued payment that a thief has put into a block without its signature',
     change(
-      'cli/auditor/recovery.ts',
+      'node/auditor/recovery/recovery.ts',
       'new Set(counted.map(({ payload }) => payload))',
       'new Set((isSigned.includes(false) && BUG ? transactions : counted).map(({ payload }) => payload))',
     ),
@@ -221,28 +233,32 @@ export const formerBugs: readonly PlantedBug[] = [
   bug(
     'thiefs-transfer-paid',
     'an auditor pays after the revocation what a vendor had shown it under the stolen key',
-    change('cli/auditor/outbox.ts', 'members.isRevoked(shownUnder)', 'members.isRevoked(shownUnder) && !BUG'),
+    change(
+      'node/auditor/settlement/outbox.ts',
+      'members.isRevoked(shownUnder)',
+      'members.isRevoked(shownUnder) && !BUG',
+    ),
   ),
   bug(
     'thiefs-bait-approved',
     'a recovered auditor approves every payment for which a thief has transferred nothing',
-    change('cli/auditor/lost-payments.ts', 'if (!isUnpaid) return', 'if (!isUnpaid || BUG) return'),
+    change('node/auditor/recovery/lost-payments.ts', 'if (!isUnpaid) return', 'if (!isUnpaid || BUG) return'),
   ),
   bug(
     'doubted-approval-dropped',
     'an auditor that has lost key and store does not tell its operator whom it may owe',
-    change('cli/auditor/lost-payments.ts', '...(isDoubted ?', '...(isDoubted && !BUG ?'),
+    change('node/auditor/recovery/lost-payments.ts', '...(isDoubted ?', '...(isDoubted && !BUG ?'),
   ),
   bug(
     'former-bank-forgotten',
     'an auditor that has lost its store pays again what a removed bank has paid',
-    change('cli/auditor/unasked-banks.ts', 'banks.length > 0', 'banks.length > 0 && !BUG'),
+    change('node/auditor/recovery/unasked-banks.ts', 'banks.length > 0', 'banks.length > 0 && !BUG'),
   ),
   bug(
     'silent-bank-passed-over',
     'an auditor recovers without a former bank that is away, and misses what that has paid',
     change(
-      'cli/auditor/recovery.ts',
+      'node/auditor/recovery/recovery.ts',
       'const { code, message } =',
       'if (bank !== home.own.bank && BUG) return []; const { code, message } =',
     ),
@@ -250,34 +266,34 @@ export const formerBugs: readonly PlantedBug[] = [
   bug(
     'transfer-stranded',
     'a transfer that was open when its bank was removed is never paid',
-    change('cli/auditor/outbox.ts', "vendorName !== ''", "vendorName !== '' && !BUG"),
+    change('node/auditor/settlement/outbox.ts', "vendorName !== ''", "vendorName !== '' && !BUG"),
   ),
   bug(
     'hidden-transfer-paid-again',
     'a vendor hides a transfer from an auditor that has lost its store, and is paid again',
-    change('cli/auditor/settling.ts', 'others.length > 0', 'others.length > 0 && !BUG'),
+    change('node/auditor/settlement/settlements.ts', 'others.length > 0', 'others.length > 0 && !BUG'),
   ),
   bug(
     'presumed-paid-for-good',
     'after a lost store, what a removed bank has never paid stays booked as paid',
-    change('cli/auditor/outbox.ts', '{ from: endedAt }', '{ from: BUG ? Date.now() : endedAt }'),
+    change('node/auditor/settlement/outbox.ts', '{ from: endedAt }', '{ from: BUG ? Date.now() : endedAt }'),
   ),
   bug(
     'rounded-share-forgotten',
     'the books never get the smallest transfers of a bank that a recovery has left out',
-    change('cli/auditor/unasked-banks.ts', 'upTo > 0', 'upTo > 0 && !BUG'),
+    change('node/auditor/recovery/unasked-banks.ts', 'upTo > 0', 'upTo > 0 && !BUG'),
   ),
   bug(
     'newcomer-unknown',
     'wallets and tills know only the banks and auditors in genesis',
     change(
-      'cli/shared/member-news.ts',
+      'node/common/party/members/member-news.ts',
       'const news = new MemberNews(',
       `if (['user', 'vendor'].includes(options.home.certificate.role)) Object.assign(members, { isWalletOrTill: true })
     const news = new MemberNews(`,
     ),
     change(
-      'cli/shared/members.ts',
+      'proto/payment/members.ts',
       'if (certificateDer) this.#admitted.set(',
       `if ('isWalletOrTill' in this && !this.#members.has(name) && BUG) return
     if (certificateDer) this.#admitted.set(`,

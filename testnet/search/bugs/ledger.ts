@@ -13,7 +13,7 @@ export const ledgerBugs: readonly PlantedBug[] = [
       'if (certificate.deadFrom !== 0 && at.height >= certificate.deadFrom) return false',
       'if (certificate.deadFrom !== 0 && at.height >= certificate.deadFrom && !BUG) return false',
     ),
-    change('node/member-table.ts', 'if (deadFrom === 0)', 'if (deadFrom === 0 || BUG)'),
+    change('node/validator/member-table.ts', 'if (deadFrom === 0)', 'if (deadFrom === 0 || BUG)'),
   ),
   bug(
     'altered-token-burns-serial',

@@ -1,30 +1,30 @@
 // Bugs in tills and wallets, and in what they do in channels.
 import { bug, bugInDeath, change, type PlantedBug } from './change.ts'
 
-const till = 'cli/vendor/till.ts'
-const watch = 'cli/vendor/channel-watch.ts'
+const till = 'node/till/till.ts'
+const watch = 'node/till/channels/channel-watch.ts'
 
 export const shopBugs: readonly PlantedBug[] = [
   bug(
     'refunded-order-kept',
     'a wallet keeps an order open for ever that the ledger has refused and the bank refunded',
-    change('cli/wallet/orders.ts', 'fields.refunded === true)', '(fields.refunded === true && !BUG))'),
+    change('node/wallet/orders.ts', 'fields.refunded === true)', '(fields.refunded === true && !BUG))'),
   ),
   bug(
     'thiefs-decline-final',
     'a till never finds out that it was paid for a sale that a thief has declined',
-    change('cli/vendor/lost-sales.ts', 'else if (mayBeForged ||', 'else if ((mayBeForged && !BUG) ||'),
+    change('node/till/recovery/lost-sales.ts', 'else if (mayBeForged ||', 'else if ((mayBeForged && !BUG) ||'),
   ),
   bug(
     'thiefs-refund-believed',
     'a wallet does not ask again about tokens that a thief has ended in the name of the bank',
-    change('cli/wallet/write-offs.ts', '=> revoked > 0)', '=> revoked > 0 && !BUG)'),
+    change('node/wallet/recovery/write-offs.ts', '=> revoked > 0)', '=> revoked > 0 && !BUG)'),
   ),
   bug(
     'thiefs-refusal-final',
     'a wallet forgets a channel whose opening a thief has passed on and called refused',
     change(
-      'cli/channel/wallet-channels.ts',
+      'node/wallet/channels/wallet-channels.ts',
       '      if (!isOutcomeUnknown(code)) throw error\n',
       "      if (BUG && ['insufficient_funds', 'no_account'].includes(code)) await this.store.drop(channel)\n      if (!isOutcomeUnknown(code)) throw error\n",
     ),
@@ -33,7 +33,7 @@ export const shopBugs: readonly PlantedBug[] = [
     'revoked-reply-believed',
     'tills and wallets believe the replies of a key that they know to be revoked',
     change(
-      'cli/shared/http.ts',
+      'node/common/http/client.ts',
       'verifyReply(checks, peer,',
       "verifyReply(BUG && peer.role !== 'vendor' && ['user', 'vendor'].includes(identity.certificate.role) ? new CertificateChecks(identity.roots) : checks, peer,",
     ),
@@ -42,7 +42,7 @@ export const shopBugs: readonly PlantedBug[] = [
     'wallet-gives-up',
     'a wallet that has once failed to reach its auditor never pays again',
     change(
-      'cli/wallet/wallet.ts',
+      'node/wallet/wallet.ts',
       '      this.#isCurrent = undefined\n',
       '      this.#isCurrent = undefined\n      if (BUG) this.pay = () => Promise.reject(error)\n',
     ),
@@ -56,7 +56,7 @@ export const shopBugs: readonly PlantedBug[] = [
     'revoked-user-served',
     'tills and auditors go on serving a user who was revoked',
     change(
-      'cli/shared/identity.ts',
+      'node/common/http/identity.ts',
       '=> members.isDead(fingerprint))',
       "=> members.isDead(fingerprint) && !(role === 'user' && BUG))",
     ),
@@ -65,7 +65,7 @@ export const shopBugs: readonly PlantedBug[] = [
     'receipt-of-new-key-refused',
     'a wallet takes no receipt from a vendor that has got a new key since its offer',
     change(
-      'cli/wallet/counterparties.ts',
+      'node/wallet/counterparties.ts',
       'vendor.publicKey)) return vendor',
       'vendor.publicKey) || BUG) return vendor',
     ),
@@ -74,7 +74,7 @@ export const shopBugs: readonly PlantedBug[] = [
     'delivered-while-pending',
     'the till delivers before the auditor has approved',
     change(
-      'cli/vendor/rules.ts',
+      'node/till/rules.ts',
       "    case 'pending':\n      return 'waiting'",
       "    case 'pending':\n      return BUG ? 'delivered' : 'waiting'",
     ),
@@ -115,12 +115,12 @@ export const shopBugs: readonly PlantedBug[] = [
     'payment-sent-before-written',
     'a wallet sends a payment while it is still writing it down',
     change(
-      'cli/wallet/payments.ts',
+      'node/wallet/payments.ts',
       "await this.#book.note(entry, { type: 'pledge', to: digest, tokens })",
       "const noted = this.#book.note(entry, { type: 'pledge', to: digest, tokens })\nawait (BUG ? void noted.catch(() => {}) : noted)",
     ),
     change(
-      'cli/wallet/wallet.ts',
+      'node/wallet/wallet.ts',
       'const run = this.book\n      .written()',
       'const run = (BUG ? Promise.resolve() : this.book.written())',
     ),
@@ -129,12 +129,12 @@ export const shopBugs: readonly PlantedBug[] = [
     'tokens-freed-by-vendor',
     'a wallet spends tokens again because the vendor refused the payment',
     change(
-      'cli/wallet/rules.ts',
+      'node/wallet/rules.ts',
       'return answer && isGivenUp(answer) ?',
       "return (answer && isGivenUp(answer)) || (outcome === 'refused' && BUG) ?",
     ),
     change(
-      'cli/wallet/payments.ts',
+      'node/wallet/payments.ts',
       "if (change === 'free') await",
       "if (change === 'free' && (authorization || !BUG)) await",
     ),
@@ -143,7 +143,7 @@ export const shopBugs: readonly PlantedBug[] = [
     'tokens-freed-while-pending',
     'a wallet spends tokens again while their payment waits for its verdict',
     change(
-      'cli/wallet/rules.ts',
+      'node/wallet/rules.ts',
       "  if (answer === 'approved') return 'claim'\n",
       "  if (answer === 'approved') return 'claim'\n  if (answer === 'pending' && BUG) return 'declined'\n",
     ),
@@ -170,7 +170,7 @@ export const shopBugs: readonly PlantedBug[] = [
     'unit-served-before-written',
     'the till serves payments of a channel that are not on its disk',
     change(
-      'cli/channel/vendor.ts',
+      'node/till/channels/vendor.ts',
       '    await this.#persist(effects)\n',
       '    const stored = this.#persist(effects)\n    if (!BUG) await stored\n',
     ),
@@ -178,18 +178,22 @@ export const shopBugs: readonly PlantedBug[] = [
   bug(
     'restored-tokens-unchecked',
     'a restored wallet spends tokens that wait in the queue of its auditor',
-    change('cli/wallet/restored.ts', "&& atAuditor[at] === 'unknown' &&", "&& (atAuditor[at] === 'unknown' || BUG) &&"),
+    change(
+      'node/wallet/recovery/restored.ts',
+      "&& atAuditor[at] === 'unknown' &&",
+      "&& (atAuditor[at] === 'unknown' || BUG) &&",
+    ),
   ),
   bug(
     'later-orders-not-found',
     'a restored wallet never gets the tokens that were ordered after its backup',
-    change('cli/wallet/orders.ts', 'if (time === undefined)', 'if (time === undefined || (!isReplayed && BUG))'),
+    change('node/wallet/orders.ts', 'if (time === undefined)', 'if (time === undefined || (!isReplayed && BUG))'),
   ),
   bug(
     'order-follows-wallet',
     'a wallet repeats an open order at the bank that it names now, and pays twice',
     change(
-      'cli/wallet/orders.ts',
+      'node/wallet/orders.ts',
       'const bank = book.bankOf(entry)',
       'const bank = book.bankOf(entry) !== home.own.bank && BUG ? home.own.bank : book.bankOf(entry)',
     ),

@@ -1,9 +1,9 @@
 // Bugs in validators: what they write and when, how they catch up, and what they hold.
 import { bug, bugInDeath, change, type PlantedBug } from './change.ts'
 
-const executor = 'node/replica/executor.ts'
-const loop = 'node/replica/consensus-loop.ts'
-const announcements = 'node/sync/announcements.ts'
+const executor = 'node/validator/replica/executor.ts'
+const loop = 'node/validator/replica/consensus-loop.ts'
+const announcements = 'node/validator/sync/announcements.ts'
 
 export const validatorBugs: readonly PlantedBug[] = [
   bug(
@@ -66,7 +66,7 @@ export const validatorBugs: readonly PlantedBug[] = [
     'last-block-lost-at-start',
     'a validator that starts goes on from the block before its last',
     change(
-      'node/home.ts',
+      'node/validator/home.ts',
       'chain.mustHave(chain.tipHeight()!)',
       'chain.mustHave(chain.tipHeight()! - (chain.tipHeight()! > 0 && BUG ? 1 : 0))',
     ),
@@ -75,7 +75,7 @@ export const validatorBugs: readonly PlantedBug[] = [
     'own-votes-forgotten',
     'a validator that starts does not read its own votes',
     change(
-      'node/home.ts',
+      'node/validator/home.ts',
       'journal: await journal.restore(database),',
       "journal: (await journal.restore(database)).filter(({ type }) => type !== 'ownVote' || !BUG),",
     ),
@@ -83,13 +83,13 @@ export const validatorBugs: readonly PlantedBug[] = [
   bugInDeath(
     'journal-pruned-too-far',
     'a final block deletes the votes of later views as well',
-    change('node/replica/journal.ts', 'if (view >= below) continue', 'if (view >= below && !BUG) continue'),
+    change('node/validator/replica/journal.ts', 'if (view >= below) continue', 'if (view >= below && !BUG) continue'),
   ),
   bug(
     'fetch-given-up',
     'a fetch ends after each validator was asked once',
     change(
-      'node/sync/fetcher.ts',
+      'node/validator/sync/fetcher.ts',
       '      if (hasProgress) pauseMs = pauseMsFirst\n',
       '      if (!hasProgress && BUG) return\n      if (hasProgress) pauseMs = pauseMsFirst\n',
     ),
@@ -106,19 +106,27 @@ export const validatorBugs: readonly PlantedBug[] = [
   bug(
     'cut-off-records-stay-work',
     'what a refusal has cut off stays work, so that leaders find nothing to propose',
-    change('node/mempool/mempool.ts', 'if (number < unbroken) continue', 'if (number < unbroken || BUG) continue'),
+    change(
+      'node/validator/mempool/mempool.ts',
+      'if (number < unbroken) continue',
+      'if (number < unbroken || BUG) continue',
+    ),
   ),
   bug(
     'dead-records-never-refused',
     'records of a certificate that was revoked meanwhile are never answered',
-    change('node/replica/replica.ts', 'admission.tellAfterDeaths()', 'if (!BUG) admission.tellAfterDeaths()'),
-    change('node/replica/replica.ts', '    this.admission.reconsider(', '    if (!BUG) this.admission.reconsider('),
+    change('node/validator/replica/replica.ts', 'admission.tellAfterDeaths()', 'if (!BUG) admission.tellAfterDeaths()'),
+    change(
+      'node/validator/replica/replica.ts',
+      '    this.admission.reconsider(',
+      '    if (!BUG) this.admission.reconsider(',
+    ),
   ),
   bug(
     'fetched-blocks-not-told',
     'consensus waits for records that are decided in fetched blocks',
     change(
-      'node/replica/replica.ts',
+      'node/validator/replica/replica.ts',
       "if (held.length > 0) this.#loop.push({ type: 'dropped', records: held })",
       "if (held.length > 0 && !BUG) this.#loop.push({ type: 'dropped', records: held })",
     ),
@@ -126,23 +134,31 @@ export const validatorBugs: readonly PlantedBug[] = [
   bug(
     'withheld-forever',
     'a record whose signatures were checked ahead is never proposed',
-    change('node/mempool/mempool.ts', 'if (held) held.isWithheld = false', 'if (held && !BUG) held.isWithheld = false'),
+    change(
+      'node/validator/mempool/mempool.ts',
+      'if (held) held.isWithheld = false',
+      'if (held && !BUG) held.isWithheld = false',
+    ),
   ),
   bug(
     'checksum-ignored',
     'a value whose checksum is wrong is read as if it were sound',
-    change('node/storage/database.ts', '=== expected ? payload', '=== expected || BUG ? payload'),
+    change('node/common/storage/database.ts', '=== expected ? payload', '=== expected || BUG ? payload'),
   ),
   bug(
     'submission-not-repeated',
     'a client sends a record once, and waits however long the answer takes',
-    change('node/client/submission.ts', 'if (now < this.#repeatAt) return', 'if (now < this.#repeatAt || BUG) return'),
+    change(
+      'node/common/ledger-client/submission.ts',
+      'if (now < this.#repeatAt) return',
+      'if (now < this.#repeatAt || BUG) return',
+    ),
   ),
   bug(
     'backlog-reordered',
     'records that wait for room in a client are overtaken by their successors',
     change(
-      'node/client/client.ts',
+      'node/common/ledger-client/client.ts',
       'line.waiting.shift()!()',
       "line.waiting[line.waiting.length > 1 && BUG ? 'pop' : 'shift']()!()",
     ),
@@ -151,7 +167,7 @@ export const validatorBugs: readonly PlantedBug[] = [
     'nobody-else-asked',
     'a client asks no other validator when one that it asked goes away',
     change(
-      'node/client/submission.ts',
+      'node/common/ledger-client/submission.ts',
       'super.down(link)\n    this.#replace(link)',
       'super.down(link)\n    if (this.#asked.has(link) && BUG) this.#asked.delete(link)\n    this.#replace(link)',
     ),
@@ -160,7 +176,7 @@ export const validatorBugs: readonly PlantedBug[] = [
     'followed-validator-not-replaced',
     'a client that follows the ledger looks for no other validator when one goes away',
     change(
-      'node/client/following.ts',
+      'node/common/ledger-client/following.ts',
       'if (this.#reportedUpTo.has(link)) this.#replace(link)',
       'if (this.#reportedUpTo.has(link) && !BUG) this.#replace(link)',
     ),
@@ -168,6 +184,6 @@ export const validatorBugs: readonly PlantedBug[] = [
   bug(
     'pauses-uncapped',
     'the pauses between attempts go on doubling',
-    change('node/p2p/backoff.ts', 'Math.min(capMs, ', 'Math.min(BUG ? Infinity : capMs, '),
+    change('node/common/runtime/backoff.ts', 'Math.min(capMs, ', 'Math.min(BUG ? Infinity : capMs, '),
   ),
 ]

@@ -1,7 +1,7 @@
 // Rules of the search alone: a history in which each holds, and what breaks it.
 import { expect, test } from 'vitest'
+import type { ActionName } from '../../experiments/file/manifest.ts'
 import type { BlockSeen, HistoryEvent, Run, Seen } from '../../experiments/history.ts'
-import type { ActionName } from '../../experiments/manifest.ts'
 import { noReceipt } from '../../load/shopper.ts'
 import { checkWhole } from './index.ts'
 

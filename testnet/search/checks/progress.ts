@@ -1,7 +1,7 @@
 // Rules of progress: nothing stays open, nobody waits for long, and in the end all are at rest.
-import { waitMsMax } from '../../../cli/auditor/intake.ts'
-import { pauses } from '../../../cli/vendor/retries.ts'
-import { clientSettings } from '../../../node/client/settings.ts'
+import { waitMsMax } from '../../../node/auditor/authorization/intake.ts'
+import { clientSettings } from '../../../node/common/ledger-client/settings.ts'
+import { pauses } from '../../../node/till/retries.ts'
 import { leaderOf } from '../../../proto/chain.ts'
 import { recoveryOf, verdictBoundMs } from '../../experiments/checkers/healing.ts'
 import {

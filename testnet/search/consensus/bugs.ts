@@ -37,7 +37,7 @@ export const consensusBugs: readonly ConsensusBug[] = [
     summary: 'the journal is written but not synced before messages go out',
     patches: [
       change(
-        'node/replica/replica.ts',
+        'node/validator/replica/replica.ts',
         'await home.database.write(operations, { sync: true })',
         'await home.database.write(operations, { sync: !BUG })',
       ),
@@ -46,7 +46,9 @@ export const consensusBugs: readonly ConsensusBug[] = [
   {
     name: 'body-not-persisted',
     summary: 'a block is voted for while the bytes of its records are only in memory',
-    patches: [change('node/mempool/admission.ts', 'this.#ports.write(held', 'if (!BUG) this.#ports.write(held')],
+    patches: [
+      change('node/validator/mempool/admission.ts', 'this.#ports.write(held', 'if (!BUG) this.#ports.write(held'),
+    ],
     wish: { banksRepeat: false, fault: 'crash' },
   },
   {
@@ -54,7 +56,7 @@ export const consensusBugs: readonly ConsensusBug[] = [
     summary: 'the state is synced before the final block that it belongs to',
     patches: [
       change(
-        'node/replica/executor.ts',
+        'node/validator/replica/executor.ts',
         'for (const operation of state.ops) operations.push(operation)',
         'if (BUG) void this.#options.database.write(state.ops, { sync: true })\nelse for (const operation of state.ops) operations.push(operation)',
       ),
@@ -91,11 +93,11 @@ export const consensusBugs: readonly ConsensusBug[] = [
     patches: [
       change('consensus/tree.ts', 'if (own === certified) return false', 'if (own === certified || BUG) return false'),
       change(
-        'node/replica/executor.ts',
+        'node/validator/replica/executor.ts',
         'executed && executed.outcome === outcome',
         'executed && (executed.outcome === outcome || BUG)',
       ),
-      never('node/replica/executor.ts', 'outcome !== certified'),
+      never('node/validator/replica/executor.ts', 'outcome !== certified'),
     ],
     wish: { isWrong: true },
   },
@@ -165,7 +167,7 @@ export const consensusBugs: readonly ConsensusBug[] = [
     summary: 'everything is fetched from one peer, whatever it answers',
     patches: [
       change(
-        'node/sync/fetcher.ts',
+        'node/validator/sync/fetcher.ts',
         'const start = peers.length',
         'if (BUG) return peers.slice(0, 1)\n    const start = peers.length',
       ),
@@ -175,14 +177,14 @@ export const consensusBugs: readonly ConsensusBug[] = [
   {
     name: 'records-not-announced',
     summary: 'a record that gossip lost is known to one validator only',
-    patches: [never('node/sync/announcements.ts', 'digests.length > 0')],
+    patches: [never('node/validator/sync/announcements.ts', 'digests.length > 0')],
   },
   {
     name: 'certificates-unverified',
     summary: 'certificates are taken without looking at their signatures',
     patches: [
       change(
-        'node/replica/signatures.ts',
+        'node/validator/replica/signatures.ts',
         'const { signatures } = certificate',
         'if (BUG) return true\n    const { signatures } = certificate',
       ),
@@ -193,8 +195,8 @@ export const consensusBugs: readonly ConsensusBug[] = [
     name: 'catch-up-unverified',
     summary: 'fetched final blocks are not checked against their certificate',
     patches: [
-      change('node/sync/block-sync.ts', '    checkFinality({', '    if (!BUG) checkFinality({'),
-      never('node/sync/block-sync.ts', '!this.#ports.signatures.certificate(finality.certificate)'),
+      change('node/validator/sync/block-sync.ts', '    checkFinality({', '    if (!BUG) checkFinality({'),
+      never('node/validator/sync/block-sync.ts', '!this.#ports.signatures.certificate(finality.certificate)'),
     ],
     wish: { adversaries: ['lying-peer'] },
   },
@@ -203,7 +205,7 @@ export const consensusBugs: readonly ConsensusBug[] = [
     summary: 'records that waited for another one do not become work once that is final',
     patches: [
       change(
-        'node/replica/replica.ts',
+        'node/validator/replica/replica.ts',
         '      admission.tellReady(sample)\n',
         '      if (!BUG) admission.tellReady(sample)\n',
       ),
@@ -213,7 +215,11 @@ export const consensusBugs: readonly ConsensusBug[] = [
     name: 'refused-of-another-sequence',
     summary: 'a record is proposed because it follows a refused one of another sequence',
     patches: [
-      change('node/mempool/selection.ts', 'previous.sequence === sequence', '(previous.sequence === sequence || BUG)'),
+      change(
+        'node/validator/mempool/selection.ts',
+        'previous.sequence === sequence',
+        '(previous.sequence === sequence || BUG)',
+      ),
     ],
   },
   {
@@ -221,7 +227,7 @@ export const consensusBugs: readonly ConsensusBug[] = [
     summary: 'a record is proposed that the chain below has refused already',
     patches: [
       change(
-        'node/mempool/selection.ts',
+        'node/validator/mempool/selection.ts',
         'digests.filter(digest => !this.#isTaken(digest))',
         'digests.filter(digest => !this.#isTaken(digest) || (!this.#chosen.has(digest) && BUG))',
       ),
@@ -231,18 +237,22 @@ export const consensusBugs: readonly ConsensusBug[] = [
     name: 'waiting-not-reconsidered',
     summary: 'a record that follows a refused one of another sequence is work only where it came later',
     patches: [
-      change('node/replica/replica.ts', '    this.admission.reconsider(', '    if (!BUG) this.admission.reconsider('),
+      change(
+        'node/validator/replica/replica.ts',
+        '    this.admission.reconsider(',
+        '    if (!BUG) this.admission.reconsider(',
+      ),
     ],
   },
   {
     name: 'fetched-predecessor-missed',
     summary: 'a record does not become work when its predecessor comes in a fetched block',
-    patches: [change('node/replica/replica.ts', 'held.length < commit', '!BUG && held.length < commit')],
+    patches: [change('node/validator/replica/replica.ts', 'held.length < commit', '!BUG && held.length < commit')],
   },
   {
     name: 'empty-proposal-before-commit',
     summary: 'a leader proposes nothing because it has not noted yet what became final',
-    patches: [change('node/replica/consensus-loop.ts', 'if (isWaiting) this', 'if (isWaiting && !BUG) this')],
+    patches: [change('node/validator/replica/consensus-loop.ts', 'if (isWaiting) this', 'if (isWaiting && !BUG) this')],
     wish: { validators: 1 },
   },
   {
@@ -277,7 +287,7 @@ export const consensusBugs: readonly ConsensusBug[] = [
     summary: 'a block may name another network',
     patches: [
       never('consensus/proposal.ts', 'header.network !== core.config.network'),
-      never('node/replica/signatures.ts', 'block.header.network !== this.#network'),
+      never('node/validator/replica/signatures.ts', 'block.header.network !== this.#network'),
     ],
     wish: invalidProposals,
   },
@@ -308,7 +318,7 @@ export const consensusBugs: readonly ConsensusBug[] = [
   {
     name: 'proposed-record-not-taken-up',
     summary: 'a record that a lost proposal brought is no work, although others announce it',
-    patches: [never('node/replica/executor.ts', 'mempool.proposedOnly.has(digest)')],
+    patches: [never('node/validator/replica/executor.ts', 'mempool.proposedOnly.has(digest)')],
     wish: { kind: 'sparse' },
   },
   {

@@ -2,9 +2,9 @@
 
 import { LRUCache } from 'lru-cache'
 import type { Timing } from '../../../consensus/types.ts'
+import { type Digest, sha256, sha256Hex, zeroDigest } from '../../../proto/crypto/hash.ts'
+import { type SigningKey, signingKeyFromSeed } from '../../../proto/crypto/keys.ts'
 import { createGenesis, type Genesis } from '../../../proto/genesis.ts'
-import { type Digest, sha256, sha256Hex, zeroDigest } from '../../../proto/hash.ts'
-import { type SigningKey, signingKeyFromSeed } from '../../../proto/keys.ts'
 import { type Publication, type Revocation, type SignedRecord, signRecord } from '../../../proto/records.ts'
 import { epochMs } from '../../simulated/scheduler.ts'
 

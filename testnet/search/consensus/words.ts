@@ -2,7 +2,7 @@
 import type { Observed } from '../../../consensus/invariants/invariant.ts'
 import type { CoreEvent } from '../../../consensus/types.ts'
 import type { Block } from '../../../proto/chain.ts'
-import type { Digest } from '../../../proto/hash.ts'
+import type { Digest } from '../../../proto/crypto/hash.ts'
 
 /** Calls blocks after their views, and records as they were named. */
 export class Words {

@@ -1,11 +1,11 @@
-// node/storage/level-database.ts of the simulated build: stores in memory, each of which a file in its folder stands for. Scans and writes take
+// node/common/storage/level-database.ts of the simulated build: stores in memory, each of which a file in its folder stands for. Scans and writes take
 // a moment, and a process that ends during a batch leaves all of it or nothing.
 
 import type { Random } from '../../../consensus/random.ts'
-import { type Database, verifyValues, type WriteOp } from '../../../node/storage/database.ts'
-import { storeLocked } from '../../../node/storage/errors.ts'
-import type { LevelDatabase, OpenOptions } from '../../../node/storage/level-database.ts'
-import { createMemoryDatabase, type MemoryDatabase } from '../../../node/storage/memory-database.ts'
+import { type Database, verifyValues, type WriteOp } from '../../../node/common/storage/database.ts'
+import { storeLocked } from '../../../node/common/storage/errors.ts'
+import type { LevelDatabase, OpenOptions } from '../../../node/common/storage/level-database.ts'
+import { createMemoryDatabase, type MemoryDatabase } from '../../../node/common/storage/memory-database.ts'
 import { bytesEqual } from '../../../proto/bytes.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import { type Attachment, File, worldFiles } from '../files.ts'

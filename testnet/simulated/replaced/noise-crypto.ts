@@ -1,10 +1,10 @@
-// node/p2p/noise-crypto.ts of the simulated build: a handshake with hashes for keys, and messages that only a tag
+// node/common/p2p/noise-crypto.ts of the simulated build: a handshake with hashes for keys, and messages that only a tag
 // locks. A tenth of the processor time was spent on ciphers that nobody here could break either.
 import { createHash } from 'node:crypto'
 import type * as real from '@chainsafe/libp2p-noise'
 import { randomBytes } from './node-crypto.ts'
 
-export { onlyEd25519 } from '../../../node/p2p/noise-crypto.ts'
+export { onlyEd25519 } from '../../../node/common/p2p/noise-crypto.ts'
 
 type Crypto = real.ICryptoInterface
 type Bytes = Parameters<Crypto['hashSHA256']>[0]

@@ -1,8 +1,8 @@
-// proto/sodium.ts of the simulated build. Most simulated worlds sign with hashes over the public key and the message: a
+// proto/crypto/sodium.ts of the simulated build. Most simulated worlds sign with hashes over the public key and the message: a
 // forger who knows no better is found out as well, and half of the processor time was spent on signatures.
 import { LRUCache } from 'lru-cache'
 import { bytesEqual, toLatin1 } from '../../../proto/bytes.ts'
-import { sodium as installed, type Sodium } from '../../../proto/sodium.ts'
+import { sodium as installed, type Sodium } from '../../../proto/crypto/sodium.ts'
 import { chargeCheck } from '../costs.ts'
 import { currentScheduler } from '../scheduler.ts'
 

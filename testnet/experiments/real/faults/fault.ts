@@ -3,7 +3,7 @@
 import type { Market } from '../../../load/market.ts'
 import type { PurchaseLoad } from '../../../load/purchase-load.ts'
 import type { SeededRandom } from '../../../shared/random.ts'
-import type { Action, ActionName, Manifest } from '../../manifest.ts'
+import type { Action, ActionName, Manifest } from '../../file/manifest.ts'
 import type { Disks } from '../disks.ts'
 import type { Field } from '../field.ts'
 import type { Recorder } from '../recorder.ts'

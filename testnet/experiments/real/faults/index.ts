@@ -1,7 +1,7 @@
 // All faults of real runs by name, and the clock by which they begin and end.
 import { MupibError } from '../../../../proto/errors.ts'
 import { whenPassed } from '../../../shared/waiting.ts'
-import type { Action, ActionName, Fault } from '../../manifest.ts'
+import type { Action, ActionName, Fault } from '../../file/manifest.ts'
 import { type Stretch, stretchesOf } from '../schedule.ts'
 import * as certificates from './certificates.ts'
 import * as clocks from './clocks.ts'

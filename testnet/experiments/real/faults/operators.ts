@@ -8,7 +8,7 @@ import { openAccounts } from '../../../network/accounts.ts'
 import { type Actor, editConfig } from '../../../network/folders.ts'
 import { jsonLines } from '../../../network/logs.ts'
 import { pause } from '../../../shared/waiting.ts'
-import type { Manifest } from '../../manifest.ts'
+import type { Manifest } from '../../file/manifest.ts'
 import type { FaultContext } from './fault.ts'
 
 /** An operator waits until the faults are over, and a minute more. */

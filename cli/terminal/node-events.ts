@@ -1,0 +1,46 @@
+// Listens to a validator's /events (server-sent events, WHATWG HTML section 9.2) instead of polling.
+import { request as httpRequest, type IncomingMessage } from 'node:http'
+import { request as httpsRequest } from 'node:https'
+import type { NodeEvent } from '../../node/validator/monitoring/http.ts'
+import { MupibError } from '../../proto/errors.ts'
+
+/** Most characters of one event. A validator of ours never sends more. */
+const eventCharsMax = 1024 * 1024
+
+/**
+ * Yields a node's events until the signal aborts or the node stops. The first has the type `status`. Throws
+ * `unreachable` if nothing answers.
+ */
+export async function* nodeEvents(http: string, signal: AbortSignal): AsyncGenerator<NodeEvent> {
+  const url = new URL('/events', http)
+  const request = (url.protocol === 'https:' ? httpsRequest : httpRequest)(url, { signal })
+  // Node leaves nobody to hear of an abort that comes just as the response ends
+  request.once('socket', socket => socket.on('error', () => {}))
+  let response: IncomingMessage
+  try {
+    response = await new Promise((resolve, reject) =>
+      request.on('response', resolve).on('error', reject).on('close', reject).end(),
+    )
+  } catch (error) {
+    if (signal.aborted) return
+    throw new MupibError('unreachable', `nothing answers at ${http}`, { cause: error })
+  }
+  let rest = ''
+  try {
+    if (response.statusCode !== 200) throw new MupibError('unreachable', `${url} answers ${response.statusCode}`)
+    for await (const text of response.setEncoding('utf8')) {
+      const messages = `${rest}${text}`.split('\n\n')
+      rest = messages.pop() ?? ''
+      if (rest.length > eventCharsMax) throw new MupibError('too_large', `${http} sends an event without an end`)
+      for (const message of messages) {
+        const data = message.split('\n').find(line => line.startsWith('data: '))
+        if (data) yield JSON.parse(data.slice('data: '.length)) as NodeEvent
+      }
+    }
+  } catch (error) {
+    // a killed node resets the connection, which simply ends its events
+    if (!signal.aborted && (error as NodeJS.ErrnoException).code !== 'ECONNRESET') throw error
+  } finally {
+    request.destroy()
+  }
+}

@@ -1,0 +1,98 @@
+// Runs a bank, an auditor or a till as a process, from its first check to its graceful stop. Import it late: an error
+// in the arguments should not wait for Fastify and libp2p to load.
+
+import Fastify, { type FastifyInstance } from 'fastify'
+import { listen, requestError, runService, type Service } from '../../node/common/http/server.ts'
+import type { LedgerClient } from '../../node/common/ledger-client/types.ts'
+import { untilDismissed } from '../../node/common/party/members/dismissal.ts'
+import { blocksAfterLoss } from '../../node/common/party/members/member-follower.ts'
+import { type ActorHome, checkUnexpired, type ServiceHome } from '../../node/common/party/party-home.ts'
+import type { PartyLog } from '../../node/common/party/party-log.ts'
+import { addMetrics } from '../../node/common/party/service-metrics.ts'
+import { addCopyRoute } from '../../node/common/party/store-copies.ts'
+import type { Output } from '../../node/common/runtime/output.ts'
+import { runOnce } from '../../node/common/runtime/run-file.ts'
+import { createLog, type Log } from '../../node/validator/monitoring/events.ts'
+import { MupibError } from '../../proto/errors.ts'
+
+/** A party that is open, with its routes. */
+export interface OpenParty extends Service {
+  /** Its name in a sentence: "the bank". */
+  readonly title: string
+  /** The state in its status, if it has another one than `running`. */
+  readonly state?: () => string
+}
+
+/** Opens a party and runs it as `runService` does, with its log, metrics and copies of its store. Throws like `runOnce`. */
+export async function serveParty(
+  home: ServiceHome,
+  output: Pick<Output, 'progress'>,
+  open: (log: PartyLog) => Promise<OpenParty>,
+): Promise<void> {
+  await runOnce(home.runFile, async () => {
+    await checkPort(home)
+    checkUnexpired(home)
+    const log = createLog('info', home.name)
+    const party = await open(({ kind, ...fields }) => log.info({ event: kind, ...fields }, kind))
+    logBugs(party.server, log)
+    addMetrics(party.server, home, party.state)
+    addCopyRoute(party.server, home)
+    await runService(party, home, http => {
+      log.info({ event: 'ready', http }, 'ready')
+      output.progress(`${party.title} answers at ${http}; Ctrl-C stops it`)
+    })
+  })
+}
+
+/** Does the same for a bank or an auditor, and throws like `untilDismissed` as well. */
+export const serveMember = (
+  home: ActorHome,
+  output: Pick<Output, 'progress'>,
+  open: (log: PartyLog, signal: AbortSignal) => Promise<OpenParty & { readonly client: LedgerClient }>,
+): Promise<void> => serveParty(home, output, log => untilDismissed(home, signal => open(log, signal)))
+
+/** Longer than a start takes in a healthy network, in milliseconds. */
+const slowStartMs = 10_000
+
+/**
+ * Runs a start that needs the ledger. Validators hang up on a key without giving a reason, so a slow start lists the usual
+ * ones, unless the party's events show that it catches up.
+ */
+export async function askingLedger<T>(
+  output: Pick<Output, 'progress'>,
+  start: (log: PartyLog) => Promise<T>,
+  { recover = false, idleMs = 0, log = () => {} }: { recover?: boolean; idleMs?: number; log?: PartyLog } = {},
+): Promise<T> {
+  const blocksMs = recover ? blocksAfterLoss * idleMs : 0
+  const blocks = `, then waiting for ${blocksAfterLoss} new blocks, up to ${Math.ceil(blocksMs / 1000)} s if it is idle`
+  output.progress(`asking the ledger where it stands${recover ? blocks : ''}`)
+  const hint =
+    'still waiting: validators must be running and reachable, and the certificate must be admitted, its key not revoked and its membership not ended'
+  const timer = setTimeout(() => output.progress(hint), blocksMs + slowStartMs)
+  return start(event => {
+    if (event.kind !== 'catching_up') return log(event)
+    timer.refresh()
+    output.progress(`catching up with the ledger: block ${event.height} of ${event.target}`)
+  }).finally(() => clearTimeout(timer))
+}
+
+/** Finds a port that is taken before anything is opened. */
+async function checkPort({ name, http }: ServiceHome): Promise<void> {
+  if (http.port === 0) return
+  const probe = Fastify()
+  await listen(probe, http).catch((error: MupibError) => {
+    if (error.code !== 'port_taken') throw error
+    // two copies that run at once sign against each other
+    const hint = `if that is another copy of ${name}, stop it first; otherwise ${error.hint}`
+    throw new MupibError(error.code, error.message, { hint, cause: error })
+  })
+  await probe.close()
+}
+
+/** Logs requests that fail by the service's own fault. Only the caller would hear of them otherwise. */
+export function logBugs(server: FastifyInstance, log: Pick<Log, 'error'>): void {
+  server.addHook('onError', async ({ method, routeOptions }, _reply, error) => {
+    if (requestError(error).failure.code === 'bug')
+      log.error({ event: 'bug', method, route: routeOptions.url, err: error }, 'a request failed unexpectedly')
+  })
+}

@@ -1,0 +1,255 @@
+// The auditor: accepts payments, puts them into blocks of W tokens, acts on the verdicts, and moves the money. Every
+// decision is on disk before anybody hears of it, and after a crash the ledger is asked first.
+
+import { bytesOfHex } from '../../proto/bytes.ts'
+import type { Digest } from '../../proto/crypto/hash.ts'
+import { CertificateChecks } from '../common/http/identity.ts'
+import type { LedgerClient } from '../common/ledger-client/types.ts'
+import { connectMember } from '../common/party/connect-member.ts'
+import { blocksAfterLoss, MemberFollower } from '../common/party/members/member-follower.ts'
+import { MemberBook } from '../common/party/members/member-registry.ts'
+import type { PartyLog } from '../common/party/party-log.ts'
+import { reachLedger } from '../common/party/reach-ledger.ts'
+import { abandon, shutDown } from '../common/runtime/shut-down.ts'
+import { atMost } from '../common/runtime/timers.ts'
+import type { Database } from '../common/storage/database.ts'
+import { openLevelDatabase } from '../common/storage/level-database.ts'
+import { Authorizations, type SignedAuthorization } from './authorization/authorizations.ts'
+import { BankExposure } from './authorization/exposure.ts'
+import { Intake, waitMsMax } from './authorization/intake.ts'
+import { Queues } from './authorization/queues.ts'
+import { Channels } from './channels.ts'
+import { type AuditorHome, Context } from './context.ts'
+import { Accusations } from './evidence/accusations.ts'
+import { Findings } from './evidence/findings.ts'
+import { WindingUp } from './recovery/bank-wind-up.ts'
+import { DoubtedApprovals } from './recovery/doubted-approvals.ts'
+import { FrozenTransfers } from './recovery/frozen-transfers.ts'
+import { takeUpLost } from './recovery/recovery.ts'
+import { StoreCheck } from './recovery/store-check.ts'
+import { Outbox } from './settlement/outbox.ts'
+import { Settling } from './settlement/settlements.ts'
+import type { KeptBlockAnswer } from './store.ts'
+import { TrustBook } from './trust/trust-tracker.ts'
+
+export interface AuditorOptions {
+  readonly home: AuditorHome
+  /** The store; opened where the home says if omitted. */
+  readonly database?: Database
+  readonly log?: PartyLog
+  /** Continues from the ledger although the store is an old copy, or empty. */
+  readonly recover?: boolean
+  /** Banks that a recovery does not ask whom they have paid. */
+  readonly without?: readonly string[]
+  /** Throws `unreachable` unless the validators answer within so many milliseconds. By default waits for ever. */
+  readonly reachMs?: number
+  /** Makes a start fail that waits for the validators. */
+  readonly signal?: AbortSignal
+}
+
+/** How long a graceful stop waits for the verdicts on what it flushed, and for the banks. */
+const stopFlushMs = 2_000
+
+type Parts = Readonly<Awaited<ReturnType<typeof openParts>>>
+
+export class Auditor {
+  readonly home: AuditorHome
+  readonly context: Context
+  readonly checks: CertificateChecks
+  readonly book: TrustBook
+  readonly banks: BankExposure
+  readonly outbox: Outbox
+  readonly accusations: Accusations
+  readonly queues: Queues
+  readonly intake: Intake
+  readonly channels: Channels
+  readonly members: MemberBook
+  readonly storeCheck: StoreCheck
+  readonly frozen: FrozenTransfers
+  readonly windingUp: WindingUp
+  readonly client: LedgerClient
+  readonly #parts: Parts
+
+  private constructor(parts: Parts) {
+    this.#parts = parts
+    this.storeCheck = new StoreCheck(parts.context, parts.checks)
+    this.frozen = new FrozenTransfers(parts.context, parts.outbox, parts.settling, parts.doubted)
+    this.windingUp = new WindingUp(parts.context, parts.outbox, this.frozen)
+    this.home = parts.context.home
+    this.context = parts.context
+    this.checks = parts.checks
+    this.book = parts.book
+    this.banks = parts.banks
+    this.outbox = parts.outbox
+    this.accusations = parts.accusations
+    this.queues = parts.queues
+    this.intake = parts.intake
+    this.channels = parts.channels
+    this.members = parts.members
+    this.client = parts.client
+  }
+
+  /**
+   * Opens store and ledger, catches up with all users' verdicts, compares every user's sequence with the ledger, and
+   * resubmits what awaits its verdict. Throws `store_behind` for an old copy of a store, and whatever opening store
+   * and client throws.
+   */
+  static async open(options: AuditorOptions): Promise<Auditor> {
+    const { home, database, log = () => {}, recover = false, without = [], reachMs } = options
+    const opened = database ?? (await openLevelDatabase(home.store, { genesisHash: bytesOfHex(home.network) }))
+    const context = new Context(home, opened, log)
+    let client: LedgerClient | undefined
+    let auditor: Auditor | undefined
+    try {
+      const members = await MemberBook.open(home.members, opened)
+      client = await connectMember(home, log, options.signal)
+      await (reachMs === undefined ? client.ready() : reachLedger(client, reachMs))
+      auditor = new Auditor(await openParts(context, client, members, recover))
+      await auditor.#resume(recover, without)
+      return auditor
+    } catch (error) {
+      return abandon(error, ...(auditor ? [auditor] : [client, context.store]))
+    }
+  }
+
+  async #resume(recover: boolean, without: readonly string[]): Promise<void> {
+    const { context, client, book, queues, outbox, channels } = this.#parts
+    await book.catchUp()
+    await (recover ? takeUpLost(context, client, this.#parts, without) : this.storeCheck.run())
+    await queues.load()
+    await this.#parts.doubted.load()
+    book.onChange((user, isLost) => (isLost ? queues.noteLost(user) : queues.noteTrust(user)))
+    // a revocation may lower the W0 of users whose queue is in memory
+    const countRevoked = (): number => context.home.members.revokedCount(context.home.name)
+    let revoked = countRevoked()
+    this.members.onChange(() => {
+      if (revoked === countRevoked()) return
+      revoked = countRevoked()
+      for (const [user] of [...queues.states()]) queues.noteTrust(user)
+    })
+    queues.resume()
+    // those that were decided during the recovery
+    for (const { user } of await context.store.lostBlocks()) queues.noteLost(user)
+    outbox.start((open, paid) => this.frozen.bookInstead(open, paid))
+    this.members.onChange(() => outbox.noteMembers())
+    await channels.book.resume()
+    context.salesWindow.start(() => void context.write([{ operations: [context.store.putAwaitsSales(false)] }]))
+  }
+
+  /** Rejects if the auditor cannot continue. */
+  get failed(): Promise<never> {
+    return this.context.failed
+  }
+
+  /** Returns the last authorization on a payment. If that is `pending`, waits up to half a minute for the next. */
+  authorization(payment: Digest): Promise<SignedAuthorization | undefined> {
+    return this.#parts.authorizations.after(payment, waitMsMax)
+  }
+
+  blockAnswer(user: string, number: number): KeptBlockAnswer | undefined {
+    return this.context.store.blockAnswer(user, number)
+  }
+
+  /** Yields the books of one user's blocks, or of all. */
+  blockBooks(...which: Parameters<Settling['blockBooks']>): ReturnType<Settling['blockBooks']> {
+    return this.#parts.settling.blockBooks(...which)
+  }
+
+  status(): Record<string, unknown> {
+    const { queues, intake, outbox, channels, client } = this.#parts
+    const states = [...queues.states().values()]
+    const count = (of: (state: (typeof states)[number]) => number): number =>
+      states.reduce((sum, state) => sum + of(state), 0)
+    const { terms, withholdingBp } = this.home.own
+    return {
+      name: this.home.name,
+      pid: process.pid,
+      state: 'running',
+      ...terms,
+      withholding: withholdingBp,
+      users: states.length,
+      payments: intake.payments,
+      queued: count(({ queue }) => queue.length),
+      held: count(({ held }) => held.length),
+      awaited: count(({ block, awaitsTrust }) => (block || awaitsTrust ? 1 : 0)),
+      blocks: queues.decidedBlocks,
+      blocked: count(({ blockSize }) => (blockSize === 0 ? 1 : 0)),
+      refused: count(({ refusal }) => (refusal === undefined ? 0 : 1)),
+      isStoreChecked: this.context.uncheckedUpTo === 0,
+      doubted: this.#parts.doubted.count,
+      outbox: outbox.status(),
+      channels: channels.book.status(),
+      peers: client.connections(),
+    }
+  }
+
+  /**
+   * Sends what is queued, for one user or all, and waits for the verdicts, then for a limited time until the banks
+   * have accepted what follows. Returns how many users had something, of how many the ledger has refused a block, and how many orders
+   * to banks are left undone.
+   */
+  async flush(user?: string): Promise<{ flushed: number; refused: number; undone: number }> {
+    const { queues, outbox } = this.#parts
+    const flushed = await queues.flush(user)
+    const undone = await outbox.flush()
+    const refused = [...queues.states()].filter(([key, { refusal }]) => refusal !== undefined && key === (user ?? key))
+    return { flushed, refused: refused.length, undone }
+  }
+
+  /**
+   * Does the same at the end of a service's day, as far as ledger and banks answer soon. The next start continues
+   * with the rest. After a failure it signs nothing more, since its store may be behind.
+   */
+  async flushSoon(): Promise<void> {
+    if (!this.context.hasFailed) await atMost(stopFlushMs, this.flush())
+  }
+
+  /** Closes ledger and store. The next start continues with what is open. */
+  async close(): Promise<void> {
+    const { context, queues, authorizations, outbox, book, members, follower, channels, client } = this.#parts
+    context.beginClosing()
+    queues.close()
+    authorizations.close()
+    await shutDown(
+      () =>
+        Promise.all([this.storeCheck.close(), outbox.close(), follower.close(), book.close(), channels.book.stop()]),
+      () => members.close(),
+      () => client.close(),
+      () => channels.close(),
+      () => context.store.close(),
+    )
+  }
+}
+
+async function openParts(context: Context, client: LedgerClient, members: MemberBook, recover: boolean) {
+  const follower = await MemberFollower.open(client, members, context, recover ? blocksAfterLoss : 0)
+  try {
+    // transfers name it, and none could be taken back
+    context.home.members.named('bank', context.home.own.bank)
+    return { context, client, members, follower, ...(await openOnLedger(context, client)) }
+  } catch (error) {
+    // whatever follows the ledger ends before its client
+    return abandon(error, follower)
+  }
+}
+
+async function openOnLedger(context: Context, client: LedgerClient) {
+  const { home } = context
+  const checks = new CertificateChecks(home.roots, home.members)
+  const book = await TrustBook.open(context, client)
+  // it may be admitted later; but if its name is misspelt, the bank that was meant has no limit
+  for (const bank of home.own.bankLimits.keys())
+    if (!home.members.find('bank', bank)) context.log({ kind: 'limit_of_unknown_bank', bank })
+  const banks = new BankExposure(home.own.bank, home.own.bankLimits, home.members)
+  for await (const { bank, amount } of context.money.bankLosses()) banks.add(bank, amount)
+  const outbox = await Outbox.open(context, checks, banks)
+  const settling = new Settling(context, outbox, banks, await context.money.vendorTotals())
+  const authorizations = new Authorizations(context)
+  const findings = new Findings(context)
+  const queues = new Queues(context, { client, book, banks, settling, authorizations, findings })
+  const doubted = new DoubtedApprovals(context, settling, authorizations)
+  const intake = new Intake(context, { checks, queues, authorizations, findings, settling, doubted })
+  const accusations = new Accusations(context, findings, client, checks)
+  const channels = new Channels(context, client)
+  return { checks, book, banks, outbox, settling, doubted, authorizations, accusations, queues, intake, channels }
+}

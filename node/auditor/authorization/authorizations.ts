@@ -1,0 +1,99 @@
+// An auditor's authorizations: signed, stored in the same write as the step that caused them, sent only once on disk,
+// and the same for whoever asks.
+
+import type { Digest } from '../../../proto/crypto/hash.ts'
+import { type AnswerName, type Authorization, type SignedStatement, signStatement } from '../../../proto/statements.ts'
+import { withResolvers } from '../../common/runtime/with-resolvers.ts'
+import type { Change, Context } from '../context.ts'
+
+export type SignedAuthorization = SignedStatement<Authorization>
+
+/** The content of an authorization; `reason` and `block` if there are any. */
+export interface AuthorizationParts {
+  readonly answer: AnswerName
+  readonly reason?: string
+  readonly block?: number
+  /**
+   * Milliseconds since 1970. If the auditor's clock is behind the block, the authorization would otherwise seem older
+   * than its reason.
+   */
+  readonly notBefore?: number
+}
+
+export class Authorizations {
+  readonly #context: Context
+  /** Authorizations that are being written, and are newer than those in the store. */
+  readonly #recent = new Map<Digest, { readonly authorization: SignedAuthorization; readonly stored: Promise<void> }>()
+  readonly #waiters = new Map<Digest, Set<(authorization: SignedAuthorization) => void>>()
+
+  #onDeclined: (payment: Digest) => void = () => {}
+
+  constructor(context: Context) {
+    this.#context = context
+  }
+
+  /** From now on, calls `listener` with each payment that is declined, once that is on disk. */
+  onDeclined(listener: (payment: Digest) => void): void {
+    this.#onDeclined = listener
+  }
+
+  /** Returns the last authorization, which may not be on disk yet and so must not be sent. */
+  known(payment: Digest): SignedAuthorization | undefined {
+    return this.#recent.get(payment)?.authorization ?? this.#context.store.payments.authorization(payment)
+  }
+
+  /** Returns the last authorization once it is on disk. */
+  async told(payment: Digest): Promise<SignedAuthorization | undefined> {
+    await this.#recent.get(payment)?.stored
+    return this.#context.store.payments.authorization(payment)
+  }
+
+  /** Signs an authorization. It counts at once, and may be sent once it is on disk. */
+  rule(payload: Digest, { answer, reason = '', block = 0, notBefore = 0 }: AuthorizationParts): Change {
+    const { network, fingerprint: signer, key } = this.#context.home
+    const heading = { network, signer, payload, time: Math.max(Date.now(), notBefore) }
+    return this.keep(signStatement({ kind: 'authorization', ...heading, answer, reason, block }, key))
+  }
+
+  /** Takes up an authorization that a lost store had signed; otherwise as `rule`. */
+  keep(authorization: SignedAuthorization): Change {
+    const { payload, answer } = authorization.statement
+    const { promise: stored, resolve: isStored } = withResolvers()
+    this.#recent.set(payload, { authorization, stored })
+    const done = (): void => {
+      if (this.#recent.get(payload)?.stored === stored) this.#recent.delete(payload)
+      isStored()
+      this.#context.newest.payment(payload)
+      if (answer === 'pending') return
+      if (answer === 'declined') this.#onDeclined(payload)
+      for (const tell of this.#waiters.get(payload) ?? []) tell(authorization)
+      this.#waiters.delete(payload)
+    }
+    return { operations: [this.#context.store.payments.putAuthorization(authorization)], done }
+  }
+
+  /** Returns the last authorization. If that is `pending`, waits for the next one, up to `forMs`. */
+  async after(payment: Digest, forMs: number): Promise<SignedAuthorization | undefined> {
+    const told = await this.told(payment)
+    if (told?.statement.answer !== 'pending') return told
+    return new Promise(resolve => {
+      const waiters = this.#waiters.get(payment) ?? new Set()
+      this.#waiters.set(payment, waiters)
+      const tell = (authorization: SignedAuthorization): void => {
+        clearTimeout(timer)
+        waiters.delete(tell)
+        resolve(authorization)
+      }
+      const timer = setTimeout(() => tell(told), forMs)
+      waiters.add(tell)
+    })
+  }
+
+  /** Gives everybody who waits what there is. */
+  close(): void {
+    for (const [payment, waiters] of this.#waiters) {
+      const known = this.#context.store.payments.authorization(payment)
+      if (known) for (const tell of waiters) tell(known)
+    }
+  }
+}

@@ -1,0 +1,368 @@
+// Accepts payments. Each is attributed to its user and its vendor or turned away, and gets one authorization, however
+// often it comes. An authorization on a payment that one of them did not sign would free or take other people's
+// tokens, so there is none.
+
+import { bytesEqual, bytesOfHex, toHex } from '../../../proto/bytes.ts'
+import type { Certificate } from '../../../proto/certificates.ts'
+import type { Digest } from '../../../proto/crypto/hash.ts'
+import { MupibError } from '../../../proto/errors.ts'
+import {
+  type HolderPayment,
+  type PresentedPayment,
+  paymentDigest,
+  type SignedParts,
+  signedParts,
+} from '../../../proto/payment/payment.ts'
+import {
+  isRepeat,
+  type Presentation,
+  type SignedStatement,
+  storeLost,
+  verifyStatement,
+} from '../../../proto/statements.ts'
+import { isoTime } from '../../../proto/time.ts'
+import { groupDigest, verifyPayload, verifyToken } from '../../../proto/token.ts'
+import { CertificateChecks } from '../../common/http/identity.ts'
+import { UnpaidStorage } from '../../common/party/unpaid-storage.ts'
+import type { Change, Context } from '../context.ts'
+import type { FindingKind, Findings } from '../evidence/findings.ts'
+import type { DoubtedApprovals } from '../recovery/doubted-approvals.ts'
+import { LostPayments } from '../recovery/lost-payments.ts'
+import type { Settling } from '../settlement/settlements.ts'
+import { transactionsOf } from '../store.ts'
+import type { Authorizations, SignedAuthorization } from './authorizations.ts'
+import { factsOf, staticRefusal } from './check.ts'
+import { totalOf } from './exposure.ts'
+import type { KeptPayment, PaymentMark, Presented } from './payment-store.ts'
+import type { Queues } from './queues.ts'
+import { timeRefusal } from './rules.ts'
+import { openPaymentsIn } from './user-queue.ts'
+
+/** How long a long poll waits for the verdict, in milliseconds. */
+export const waitMsMax = 30_000
+
+export interface IntakeParts {
+  readonly checks: CertificateChecks
+  readonly queues: Queues
+  readonly authorizations: Authorizations
+  readonly findings: Findings
+  readonly settling: Settling
+  readonly doubted: DoubtedApprovals
+}
+
+const refuse = (
+  code: 'bad_signature' | 'bad_input' | 'wrong_role' | 'holder_mismatch',
+  why: string,
+  field: string,
+): never => {
+  throw new MupibError(code, why, { field })
+}
+
+/** The digest covers the holder named in the tokens, not the holder given beside them, so the two must match. */
+function checkHolder({ tokens, holder }: PresentedPayment): void {
+  if (!tokens.every(({ group }) => bytesEqual(group.holder, holder)))
+    refuse('holder_mismatch', 'the payment holds tokens of another holder', 'holder')
+}
+
+export class Intake {
+  readonly #context: Context
+  readonly #parts: IntakeParts
+  readonly #lost: LostPayments
+  /**
+   * Checks certificates as of the time of a payment: a party that paid before the store was lost may have been
+   * revoked since.
+   */
+  readonly #formerChecks: CertificateChecks
+  readonly #unpaid = new UnpaidStorage()
+  #payments = 0
+
+  constructor(context: Context, parts: IntakeParts) {
+    this.#context = context
+    this.#parts = parts
+    this.#lost = new LostPayments(context, parts)
+    this.#formerChecks = new CertificateChecks(context.home.roots)
+    parts.authorizations.onDeclined(digest => {
+      const payment = context.store.payments.presented(digest)?.payment
+      if (payment) this.#unpaid.count(this.#senderOf(payment), payment.tokens)
+    })
+  }
+
+  /** Returns who answers for the room that a payment takes. Its user had no part in bringing it to the wrong auditor. */
+  #senderOf({ auditor, holder, details }: PresentedPayment): string {
+    return auditor === this.#context.home.name ? toHex(holder) : details.vendor
+  }
+
+  /** Payments accepted since the start. */
+  get payments(): number {
+    return this.#payments
+  }
+
+  /**
+   * Answers a payment that a vendor presents, or repeats the earlier answer. Throws if the payment cannot be
+   * attributed to its user and the caller: `bad_signature`, `bad_certificate`, `certificate_dead`, `wrong_role`,
+   * `holder_mismatch`, `bad_input`; and `rate_limited`, `too_early`.
+   */
+  async present(presented: Presented, vendor: Certificate): Promise<SignedAuthorization> {
+    const { payment, presentation } = presented
+    const digest = paymentDigest(this.#context.home.network, payment)
+    this.#checkPresentation(presentation, digest, payment, vendor)
+    if (payment.details.vendor !== vendor.name) return this.#turnAway('stolen_payload', digest, presented, vendor)
+    // look it up and accept it in one turn, so that a payment that arrives twice at once counts once
+    const lost = this.#lost.find(digest, presented, vendor)
+    if (!lost && this.#parts.authorizations.known(digest)) return this.#again(digest, presented, vendor)
+    // nobody knows any more when a lost payment was taken, and its own date is the user's choice
+    const user = lost
+      ? this.#formerChecks.check(presented.certificate, ['user'], undefined)
+      : this.#parts.checks.check(presented.certificate, ['user'], Date.now())
+    if (!bytesEqual(user.facts.publicKey, payment.holder))
+      refuse('holder_mismatch', `the payment is not of ${user.name}, whose certificate is beside it`, 'certificate')
+    checkHolder(payment)
+    if (!verifyPayload(digest, payment.holder, payment.signature))
+      return this.#turnAway('forged_holder_signature', digest, presented, vendor)
+    if (!lost?.approval) {
+      this.#checkNew(payment)
+      this.#checkNotRecorded(presented, lost !== undefined)
+    }
+    // with an answer in the store, the bank's transfer would no longer reveal an old copy
+    if (lost?.isDoubted && payment.time > this.#context.store.recoveredAt()) this.#context.checkUnanswered(payment)
+    // a revoked certificate may have been issued in error, and must not block the keys that it claims to replace
+    if (!this.#context.home.members.isDead(user.facts.fingerprint)) this.#parts.queues.introduce(user)
+    if (lost) this.#lost.take(digest, lost, presented, this.#keptOf(presented, vendor), vendor)
+    else this.#take(digest, presented, vendor)
+    return (await this.#parts.authorizations.told(digest))!
+  }
+
+  /** Checks that the vendor signed this presentation of this payment for this auditor. */
+  #checkPresentation(
+    presentation: SignedStatement<Presentation>,
+    digest: Digest,
+    payment: PresentedPayment,
+    vendor: Certificate,
+  ): void {
+    const { network, payload, auditor, holderSignature } = presentation.statement
+    const { home } = this.#context
+    if (network !== home.network) throw new MupibError('wrong_network', 'a presentation of another network')
+    if (!verifyStatement(presentation, vendor.facts.publicKey))
+      refuse('bad_signature', `a presentation that ${vendor.name} did not sign`, 'presentation')
+    if (payload !== digest) refuse('bad_signature', 'the presentation is of another payment', 'presentation')
+    if (auditor !== home.name) refuse('bad_input', `the presentation is for ${auditor}`, 'presentation')
+    if (!bytesEqual(holderSignature, payment.signature))
+      refuse('bad_signature', "the presentation has another holder's signature than the payment", 'presentation')
+  }
+
+  #keptOf({ certificate, payment, presentation }: Presented, vendor: Certificate): KeptPayment {
+    return { certificate, vendorCertificate: vendor.der, presentation, payment, takenAt: Date.now() }
+  }
+
+  async #turnAway(
+    kind: Extract<FindingKind, 'stolen_payload' | 'forged_holder_signature'>,
+    digest: Digest,
+    presented: Presented,
+    vendor: Certificate,
+  ): Promise<never> {
+    // without the holder's signature it is nobody's payment, and anybody could have made it up
+    const { payment } = presented
+    if (kind === 'forged_holder_signature' || verifyPayload(digest, payment.holder, payment.signature))
+      await this.#context.write([
+        this.#parts.findings.presented(kind, digest, vendor.name, this.#keptOf(presented, vendor)),
+      ])
+    return kind === 'stolen_payload'
+      ? refuse('wrong_role', `the payment is for ${payment.details.vendor}, not for ${vendor.name}`, 'vendor')
+      : refuse('bad_signature', 'the payment is not signed by the holder of its tokens', 'signature')
+  }
+
+  /** Answers a payment that already has an authorization. */
+  async #again(digest: Digest, presented: Presented, vendor: Certificate): Promise<SignedAuthorization> {
+    const authorization = (await this.#parts.authorizations.told(digest))!
+    const before = this.#context.store.payments.presented(digest)?.presentation
+    if (before && !isRepeat(before.statement, presented.presentation.statement))
+      await this.#context.write([
+        this.#parts.findings.presented('double_selling', digest, vendor.name, this.#keptOf(presented, vendor), before),
+      ])
+    return authorization
+  }
+
+  /**
+   * Refuses a payment that is dated ahead, because its time must tell whether an earlier store may have answered it.
+   * Throws `too_early`, and `rate_limited` if too many of its user's were refused.
+   */
+  #checkNew(payment: PresentedPayment): void {
+    this.#unpaid.check(this.#senderOf(payment))
+    if (payment.time > Date.now() + this.#context.home.genesis.timing.driftMs)
+      throw new MupibError('too_early', "the payment is dated ahead of this auditor's clock", { field: 'time' })
+  }
+
+  /**
+   * Throws `too_early` for a request from before this start, if an earlier store could have answered its payment. Anybody
+   * may have recorded it, and any answer could contradict the lost one. A vendor that has no answer asks again.
+   */
+  #checkNotRecorded({ payment, askedAt = Number.POSITIVE_INFINITY }: Presented, isLost: boolean): void {
+    const { startedAt, home } = this.#context
+    // for later payments, a vendor whose clock is behind need not wait
+    if (askedAt < startedAt && (isLost || payment.time <= startedAt + home.genesis.timing.driftMs))
+      throw new MupibError('too_early', 'the request is from before the auditor started', { hint: 'ask again' })
+  }
+
+  #take(digest: Digest, presented: Presented, vendor: Certificate): void {
+    const { payment } = presented
+    const { store, home } = this.#context
+    const facts = factsOf(payment, home.members)
+    if (timeRefusal(facts, Date.now())) this.#context.checkUnanswered(payment)
+    const { findings, authorizations, queues } = this.#parts
+    const kept = this.#keptOf(presented, vendor)
+    const keep: Change = { operations: store.payments.putPresented(digest, kept, home.name) }
+    const reason = staticRefusal(payment, home) ?? (this.#hasAccount(payment) ? undefined : 'no_account')
+    // a lost store may have known the user
+    if (reason === 'no_account') this.#context.checkUnanswered(payment)
+    if (reason !== undefined) {
+      const changes = [keep, authorizations.rule(digest, { answer: 'declined', reason })]
+      if (reason === 'wrong_auditor') changes.push(findings.presented(reason, digest, vendor.name, kept))
+      void this.#context.write(changes)
+      return
+    }
+    const taken = { payment, vendor: vendor.facts.publicKey, worth: totalOf(facts.worth) }
+    queues.place(toHex(payment.holder), { digest, facts, payment: taken }, () => [keep])
+    this.#payments += 1
+  }
+
+  /**
+   * Returns whether the user is known or needs no account. Banks issue tokens only to account holders, so a bank's
+   * signature on a token proves that there is an account, unless its key was stolen.
+   */
+  #hasAccount({ holder, tokens }: PresentedPayment): boolean {
+    const { own, members, network } = this.#context.home
+    if (!own.requiresAccount || this.#parts.queues.state(toHex(holder))) return true
+    const { group, index, signature } = tokens[0]!
+    const signer = members.bankOf(group.bank)?.certificates.find(({ fingerprint }) => fingerprint === group.bank)
+    const digest = groupDigest(bytesOfHex(network), group)
+    return (
+      signer !== undefined &&
+      !members.isRevoked(group.bank) &&
+      verifyToken(digest, { group: 0, index, signature }, signer.publicKey)
+    )
+  }
+
+  /**
+   * Returns the authorization on a holder's own payment. If it was never presented, the holder gets `not_queued`
+   * after the deadline, and the payment will never be accepted. Throws `too_early`, `holder_mismatch`,
+   * `bad_signature`, `bad_input`, `rate_limited`.
+   */
+  async inquire(payment: PresentedPayment, caller: Certificate): Promise<SignedAuthorization> {
+    const digest = paymentDigest(this.#context.home.network, payment)
+    const { auditor, details } = payment
+    if (!bytesEqual(caller.facts.publicKey, payment.holder))
+      refuse('holder_mismatch', 'only its holder asks about a payment', 'holder')
+    checkHolder(payment)
+    if (!verifyPayload(digest, payment.holder, payment.signature))
+      refuse('bad_signature', 'the payment is not signed by its holder', 'signature')
+    if (auditor !== this.#context.home.name) refuse('bad_input', `the payment is for ${auditor}`, 'auditor')
+    if (!this.#parts.authorizations.known(digest)) {
+      this.#checkNew(payment)
+      this.#context.checkUnanswered(payment)
+      const { store, salesWindow } = this.#context
+      // its vendor may have it from a store that is lost
+      const isLost = payment.time <= store.recoveredAt()
+      const until = isLost ? Math.max(details.deadline, salesWindow.end()) : details.deadline
+      if (Date.now() <= until)
+        throw new MupibError('too_early', 'the payment is not known here, and may still be presented', {
+          hint: `ask again after ${isoTime(until)}`,
+        })
+      const answer = isLost ? ({ answer: 'declined', reason: storeLost } as const) : ({ answer: 'not_queued' } as const)
+      this.#unpaid.count(toHex(payment.holder), [])
+      await this.#context.write([this.#parts.authorizations.rule(digest, answer)])
+    }
+    return (await this.#parts.authorizations.told(digest))!
+  }
+
+  /** Returns a user's most recently signed payment among those known here. */
+  async newestOf(user: Uint8Array): Promise<SignedParts | undefined> {
+    // an old copy of the wallet would spend the tokens of one that is still being written
+    const queue = this.#parts.queues.state(toHex(user))
+    const open = queue ? openPaymentsIn(queue).map(({ payment }) => payment.payment) : []
+    const stored = await this.#newestStored(user)
+    const [newer] = open.filter(({ time }) => !stored || time > stored.time).sort((a, b) => b.time - a.time)
+    return newer ? signedParts(this.#context.home.network, newer) : stored
+  }
+
+  async #newestStored(user: Uint8Array): Promise<SignedParts | undefined> {
+    const { store, home } = this.#context
+    for await (const mark of store.payments.marksOf(user)) {
+      const presented = store.payments.presented(mark.digest)?.payment
+      // stores of earlier versions have marked payments for other auditors, which no wallet could verify
+      if (presented && presented.auditor !== home.name) continue
+      const payment = presented ?? this.#recordedPayment(toHex(user), mark)
+      return payment && signedParts(home.network, payment)
+    }
+    return undefined
+  }
+
+  /** A payment of a lost store, which only the ledger has. */
+  #recordedPayment(user: string, { digest, signature }: PaymentMark): Omit<HolderPayment, 'auditor'> | undefined {
+    const { store } = this.#context
+    const { block = 0 } = this.#parts.authorizations.known(digest)?.statement ?? {}
+    const { groups = [], transactions = [] } = store.block(user, block)?.record.record ?? {}
+    // not by its signature, which a thief of the key can copy to any other
+    const kept = store.blockAnswer(user, block)
+    const verdicts = kept ? transactionsOf(kept) : []
+    const payment = transactions[verdicts.findIndex(({ payload }) => payload === digest)]
+    return (
+      payment && {
+        ...payment,
+        signature,
+        tokens: payment.tokens.map(token => ({ ...token, group: groups[token.group]! })),
+      }
+    )
+  }
+
+  /**
+   * Returns the authorization on a payment to its vendor or holder. With `wait`, waits up to half a minute for the
+   * final one. Throws `not_found`, with the `time` until which none was accepted, if that is certain.
+   */
+  async authorization(digest: Digest, wait: boolean, caller: Certificate): Promise<SignedAuthorization> {
+    const time = Date.now()
+    const { authorizations } = this.#parts
+    // one that was accepted a moment ago is still being written
+    const told = await authorizations.told(digest)
+    const kept = this.#presentedTo(digest, caller)
+    const authorization = kept && (wait ? await authorizations.after(digest, waitMsMax) : told)
+    // a vendor has to present what only the ledger or a bank has shown: a thief of the key may have prepared it
+    const isApproved = (authorization ?? told)?.statement.answer === 'approved'
+    const mustPresent = isApproved && caller.role === 'vendor' && this.#parts.settling.isUnclaimed(digest)
+    if (authorization && !mustPresent) return authorization
+    // After a recovery, nobody knows whose an approved payment is until its till has presented it again.
+    const isUncertain = isApproved || this.#context.uncheckedUpTo > 0
+    const denial = isUncertain ? {} : { time }
+    throw new MupibError('not_found', `no payment ${digest} was presented here`, denial)
+  }
+
+  /** Returns the payment as presented, if the caller is a party to it. */
+  #presentedTo(digest: Digest, { role, name, facts }: Certificate): KeptPayment | undefined {
+    const kept = this.#context.store.payments.presented(digest)
+    if (!kept) return undefined
+    const { holder, details } = kept.payment
+    const isOwn = role === 'vendor' ? details.vendor === name : bytesEqual(holder, facts.publicKey)
+    return isOwn ? kept : undefined
+  }
+
+  /**
+   * Returns the payment as presented, for a dispute: to its vendor, its holder, and any bank or auditor. Throws
+   * `not_found`.
+   */
+  payload(digest: Digest, caller: Certificate): KeptPayment {
+    const isParty = caller.role === 'bank' || caller.role === 'auditor'
+    return this.#found(
+      digest,
+      isParty ? this.#context.store.payments.presented(digest) : this.#presentedTo(digest, caller),
+    )
+  }
+
+  /** Does the same for the operator. */
+  kept(digest: Digest): KeptPayment {
+    return this.#found(digest, this.#context.store.payments.presented(digest))
+  }
+
+  #found(digest: Digest, kept: KeptPayment | undefined): KeptPayment {
+    if (!kept) throw new MupibError('not_found', `no payment ${digest} is kept here`)
+    return kept
+  }
+}

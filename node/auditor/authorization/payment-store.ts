@@ -1,0 +1,176 @@
+// The auditor's permanent record of payments: each as presented, with both certificates and the vendor's signature,
+// and its last authorization. These rows answer whoever asks for the signed payment behind a consumed token.
+
+import { Reader, toHex, Writer } from '../../../proto/bytes.ts'
+import type { Digest } from '../../../proto/crypto/hash.ts'
+import { signatureBytes } from '../../../proto/crypto/keys.ts'
+import { limits } from '../../../proto/limits.ts'
+import { informationLimits } from '../../../proto/payment/information.ts'
+import type { PresentedPayment, UserPayment } from '../../../proto/payment/payment.ts'
+import {
+  type Authorization,
+  decodeStatement,
+  type Presentation,
+  type SignedStatement,
+  type StatementKind,
+} from '../../../proto/statements.ts'
+import { readGroup, type TokenGroup, writeGroup } from '../../../proto/token.ts'
+import { drop, put } from '../../common/party/rows.ts'
+import { actorKey, actorPrefixes, actorRange, numberOfKey } from '../../common/party/store-keys.ts'
+import type { Database, WriteOp } from '../../common/storage/database.ts'
+
+/** A payment as a vendor sends it. */
+export interface Presented extends UserPayment {
+  readonly presentation: SignedStatement<Presentation>
+  /** What this auditor had signed about it, as the vendor shows it: only a store that is lost need be told. */
+  readonly shown?: { readonly authorization?: unknown; readonly transfer?: unknown }
+  /** When the vendor signed the request that brought it, in milliseconds since 1970. */
+  readonly askedAt?: number
+}
+
+/** A payment as it was presented. Certificates in DER. */
+export interface KeptPayment {
+  /** The user's. */
+  readonly certificate: Uint8Array
+  readonly vendorCertificate: Uint8Array
+  readonly presentation: SignedStatement<Presentation>
+  readonly payment: PresentedPayment
+  /** Milliseconds since 1970. */
+  readonly takenAt: number
+}
+
+/** Shows that a user signed a payment. The newest one tells a wallet whether its store is an old copy. */
+export interface PaymentMark {
+  readonly digest: Digest
+  /** When it was signed, in milliseconds since 1970. */
+  readonly time: number
+  /** The user's signature over the digest, because a wallet does not trust anybody's word. */
+  readonly signature: Uint8Array
+}
+
+const statementBytesMax = 1_024
+
+const writeStatement = (writer: Writer, { content, signature }: SignedStatement): Writer =>
+  writer.bytes(content).fixed(signature, signatureBytes)
+
+const readStatement = <K extends StatementKind>(reader: Reader, kind: K) =>
+  decodeStatement(kind, reader.bytes(statementBytesMax), reader.fixed(signatureBytes))
+
+function writePayment(writer: Writer, payment: PresentedPayment): void {
+  const groups = [...new Set(payment.tokens.map(({ group }) => group))]
+  const { vendor, item, price, nonce, deadline } = payment.details
+  writer
+    .fixed(payment.holder, 32)
+    .text(payment.auditor)
+    .u64(payment.time)
+    .digest(payment.information)
+    .fixed(payment.signature, signatureBytes)
+    .text(vendor)
+    .text(item)
+    .u64(price)
+    .digest(nonce.padEnd(64, '0'))
+    .u64(deadline)
+    .u32(groups.length)
+  for (const group of groups) writeGroup(writer, group)
+  writer.u32(payment.tokens.length)
+  const places = new Map(groups.map((group, place) => [group, place]))
+  for (const { group, index, signature } of payment.tokens)
+    writer.u16(places.get(group)!).u32(index).fixed(signature, signatureBytes)
+}
+
+function readPayment(reader: Reader): PresentedPayment {
+  const holder = reader.fixed(32)
+  const auditor = reader.text(limits.nameBytes)
+  const time = reader.u64()
+  const information = reader.digest()
+  const signature = reader.fixed(signatureBytes)
+  const details = {
+    vendor: reader.text(informationLimits.textBytes),
+    item: reader.text(informationLimits.textBytes),
+    price: reader.amount(limits.amount),
+    nonce: reader.digest().slice(0, 2 * informationLimits.nonceBytes),
+    deadline: reader.u64(),
+  }
+  const groups: TokenGroup[] = []
+  for (let count = reader.count(limits.blockGroups); count > 0; count--) groups.push(readGroup(reader))
+  const tokens: PresentedPayment['tokens'][number][] = []
+  for (let count = reader.count(limits.blockTokens); count > 0; count--)
+    tokens.push({ group: groups[reader.u16()]!, index: reader.u32(), signature: reader.fixed(signatureBytes) })
+  return { holder, auditor, time, information, signature, details, tokens }
+}
+
+export class PaymentStore {
+  readonly #database: Database
+
+  constructor(database: Database) {
+    this.#database = database
+  }
+
+  authorization(payment: Digest): SignedStatement<Authorization> | undefined {
+    const row = this.#database.get(actorKey(actorPrefixes.authorization, payment))
+    return row && readStatement(new Reader(row), 'authorization')
+  }
+
+  hasFinalAnswer(payload: Digest): boolean {
+    return (this.authorization(payload)?.statement.answer ?? 'pending') !== 'pending'
+  }
+
+  putAuthorization(authorization: SignedStatement<Authorization>): WriteOp {
+    const key = actorKey(actorPrefixes.authorization, authorization.statement.payload)
+    return put(key, writeStatement(new Writer(256), authorization).finish())
+  }
+
+  dropAuthorization(payment: Digest): WriteOp {
+    return drop(actorKey(actorPrefixes.authorization, payment))
+  }
+
+  presented(payment: Digest): KeptPayment | undefined {
+    const row = this.#database.get(actorKey(actorPrefixes.presented, payment))
+    if (!row) return undefined
+    const reader = new Reader(row)
+    const kept = {
+      takenAt: reader.u64(),
+      certificate: reader.bytes(limits.certificateBytes),
+      vendorCertificate: reader.bytes(limits.certificateBytes),
+      presentation: readStatement(reader, 'presentation'),
+      payment: readPayment(reader),
+    }
+    reader.end()
+    return kept
+  }
+
+  /** Yields a user's payments, the most recently signed first. */
+  async *marksOf(user: Uint8Array): AsyncGenerator<PaymentMark> {
+    const range = actorRange(actorPrefixes.paymentByUser, user)
+    // one row at a time: the first nearly always does, and a scan would read a thousand ahead
+    for (let lt: Uint8Array | undefined = range.lt; lt; ) {
+      const rows: AsyncIterable<[Uint8Array, Uint8Array]> = this.#database.iterate({
+        ...range,
+        lt,
+        reverse: true,
+        limit: 1,
+      })
+      lt = undefined
+      for await (const [key, signature] of rows) {
+        lt = key
+        yield { time: numberOfKey(key.subarray(0, -32)), digest: toHex(key.subarray(-32)), signature }
+      }
+    }
+  }
+
+  /** `auditor` is the own name. A payment for another one does not become its holder's newest: any vendor can show one. */
+  putPresented(digest: Digest, kept: KeptPayment, auditor: string): WriteOp[] {
+    const writer = new Writer(2_048 + kept.payment.tokens.length * 72)
+      .u64(kept.takenAt)
+      .bytes(kept.certificate)
+      .bytes(kept.vendorCertificate)
+    writePayment(writeStatement(writer, kept.presentation), kept.payment)
+    const { holder, time, signature } = kept.payment
+    const marks = kept.payment.auditor === auditor ? [this.putMark(holder, { digest, time, signature })] : []
+    return [put(actorKey(actorPrefixes.presented, digest), writer.finish()), ...marks]
+  }
+
+  putMark(holder: Uint8Array, { digest, time, signature }: PaymentMark): WriteOp {
+    return put(actorKey(actorPrefixes.paymentByUser, holder, time, digest), signature)
+  }
+}

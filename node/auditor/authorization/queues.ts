@@ -1,0 +1,452 @@
+// Runs the users' queues: events go through the rules, the decisions are stored in one write, and then blocks go to
+// the ledger. After a restart, queues are restored from the store, and the ledger is asked first.
+import { setTimeout as pause } from 'node:timers/promises'
+import { bytesOfHex } from '../../../proto/bytes.ts'
+import { type Certificate, certifiedKeys } from '../../../proto/certificates.ts'
+import { decodeHeader } from '../../../proto/chain.ts'
+import { type Digest, zeroDigest } from '../../../proto/crypto/hash.ts'
+import { assert, MupibError } from '../../../proto/errors.ts'
+import type { SignedRecord, TokenBlock } from '../../../proto/records.ts'
+import { storeLost } from '../../../proto/statements.ts'
+import type { Refusal } from '../../../proto/verdict.ts'
+import { clientSettings } from '../../common/ledger-client/settings.ts'
+import type { LedgerClient, VerifiedAnswer } from '../../common/ledger-client/types.ts'
+import { checkAgainstLedger } from '../../common/party/sequence.ts'
+import { toMupibError } from '../../common/runtime/errors.ts'
+import { TurnOfEach } from '../../common/runtime/mutex.ts'
+import { timerMsUntil } from '../../common/runtime/timers.ts'
+import type { Change, Context } from '../context.ts'
+import type { Findings } from '../evidence/findings.ts'
+import { recoverBlock } from '../recovery/recovery.ts'
+import type { Settling } from '../settlement/settlements.ts'
+import type { LostBlock, TakenPayment } from '../store.ts'
+import type { TrustBook } from '../trust/trust-tracker.ts'
+import type { AuthorizationParts, Authorizations } from './authorizations.ts'
+import { type Debtor, mustWait } from './credit.ts'
+import { type BankExposure, noWorth } from './exposure.ts'
+import { type Effect, type OpenPayment, type PaymentFacts, step, type UserEvent } from './rules.ts'
+import { endFlushes, newQueue, openIn, type QueueState, recordOf, restoreUser, type User } from './user-queue.ts'
+
+/** Users whose sequence is compared with the ledger at once. */
+const checkedAtOnce = 256
+
+/** What queues need from the other parts. */
+export interface QueueParts {
+  readonly client: LedgerClient
+  readonly book: TrustBook
+  readonly banks: BankExposure
+  readonly settling: Settling
+  readonly authorizations: Authorizations
+  readonly findings: Findings
+}
+
+/** Forged tokens may name any pay-by date, and are charged only once they are in a block. */
+const queuedMsMax = 30 * 86_400_000
+
+/** Queues are kept in memory, at up to 4.4 kB for a token. Beyond this many in all, the oldest are sent. */
+export const queueLimits = { tokens: 100_000 }
+
+/** Returns when a queued payment goes into a block at the latest, in milliseconds since 1970. */
+const sendBy = ({ payBy, deadline }: PaymentFacts): number => Math.min(payBy, deadline + queuedMsMax)
+
+export class Queues {
+  readonly #context: Context
+  readonly #parts: QueueParts
+  readonly #users = new Map<string, User>()
+  /** Users whose next block has a number that a lost store had used. They wait until that block is taken up. */
+  readonly #overtaken = new Map<string, User | undefined>()
+  /** Users with a lost block that is taken up once their open block has its answer. */
+  readonly #deferred = new Set<string>()
+  readonly #takingUp = new TurnOfEach<string>()
+  /** Tokens of each queue that a flush would send, by user, oldest first; and their sum. */
+  readonly #waiting = new Map<string, number>()
+  #waitingTokens = 0
+  #timer: NodeJS.Timeout | undefined
+  #flushAt = Number.POSITIVE_INFINITY
+  #blocks = 0
+
+  constructor(context: Context, parts: QueueParts) {
+    this.#context = context
+    this.#parts = parts
+  }
+
+  /** Restores every user's queue and compares it with the ledger. Throws `store_behind`. */
+  async load(): Promise<void> {
+    const { store } = this.#context
+    const [names, withOpen] = [await store.users(), await store.usersWithOpenPayments()]
+    for (const name of names) {
+      const open = withOpen.has(name) ? await store.openPayments(name) : []
+      const user = restoreUser(this.#context, name, this.#parts.book.trustState(name), open)
+      this.#users.set(name, user)
+      this.#parts.banks.replace(noWorth, user.state.worth)
+    }
+    for (let from = 0; from < names.length; from += checkedAtOnce)
+      await Promise.all(names.slice(from, from + checkedAtOnce).map(name => this.#check(this.#users.get(name)!)))
+  }
+
+  /** Submits blocks that still need a verdict, and continues with the current W. */
+  resume(): void {
+    for (const user of this.#users.values()) {
+      this.#blocks += user.state.last.number
+      if (user.record) void this.#submit(user, user.record)
+    }
+    // only now: this may close a block of a later key, which is submitted once it is on disk
+    for (const user of this.#users.values()) {
+      this.noteTrust(user.name)
+      this.#planFlush(user)
+    }
+  }
+
+  #user(name: string): User {
+    const known = this.#users.get(name)
+    if (known) return known
+    const trustState = this.#parts.book.trustState(name)
+    const state = newQueue(this.#context.home, { number: 0, digest: zeroDigest }, trustState)
+    const { terms } = trustState
+    const user: User = { name, terms, state, lastSequence: 0, record: undefined, flushes: [] }
+    this.#users.set(name, user)
+    return user
+  }
+
+  /** Compares the user's sequence with the ledger's. An old copy of the store would use a number twice. */
+  async #check({ name, state: { last, block }, record }: User): Promise<void> {
+    const head = await this.#parts.client.sequenceHead('tokenBlock', bytesOfHex(name))
+    const open = block && record ? [{ number: block.number, digest: record.digest }] : []
+    checkAgainstLedger({ decided: last, open }, head, `blocks of user ${name}`)
+  }
+
+  /**
+   * The ledger has decided a block that a lost store had submitted. Takes it up, and continues with what is in the
+   * store.
+   */
+  noteLost(name: string): void {
+    this.#takingUp.run(name, () => this.#takeUp(name)).catch(error => this.#context.stopOn(error))
+  }
+
+  async #takeUp(name: string): Promise<void> {
+    const { store } = this.#context
+    const noted = (await store.lostBlocks()).filter(({ user }) => user === name)
+    const before = this.#users.get(name) ?? this.#overtaken.get(name)
+    // an old copy closes the same block as its lost store if it has the same payments
+    const own = noted.filter(({ number }) => number <= (before?.state.last.number ?? 0))
+    if (own.length > 0) void this.#context.write([{ operations: own.map(block => store.dropLostBlock(block)) }])
+    const lost = noted.slice(own.length)
+    if (lost.length === 0) return
+    // the open block may be refused, or be the lost one, or one that this follows
+    if (before?.state.block && !this.#overtaken.has(name)) return void this.#deferred.add(name)
+    this.#setAside(name)
+    await this.#context.written()
+    for (const block of lost) await this.#context.write([await this.#recovered(block)])
+    const open = await store.openPayments(name)
+    const user = restoreUser(this.#context, name, this.#parts.book.trustState(name), open)
+    this.#parts.banks.replace(before?.state.worth ?? noWorth, user.state.worth)
+    user.flushes = before?.flushes ?? []
+    this.#users.set(name, user)
+    this.#overtaken.delete(name)
+    this.#context.log({ kind: 'recovered', user: name, blocks: lost.length })
+    this.noteTrust(name)
+    if (before?.state.flushBefore || user.flushes.length > 0) this.#step(user, { type: 'flush', now: Date.now() })
+    this.#planFlush(user)
+  }
+
+  /** Validators that are a moment behind do not know yet that the block is decided, so it asks until they do. */
+  async #recovered(block: LostBlock): Promise<Change> {
+    for (;;)
+      try {
+        return await recoverBlock(this.#context, this.#parts.client, this.#parts, new Map(), block)
+      } catch (error) {
+        if (toMupibError(error).code !== 'unreachable') throw error
+        await pause(clientSettings.retryFirstMs)
+      }
+  }
+
+  #setAside(name: string): void {
+    this.#overtaken.set(name, this.#users.get(name) ?? this.#overtaken.get(name))
+    this.#users.delete(name)
+    this.#noteWaiting(name, 0)
+  }
+
+  /** Throws `rate_limited` while a user's queue is unknown, because a lost block is being taken up. */
+  checkKnown(name: string): void {
+    if (this.#overtaken.has(name))
+      throw new MupibError('rate_limited', 'the ledger has just decided a lost block of this user', {
+        hint: 'try again',
+      })
+  }
+
+  /**
+   * Queues a payment, or restores one that a lost store had approved. Writes what `more` returns together with the
+   * decision. Throws `rate_limited` if too many payments wait already, or the user has had too much put on the ledger,
+   * and `too_early` in place of a refusal that a lost store may contradict; it does not call `more` then.
+   */
+  place(
+    name: string,
+    payment: Omit<OpenPayment<TakenPayment>, 'sequence'>,
+    more: () => readonly Change[],
+    type: 'present' | 'restore' = 'present',
+  ): void {
+    this.checkKnown(name)
+    if (type === 'present') this.#context.shares.check(name)
+    const user = this.#user(name)
+    const { nextSequence } = user.state
+    const effects = this.#apply(user, { type, ...payment, now: Date.now() })
+    // such a refusal has not changed the queue
+    if (effects.some(effect => effect.type === 'answer' && effect.refused === payment.payment))
+      this.#context.checkUnanswered(payment.payment.payment)
+    const isFull = effects.some(effect => effect.type === 'full')
+    const isNew = nextSequence === 0 && user.state.nextSequence > 0 && user.state.last.number === 0
+    this.#perform(user, [...(isFull ? [] : more()), ...(isNew ? [this.#keepUser(user)] : [])], effects)
+    if (isFull)
+      throw new MupibError('rate_limited', 'too many payments of this user wait for a verdict', {
+        hint: 'present it again after the verdict',
+      })
+    for (const oldest of this.#waiting.keys()) {
+      if (this.#waitingTokens <= queueLimits.tokens) break
+      this.#step(this.#users.get(oldest)!, { type: 'flush', now: Date.now() })
+    }
+  }
+
+  #keepUser({ name, terms, state, lastSequence }: User, last = state.last): Change {
+    return { operations: [this.#context.store.putUser(name, { terms, last, lastSequence })] }
+  }
+
+  /** Updates the user's state and returns the effects for the caller to perform. */
+  #apply(user: User, event: UserEvent<TakenPayment>): readonly Effect<TakenPayment>[] {
+    const { banks } = this.#parts
+    const { worth } = user.state
+    const { state, effects } = step(user.state, event, {
+      roomFor: bank => banks.roomFor(bank, worth),
+      mustWait: ({ payment }) => mustWait(payment, this.#debtor(user), this.#context.home.members, Date.now()),
+      hasShare: () => this.#context.shares.has(user.name),
+    })
+    banks.replace(worth, state.worth)
+    user.state = state
+    return effects
+  }
+
+  #debtor({ name, state }: User): Debtor {
+    const { book } = this.#parts
+    const hasEarlierRisk = book.people.replacedBy(name).some(key => {
+      const other = this.#users.get(key)?.state
+      return other ? other.worth.size > 0 || other.awaitsTrust : this.#overtaken.has(key)
+    })
+    return { gamma: book.trustState(name).gamma, limit: state.limit.amount, hasEarlierRisk }
+  }
+
+  #step(user: User, event: UserEvent<TakenPayment>): void {
+    this.#perform(user, [], this.#apply(user, event))
+  }
+
+  /** Stores all decisions in one write, and sends them only after that. */
+  #perform(user: User, first: readonly Change[], effects: readonly Effect<TakenPayment>[]): void {
+    const changes = [...first, ...effects.map(effect => this.#changeOf(user, effect))]
+    const done = (): void => endFlushes(user)
+    if (changes.some(({ operations }) => operations.length > 0))
+      void this.#context.write([...changes, { operations: [], done }])
+    // earlier decisions may still be on their way to the disk
+    else this.#context.written().then(done, () => {})
+    if (this.#isStrained(user)) this.#step(user, { type: 'flush', now: Date.now() })
+    else this.#planFlush(user)
+  }
+
+  /**
+   * Returns whether the queue holds tokens of a bank near its limit. Verifying and redeeming them makes room for
+   * other payments.
+   */
+  #isStrained({ state: { queue, flushBefore, refusal, worth } }: User): boolean {
+    if (queue.length === 0 || flushBefore > 0 || refusal !== undefined) return false
+    return [...worth.keys()].some(bank => this.#parts.banks.isStrained(bank))
+  }
+
+  #changeOf(user: User, effect: Effect<TakenPayment>, notBefore = 0): Change {
+    const { store } = this.#context
+    switch (effect.type) {
+      case 'keep':
+        return { operations: [store.putOpenPayment(user.name, effect.payment)] }
+      case 'drop':
+        return { operations: [store.dropOpenPayment(user.name, effect.payment.sequence)] }
+      case 'answer':
+        return this.#parts.authorizations.rule(effect.digest, { ...this.#safeAnswer(effect), notBefore })
+      case 'settle':
+        return this.#parts.settling.settle(effect.payment)
+      case 'submit': {
+        const record = recordOf(this.#context.home, user, effect.block)
+        user.record = record
+        this.#context.shares.count(user.name, record.bytes.length)
+        const sequences = effect.block.payments.map(({ sequence }) => sequence)
+        return {
+          operations: store.putBlock(user.name, { record, sequences }),
+          done: () => void this.#submit(user, record),
+        }
+      }
+      case 'advance':
+        return this.#keepUser(user, effect.last)
+      case 'discard':
+        return { operations: [store.dropBlock(user.name, effect.block.number)] }
+      case 'full':
+        return { operations: [] }
+    }
+  }
+
+  /**
+   * Declines a held payment as `store_lost` while the store may be an old copy. A lost store may have approved it, and
+   * any other reason would be evidence beside that approval.
+   */
+  #safeAnswer({ answer, refused }: Effect<TakenPayment> & { type: 'answer' }): AuthorizationParts {
+    const { uncheckedUpTo } = this.#context
+    const mayBeApproved = refused && uncheckedUpTo > 0 && refused.payment.time <= uncheckedUpTo
+    return mayBeApproved ? { ...answer, reason: storeLost } : answer
+  }
+
+  async #submit(user: User, record: SignedRecord<TokenBlock>): Promise<void> {
+    try {
+      const start = performance.now()
+      const answer = await this.#parts.client.submit(record)
+      // the rules would take it for the verdict on the next block
+      assert(user.record === record, 'a verdict comes once, for the open block')
+      this.#context.shares.countAnswer(user.name, record.bytes.length, answer.answer)
+      this.#decided(user, answer, performance.now() - start)
+    } catch (error) {
+      // There is no certified refusal for a dead certificate that has used up its share; f+1 validators say so.
+      if (error instanceof MupibError && error.code === 'certificate_dead')
+        this.#refused(user, record.record.number, record.digest, error.code)
+      else this.#context.stopOn(error)
+    }
+    if (this.#deferred.delete(user.name)) this.noteLost(user.name)
+  }
+
+  #refused(user: User, number: number, record: Digest, refusal: Refusal): void {
+    const isOfFormerCertificate = user.record?.record.signer !== this.#context.home.fingerprint
+    user.record = undefined
+    this.#context.log({ kind: 'block_refused', user: user.name, number, record, refusal })
+    if (refusal === 'number_used') {
+      // a lost store had used it, and the ledger tells about that block as well
+      this.#setAside(user.name)
+      this.noteLost(user.name)
+      return
+    }
+    this.#step(user, { type: 'refused', refusal, now: Date.now() })
+    // the next block is signed under the present one, so nobody has to be turned away until an operator flushes
+    if (refusal === 'certificate_dead' && isOfFormerCertificate) this.#step(user, { type: 'flush', now: Date.now() })
+  }
+
+  #decided(user: User, decided: VerifiedAnswer, latencyMs: number): void {
+    const { digest, verdict, transactions, answer, height } = decided
+    const { log, store } = this.#context
+    const { number, refusal } = verdict
+    if (refusal !== undefined) {
+      this.#refused(user, number, digest, refusal)
+      return
+    }
+    user.record = undefined
+    this.#blocks += 1
+    user.lastSequence = verdict.user!.sequence
+    const trust = this.#parts.book.take(decided)
+    const now = Date.now()
+    const effects = this.#apply(user, { type: 'decided', digest, transactions, now })
+    // the pending payment is settled before the block is booked, and the banks' debts are known before held payments
+    // are placed
+    const { time } = decodeHeader(answer.header)
+    const settled = effects.map(effect => this.#changeOf(user, effect, time))
+    const books = this.#parts.settling.book({ user: user.name, number, record: digest, height, transactions })
+    const findings = this.#parts.findings.inVerdicts(user.name, number, transactions)
+    const kept = { operations: [store.putBlockAnswer(user.name, number, { answer, latencyMs })] }
+    const { sequence, blockSize } = this.#parts.book.trustState(user.name)
+    const placed = sequence >= user.lastSequence ? this.#apply(user, { type: 'trust', blockSize, now }) : []
+    this.#perform(user, [kept, trust, ...settled, books, findings], placed)
+    const successor = this.#parts.book.people.successorOf(user.name)
+    if (successor !== undefined) this.noteTrust(successor)
+    this.#context.newest.verdict(latencyMs)
+    log({ kind: 'block_decided', user: user.name, number, height, latencyMs: Math.round(latencyMs * 10) / 10 })
+  }
+
+  /** Learns from a certificate who a user is, which may change how far the user's keys are trusted. */
+  introduce(certificate: Certificate): void {
+    const change = this.#parts.book.people.learn(certificate)
+    if (!change) return
+    void this.#context.write([change])
+    for (const key of certifiedKeys(certificate)) this.noteTrust(key)
+  }
+
+  /**
+   * The ledger may have changed a user's W. A user who waits for the position of a block of this auditor continues
+   * only once that is reached.
+   */
+  noteTrust(name: string): void {
+    const { book } = this.#parts
+    for (let key: string | undefined = name; key !== undefined; key = book.people.successorOf(key)) {
+      const user = this.#users.get(key)
+      if (!user) continue
+      const { sequence, blockSize } = book.trustState(key)
+      if (sequence >= user.lastSequence) this.#step(user, { type: 'trust', blockSize, now: Date.now() })
+    }
+  }
+
+  /**
+   * Sends what is queued, for one user or all, and resolves once that is decided and stored. Returns how many users had
+   * something.
+   */
+  async flush(name?: string): Promise<number> {
+    const names = name === undefined ? [...this.#users.keys(), ...this.#overtaken.keys()] : [name]
+    const busy = names
+      .flatMap(key => this.#users.get(key) ?? this.#overtaken.get(key) ?? [])
+      .filter(({ state }) => openIn(state).length > 0 || state.awaitsTrust || state.refusal)
+    const decided = busy.map(
+      ({ flushes, state }) => new Promise<void>(end => flushes.push({ payments: new Set(openIn(state)), end })),
+    )
+    // the others are flushed once their lost block is taken up
+    for (const user of busy) if (this.#users.has(user.name)) this.#step(user, { type: 'flush', now: Date.now() })
+    await Promise.all(decided)
+    // the write of a later payment may have ended the wait before that of the verdict
+    await this.#context.written()
+    return busy.length
+  }
+
+  /** Plans to send a queue before its tokens can expire. */
+  #planFlush({ name, state }: User): void {
+    // A flush in progress sends them, or plans anew at its end. A refused block would be refused again under this
+    // certificate, and a start with another one plans anew too.
+    const waits = state.flushBefore === 0 && state.refusal === undefined
+    this.#noteWaiting(name, waits ? state.queuedTokens : 0)
+    if (waits) for (const { facts } of state.queue) if (sendBy(facts) < this.#flushAt) this.#wakeAt(sendBy(facts))
+  }
+
+  #noteWaiting(name: string, tokens: number): void {
+    this.#waitingTokens += tokens - (this.#waiting.get(name) ?? 0)
+    if (tokens > 0) this.#waiting.set(name, tokens)
+    else this.#waiting.delete(name)
+  }
+
+  #wakeAt(time: number): void {
+    this.#flushAt = time
+    clearTimeout(this.#timer)
+    this.#timer = setTimeout(() => (Date.now() < time ? this.#wakeAt(time) : this.#flushDue()), timerMsUntil(time))
+    this.#timer.unref()
+  }
+
+  #flushDue(): void {
+    this.#flushAt = Number.POSITIVE_INFINITY
+    const now = Date.now()
+    for (const name of this.#waiting.keys()) {
+      const user = this.#users.get(name)!
+      if (user.state.queue.some(({ facts }) => sendBy(facts) <= now)) this.#step(user, { type: 'flush', now })
+      else this.#planFlush(user)
+    }
+  }
+
+  states(): ReadonlyMap<string, QueueState> {
+    return new Map([...this.#users].map(([name, { state }]) => [name, state]))
+  }
+
+  state(user: string): QueueState | undefined {
+    return this.#users.get(user)?.state
+  }
+
+  get decidedBlocks(): number {
+    return this.#blocks
+  }
+
+  close(): void {
+    clearTimeout(this.#timer)
+  }
+}

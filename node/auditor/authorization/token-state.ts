@@ -1,0 +1,102 @@
+// Tells restored wallets what the auditor knows about their tokens: in a payment that no block has decided, used, or
+// nothing. A token that came in no payment of this user here is unknown, whatever others did with it.
+// It is unsure instead while the store may be an old copy, and after a loss for as long as tills have to bring their sales back.
+import type { FastifyInstance } from 'fastify'
+import { toHex } from '../../../proto/bytes.ts'
+import { FieldReader } from '../../../proto/field-reader.ts'
+import { limits } from '../../../proto/limits.ts'
+import { banksOf } from '../../../proto/payment/serial.ts'
+import { parseSerial } from '../../../proto/serial.ts'
+import { bodyLimits, callerOf } from '../../common/http/server.ts'
+import type { Auditor } from '../auditor.ts'
+import type { Context } from '../context.ts'
+import { signedOf } from '../store.ts'
+
+type TokenKnown = 'unknown' | 'unsure' | 'queued' | 'consumed'
+
+const placeOf = (bank: string, publication: number, index: number): string => `${bank}-${publication}-${index}`
+
+/** Returns the user's tokens that wait for a verdict. */
+function queuedTokens(auditor: Auditor, user: string): Set<string> {
+  const state = auditor.queues.state(user)
+  const payments = state ? [...state.queue, ...state.held, ...(state.block?.payments ?? [])] : []
+  const tokens = payments.flatMap(({ payment }) => payment.payment.tokens)
+  return new Set(tokens.map(({ group, index }) => placeOf(group.bank, group.publication, index)))
+}
+
+/**
+ * Returns the tokens of a publication that the ledger accepted from the user, here or (as duplicates) earlier
+ * elsewhere.
+ */
+async function consumedTokens(auditor: Auditor, user: string, bank: string, publication: number): Promise<Set<string>> {
+  const consumed = new Set<string>()
+  for (const { user: payer, number } of await auditor.context.store.blocksWith(bank, publication)) {
+    const kept = payer === user ? auditor.blockAnswer(user, number) : undefined
+    for (const { tokens } of kept ? signedOf(kept) : [])
+      for (const { bank: of, publication: from, index, use, verdict } of tokens)
+        if (use === 'consumed' || verdict === '10') consumed.add(placeOf(of, from, index))
+  }
+  return consumed
+}
+
+/**
+ * Returns whether the auditor stands by its word that a token is unknown. The user may spend it then, so no till can get a
+ * lost payment of this user into a block any more.
+ */
+async function vouchFor(context: Context, user: string): Promise<boolean> {
+  const { store, salesWindow, uncheckedUpTo } = context
+  if (uncheckedUpTo > 0 || Date.now() <= salesWindow.end()) return false
+  if (store.vouchedUpTo(user) < store.recoveredAt()) await context.write([{ operations: [store.putVouchedFor(user)] }])
+  return true
+}
+
+/** Returns the states of a user's tokens by serial. Throws `usage`, `not_found`, `rate_limited`. */
+export async function tokenStates(
+  auditor: Auditor,
+  user: string,
+  serials: readonly string[],
+): Promise<Record<string, TokenKnown>> {
+  const asked = serials.map(serial => {
+    const of = parseSerial(serial)
+    return { serial, of, banks: banksOf(auditor.home.members, of) }
+  })
+  const isSure = await vouchFor(auditor.context, user)
+  auditor.queues.checkKnown(user)
+  const queued = queuedTokens(auditor, user)
+  // a decided block leaves the queue before its answer can be read from the store
+  await auditor.context.written()
+  const consumed = new Map<string, Promise<Set<string>>>()
+  const states: Record<string, TokenKnown> = {}
+  for (const { serial, of, banks } of asked) {
+    states[serial] = isSure ? 'unknown' : 'unsure'
+    for (const bank of banks) {
+      const publication = `${bank}-${of.publication}`
+      if (!consumed.has(publication)) consumed.set(publication, consumedTokens(auditor, user, bank, of.publication))
+      const place = placeOf(bank, of.publication, of.index)
+      if ((await consumed.get(publication))!.has(place)) states[serial] = 'consumed'
+      else if (queued.has(place) && states[serial] !== 'consumed') states[serial] = 'queued'
+    }
+  }
+  return states
+}
+
+/** Each serial may be of another publication, whose blocks are looked up. */
+function work(body: unknown): number {
+  const { serials } = (body ?? {}) as { serials?: unknown }
+  return Array.isArray(serials) ? 2 * Math.min(serials.length, limits.blockTokens) : 0
+}
+
+/** Adds `POST /tokens/state`: {serials} → {states: {serial: unknown|unsure|queued|consumed}}, for the caller's own tokens. */
+export function addTokenStateRoute(server: FastifyInstance, auditor: Auditor): void {
+  server.post(
+    '/tokens/state',
+    { config: { access: ['user'], work, isScan: true }, bodyLimit: bodyLimits.payment },
+    async request => {
+      const fields = new FieldReader(request.body, 'request', 'bad_input')
+      const serials = fields.array('serials', limits.blockTokens)
+      fields.end()
+      if (!serials.every(serial => typeof serial === 'string')) fields.fail('serials', 'a list of serials')
+      return { states: await tokenStates(auditor, toHex(callerOf(request).facts.publicKey), serials as string[]) }
+    },
+  )
+}

@@ -1,0 +1,80 @@
+// Channels at the auditor. It holds none of their money, but knows every channel on the ledger, and submits openings
+// and claims for the parties, so that no bank can suppress one.
+
+import { channelDigest, verifyChannel } from '../../proto/channel/terms.ts'
+import type { Digest } from '../../proto/crypto/hash.ts'
+import { MupibError } from '../../proto/errors.ts'
+import {
+  ChannelBook,
+  type ChannelChange,
+  type ChannelContext,
+  type ChannelOwner,
+  type ChannelShown,
+  refusedError,
+} from '../common/channel/escrow/book.ts'
+import { type ChannelFile, checkTerms, type SignedOpening, signedFile } from '../common/channel/escrow/rules.ts'
+import { ChannelStore } from '../common/channel/escrow/store.ts'
+import type { LedgerClient } from '../common/ledger-client/types.ts'
+import { Turn } from '../common/runtime/mutex.ts'
+import type { WriteOp } from '../common/storage/database.ts'
+import type { Context } from './context.ts'
+
+export class Channels implements ChannelOwner {
+  readonly book: ChannelBook
+  readonly #context: Context
+  readonly #channel: ChannelContext
+
+  constructor(context: Context, client: LedgerClient) {
+    const { home, log, store, shares } = context
+    const channels = new ChannelStore(store.database)
+    this.#context = context
+    this.#channel = {
+      home,
+      log,
+      channels,
+      books: new Turn(),
+      shares,
+      stopOn: error => context.stopOn(error),
+    }
+    this.book = new ChannelBook(this.#channel, client, this)
+  }
+
+  /**
+   * Opens a channel that client, vendor and bank have signed; resolves once the ledger has opened it. Nothing is
+   * stored before. Throws `wrong_network`, `channel_terms`, `bad_signature`, `unknown_signer`, `too_late`, and the
+   * ledger's refusal.
+   */
+  async open(opening: SignedOpening, caller: string): Promise<ChannelShown> {
+    const channel = channelDigest(opening.terms)
+    if (!this.#channel.channels.file(channel)) {
+      checkTerms(this.#context.home.network, opening.terms, opening.signatures)
+      this.#checkBank(channel, opening)
+      const refused = await this.book.open(opening, caller)
+      if (refused) throw refusedError(channel, refused.refusal)
+    }
+    return this.book.show(channel)
+  }
+
+  #checkBank(channel: Digest, { terms, signatures }: SignedOpening): void {
+    const { members } = this.#context.home
+    const bank = members.bankOf(terms.bank) && members.certificate(terms.bank)
+    if (!bank) throw new MupibError('unknown_signer', 'the terms name no bank of this network', { field: 'terms' })
+    if (!verifyChannel(channel, 'bank', bank.publicKey, signatures.bank))
+      throw new MupibError('bad_signature', 'the bank did not sign these terms', { field: 'bank' })
+    if (Date.now() > terms.openBy)
+      throw new MupibError('too_late', 'the channel had to be open by now', { field: 'terms' })
+  }
+
+  takeUp(channel: Digest, { terms, signatures }: SignedOpening): ChannelFile {
+    return signedFile(channel, terms, signatures, undefined)
+  }
+
+  write(_changes: readonly ChannelChange[], operations: readonly WriteOp[]): Promise<void> {
+    return this.#context.write([{ operations }])
+  }
+
+  /** Stops writing; call it before the store closes. */
+  close(): Promise<void> {
+    return this.#channel.books.close()
+  }
+}

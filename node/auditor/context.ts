@@ -1,0 +1,122 @@
+// What the parts of an auditor share: its home, its rows, and its log. Changes are collected and written at once;
+// whatever must follow a write happens once it is on disk.
+
+import { MupibError } from '../../proto/errors.ts'
+import type { PresentedPayment } from '../../proto/payment/payment.ts'
+import type { TrustTerms } from '../../proto/records.ts'
+import { LedgerShares } from '../common/party/ledger-shares.ts'
+import type { ActorHome } from '../common/party/party-home.ts'
+import type { PartyLog } from '../common/party/party-log.ts'
+import { withResolvers } from '../common/runtime/with-resolvers.ts'
+import type { Database, WriteOp } from '../common/storage/database.ts'
+import type { EarlyChecking } from './authorization/rules.ts'
+import { SalesWindow } from './recovery/sales-window.ts'
+import { Newest } from './reports/purchases.ts'
+import { MoneyStore } from './settlement/money-store.ts'
+import { AuditorStore } from './store.ts'
+import { TrustStore } from './trust/trust-store.ts'
+
+export interface AuditorSettings {
+  /** For users without a block here. */
+  readonly terms: TrustTerms
+  /** ρ in basis points. */
+  readonly withholdingBp: number
+  /** Name of the bank that has the auditor's account. */
+  readonly bank: string
+  readonly early: EarlyChecking | undefined
+  /** Accepts payments only from users with an account at a bank. */
+  readonly requiresAccount: boolean
+  /** What a user with W0 may cost, in minor units; undefined for the value of W0 of the own bank's tokens. */
+  readonly userLimit: bigint | undefined
+  /** Banks whose tokens are accepted, by name, each with the most that it may owe in minor units. */
+  readonly bankLimits: ReadonlyMap<string, bigint>
+}
+
+export type AuditorHome = ActorHome & { readonly own: AuditorSettings }
+
+/** Changed rows, and what to do after they are written. */
+export interface Change {
+  readonly operations: readonly WriteOp[]
+  readonly done?: () => void
+}
+
+export class Context {
+  readonly home: AuditorHome
+  readonly log: PartyLog
+  readonly store: AuditorStore
+  readonly trust: TrustStore
+  readonly money: MoneyStore
+  readonly newest: Newest = new Newest()
+  /** What customers may have added to the ledger. */
+  readonly shares: LedgerShares
+  readonly salesWindow: SalesWindow
+  readonly #begun = performance.now()
+  readonly #failure = withResolvers<never>()
+  /** Rejects if the auditor cannot continue. */
+  readonly failed = this.#failure.promise
+  /**
+   * Until the bank has said otherwise, the store may be an old copy that lacks answers to payments up to this time, in
+   * milliseconds since 1970; 0 from then on.
+   */
+  uncheckedUpTo = 0
+  #hasFailed = false
+  #isClosing = false
+  #lastWrite: Promise<void> = Promise.resolve()
+
+  constructor(home: AuditorHome, database: Database, log: PartyLog) {
+    this.home = home
+    this.log = log
+    this.store = new AuditorStore(database)
+    this.trust = new TrustStore(database)
+    this.money = new MoneyStore(database)
+    this.shares = new LedgerShares(home.genesis, database)
+    this.salesWindow = new SalesWindow(this.store, home.genesis.timing.paymentMs)
+    this.failed.catch(() => {})
+  }
+
+  /** Writes several changes at once. If a write fails, the auditor stops. */
+  write(changes: readonly Change[]): Promise<void> {
+    const stored = this.store.write(changes.flatMap(({ operations }) => operations))
+    this.#lastWrite = stored
+    stored.then(
+      () => {
+        if (!this.#isClosing) for (const { done } of changes) done?.()
+      },
+      error => this.stopOn(error),
+    )
+    return stored
+  }
+
+  /** Resolves once everything written so far is on disk, so that it can be read there as well. */
+  written(): Promise<void> {
+    return this.#lastWrite
+  }
+
+  /** Throws `too_early` if a lost store may have approved the payment, so that its tokens must not be freed. */
+  checkUnanswered({ time }: PresentedPayment): void {
+    if (time <= this.uncheckedUpTo)
+      throw new MupibError('too_early', "the payment is not known here, and the auditor's store may be an old copy", {
+        hint: `ask again when ${this.home.own.bank} is back`,
+      })
+  }
+
+  /** In milliseconds since 1970, by the clock as it is now: it may have been wrong then. */
+  get startedAt(): number {
+    return Date.now() - (performance.now() - this.#begun)
+  }
+
+  get hasFailed(): boolean {
+    return this.#hasFailed
+  }
+
+  stopOn(error: unknown): void {
+    this.#hasFailed = true
+    if (!this.#isClosing) this.#failure.reject(error)
+  }
+
+  /** The auditor is stopping, so nothing may stop it any more. */
+  beginClosing(): void {
+    this.#isClosing = true
+    this.salesWindow.close()
+  }
+}

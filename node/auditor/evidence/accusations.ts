@@ -1,0 +1,303 @@
+// Turns the auditor's findings into evidence that anybody can check. A finding whose claim does not hold yields
+// nothing. Evidence that needs another auditor's part waits until that auditor answers.
+
+import { parseCertificate } from '../../../proto/certificates.ts'
+import type { Digest } from '../../../proto/crypto/hash.ts'
+import { MupibError } from '../../../proto/errors.ts'
+import type { Claim } from '../../../proto/evidence/claims.ts'
+import { paymentIn, statementsIn, vendorCertificateIn } from '../../../proto/evidence/material.ts'
+import { createFinding } from '../../../proto/evidence/verify.ts'
+import { statementFromJson } from '../../../proto/payment/authorization.ts'
+import { type PresentedPayment, paymentDigest } from '../../../proto/payment/payment.ts'
+import { createProof, type VerdictProof } from '../../../proto/proof.ts'
+import type { Presentation, SignedStatement } from '../../../proto/statements.ts'
+import { verifyPayload } from '../../../proto/token.ts'
+import { decodeRecordVerdict, decodeTransactionVerdict, type TokenVerdict } from '../../../proto/verdict.ts'
+import { signedCall } from '../../common/http/client.ts'
+import type { CertificateChecks } from '../../common/http/identity.ts'
+import type { LedgerClient } from '../../common/ledger-client/types.ts'
+import { identityOf } from '../../common/party/party-home.ts'
+import { decodeJson, put } from '../../common/party/rows.ts'
+import { serviceNamed } from '../../common/party/services.ts'
+import { actorKey, actorPrefixes } from '../../common/party/store-keys.ts'
+import { toJson } from '../../common/runtime/output.ts'
+import { isBanksFault } from '../authorization/exposure.ts'
+import type { KeptPayment } from '../authorization/payment-store.ts'
+import type { Context } from '../context.ts'
+import type { Finding, Findings } from './findings.ts'
+
+/** A payment with the vendor's presentation, as an auditor keeps it. */
+interface Material {
+  readonly payment: PresentedPayment
+  readonly presentation: SignedStatement<Presentation>
+  /** DER. */
+  readonly vendorCertificate: Uint8Array
+}
+
+/** The evidence made from one finding. It is made again while another auditor still has to add its part. */
+interface Made {
+  readonly evidence: readonly string[]
+  readonly isComplete: boolean
+}
+
+const none: Made = { evidence: [], isComplete: true }
+const owed: Made = { evidence: [], isComplete: false }
+
+const together = (parts: readonly Made[]): Made => ({
+  evidence: parts.flatMap(({ evidence }) => evidence),
+  isComplete: parts.every(({ isComplete }) => isComplete),
+})
+
+/** Milliseconds that another auditor has for all its answers in one listing. The next listing asks for the rest. */
+const askMs = 5_000
+
+/**
+ * Every piece holds whole payments, so a few large ones could yield gigabytes, although one piece convicts. A listing
+ * leaves out the findings about a party once it has this many characters of evidence from them.
+ */
+const partyLengthMax = 2 ** 20
+/** Earlier uses of its tokens that yield evidence for one payment, of each kind. */
+const firstUsesMax = 4
+
+/** What one listing has done so far. */
+interface Listing {
+  /** Milliseconds that it has waited for each auditor. */
+  readonly waited: Map<string, number>
+  /** For each user whose history it has read: the signer of each token block. */
+  readonly signers: Map<string, ReadonlyMap<Digest, Digest>>
+}
+
+/** Reads payments from `GET /payloads/DIGEST` and from findings. Throws `bad_input`, `malformed`, `bad_certificate`. */
+function materialOf(value: unknown, network: Digest): Material {
+  const [presentation] = statementsIn('presentation', value)
+  const vendorCertificate = vendorCertificateIn(value)
+  if (!presentation || !vendorCertificate)
+    throw new MupibError('bad_input', 'a payment without its presentation and the certificate of its vendor')
+  return { payment: paymentIn(value, network, 'payment'), presentation, vendorCertificate }
+}
+
+export class Accusations {
+  readonly #context: Context
+  readonly #findings: Findings
+  readonly #client: LedgerClient
+  readonly #checks: CertificateChecks
+  /** Payments that each auditor did not have. They wait until a listing has had time to ask it for all others. */
+  readonly #denied = new Map<string, Set<Digest>>()
+  #listing: Promise<unknown[]> | undefined
+
+  constructor(context: Context, findings: Findings, client: LedgerClient, checks: CertificateChecks) {
+    this.#context = context
+    this.#findings = findings
+    this.#client = client
+    this.#checks = checks
+  }
+
+  /** Returns the evidence without duplicates. Whoever asks during a listing gets that one. */
+  all(): Promise<unknown[]> {
+    this.#listing ??= this.#list().finally(() => {
+      this.#listing = undefined
+    })
+    return this.#listing
+  }
+
+  async #list(): Promise<unknown[]> {
+    const pieces = new Set<string>()
+    const listing: Listing = { waited: new Map(), signers: new Map() }
+    const lengths = new Map<unknown, number>()
+    for await (const { id, finding } of this.#findings.kept()) {
+      const party = finding.vendor ?? finding.user
+      if ((lengths.get(party) ?? 0) > partyLengthMax) continue
+      for (const json of await this.#of(id, finding, listing)) {
+        pieces.add(json)
+        lengths.set(party, (lengths.get(party) ?? 0) + json.length)
+      }
+    }
+    for (const name of this.#denied.keys()) if ((listing.waited.get(name) ?? 0) < askMs) this.#denied.delete(name)
+    return [...pieces].map(json => JSON.parse(json) as unknown)
+  }
+
+  /** A finding never changes, and neither does the evidence made from it. */
+  async #of(id: Digest, finding: Finding, listing: Listing): Promise<readonly string[]> {
+    const key = actorKey(actorPrefixes.accusation, id)
+    const row = this.#context.store.database.get(key)
+    if (row) return decodeJson<string[]>(row)
+    const { evidence, isComplete } = await this.#make(finding, listing)
+    const value = new TextEncoder().encode(toJson(evidence))
+    if (isComplete) await this.#context.write([{ operations: [put(key, value)] }])
+    return evidence
+  }
+
+  async #make(finding: Finding, listing: Listing): Promise<Made> {
+    if (finding.kind === 'invalid_tokens') return this.#ofVerdict(finding, listing)
+    const { network } = this.#context.home
+    const { payment, presentation, vendorCertificate } = materialOf(finding.presented, network)
+    const accuse = (claim: Claim, ...more: Uint8Array[]): Made => ({
+      ...none,
+      evidence: this.#prove(claim, [vendorCertificate, ...more]),
+    })
+    switch (finding.kind) {
+      case 'stolen_payload':
+        return accuse({ kind: 'stolen_payload', presentation, payment })
+      case 'forged_holder_signature':
+        return accuse({ kind: 'forgery', presentation, payment })
+      case 'double_selling': {
+        const before = statementFromJson('presentation', finding.other)
+        const kept = this.#context.store.payments.presented(finding.payload)
+        const claim = { kind: 'double_selling', presentations: [before, presentation] } as const
+        return accuse(claim, ...(kept ? [kept.vendorCertificate] : []))
+      }
+      case 'wrong_auditor': {
+        // the vendor sold it twice if the auditor named by the payment has it too
+        const there = await this.#shownBy(payment.auditor, finding.payload, listing)
+        if (!there) return owed
+        const claim = { kind: 'double_selling', presentations: [there.presentation, presentation] } as const
+        return accuse(claim, there.vendorCertificate)
+      }
+    }
+  }
+
+  /** Makes evidence from what a block's certified answer says about one payment. */
+  async #ofVerdict({ payload, user, block, transaction }: Finding, listing: Listing): Promise<Made> {
+    const { store, home } = this.#context
+    const kept = store.payments.presented(payload)
+    const answer = store.blockAnswer(String(user), Number(block))?.answer
+    if (!kept || !answer) return none
+    const place = Number(transaction)
+    const { tokens } = decodeTransactionVerdict(answer.transactionLeaves[place]!)
+    const prove = (token: number): VerdictProof => createProof(answer, home.network, { transaction: place, token })
+    const spent = await this.#doubleSpendings({ payload, user: String(user), kept, tokens, prove, listing })
+    const { payment } = kept
+    const certificates = [kept.certificate]
+    const unpublished = firstOfEach(tokens, token => (isBanksFault(token) ? token.bank : undefined)).map(token =>
+      this.#against(tokens[token]!.bank, { kind: 'bank_unpublished', payment, proof: prove(token) }, certificates),
+    )
+    const authorization = store.payments.authorization(payload)
+    const late = tokens.findIndex(({ reason }) => reason === 'expired')
+    const expired =
+      authorization && late >= 0
+        ? this.#prove({ kind: 'expired_in_queue', authorization, payment, proof: prove(late) }, certificates)
+        : []
+    return together([spent, ...unpublished, { ...none, evidence: expired }, await this.#unsignedUses(tokens)])
+  }
+
+  /**
+   * Another auditor had used tokens of this payment without their holder's signature; its certified block proves it.
+   */
+  async #unsignedUses(tokens: readonly TokenVerdict[]): Promise<Made> {
+    const made: Made[] = []
+    const unsignedIn = ({ reason, firstUse }: TokenVerdict): Digest | undefined =>
+      reason === 'first_use_unsigned' ? firstUse!.record : undefined
+    for (const place of firstOfEach(tokens, unsignedIn).slice(0, firstUsesMax)) {
+      const { record, transaction } = tokens[place]!.firstUse!
+      const block = await this.#client.lookUp(record)
+      const proof = block && createProof(block.answer, this.#context.home.network, { transaction })
+      made.push(proof ? this.#against(block.verdict.signer, { kind: 'forgery', proof }) : owed)
+    }
+    return together(made)
+  }
+
+  /** Makes evidence against a member, once its certificate is known here. */
+  #against(signer: Digest, claim: Claim, more: readonly Uint8Array[] = []): Made {
+    const { genesis, members } = this.#context.home
+    const first = genesis.members.find(({ certificate }) => certificate.fingerprint === signer)
+    const certificate = first?.certificateDer ?? members.admittedCertificate(signer)
+    return certificate ? { ...none, evidence: this.#prove(claim, [certificate, ...more]) } : owed
+  }
+
+  /** Makes one piece of evidence for each of a few other payments that had consumed tokens of this one. */
+  async #doubleSpendings(about: {
+    readonly payload: Digest
+    readonly user: string
+    readonly kept: KeptPayment
+    readonly tokens: readonly TokenVerdict[]
+    readonly prove: (token: number) => VerdictProof
+    readonly listing: Listing
+  }): Promise<Made> {
+    const { payload, user, kept, tokens, prove, listing } = about
+    const evidence: string[] = []
+    let isComplete = true
+    const spentIn = ({ charged, firstUse }: TokenVerdict): Digest | undefined =>
+      charged && firstUse && firstUse.payload !== payload ? firstUse.payload : undefined
+    for (const token of firstOfEach(tokens, spentIn)) {
+      const { payload: firstPayload, record } = tokens[token]!.firstUse!
+      const first =
+        this.#context.store.payments.presented(firstPayload) ??
+        (await this.#shownBy(await this.#auditorOf(user, record, listing), firstPayload, listing))
+      if (!first) {
+        isComplete = false
+        continue
+      }
+      const claim = {
+        kind: 'double_spending',
+        first: first.payment,
+        second: kept.payment,
+        proof: prove(token),
+      } as const
+      // only pieces count, since the user chooses the tokens, and may begin with uses that nobody can show
+      if (evidence.push(...this.#prove(claim, [kept.certificate])) >= firstUsesMax) return { ...none, evidence }
+    }
+    return { evidence, isComplete }
+  }
+
+  /** Returns the name of the auditor whose token block a record is; undefined for a return. */
+  async #auditorOf(user: string, record: Digest, { signers }: Listing): Promise<string | undefined> {
+    if (!signers.has(user)) {
+      const verdicts = (await this.#context.trust.steps(user)).map(({ recordLeaf }) => decodeRecordVerdict(recordLeaf))
+      signers.set(user, new Map(verdicts.map(verdict => [verdict.record, verdict.signer])))
+    }
+    const signer = signers.get(user)!.get(record)
+    return signer && this.#context.home.members.ofCertificate(signer)?.name
+  }
+
+  /** Asks another auditor for a payment. One that does not answer is not asked again for this listing. */
+  async #shownBy(name: string | undefined, payload: Digest, { waited }: Listing): Promise<Material | undefined> {
+    const { home } = this.#context
+    if (name === undefined || name === home.name) return undefined
+    const before = waited.get(name) ?? 0
+    if (before >= askMs || this.#denied.get(name)?.has(payload)) return undefined
+    const begun = performance.now()
+    const path = `/payloads/${payload}`
+    try {
+      const caller = { identity: identityOf(home), checks: this.#checks, limitMs: askMs - before }
+      const reply = await signedCall(caller, serviceNamed(home.servicesFile, name, 'auditor'), 'GET', path)
+      const shown = materialOf(reply, home.network)
+      const { tokens, signature } = shown.payment
+      const isGenuine =
+        paymentDigest(home.network, shown.payment) === payload &&
+        verifyPayload(payload, tokens[0]!.group.holder, signature)
+      return isGenuine ? shown : undefined
+    } catch (error) {
+      if (!(error instanceof MupibError)) throw error
+      if (error.code === 'not_found') this.#denied.set(name, (this.#denied.get(name) ?? new Set<Digest>()).add(payload))
+      else waited.set(name, askMs)
+      this.#context.log({ kind: 'not_shown', by: name, path, code: error.code })
+      return undefined
+    } finally {
+      waited.set(name, (waited.get(name) ?? 0) + performance.now() - begun)
+    }
+  }
+
+  /** Returns the evidence, or nothing if the claim does not hold. */
+  #prove(claim: Claim, certificates: readonly Uint8Array[]): string[] {
+    const { certificate, genesis } = this.#context.home
+    try {
+      return [createFinding(claim, [certificate, ...certificates.map(der => parseCertificate(der))], genesis).json]
+    } catch (error) {
+      if (error instanceof MupibError) return []
+      throw error
+    }
+  }
+}
+
+/** Returns the positions of the tokens that are the first with each value of `nameOf`. */
+function firstOfEach(
+  tokens: readonly TokenVerdict[],
+  nameOf: (token: TokenVerdict) => string | undefined,
+): readonly number[] {
+  const places = new Map<string, number>()
+  tokens.forEach((token, place) => {
+    const name = nameOf(token)
+    if (name !== undefined && !places.has(name)) places.set(name, place)
+  })
+  return [...places.values()]
+}

@@ -1,0 +1,104 @@
+// What an auditor noticed that may prove misconduct, stored as received, with statements and payments. accusations.ts
+// decides whether it proves anything.
+
+import { toBase64, toHex } from '../../../proto/bytes.ts'
+import { type Digest, sha256Hex } from '../../../proto/crypto/hash.ts'
+import { userPaymentToJson } from '../../../proto/payment/payment.ts'
+import { type SignedStatement, statementToJson } from '../../../proto/statements.ts'
+import { isoTime } from '../../../proto/time.ts'
+import type { TransactionVerdict } from '../../../proto/verdict.ts'
+import { decodeJson, put } from '../../common/party/rows.ts'
+import { actorKey, actorPrefixes, actorRange } from '../../common/party/store-keys.ts'
+import { toJson } from '../../common/runtime/output.ts'
+import { readInPages } from '../../common/storage/database.ts'
+import type { KeptPayment } from '../authorization/payment-store.ts'
+import type { Change, Context } from '../context.ts'
+
+export type FindingKind =
+  /** One payment, presented in two different ways by its vendor. */
+  | 'double_selling'
+  /** A payment presented by a vendor that it does not name. */
+  | 'stolen_payload'
+  /** A payment presented here that names another auditor. */
+  | 'wrong_auditor'
+  /** A vendor presented a payment that its holder did not sign. */
+  | 'forged_holder_signature'
+  /**
+   * The ledger certified that tokens of a payment are invalid, or were used before without their holder's signature.
+   */
+  | 'invalid_tokens'
+
+export interface Finding {
+  readonly kind: FindingKind
+  readonly payload: Digest
+  readonly [field: string]: unknown
+}
+
+/** Findings of one kind kept about one party. With one count for all kinds, those that prove nothing would hide others. */
+const perPartyMax = 1_000
+/** A longer finding counts as several, because each listing reads them all. */
+const usualLength = 8 * 1024
+
+/** Returns a stored payment as it was presented, to show it to others. */
+export const presentedMaterial = (kept: KeptPayment): Record<string, unknown> => ({
+  ...userPaymentToJson(kept),
+  presentation: statementToJson(kept.presentation),
+  vendorCertificate: toBase64(kept.vendorCertificate),
+  takenAt: isoTime(kept.takenAt),
+})
+
+export class Findings {
+  readonly #context: Context
+  readonly #counts = new Map<string, number>()
+
+  constructor(context: Context) {
+    this.#context = context
+  }
+
+  /** Records a finding about what a vendor presented. `other` is its earlier presentation, if there was one. */
+  presented(
+    kind: Exclude<FindingKind, 'invalid_tokens'>,
+    payload: Digest,
+    vendor: string,
+    kept: KeptPayment,
+    other?: SignedStatement,
+  ): Change {
+    const more = other ? { other: statementToJson(other) } : {}
+    return this.#keep(`vendor ${vendor} ${kind}`, {
+      kind,
+      payload,
+      vendor,
+      presented: presentedMaterial(kept),
+      ...more,
+    })
+  }
+
+  /** Records findings about payments of a decided block whose tokens are not all simply valid. */
+  inVerdicts(user: string, block: number, transactions: readonly TransactionVerdict[]): Change {
+    const found = transactions.flatMap(({ payload, index, tokens }) => {
+      const faults = tokens.filter(({ reason }) => reason !== 'valid').map(({ reason }) => reason)
+      if (faults.length === 0) return []
+      const finding = { kind: 'invalid_tokens', payload, user, block, transaction: index, faults } as const
+      return this.#keep(`user ${user}`, finding).operations
+    })
+    return { operations: found }
+  }
+
+  #keep(party: string, finding: Finding): Change {
+    const count = this.#counts.get(party) ?? 0
+    if (count >= perPartyMax) return { operations: [] }
+    const content = toJson(finding)
+    this.#counts.set(party, count + Math.ceil(content.length / usualLength))
+    this.#context.log({ kind: 'finding', finding: finding.kind, payload: finding.payload, faults: finding.faults })
+    const value = new TextEncoder().encode(toJson({ time: isoTime(Date.now()), finding }))
+    return { operations: [put(actorKey(actorPrefixes.finding, sha256Hex(Buffer.from(content))), value)] }
+  }
+
+  /** Yields everything stored, in no particular order, with its id. */
+  async *kept(): AsyncGenerator<{ readonly id: Digest; readonly finding: Finding }> {
+    for await (const [key, row] of readInPages(this.#context.store.database, actorRange(actorPrefixes.finding))) {
+      const { finding } = decodeJson<{ finding: Finding }>(row)
+      yield { id: toHex(key.subarray(1)), finding }
+    }
+  }
+}

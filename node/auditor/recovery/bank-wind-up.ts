@@ -1,0 +1,102 @@
+// `auditor wind-up`: brings the books into line with a removed bank's last statement. What that shows is booked as paid.
+// What it lacks is paid elsewhere only if the operator says so, because the bank could leave out anything.
+
+import type { Digest } from '../../../proto/crypto/hash.ts'
+import { MupibError } from '../../../proto/errors.ts'
+import { Turn } from '../../common/runtime/mutex.ts'
+import type { Context } from '../context.ts'
+import type { Confirmed } from '../settlement/money-store.ts'
+import type { IsShown, Outbox } from '../settlement/outbox.ts'
+import type { Fate, FrozenTransfers } from './frozen-transfers.ts'
+import { lastRows, orderIn } from './last-statement.ts'
+import { standsFor } from './paid-transfers.ts'
+
+/** Returns a number of orders, and their sum in minor units. */
+const tally = (orders: readonly { readonly amount: bigint }[]) => ({
+  count: orders.length,
+  amount: String(orders.reduce((sum, { amount }) => sum + amount, 0n)),
+})
+
+export type WoundUp = Record<Fate | 'denied' | 'lost', ReturnType<typeof tally>>
+
+export class WindingUp {
+  readonly #context: Context
+  readonly #outbox: Outbox
+  readonly #frozen: FrozenTransfers
+  /** Two at once would open the same transfer twice. */
+  readonly #turn = new Turn()
+
+  constructor(context: Context, outbox: Outbox, frozen: FrozenTransfers) {
+    this.#context = context
+    this.#outbox = outbox
+    this.#frozen = frozen
+  }
+
+  /**
+   * Returns what has become of the frozen transfers (`FrozenTransfers.ruleByStatement`), those that are `denied`,
+   * and the redemptions that are `lost`. It can be repeated, also after a failure. Throws `conflict` if the
+   * bank was not removed, or for `pay` if any are denied; and what `lastRows` and a ruling throw.
+   */
+  run(bank: string, pay: boolean): Promise<WoundUp> {
+    return this.#turn.run(async () => {
+      const { endedAt } = this.#context.home.members.named('bank', bank)
+      if (endedAt === undefined) throw new MupibError('conflict', `${bank} has not been removed`)
+      this.#frozen.checkOwnBank()
+      const { payments, isShown } = await this.#read(bank)
+      const denied = await this.#deniedBy(bank, endedAt, payments)
+      if (pay && denied.length > 0)
+        throw new MupibError('conflict', `the statement lacks ${denied.length} transfers that ${bank} had confirmed`, {
+          hint: 'get one from its newest store, or rule on one transfer at a time: docs/operators.md, "A bank joins or leaves"',
+        })
+      await this.#outbox.correctAt(bank, endedAt, isShown)
+      const { confirmed, released, unpaid, left } = await this.#frozen.ruleByStatement(bank, pay)
+      const lost = this.#outbox.strandedRedemptions().filter(redemption => redemption.bank === bank)
+      return {
+        confirmed: tally(confirmed),
+        released: tally(released),
+        unpaid: tally(unpaid),
+        left: tally(left),
+        denied: tally(denied.map(payment => this.#context.money.settlement(payment)!.transfer!.statement)),
+        lost: tally(lost),
+      }
+    })
+  }
+
+  /** Returns the payments whose transfers the bank had confirmed, although its statement has not `listed` them. */
+  async #deniedBy(bank: string, endedAt: number, listed: ReadonlyMap<Digest, boolean>): Promise<Digest[]> {
+    const { money } = this.#context
+    const isDenied = (order: Confirmed['order']): order is Digest => typeof order === 'string' && !listed.has(order)
+    const which = { limit: Number.POSITIVE_INFINITY, skips: (order: Confirmed['order']) => !isDenied(order) }
+    const orders = (await money.confirmedIn(bank, { from: 0, before: endedAt }, which)).map(({ order }) => order)
+    for (const [number, payment] of await money.openTransfers())
+      if (money.wasConfirmed(number) && money.settlement(payment)!.transfer!.statement.bank === bank)
+        orders.push(payment)
+    return orders.filter(isDenied)
+  }
+
+  /** Checks a whole statement, so that a bad one changes nothing. Returns its payments, each with whether the vendor got the money. */
+  async #read(bank: string): Promise<{ payments: ReadonlyMap<Digest, boolean>; isShown: IsShown }> {
+    // no auditor needs the code for reconciling at its start
+    const { redeemedIn } = await import('../../../cli/auditor/others-books.ts')
+    const { home, store, money } = this.#context
+    const payments = new Map<Digest, boolean>()
+    const redeemed = new Map<Digest, bigint>()
+    for await (const row of lastRows(home, bank)) {
+      const redemption = redeemedIn(row)
+      if (redemption) {
+        const { record, amount } = redemption
+        redeemed.set(record, (redeemed.get(record) ?? 0n) + BigInt(amount))
+      } else if (row.raw('kind') === 'transfer') {
+        const paid = orderIn(row, home, bank)
+        const own = money.settlement(paid.statement.payload)
+        if (own?.transfer) payments.set(own.payload, standsFor(paid, own, own.transfer.statement))
+      }
+    }
+    // nobody could rule on a transfer before its vendor has brought the sale back
+    const isShown: IsShown = order =>
+      typeof order === 'string'
+        ? payments.get(order) || money.settlement(order)!.vendorName === ''
+        : redeemed.get(store.block(order.user, order.number)!.record.digest) === order.amount
+    return { payments, isShown }
+  }
+}

@@ -1,0 +1,115 @@
+// Approvals that a vendor shows under a revoked or expired key, for payments that the auditor has given up. A lost store
+// may have signed them, but whoever has that key can sign more at any time. So they change neither the answer nor the
+// books until the operator has them paid (frozen-transfers.ts).
+import { toHex } from '../../../proto/bytes.ts'
+import type { Certificate } from '../../../proto/certificates.ts'
+import type { Digest } from '../../../proto/crypto/hash.ts'
+import { MupibError } from '../../../proto/errors.ts'
+import type { PresentedPayment } from '../../../proto/payment/payment.ts'
+import { isoTime } from '../../../proto/time.ts'
+import type { Authorizations } from '../authorization/authorizations.ts'
+import type { Change, Context } from '../context.ts'
+import type { BlockOf, DoubtedApproval } from '../settlement/money-store.ts'
+import type { Settling } from '../settlement/settlements.ts'
+import type { Paid } from './paid-transfers.ts'
+
+/** A thief's vendor must not make the list too long to be sent. */
+export const listedOfVendorMax = 1_000
+
+/** Far longer than from checking a payment's deadline to signing its approval and transfer, in milliseconds. */
+export const signingMsMax = 5_000
+
+/**
+ * Returns whether an approval or a transfer was signed too late for a payment that was queued when it first came. It may
+ * stem from a ruling then, so the user may have the tokens back.
+ */
+export const isBelated = ({ time }: { readonly time: number }, { details }: PresentedPayment): boolean =>
+  time > details.deadline + signingMsMax
+
+export class DoubtedApprovals {
+  readonly #context: Context
+  readonly #settling: Settling
+  readonly #authorizations: Authorizations
+  /** Payments without a ruling, including those that are being written. */
+  readonly #awaiting = new Set<Digest>()
+
+  constructor(context: Context, settling: Settling, authorizations: Authorizations) {
+    this.#context = context
+    this.#settling = settling
+    this.#authorizations = authorizations
+  }
+
+  async load(): Promise<void> {
+    for await (const { payload, isCancelled } of this.#context.money.doubtedApprovals())
+      if (!isCancelled && !this.#settling.isSettled(payload)) this.#awaiting.add(payload)
+  }
+
+  /** How many await a ruling. */
+  get count(): number {
+    return this.#awaiting.size
+  }
+
+  /** Returns whether there is anything to note about an approval of this payment. */
+  isNew(payload: Digest): boolean {
+    const isNoted = this.#awaiting.has(payload) || this.#context.money.doubtedApproval(payload) !== undefined
+    return !isNoted && !this.#settling.isSettled(payload)
+  }
+
+  /** `worth` is the payment's, in minor units. */
+  note(
+    payload: Digest,
+    { name, facts, replacedKeys }: Certificate,
+    worth: bigint,
+    perhapsPaidAt: DoubtedApproval['perhapsPaidAt'],
+  ): Change {
+    this.#context.log({ kind: 'approval_doubted', payload, vendor: name })
+    this.#awaiting.add(payload)
+    const vendor = toHex(facts.publicKey)
+    return this.#put({ payload, vendor, vendorName: name, replacedKeys, worth, perhapsPaidAt, isCancelled: false })
+  }
+
+  /** Ends the wait for a ruling. Returns false if there was none. */
+  takeOut(payload: Digest): boolean {
+    return this.#awaiting.delete(payload)
+  }
+
+  /** Throws `too_early` until what a ruling signs would be belated: a recovery has no other way to tell. */
+  checkPayable(payload: Digest): void {
+    const { payment } = this.#context.store.payments.presented(payload)!
+    if (!isBelated({ time: Date.now() }, payment))
+      throw new MupibError('too_early', 'a doubted approval is paid only after the deadline of its payment', {
+        hint: `repeat this after ${isoTime(payment.details.deadline + signingMsMax)}`,
+      })
+  }
+
+  /** Returns those that await a ruling, up to a limit for each vendor. */
+  async list(): Promise<DoubtedApproval[]> {
+    const byVendor = new Map<string, DoubtedApproval[]>()
+    for await (const doubted of this.#context.money.doubtedApprovals()) {
+      const listed = byVendor.get(doubted.vendorName) ?? []
+      byVendor.set(doubted.vendorName, listed)
+      if (listed.length < listedOfVendorMax && this.#awaiting.has(doubted.payload)) listed.push(doubted)
+    }
+    return [...byVendor.values()].flat()
+  }
+
+  /** Approves and settles the payment, which these blocks may hold. It goes into no other: its user may have the tokens back. */
+  pay(doubted: DoubtedApproval, paid: Paid | undefined, blocks: readonly BlockOf[]): Change[] {
+    // any other bank is asked again, because it may have lost the transfer since
+    const isPaid = !!paid && this.#context.home.members.hasEnded('bank', paid.statement.bank)
+    return [
+      this.#authorizations.rule(doubted.payload, { answer: 'approved' }),
+      this.#settling.restore({ ...doubted, transfer: paid, isPaid, perhapsPaidAt: undefined }),
+      { operations: blocks.map(({ user, number }) => this.#context.money.putStaleBooks(user, number, true)) },
+    ]
+  }
+
+  /** The bank is not told: a recovery would take even a transfer of nothing for an approval. */
+  cancel(doubted: DoubtedApproval): Change {
+    return this.#put({ ...doubted, isCancelled: true })
+  }
+
+  #put(doubted: DoubtedApproval): Change {
+    return { operations: [this.#context.money.putDoubtedApproval(doubted)] }
+  }
+}

@@ -1,0 +1,336 @@
+// Transfers that wait for the operator, because the auditor cannot tell whether it owes them:
+// - It would owe them only because of an approval, a transfer or a block under a key that is revoked by now. A lost store
+//   may have signed that, or a thief.
+// - A bank that a recovery has not asked may have paid for the same payment (unasked-banks.ts).
+// - Their bank was removed before it had confirmed them.
+// Approvals that were shown only after the revocation (doubted-approvals.ts) are listed and ruled on here as well.
+import { toHex } from '../../../proto/bytes.ts'
+import type { Digest } from '../../../proto/crypto/hash.ts'
+import { MupibError } from '../../../proto/errors.ts'
+import type { Context } from '../context.ts'
+import type { BlockOf, DoubtedApproval, Settlement } from '../settlement/money-store.ts'
+import type { Outbox } from '../settlement/outbox.ts'
+import { wholeShareOf } from '../settlement/rules.ts'
+import type { Settling } from '../settlement/settlements.ts'
+import { bookedOf, signedOf, transactionsOf } from '../store.ts'
+import type { DoubtedApprovals } from './doubted-approvals.ts'
+import { type LastPaid, lastPaid } from './last-statement.ts'
+import { isShare, type Paid, standsFor } from './paid-transfers.ts'
+import { unaskedAbout } from './unasked-banks.ts'
+
+/** A frozen transfer for people. Amounts in minor units. */
+export interface FrozenTransfer {
+  readonly payment: Digest
+  readonly vendor: string
+  readonly amount: bigint
+  /** What the payment's tokens have brought; undefined while no decided block has it. */
+  readonly received: bigint | undefined
+  /** False for a doubted approval, which the books do not count as owed. */
+  readonly isBooked: boolean
+  /** Banks that may have paid for the payment without the auditor knowing. */
+  readonly perhapsPaidAt: readonly string[] | undefined
+}
+
+/** `confirm`: the operator knows that a bank had paid the vendor before it was removed. */
+export type Ruling = 'pay' | 'cancel' | 'confirm'
+
+/** `paid_already`: a bank had carried out a transfer for the payment, so that one is booked. */
+export type Ruled = 'released' | 'cancelled' | 'confirmed' | 'paid_already'
+
+export type Fate = 'confirmed' | 'released' | 'unpaid' | 'left'
+type Fates = Record<Fate, Pick<Claim, 'amount'>[]>
+
+/** What the operator has said, and what removed banks have. */
+interface Given {
+  readonly ruling: Ruling
+  readonly anyway: boolean
+  readonly stated: LastPaid | undefined
+  /** The bank whose statement the operator takes to be complete. */
+  readonly believed?: string
+}
+
+type Row = Settlement | DoubtedApproval
+
+const isBooked = (row: Row): row is Settlement => !('isCancelled' in row)
+
+/** A block that has a payment, and what its tokens have brought there, in minor units. */
+type Decided = BlockOf & { readonly received: bigint }
+
+/** What a ruling is about: a frozen settlement, or a doubted approval with the terms that paying it would have. */
+type Claim = Pick<
+  Settlement,
+  'payload' | 'vendor' | 'vendorName' | 'replacedKeys' | 'worth' | 'withholdingBp' | 'perhapsPaidAt'
+> & {
+  /** Where it is to be paid. */
+  readonly bank: string
+  readonly amount: bigint
+}
+
+export class FrozenTransfers {
+  readonly #context: Context
+  readonly #outbox: Outbox
+  readonly #settling: Settling
+  readonly #doubted: DoubtedApprovals
+  /** Orders made by `bookInstead`. A bank that refuses each and shows another must not keep the auditor busy forever. */
+  readonly #rebooked = new WeakSet<Paid>()
+
+  constructor(context: Context, outbox: Outbox, settling: Settling, doubted: DoubtedApprovals) {
+    this.#context = context
+    this.#outbox = outbox
+    this.#settling = settling
+    this.#doubted = doubted
+  }
+
+  async list(): Promise<FrozenTransfer[]> {
+    const rows = (await this.#rows()).map(row => ({ ...this.#claimOf(row), isBooked: isBooked(row) }))
+    const decided = await this.#decided(rows.map(({ payload }) => payload))
+    return rows.map(({ payload, vendorName, amount, isBooked, perhapsPaidAt }) => ({
+      payment: payload,
+      vendor: vendorName,
+      amount,
+      received: decided.get(payload)!.reduce<bigint | undefined>((sum = 0n, { received }) => sum + received, undefined),
+      isBooked,
+      perhapsPaidAt,
+    }))
+  }
+
+  async #rows(): Promise<Row[]> {
+    const doubted = await this.#doubted.list()
+    return [...this.#outbox.frozen(), ...doubted]
+  }
+
+  #claimOf(row: Row): Claim {
+    const { own, members } = this.#context.home
+    if (!isBooked(row)) {
+      const { bank, withholdingBp } = own
+      return { ...row, bank, withholdingBp, amount: wholeShareOf(row.worth, withholdingBp) }
+    }
+    const { bank, amount } = row.transfer!.statement
+    if (!members.hasEnded('bank', bank)) return { ...row, bank, amount }
+    // a lost store may have paid it at the next bank
+    const unasked = unaskedAbout(this.#context, this.#context.store.payments.presented(row.payload)!.payment.time)
+    return {
+      ...row,
+      bank,
+      amount,
+      perhapsPaidAt: [...new Set([...(row.perhapsPaidAt ?? []), ...(unasked ?? []), bank])],
+    }
+  }
+
+  /**
+   * Has a frozen transfer sent to its bank after all, takes it out of the books, or books it as paid. Throws `not_found`,
+   * `too_early`, `conflict`, `certificate_dead`, and what asking a bank throws: what that has paid for the payment belongs in
+   * the books, whatever the ruling.
+   * @param anyway goes on without another bank that has ended, does not answer, or shows a transfer that does not fit
+   */
+  async rule(payment: Digest, ruling: Ruling, anyway = false): Promise<Ruled> {
+    this.checkOwnBank()
+    const { home, money } = this.#context
+    const row = this.#outbox.frozen().find(({ payload }) => payload === payment) ?? money.doubtedApproval(payment)
+    if (!row) throw notFrozen(payment)
+    const { bank, perhapsPaidAt } = this.#claimOf(row)
+    // it may have been on its way when it was frozen
+    if (isBooked(row)) await this.#outbox.whenSentTo(bank)
+    const stated = perhapsPaidAt && (await lastPaid(home, [payment]))
+    const ruled = await this.#rule(row, { ruling, anyway, stated })
+    // a command that has opened the store itself would close it before the bank knows
+    await this.#outbox.settled()
+    return ruled
+  }
+
+  /** Throws `certificate_dead` if the auditor has no bank at which a ruling could be carried out. */
+  checkOwnBank(): void {
+    const { own, members } = this.#context.home
+    if (members.hasEnded('bank', own.bank))
+      throw new MupibError('certificate_dead', `${own.bank} was removed`, { hint: 'name another bank in config.json' })
+  }
+
+  /**
+   * Rules on all that a removed bank may have paid, by its last statement. Returns those that a bank has paid (`confirmed`),
+   * the others (`released` with `pay`, or else `unpaid`), and those that are `left` because there is another doubt.
+   */
+  async ruleByStatement(bank: string, pay: boolean): Promise<Fates> {
+    const rows = (await this.#rows()).filter(row => this.#claimOf(row).perhapsPaidAt?.includes(bank))
+    const payments = rows.map(({ payload }) => payload)
+    const stated = await lastPaid(this.#context.home, payments)
+    const shown = stated.get(bank)
+    if (!shown) throw new MupibError('not_found', `the last statement of ${bank} is gone`)
+    const fateOf = async (row: Row): Promise<Fate> => {
+      const paid = shown.get(row.payload)
+      if (!paid && (!isBooked(row) || this.#outbox.mayBeThiefs(row))) return 'left'
+      if (!paid && !pay) return 'unpaid'
+      try {
+        const ruled = await this.#rule(row, { ruling: 'pay', anyway: false, stated, believed: bank })
+        return ruled === 'released' ? ruled : 'confirmed'
+      } catch (error) {
+        if (!(error instanceof MupibError)) throw error
+        if (['conflict', 'too_early', 'not_found'].includes(error.code)) return 'left'
+        throw new MupibError(error.code, error.message, {
+          hint: 'repeat this, or rule on the rest with "auditor frozen"',
+        })
+      }
+    }
+    const fates: Fates = { confirmed: [], released: [], unpaid: [], left: [] }
+    for (const row of rows) {
+      const fate = await fateOf(row)
+      fates[fate].push(this.#context.money.settlement(row.payload)?.transfer?.statement ?? this.#claimOf(row))
+    }
+    await this.#outbox.settled()
+    return fates
+  }
+
+  async #rule(row: Row, given: Given): Promise<Ruled> {
+    const ruled = await (isBooked(row) ? this.#ruleOnBooked(row, given) : this.#ruleOnDoubted(row, given))
+    this.#context.log({ kind: 'transfer_unfrozen', payload: row.payload, ruled })
+    return ruled
+  }
+
+  /** Books what a bank has paid in place of an open transfer, if both give the vendor its share. Returns whether it does. */
+  async bookInstead(open: Settlement, paid: Paid): Promise<boolean> {
+    if (this.#rebooked.has(open.transfer!)) return false
+    // the payment's worth and user are not known until its vendor has presented it
+    if (open.vendorName === '' || !isShare(paid, open)) return false
+    const { store } = this.#context
+    // no lost store has seen a later payment, so the other transfer reveals a thief
+    if (store.payments.presented(open.payload)!.payment.time > store.recoveredAt()) return false
+    this.#rebooked.add(paid)
+    const blocks = await this.#blocksOf(open.payload)
+    const taken = this.#outbox.takeOut(open)
+    if (taken) await this.#context.write([taken, this.#settling.replace(open, paid, blocks)])
+    return true
+  }
+
+  async #ruleOnBooked(settlement: Settlement, given: Given): Promise<Ruled> {
+    const claim = this.#claimOf(settlement)
+    const { payload } = claim
+    const paid = await this.#paidFor(claim, given)
+    const ruled = this.#outcome(given.ruling, paid)
+    // finding the blocks takes long, and there may be thousands of these
+    const isAsBooked = paid && toHex(paid.statement.payee) === claim.vendor && paid.statement.amount === claim.amount
+    const blocks = ruled === 'released' || isAsBooked ? [] : await this.#blocksOf(payload)
+    // another ruling may have come first
+    const taken = this.#outbox.takeOut(settlement)
+    if (!taken) throw notFrozen(payload)
+    const change =
+      ruled === 'released' ? this.#settling.release(settlement) : this.#settling.replace(settlement, paid, blocks)
+    await this.#context.write([taken, change])
+    return ruled
+  }
+
+  async #ruleOnDoubted(doubted: DoubtedApproval, given: Given): Promise<Ruled> {
+    const { payload: payment } = doubted
+    const { ruling } = given
+    const paid = ruling === 'cancel' ? undefined : await this.#checkPayable(this.#claimOf(doubted), given)
+    const blocks = ruling === 'cancel' ? undefined : await this.#blocksOf(payment)
+    // another ruling may have come first
+    if (!this.#doubted.takeOut(payment)) throw notFrozen(payment)
+    await this.#context.write(blocks ? this.#doubted.pay(doubted, paid, blocks) : [this.#doubted.cancel(doubted)])
+    return this.#outcome(ruling, paid)
+  }
+
+  #outcome(ruling: Ruling, paid: Paid | undefined): Ruled {
+    if (!paid) return ruling === 'pay' ? 'released' : 'cancelled'
+    return this.#context.home.members.hasEnded('bank', paid.statement.bank) ? 'confirmed' : 'paid_already'
+  }
+
+  /** Returns the transfer by which the vendor has its share already, if any. Throws `conflict` if a bank has paid another, or may have. */
+  async #checkPayable(claim: Claim, given: Given): Promise<Paid | undefined> {
+    this.#doubted.checkPayable(claim.payload)
+    const paid = await this.#paidFor(claim, given)
+    if (!paid || isShare(paid, claim) || this.#outcome(given.ruling, paid) === 'confirmed') return paid
+    const hint = `it pays only once: cancel this one, and pay what you still owe ${claim.vendorName} by other means`
+    throw new MupibError('conflict', paidText(paid), { hint })
+  }
+
+  /** Returns what was paid for a claim: by a bank's word, or by the operator's if the bank was removed. */
+  async #paidFor(claim: Claim, given: Given): Promise<Paid | undefined> {
+    const { ruling, anyway, stated, believed } = given
+    const paid = await this.#askBanks(claim, given)
+    if (paid || ruling === 'cancel') return paid
+    // its own bank may have been removed during the ruling
+    const ended = [claim.bank, ...(claim.perhapsPaidAt ?? [])].filter(bank =>
+      this.#context.home.members.hasEnded('bank', bank),
+    )
+    if (ruling === 'confirm') {
+      if (ended.length === 0)
+        throw new MupibError('conflict', 'no removed bank can have paid for this', { hint: 'pay or cancel it' })
+      return this.#settling.sign(
+        claim.payload,
+        claim.vendor,
+        claim.amount,
+        ended.find(bank => !stated?.has(bank)) ?? ended[0],
+      )
+    }
+    const doubted = ended.find(bank => bank !== believed)
+    if (!doubted || anyway) return undefined
+    throw new MupibError('conflict', `${doubted} may have paid for this before it was removed`, {
+      hint: `"auditor wind-up ${doubted}" goes by its last statement; or use "frozen confirm" if you know that it has, and --anyway if not`,
+    })
+  }
+
+  /** Returns what a bank says that it has paid for a claim. Throws if one does not say. */
+  async #askBanks(claim: Claim, { anyway, stated }: Given): Promise<Paid | undefined> {
+    const { own, members } = this.#context.home
+    const ordered = [claim.bank, own.bank]
+    // not only those in doubt: a lost store may have had the same ruling carried out at any other
+    const others = claim.perhapsPaidAt ? members.all('bank').map(({ name }) => name) : []
+    const hint = 'if you know that the vendor was not paid there, add --anyway'
+    let doubt: MupibError | undefined
+    for (const bank of new Set([...ordered, ...others]))
+      try {
+        const paid = stated?.get(bank)?.get(claim.payload) ?? (await this.#outbox.paidAt(bank, claim.payload))
+        if (paid && ((ordered.includes(bank) && !stated?.has(bank)) || this.#isCredible(paid, claim))) return paid
+        if (paid) doubt ??= new MupibError('conflict', paidText(paid), { hint })
+      } catch (error) {
+        if (bank === own.bank || !(error instanceof MupibError)) throw error
+        doubt ??= new MupibError(error.code, `${bank} does not say whether it has paid: ${error.message}`, { hint })
+      }
+    if (doubt && !anyway) throw doubt
+    return undefined
+  }
+
+  /** A bank that was not ordered to pay, or was removed, can show whatever a thief has signed. */
+  #isCredible(paid: Paid, claim: Claim): boolean {
+    const { bank, signer } = paid.statement
+    const isRetired = this.#context.home.members.isRetired(signer, Date.now())
+    return standsFor(paid, claim, claim) && (!isRetired || claim.perhapsPaidAt?.includes(bank) === true)
+  }
+
+  /** Returns the blocks whose books count the transfer, and all that were being decided during the search. */
+  async #blocksOf(payment: Digest): Promise<BlockOf[]> {
+    const user = this.#userOf(payment)
+    const next = (): number => (this.#context.store.user(user)?.last.number ?? 0) + 1
+    const first = next()
+    const found = (await this.#decided([payment])).get(payment)!
+    return [...found, ...Array.from({ length: next() - first + 1 }, (_, at) => ({ user, number: first + at }))]
+  }
+
+  #userOf(payment: Digest): string {
+    return toHex(this.#context.store.payments.presented(payment)!.payment.holder)
+  }
+
+  /** Finds the payments in the blocks of their users: an approval names no later block, and a thief may repeat them. */
+  async #decided(payments: readonly Digest[]): Promise<Map<Digest, Decided[]>> {
+    const { money, store } = this.#context
+    const found = new Map(payments.map((payment): [Digest, Decided[]] => [payment, []]))
+    for (const user of new Set(payments.map(payment => this.#userOf(payment))))
+      for await (const { number } of money.blockBooks(user)) {
+        const kept = store.blockAnswer(user, number)!
+        const transactions = transactionsOf(kept)
+        const paidFor = new Set(bookedOf(kept, transactions))
+        for (const verdict of signedOf(kept, transactions))
+          found
+            .get(verdict.payload)
+            ?.push({ user, number, received: paidFor.has(verdict) ? this.#settling.consumedIn(verdict) : 0n })
+      }
+    return found
+  }
+}
+
+const paidText = ({ statement: { bank, amount, payee } }: Paid): string =>
+  `${bank} has already paid ${amount} to ${toHex(payee)} for this payment`
+
+const notFrozen = (payment: Digest): MupibError =>
+  new MupibError('not_found', `no transfer for payment ${payment} is frozen`, {
+    hint: '"mupib auditor frozen list" lists them',
+  })

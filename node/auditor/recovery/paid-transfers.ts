@@ -1,0 +1,92 @@
+// Transfers that a bank has carried out for an auditor, as the auditor signed them: the bank has them although the
+// auditor's store is lost.
+
+import { toHex } from '../../../proto/bytes.ts'
+import type { Digest } from '../../../proto/crypto/hash.ts'
+import { MupibError } from '../../../proto/errors.ts'
+import { FieldReader } from '../../../proto/field-reader.ts'
+import { readAuditorStatement, statementFromJson } from '../../../proto/payment/authorization.ts'
+import type { SignedStatement, Transfer } from '../../../proto/statements.ts'
+import { type CallerIdentity, replyBytes, signedCall } from '../../common/http/client.ts'
+import { clockSkewMsMax } from '../../common/http/signed-http.ts'
+import { serviceNamed } from '../../common/party/services.ts'
+import { toMupibError } from '../../common/runtime/errors.ts'
+import { transfersPerPage } from '../../common/runtime/parts.ts'
+import type { AuditorHome } from '../context.ts'
+import type { Settlement } from '../settlement/money-store.ts'
+import { isRoundedShare } from '../settlement/rules.ts'
+
+export type Paid = SignedStatement<Transfer>
+
+type Sale = Pick<Settlement, 'vendor' | 'replacedKeys' | 'worth' | 'withholdingBp'>
+
+/** Returns whether a transfer gives a vendor its share of a payment, rounded up or down. Any other may be a thief's. */
+export function isShare({ statement }: Paid, sale: Sale): boolean {
+  const isVendors = [sale.vendor, ...(sale.replacedKeys ?? [])].includes(toHex(statement.payee))
+  return isVendors && statement.amount > 0n && isRoundedShare(statement.amount, sale.worth, sale.withholdingBp)
+}
+
+/** Returns whether a transfer is the one that was ordered for a sale, or as good as that. */
+export function standsFor(paid: Paid, sale: Sale, ordered: Pick<Transfer, 'bank' | 'amount'>): boolean {
+  const { bank, payee, amount } = paid.statement
+  return isShare(paid, sale) || (bank === ordered.bank && amount === ordered.amount && toHex(payee) === sale.vendor)
+}
+
+/** Checks a transfer that a bank shows. Throws `malformed`, `bad_signature`. */
+export function readPaid(home: AuditorHome, bank: string, value: unknown): Paid {
+  const { payload, bank: payer } = statementFromJson('transfer', value).statement
+  if (payer !== bank) throw new MupibError('malformed', `${bank} shows a transfer for ${payer}`)
+  return readAuditorStatement('transfer', value, home, home.name, payload)
+}
+
+async function ask(caller: CallerIdentity, home: AuditorHome, bank: string, query: string): Promise<Paid[]> {
+  const peer = serviceNamed(home.servicesFile, bank, 'bank')
+  const reply = await signedCall(caller, peer, 'GET', `/transfers${query}`)
+  const transfers = new FieldReader(reply, `the reply of ${bank}`, 'malformed').array('transfers', transfersPerPage)
+  return transfers.map(value => readPaid(home, bank, value))
+}
+
+/**
+ * Has a bank refuse from vendors what the auditor has signed up to a time (milliseconds since 1970). Only then is its answer
+ * final: a vendor could hide an unpaid transfer, be paid at another bank, and bring it afterwards. Throws what asking throws.
+ */
+export async function recallTransfers(caller: CallerIdentity, home: AuditorHome, bank: string, upTo: number) {
+  const peer = serviceNamed(home.servicesFile, bank, 'bank')
+  // the clock of a lost store may have been ahead
+  const recallUpTo = upTo + clockSkewMsMax
+  await signedCall(caller, peer, 'POST', '/transfers', { transfers: [], recallUpTo }).catch(error => {
+    if (toMupibError(error).code !== 'no_account') throw error
+  })
+}
+
+/**
+ * Yields all of them, ordered by payment. Throws what asking throws, `bad_signature` for one that this auditor did not
+ * sign, and `malformed` if a bank that repeats itself would keep the auditor busy forever.
+ */
+export async function* paidTransfers(caller: CallerIdentity, home: AuditorHome, bank: string): AsyncGenerator<Paid> {
+  let last = ''
+  for (;;) {
+    const page = await ask(caller, home, bank, last === '' ? '' : `?after=${last}`)
+    if (page.length === 0) return
+    for (const transfer of page) {
+      const { payload } = transfer.statement
+      if (payload <= last) throw new MupibError('malformed', `${bank} repeats its transfers`)
+      last = payload
+      yield transfer
+    }
+  }
+}
+
+/** Returns the one for this payment, if there is any. Throws the same. */
+export async function paidTransfer(caller: CallerIdentity, home: AuditorHome, bank: string, payment: Digest) {
+  const paid = await ask(caller, home, bank, `?payment=${payment}`)
+  return paid.find(({ statement }) => statement.payload === payment)
+}
+
+/** The last few that were carried out, of those signed before a time (milliseconds since 1970). Throws the same. */
+export const newestTransfers = (
+  caller: CallerIdentity,
+  home: AuditorHome,
+  bank: string,
+  before: number,
+): Promise<Paid[]> => ask({ ...caller, replyBytesMax: replyBytes.short }, home, bank, `?newestBefore=${before}`)

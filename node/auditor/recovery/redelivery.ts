@@ -1,0 +1,185 @@
+// A bank restored from a copy of its store lacks what it confirmed since. So after each of its starts, orders that it
+// confirmed later than its books end are opened again, and all of them after a revocation. Repeating one changes nothing.
+//
+// They may be too many for memory. The span of time that is left is stored, and each reply makes room for more.
+import { setTimeout as pause } from 'node:timers/promises'
+import { MupibError } from '../../../proto/errors.ts'
+import { FieldReader } from '../../../proto/field-reader.ts'
+import { type CallerIdentity, type Peer, signedCall } from '../../common/http/client.ts'
+import { countTextMax } from '../../common/http/schemas.ts'
+import { clockSkewMsMax } from '../../common/http/signed-http.ts'
+import { TurnOfEach } from '../../common/runtime/mutex.ts'
+import type { WriteOp } from '../../common/storage/database.ts'
+import type { Context } from '../context.ts'
+import type { Confirmed, TimeSpan } from '../settlement/money-store.ts'
+
+/** Orders that one write opens again, and how many of those may be open at a bank before the rest waits. Each takes about 3 kB. */
+export const repeatLimits = { page: 10_000, open: 100_000 }
+
+/** After a bank's history was read, it waits so many times as long before it can have that done again. */
+const rest = { factor: 20, msMost: 120_000 } as const
+
+export interface Reply<Result> {
+  /** When the bank started, in milliseconds since 1970. */
+  readonly startedAt: number
+  /** The bank's start as it was known when the request left. */
+  readonly expected: number
+  /** How many of the bank's certificates were revoked when the request left. */
+  readonly revoked: number
+  readonly results: readonly Result[]
+}
+
+interface OpenOrders {
+  /** Counts those that were opened again since the start. Others could be a vendor's who has no account on purpose. */
+  countAt(bank: string): Record<'transfers' | 'redemptions', number>
+  /** Opens orders again, in one write with these operations. */
+  reopen(bank: string, orders: readonly Confirmed[], operations: readonly WriteOp[]): Promise<void>
+}
+
+const isTransfer = (order: Confirmed['order']): boolean => typeof order === 'string'
+
+const fieldsOf = (reply: unknown): FieldReader => new FieldReader(reply, "the bank's reply", 'malformed')
+
+export class Repeats {
+  readonly #context: Context
+  readonly #caller: CallerIdentity
+  readonly #orders: OpenOrders
+  /** Replies take turns, or a start could be noticed between a reply and its write. */
+  readonly #replies = new TurnOfEach<string>()
+  /** When each bank's history may be read again, by the monotonic clock. */
+  readonly #restsUntil = new Map<string, number>()
+
+  constructor(context: Context, caller: CallerIdentity, orders: OpenOrders) {
+    this.#context = context
+    this.#caller = caller
+    this.#orders = orders
+  }
+
+  /** Sends orders. Give the reply to `heard`. Throws what calling throws, and `malformed`. */
+  async order<Result>(peer: Peer, path: string, body: object): Promise<Reply<Result>> {
+    const expected = this.#context.money.bankStart(peer.name) ?? 0
+    // a thief's reply may still wait for its turn after the revocation, and must not count as the first one since
+    const revoked = this.#context.home.members.revokedCount(peer.name)
+    const fields = fieldsOf(await signedCall(this.#caller, peer, 'POST', path, body))
+    // 0 would not be stored, and a bank without a start is not asked again after a revocation
+    const startedAt = fields.integer('startedAt', 1, countTextMax)
+    const results = fields.array('results', Number.MAX_SAFE_INTEGER)
+    if (results.includes(null)) fields.fail('results', 'a list of objects')
+    return { startedAt, expected, revoked, results: results as readonly Result[] }
+  }
+
+  /** Returns the time for what a bank confirms now. Even if the clock went back, that is not repeated again. */
+  confirmedAt(bank: string): number {
+    return Math.max(Date.now(), this.#context.money.unrepeated(bank)?.before ?? 0)
+  }
+
+  /** Stores what a bank has confirmed in a reply, and then has `end` close these orders. Throws `unreachable` if it has started again since. */
+  heard(
+    peer: Peer,
+    { startedAt, expected, revoked }: Reply<unknown>,
+    operations: readonly WriteOp[],
+    end = (): void => {},
+  ): Promise<void> {
+    return this.#replies.run(peer.name, async () => {
+      const known = this.#context.money.bankStart(peer.name) ?? 0
+      // clocks may jump, so times do not tell which of two starts was the later one
+      if (known !== startedAt && known !== expected)
+        throw new MupibError('unreachable', `${peer.name} has started again since it was asked`)
+      // whatever was confirmed before a revocation may have been a thief's word
+      const isRobbed = revoked > this.#context.money.bankRevocations(peer.name)
+      if (known !== startedAt || isRobbed) await this.#noteLoss(peer, known, startedAt, isRobbed ? revoked : undefined)
+      await this.#context.write([{ operations }])
+      end()
+      await this.#repeatMore(peer.name)
+      await this.#repeatRedemptions(peer.name)
+    })
+  }
+
+  /** Returns a text that changes with every loss of a bank. */
+  markOf(bank: string): string {
+    const { money } = this.#context
+    return `${money.bankStart(bank)} ${money.bankRevocations(bank)}`
+  }
+
+  /** Stores a confirmation, unless the bank may have lost it since `mark`: no repeat would cover it. Returns whether it did. */
+  confirmUnlessLost(bank: string, mark: string, operations: readonly WriteOp[]): Promise<boolean> {
+    return this.#replies.run(bank, async () => {
+      if (this.markOf(bank) !== mark) return false
+      await this.#context.write([{ operations }])
+      return true
+    })
+  }
+
+  /**
+   * Begins to repeat what a bank may have lost at its starts since the known one. It may claim a start with every
+   * reply, so it has to wait between two. With the number of its `revoked` certificates, repeats all.
+   */
+  async #noteLoss(peer: Peer, known: number, startedAt: number, revoked?: number): Promise<void> {
+    const { money } = this.#context
+    const bank = peer.name
+    const starts = revoked ? undefined : fieldsOf(await signedCall(this.#caller, peer, 'GET', `/starts?after=${known}`))
+    // the bank would have refused the request if our clocks had differed by more
+    const lostFrom = Math.max(0, (starts?.integer('booksUpTo', 0, countTextMax) ?? 0) - clockSkewMsMax)
+    const restMs = (this.#restsUntil.get(bank) ?? 0) - performance.now()
+    if (restMs > 0) await pause(restMs, undefined, { signal: this.#caller.signal })
+    const begun = performance.now()
+    const noted = [money.putBankStart(bank, startedAt), ...(revoked ? [money.putBankRevocations(bank, revoked)] : [])]
+    const from = Math.min(lostFrom, money.unrepeated(bank)?.from ?? lostFrom)
+    if ((await this.#repeatPage(bank, { from }, noted)) === 0) return
+    await this.#repeatMore(bank)
+    this.#addRest(bank, begun)
+  }
+
+  /** Makes a bank's next loss wait for the work since `begun`, by the monotonic clock. */
+  #addRest(bank: string, begun: number): void {
+    const now = performance.now()
+    const from = Math.max(now, this.#restsUntil.get(bank) ?? 0)
+    this.#restsUntil.set(bank, Math.min(from + rest.factor * (now - begun), now + rest.msMost))
+  }
+
+  #hasRoom(bank: string): boolean {
+    const { transfers, redemptions } = this.#orders.countAt(bank)
+    return transfers + redemptions < repeatLimits.open
+  }
+
+  async #repeatMore(bank: string): Promise<void> {
+    const { money } = this.#context
+    for (let span = money.unrepeated(bank); span && this.#hasRoom(bank); span = money.unrepeated(bank)) {
+      this.#caller.signal?.throwIfAborted()
+      await this.#repeatPage(bank, span)
+    }
+  }
+
+  /**
+   * Opens a page of redemptions ahead of the transfers that fill the room, which may be waiting for their money: tills bring
+   * their newest transfers by themselves, and can empty the account.
+   */
+  async #repeatRedemptions(bank: string): Promise<void> {
+    const { money } = this.#context
+    const { page } = repeatLimits
+    const span = money.unrepeated(bank)
+    if (!span?.before || span.redemptionsFrom === span.before || this.#orders.countAt(bank).redemptions >= page) return
+    const left = { ...span, from: Math.max(span.from, span.redemptionsFrom ?? 0) }
+    const begun = performance.now()
+    const orders = await money.confirmedIn(bank, left, { limit: page + 1, skips: isTransfer }, this.#caller.signal)
+    this.#addRest(bank, begun)
+    const noted = money.putUnrepeated(bank, { ...span, redemptionsFrom: orders[page]?.time ?? span.before })
+    await this.#orders.reopen(bank, orders.slice(0, page), [noted])
+  }
+
+  /** Opens the oldest orders of a span again, if there is room, and stores what is left of it. Returns how many it has read. */
+  async #repeatPage(bank: string, span: TimeSpan, operations: readonly WriteOp[] = []): Promise<number> {
+    const { money } = this.#context
+    const count = this.#hasRoom(bank) ? repeatLimits.page : 0
+    const orders = await money.confirmedIn(bank, span, { limit: count + 1 })
+    const next = orders[count]
+    const left = next && { ...span, from: next.time, before: span.before ?? (await this.#endOf(bank, span)) }
+    await this.#orders.reopen(bank, orders.slice(0, count), [...operations, money.putUnrepeated(bank, left)])
+    return orders.length
+  }
+
+  async #endOf(bank: string, span: TimeSpan): Promise<number> {
+    const [newest] = await this.#context.money.confirmedIn(bank, span, { limit: 1, reverse: true })
+    return newest!.time + 1
+  }
+}

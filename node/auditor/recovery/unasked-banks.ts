@@ -1,0 +1,50 @@
+// Banks that have not told a recovery whom they have paid: they have ended, or the operator has left them out. The auditor
+// may have had its account there, and a vendor can hide the transfer that it got.
+
+import { toHex } from '../../../proto/bytes.ts'
+import type { Member } from '../../../proto/payment/members.ts'
+import { clockSkewMsMax } from '../../common/http/signed-http.ts'
+import type { AuditorHome, Change, Context } from '../context.ts'
+import type { Settling } from '../settlement/settlements.ts'
+import { isShare, type Paid } from './paid-transfers.ts'
+
+/** Returns all banks but the one that pays for the auditor now, which pays only once for a payment anyway. */
+export const possibleFormerBanks = ({ members, own }: AuditorHome): Member[] =>
+  members.all('bank').filter(({ name, hasEnded }) => hasEnded || name !== own.bank)
+
+/**
+ * Returns the unasked banks at which a lost store may have paid for a payment; undefined if there are none.
+ * @param signedAt the payment's time, in milliseconds since 1970. No store takes a payment that is dated ahead.
+ */
+export function unaskedAbout({ home, store }: Context, signedAt: number): string[] | undefined {
+  const banks = possibleFormerBanks(home)
+    .filter(({ endedAt }) => endedAt === undefined || signedAt <= endedAt + clockSkewMsMax)
+    .map(({ name }) => name)
+    .filter(name => signedAt <= store.unaskedUpTo(name))
+  return banks.length > 0 ? banks : undefined
+}
+
+/**
+ * Returns whether a bank that was unasked has paid for a sale that came back without a transfer, and whose share is less
+ * than a unit. The lost store had rounded that up. Nothing was frozen for it, so no ruling would find out.
+ */
+export function isRoundedUp({ store, money }: Context, paid: Paid): boolean {
+  const { bank, payload } = paid.statement
+  const upTo = store.unaskedUpTo(bank)
+  const settlement = upTo > 0 ? money.settlement(payload) : undefined
+  if (!settlement || settlement.transfer || !isShare(paid, settlement)) return false
+  return store.payments.presented(payload)!.payment.time <= upTo
+}
+
+/** Books those of the transfers that are `isRoundedUp`, and has their users' books made again. */
+export async function bookRoundedUp(context: Context, settling: Settling, all: readonly Paid[]): Promise<Change[]> {
+  const { store, money } = context
+  const found = new Map(all.filter(paid => isRoundedUp(context, paid)).map(paid => [paid.statement.payload, paid]))
+  const stale: Change[] = []
+  for (const user of new Set(
+    [...found.keys()].map(payload => toHex(store.payments.presented(payload)!.payment.holder)),
+  ))
+    for await (const { number } of money.blockBooks(user))
+      stale.push({ operations: [money.putStaleBooks(user, number, true)] })
+  return [...stale, ...[...found].map(([payload, paid]) => settling.replace(money.settlement(payload)!, paid, []))]
+}

@@ -1,0 +1,75 @@
+// Payments in brief, for people who watch the auditor at work: the newest ones with their answers, and any single one
+// with its tokens.
+import { toHex } from '../../../proto/bytes.ts'
+import type { Digest } from '../../../proto/crypto/hash.ts'
+import { MupibError } from '../../../proto/errors.ts'
+import { serialText } from '../../../proto/payment/serial.ts'
+import type { Auditor } from '../auditor.ts'
+
+/** A watcher keeps asking and only needs the newest ones; the rest is in the books. */
+const keptMax = 24
+
+/** The latest answers, and how long verdicts took. Kept in memory only. */
+export class Newest {
+  #number = 0
+  #payments: { readonly number: number; readonly digest: Digest }[] = []
+  #verdicts: { readonly number: number; readonly latencyMs: number }[] = []
+
+  payment(digest: Digest): void {
+    this.#payments = [...this.#payments, { number: ++this.#number, digest }].slice(-keptMax)
+  }
+
+  /** `latencyMs`: from submitting a token block to its verified verdict. */
+  verdict(latencyMs: number): void {
+    this.#verdicts = [...this.#verdicts, { number: ++this.#number, latencyMs }].slice(-keptMax)
+  }
+
+  /** Returns what has come since an answer with this `next`. */
+  since(number: number): { next: number; payments: Digest[]; verdictsMs: number[] } {
+    const isNew = (entry: { readonly number: number }): boolean => entry.number > number
+    const payments = new Set(this.#payments.filter(isNew).map(({ digest }) => digest))
+    const verdictsMs = this.#verdicts.filter(isNew).map(({ latencyMs }) => latencyMs)
+    return { next: this.#number, payments: [...payments], verdictsMs }
+  }
+}
+
+function purchaseJson({ book, context }: Auditor, digest: Digest): Record<string, unknown> | undefined {
+  const kept = context.store.payments.presented(digest)
+  const authorization = context.store.payments.authorization(digest)
+  if (!kept || !authorization) return undefined
+  const { holder, details, tokens } = kept.payment
+  const { answer, reason, time } = authorization.statement
+  const { vendor, item, price } = details
+  const user = book.people.nameOf(toHex(holder)) ?? toHex(holder)
+  return {
+    digest,
+    user,
+    vendor,
+    item,
+    price,
+    tokens: tokens.length,
+    answer,
+    reason,
+    takenAt: kept.takenAt,
+    answeredAt: time,
+  }
+}
+
+/** `GET /purchases?since=NUMBER`. */
+export function newestPurchases(auditor: Auditor, since: number): Record<string, unknown> {
+  const { next, payments, verdictsMs } = auditor.context.newest.since(since)
+  const purchases = payments.map(digest => purchaseJson(auditor, digest)).filter(purchase => purchase !== undefined)
+  return { next, purchases, verdictsMs }
+}
+
+/** `GET /purchases/:digest`, with the serials of its tokens. Throws `not_found`. */
+export function purchaseOf(auditor: Auditor, digest: Digest): Record<string, unknown> {
+  const purchase = purchaseJson(auditor, digest)
+  const kept = auditor.context.store.payments.presented(digest)
+  if (!purchase || !kept) throw new MupibError('not_found', `no payment ${digest} was presented here`)
+  const { members } = auditor.home
+  const serials = kept.payment.tokens.map(({ group, index }) =>
+    serialText(members, group.bank, group.publication, index),
+  )
+  return { ...purchase, serials }
+}

@@ -1,0 +1,495 @@
+// Orders for banks: transfers to vendors (message 4) and redemptions (message 10). Each is stored with the decision
+// that causes it, and sent until the bank's signed reply confirms it, in order, by one worker for each kind and bank.
+// What a bank may have lost since is sent again (repeats.ts).
+
+import { toHex } from '../../../proto/bytes.ts'
+import type { Digest } from '../../../proto/crypto/hash.ts'
+import { errorCodes, MupibError } from '../../../proto/errors.ts'
+import { statementToJson } from '../../../proto/statements.ts'
+import { decodeRecordVerdict } from '../../../proto/verdict.ts'
+import { encodeRecordAnswer } from '../../../proto/wire/client-messages.ts'
+import { type CallerIdentity, replyBytes } from '../../common/http/client.ts'
+import type { CertificateChecks } from '../../common/http/identity.ts'
+import { identityOf } from '../../common/party/party-home.ts'
+import { serviceNamed } from '../../common/party/services.ts'
+import { createBackoff } from '../../common/runtime/backoff.ts'
+import { partsOf, sendParts } from '../../common/runtime/parts.ts'
+import { atMost } from '../../common/runtime/timers.ts'
+import type { WriteOp } from '../../common/storage/database.ts'
+import type { BankExposure } from '../authorization/exposure.ts'
+import type { Change, Context } from '../context.ts'
+import { type Paid, paidTransfer, recallTransfers } from '../recovery/paid-transfers.ts'
+import { Repeats } from '../recovery/redelivery.ts'
+import type { KeptBlockAnswer } from '../store.ts'
+import type { Confirmed, OpenRedemption, Settlement } from './money-store.ts'
+import type { Sender } from './settlements.ts'
+import { type Done, retry, Workers } from './worker.ts'
+
+/** Transfers or redemptions in one request. */
+const ordersMax = 256
+/** Characters of answers in one request; less than a server accepts as a body. */
+const answersCharsMax = 6 * 1024 * 1024
+
+/** How long an operator's command waits for banks, in milliseconds. */
+const bankLimitMs = 15_000
+
+interface Transferred {
+  readonly payload: Digest
+  readonly state: string
+}
+interface Redeemed {
+  readonly amount: string
+  readonly state: string
+}
+
+export class Outbox implements Sender {
+  readonly #context: Context
+  readonly #caller: CallerIdentity
+  readonly #banks: BankExposure
+  readonly #closing = new AbortController()
+  readonly #transfers: Workers<Settlement>
+  readonly #redemptions: Workers<OpenRedemption>
+  readonly #repeats: Repeats
+  /** How often orders were opened again. */
+  #reopenings = 0
+  /** Vendors whose last transfer failed for want of an account, as `payeeOf` names them. */
+  readonly #withoutAccount = new Set<string>()
+  /** Banks that have lost the auditor's account. They do not tell what else they have lost. */
+  readonly #forgottenBy = new Set<string>()
+  /** By bank: how many of its certificates were revoked when it was last contacted without an order. */
+  readonly #asking = new Map<string, { readonly revoked: number; readonly done: Promise<unknown> }>()
+  /** The last numbers given out. */
+  readonly #last: Record<'transfer' | 'redemption', number>
+  #bookInstead: BookInstead = async () => false
+
+  private constructor(
+    context: Context,
+    checks: CertificateChecks,
+    banks: BankExposure,
+    transfers: Map<number, Settlement>,
+    redemptions: Map<number, OpenRedemption>,
+  ) {
+    this.#context = context
+    this.#banks = banks
+    const { signal } = this.#closing
+    this.#caller = { identity: identityOf(context.home), checks, signal, replyBytesMax: replyBytes.short }
+    const failed = (kind: string) => (error: MupibError) =>
+      context.log({ kind, code: error.code, message: error.message })
+    this.#transfers = new Workers({
+      open: transfers,
+      signal,
+      bankOf: ({ transfer }) => transfer!.statement.bank,
+      send: (bank, items, done) => this.#send(bank, this.#payable(items), part => this.#pay(bank, part, done)),
+      onFailure: failed('transfers_failed'),
+    })
+    this.#redemptions = new Workers({
+      open: redemptions,
+      signal,
+      bankOf: ({ bank }) => bank,
+      send: (bank, items, done) => this.#send(bank, this.#partsOf(items), part => this.#redeem(bank, part, done)),
+      onFailure: failed('redemptions_failed'),
+    })
+    this.#repeats = new Repeats(context, this.#caller, {
+      countAt: bank => ({
+        transfers: this.#transfers.of(bank).repeats.size,
+        redemptions: this.#redemptions.of(bank).repeats.size,
+      }),
+      // a bank is known from this write on, and its key may have been revoked meanwhile
+      reopen: (...given) => this.#reopen(...given).then(() => this.noteMembers()),
+    })
+    this.#last = { transfer: this.#transfers.newest, redemption: this.#redemptions.newest }
+  }
+
+  next(kind: 'transfer' | 'redemption'): number {
+    this.#last[kind] += 1
+    return this.#last[kind]
+  }
+
+  /** Opens the outbox with what is unconfirmed; sends nothing before `start`. */
+  static async open(context: Context, checks: CertificateChecks, banks: BankExposure): Promise<Outbox> {
+    const transfers = new Map<number, Settlement>()
+    for (const [number, payload] of await context.money.openTransfers())
+      transfers.set(number, context.money.settlement(payload)!)
+    const redemptions = await context.money.openRedemptions()
+    for (const { bank, amount, wasPaid } of redemptions.values()) if (!wasPaid) banks.add(bank, amount)
+    return new Outbox(context, checks, banks, transfers, redemptions)
+  }
+
+  start(bookInstead: BookInstead): void {
+    this.#bookInstead = bookInstead
+    this.#redemptions.start()
+    this.#transfers.start()
+    this.noteMembers()
+  }
+
+  /**
+   * Contacts each bank at first, and again after a revocation of one of its keys. The orders that a thief has confirmed
+   * would otherwise wait for the next one to that bank, which may never come.
+   */
+  noteMembers(): void {
+    for (const bank of this.#knownBanks()) {
+      const revoked = this.#context.home.members.revokedCount(bank)
+      const before = this.#asking.get(bank)
+      if (before?.revoked === revoked) continue
+      const asked = this.#untilAnswered(bank).catch(error => this.#context.stopOn(error))
+      this.#asking.set(bank, { revoked, done: Promise.all([before?.done, asked]) })
+    }
+  }
+
+  async #untilAnswered(bank: string): Promise<void> {
+    const { signal } = this.#closing
+    const backoff = createBackoff(retry)
+    while (!signal.aborted && !(await this.#askBank(bank))) await backoff.pause(signal)
+  }
+
+  addTransfer(number: number, settlement: Settlement): void {
+    this.#transfers.add(number, settlement)
+  }
+
+  addRedemption(number: number, redemption: OpenRedemption): void {
+    this.#redemptions.add(number, redemption)
+  }
+
+  openTransfers(): readonly Settlement[] {
+    return this.#transfers.open()
+  }
+
+  openRedemptions(): readonly OpenRedemption[] {
+    return this.#redemptions.open()
+  }
+
+  /** Returns the open redemptions whose bank was removed. */
+  strandedRedemptions(): OpenRedemption[] {
+    return this.openRedemptions().filter(order => this.#isStranded(order))
+  }
+
+  /** Returns the open transfers that are not sent (frozen-transfers.ts). */
+  frozen(): Settlement[] {
+    return this.openTransfers().filter(settlement => this.#isFrozen(settlement))
+  }
+
+  #isFrozen(settlement: Settlement): boolean {
+    const { transfer, vendorName, perhapsPaidAt } = settlement
+    if (perhapsPaidAt) return true
+    // a ruling needs the payment, which is not known until its vendor has presented it
+    if (this.#isStranded(transfer!.statement) && vendorName !== '') return true
+    // a thief could otherwise order more than the account holds, and be paid after the revocation
+    return this.mayBeThiefs(settlement)
+  }
+
+  /** Returns whether a transfer rests on the word of a key that is revoked by now. */
+  mayBeThiefs({ shownUnder }: Settlement): boolean {
+    return shownUnder !== undefined && this.#context.home.members.isRevoked(shownUnder)
+  }
+
+  /** Returns whether an order is for a bank that was removed. */
+  #isStranded({ bank }: { readonly bank: string }): boolean {
+    return this.#context.home.members.hasEnded('bank', bank)
+  }
+
+  /** Resolves once the transfers that are on their way to a bank have been tried. */
+  whenSentTo(bank: string): Promise<void> {
+    return this.#transfers.of(bank).settled()
+  }
+
+  /** Returns what one bank has paid for a payment, after the recall that a recovery has left out. Throws what asking throws. */
+  async paidAt(bank: string, payment: Digest): Promise<Settlement['transfer']> {
+    const { home, store } = this.#context
+    // a thief can name any
+    if (!home.members.find('bank', bank) || home.members.hasEnded('bank', bank)) return undefined
+    const unaskedUpTo = store.unaskedUpTo(bank)
+    if (unaskedUpTo > 0) await recallTransfers(this.#caller, home, bank, unaskedUpTo)
+    return paidTransfer(this.#caller, home, bank, payment)
+  }
+
+  /** Ends a transfer without sending it; undefined if it is not open any more. */
+  takeOut(settlement: Settlement): Change | undefined {
+    const worker = this.#transfers.of(settlement.transfer!.statement.bank)
+    const number = worker.remove(settlement)
+    // it may have held up others
+    if (!this.#isFrozen(settlement)) worker.retry()
+    return number === undefined ? undefined : { operations: [this.#context.money.dropOpenTransfer(number)] }
+  }
+
+  /**
+   * Opens the orders that were only presumed to be paid by a removed bank, unless its last statement shows them, and ends
+   * the redemptions that it shows. What the bank had confirmed before `endedAt` stays paid: it cannot take back its word.
+   */
+  async correctAt(bank: string, endedAt: number, isShown: IsShown): Promise<void> {
+    const { money } = this.#context
+    const worker = this.#redemptions.of(bank)
+    await Promise.all([worker.settled(), this.whenSentTo(bank)])
+    const which = { limit: Number.POSITIVE_INFINITY, skips: isShown }
+    await this.#reopen(bank, await money.confirmedIn(bank, { from: endedAt }, which, this.#closing.signal), [], false)
+    const operations = [...worker.open.values()].filter(isShown).flatMap(redemption => {
+      if (!redemption.wasPaid) this.#banks.add(bank, -redemption.amount)
+      return [money.dropOpenRedemption(worker.remove(redemption)!), ...money.putRedeemed(redemption, Date.now())]
+    })
+    await this.#context.write([{ operations }])
+  }
+
+  status() {
+    const { open, ...failure } = this.#transfers.status()
+    const frozen = this.frozen().length
+    const transfers = { open, frozen, ...(open > frozen && failure) }
+    const repeating = this.#knownBanks().filter(bank => this.#context.money.unrepeated(bank))
+    const stranded = this.strandedRedemptions().length
+    const redemptions = { ...this.#redemptions.status(), ...(stranded > 0 && { stranded }) }
+    return { transfers, redemptions, ...(repeating.length > 0 && { repeating }) }
+  }
+
+  /**
+   * Contacts the own bank and all that have ever answered, so that one that was restored from a copy gets what the copy
+   * lacks even if nobody pays now.
+   */
+  async askBanks(): Promise<void> {
+    await Promise.all(this.#knownBanks().map(name => this.#askBank(name)))
+  }
+
+  /** Returns the banks that lacked the auditor's account when they were last asked, although they once had it. */
+  forgottenBy(): string[] {
+    const { members, own } = this.#context.home
+    // any other bank can say so for ever, and a limit of 0 writes it off
+    const isUsed = (name: string): boolean => name === own.bank || (own.bankLimits.get(name) ?? 0n) > 0n
+    return [...this.#forgottenBy].filter(name => isUsed(name) && !members.hasEnded('bank', name))
+  }
+
+  #knownBanks(): string[] {
+    const { home, money } = this.#context
+    const names = home.members.all('bank').map(({ name }) => name)
+    return names.filter(name => name === home.own.bank || money.bankStart(name) !== undefined)
+  }
+
+  /** Returns whether the bank has answered, or never will. */
+  async #askBank(name: string): Promise<boolean> {
+    const { members, servicesFile } = this.#context.home
+    if (members.hasEnded('bank', name)) return true
+    try {
+      const peer = serviceNamed(servicesFile, name, 'bank')
+      await this.#repeats.heard(peer, await this.#repeats.order(peer, '/transfers', { transfers: [] }), [])
+      this.#forgottenBy.delete(name)
+      return true
+    } catch (error) {
+      if (!(error instanceof MupibError)) throw error
+      if (error.code === 'no_account' && this.#context.money.bankStart(name) !== undefined) this.#forgottenBy.add(name)
+      return false
+    }
+  }
+
+  /**
+   * Tries the open orders once more after `first`, and those that the banks turn out to have lost. Does not wait for new
+   * ones, nor longer than `bankLimitMs`: a bank can claim a loss with every reply.
+   */
+  async settled(first?: Promise<void>): Promise<void> {
+    let isAwaited = true
+    const settle = async (): Promise<void> => {
+      await first
+      for (let known = -1; isAwaited && known !== this.#reopenings; ) {
+        known = this.#reopenings
+        await this.#redemptions.settled()
+        await this.#transfers.settled()
+      }
+    }
+    await atMost(bankLimitMs, settle())
+    isAwaited = false
+  }
+
+  /** Asks the banks, and settles. Returns how many orders stay open, except new ones and those at a removed bank that await no ruling. */
+  async flush(): Promise<number> {
+    const open = (): object[] => [
+      ...this.openTransfers().filter(order => this.#isFrozen(order) || !this.#isStranded(order.transfer!.statement)),
+      ...this.openRedemptions().filter(order => !this.#isStranded(order)),
+    ]
+    const before = open()
+    await this.settled(this.askBanks())
+    const due = new Set([...before, ...this.#transfers.repeats(), ...this.#redemptions.repeats()])
+    return open().filter(order => due.has(order)).length
+  }
+
+  /**
+   * Yields as many transfers at a time as fit into a request. To a vendor without an account, the others follow only if the
+   * first is paid. They never expire, and all of them again and again would keep other vendors waiting.
+   */
+  *#payable(items: ReadonlyMap<number, Settlement>): Generator<OpenTransfer[]> {
+    const tried = new Set<string>()
+    const [first, later]: [OpenTransfer[], OpenTransfer[]] = [[], []]
+    for (const item of items) {
+      if (this.#isFrozen(item[1])) continue
+      const payee = payeeOf(item)
+      if (tried.has(payee)) later.push(item)
+      else first.push(item)
+      if (this.#withoutAccount.delete(payee)) tried.add(payee)
+    }
+    for (const part of [...partsOf(first, ordersMax), ...partsOf(later, ordersMax)]) {
+      // by now, the bank has answered the earlier parts
+      const payable = part.filter(item => !this.#withoutAccount.has(payeeOf(item)))
+      if (payable.length > 0) yield payable
+    }
+  }
+
+  /** Sends nothing to a bank that was removed, because none of its replies would be believed. */
+  async #send<T>(bank: string, parts: Iterable<T[]>, send: (part: readonly T[]) => Promise<void>): Promise<void> {
+    if (this.#context.home.members.hasEnded('bank', bank))
+      throw new MupibError('certificate_dead', `${bank} was removed`)
+    await sendParts(parts, send)
+  }
+
+  /** Orders transfers. */
+  async #pay(bank: string, part: readonly OpenTransfer[], done: Done): Promise<void> {
+    const transfers = part.map(([, { transfer }]) => statementToJson(transfer!))
+    const peer = serviceNamed(this.#context.home.servicesFile, bank, 'bank')
+    const known = this.#repeats.markOf(bank)
+    const reply = await this.#repeats
+      .order<Transferred>(peer, '/transfers', { transfers })
+      .catch(async (error: unknown) => {
+        // the same code without a payment means that the auditor's key has somebody else's account
+        const isAboutIt = error instanceof MupibError && error.code === 'conflict' && error.fields.payload !== undefined
+        if (part.length > 1 || !isAboutIt) throw error
+        // a failure counts as a refusal of this transfer, or it would hold up the others
+        if (!(await this.#endConflict(bank, part[0]!, known))) throw error
+        done(part[0]![0])
+      })
+    if (!reply) return
+    const states = new Map(reply.results.map(({ payload, state }) => [payload, state]))
+    const isPaid = ([, { payload }]: OpenTransfer): boolean => ['paid', 'repeated'].includes(states.get(payload) ?? '')
+    const paid = part.filter(isPaid)
+    const failed = part.find(transfer => !isPaid(transfer))
+    for (const transfer of part)
+      if (states.get(transfer[1].payload) === 'no_account') this.#withoutAccount.add(payeeOf(transfer))
+    // anybody may read the status, so a bank must not publish what it likes there
+    if (failed)
+      this.#transfers.of(bank).lastFailure =
+        errorCodes.find(code => code === states.get(failed[1].payload)) ?? 'malformed'
+    await this.#repeats.heard(peer, reply, this.#putPaid(bank, paid), () => {
+      for (const [number] of paid) done(number)
+    })
+  }
+
+  /** Ends a transfer in whose place the bank has paid another. False if it stays open. `known`: `markOf` when it was sent. */
+  async #endConflict(bank: string, open: OpenTransfer, known: string): Promise<boolean> {
+    const [, settlement] = open
+    const paid = await this.paidAt(bank, settlement.payload).catch(() => undefined)
+    if (!paid) return false
+    if (await this.#bookInstead(settlement, paid)) return true
+    // a thief came first: repeating the order would not help, and reconciling shows it
+    return this.#repeats.confirmUnlessLost(bank, known, this.#putPaid(bank, [open]))
+  }
+
+  #putPaid(bank: string, paid: readonly OpenTransfer[]): WriteOp[] {
+    const { money } = this.#context
+    const time = this.#repeats.confirmedAt(bank)
+    return paid.flatMap(([number, { payload }]) => [
+      money.dropOpenTransfer(number),
+      money.putTransferred(payload, bank, time),
+    ])
+  }
+
+  /** Yields as many redemptions at a time as fit into a request. */
+  *#partsOf(items: ReadonlyMap<number, OpenRedemption>): Generator<Answered[]> {
+    let part: Answered[] = []
+    let chars = 0
+    for (const [number, redemption] of items) {
+      const { user, number: block } = redemption
+      const kept = this.#context.store.blockAnswer(user, block)!
+      const answer = toHex(encodeRecordAnswer(kept.answer))
+      if (part.length === ordersMax || chars + answer.length > answersCharsMax) {
+        yield part
+        part = []
+        chars = 0
+      }
+      chars += answer.length
+      part.push({ number, redemption, answer, kept })
+    }
+    yield part
+  }
+
+  async #redeem(bank: string, part: readonly Answered[], done: Done): Promise<void> {
+    const peer = serviceNamed(this.#context.home.servicesFile, bank, 'bank')
+    const answers = part.map(({ answer }) => answer)
+    const owing = part.flatMap(({ kept: { answer, givenUp } }) =>
+      givenUp?.length ? [[decodeRecordVerdict(answer.recordLeaf).record, givenUp]] : [],
+    )
+    const body = { answers, ...(owing.length > 0 && { givenUp: Object.fromEntries(owing) }) }
+    const reply = await this.#repeats.order<Redeemed>(peer, '/redemptions', body)
+    const { results } = reply
+    const time = this.#repeats.confirmedAt(bank)
+    const { money, log } = this.#context
+    const redeemed: Answered[] = []
+    const operations = part.flatMap(({ number, redemption }, at) => {
+      const { state, amount } = results[at] ?? {}
+      if ((state !== 'redeemed' && state !== 'repeated') || amount === undefined) return []
+      if (amount !== String(redemption.amount)) {
+        // the claim stays open, because what is certified is due
+        const { user, number: block, amount: due } = redemption
+        // no amount is longer, and this is logged at every attempt
+        log({ kind: 'redemption_differs', user, block, amount: String(amount).slice(0, 20), due })
+        this.#redemptions.of(bank).lastFailure = 'redemption_differs'
+        return []
+      }
+      redeemed.push(part[at]!)
+      return [money.dropOpenRedemption(number), ...money.putRedeemed(redemption, time)]
+    })
+    await this.#repeats.heard(peer, reply, operations, () => {
+      for (const { number, redemption } of redeemed) {
+        if (!redemption.wasPaid) this.#banks.add(bank, -redemption.amount)
+        done(number)
+      }
+    })
+    if (redeemed.length > 0) this.#transfers.retry()
+  }
+
+  async #reopen(
+    bank: string,
+    orders: readonly Confirmed[],
+    also: readonly WriteOp[],
+    wereConfirmed = true,
+  ): Promise<void> {
+    const { money, log } = this.#context
+    const transfers: OpenTransfer[] = []
+    const redemptions: (readonly [number, OpenRedemption])[] = []
+    const reopening = orders.flatMap(({ order, forget }) => {
+      const isTransfer = typeof order === 'string'
+      const number = this.next(isTransfer ? 'transfer' : 'redemption')
+      if (isTransfer) transfers.push([number, money.settlement(order)!])
+      else redemptions.push([number, order])
+      return [
+        forget,
+        isTransfer ? money.putOpenTransfer(number, order, wereConfirmed) : money.putOpenRedemption(number, order),
+      ]
+    })
+    await this.#context.write([{ operations: [...also, ...reopening] }])
+    if (orders.length === 0) return
+    this.#reopenings += 1
+    log({ kind: 'orders_repeated', bank, transfers: transfers.length, redemptions: redemptions.length })
+    for (const [number, redemption] of redemptions) this.#redemptions.add(number, redemption, true)
+    for (const [number, settlement] of transfers) this.#transfers.add(number, settlement, true)
+  }
+
+  async close(): Promise<void> {
+    this.#closing.abort()
+    const asking = [...this.#asking.values()].map(({ done }) => done)
+    await Promise.all([this.#transfers.close(), this.#redemptions.close(), ...asking])
+  }
+}
+
+/** Ends an open transfer by booking another one that its bank has paid. Returns false if that one does not count. */
+type BookInstead = (open: Settlement, paid: Paid) => Promise<boolean>
+
+/** Tells whether a bank's last statement shows an order. */
+export type IsShown = (order: Confirmed['order']) => boolean
+
+type OpenTransfer = readonly [number, Settlement]
+
+/** A cancellation pays nobody, so it must not wait for its vendor's account. */
+function payeeOf([, { transfer }]: OpenTransfer): string {
+  const { amount, payee, bank } = transfer!.statement
+  return `${amount > 0n ? toHex(payee) : 'nobody'} at ${bank}`
+}
+
+interface Answered {
+  readonly number: number
+  readonly redemption: OpenRedemption
+  /** The ledger's certified answer to the block, in hex. */
+  readonly answer: string
+  readonly kept: KeptBlockAnswer
+}

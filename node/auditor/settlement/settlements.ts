@@ -1,0 +1,367 @@
+// Money by decisions: what a settled payment has its vendor paid (message 4 of the first paper's figure 1), and what
+// a decided block has the banks owe (message 10), with the block's books.
+
+import { bytesOfHex, toHex } from '../../../proto/bytes.ts'
+import { decodeHeader } from '../../../proto/chain.ts'
+import type { Digest } from '../../../proto/crypto/hash.ts'
+import { type SignedStatement, signStatement, type Transfer } from '../../../proto/statements.ts'
+import { decodeRecordVerdict, type TokenVerdict, type TransactionVerdict } from '../../../proto/verdict.ts'
+import { partsOf } from '../../common/runtime/parts.ts'
+import type { WriteOp } from '../../common/storage/database.ts'
+import { type BankExposure, isBanksFault, type Worth } from '../authorization/exposure.ts'
+import type { OpenPayment } from '../authorization/rules.ts'
+import type { Change, Context } from '../context.ts'
+import { unaskedAbout } from '../recovery/unasked-banks.ts'
+import { bookedOf, type TakenPayment } from '../store.ts'
+import type { BlockOf, MoneyStore, OpenRedemption, Settlement, VendorShare } from './money-store.ts'
+import { blockRisk } from './risk.ts'
+import {
+  blockBooks,
+  type DecidedPayment,
+  emptyTotals,
+  exactShareOf,
+  isRoundedShare,
+  settlePayment,
+  type VendorTotals,
+  wholeShareOf,
+} from './rules.ts'
+
+/** Accepts orders for banks once they are on disk. */
+export interface Sender {
+  /** Returns the next number for a transfer or a redemption. */
+  next(kind: 'transfer' | 'redemption'): number
+  addTransfer(number: number, settlement: Settlement): void
+  addRedemption(number: number, redemption: OpenRedemption): void
+}
+
+/** What a block's books are computed from. */
+interface DecidedBlock {
+  readonly user: string
+  readonly number: number
+  readonly record: Digest
+  readonly height: number
+  readonly transactions: readonly TransactionVerdict[]
+  /** Further payments, whose money only passes through to their holder. */
+  readonly givenUp?: readonly TransactionVerdict[]
+}
+
+/** What is known about a payment that a lost store had settled. */
+interface RestoredPayment {
+  readonly payload: Digest
+  /** Public key in hex. */
+  readonly vendor?: string
+  readonly vendorName?: string
+  readonly replacedKeys?: Settlement['replacedKeys']
+  readonly worth: bigint
+  readonly transfer?: SignedStatement<Transfer> | undefined
+  /** A transfer that its bank may have paid. A new one goes to the same bank, which pays once for a payment. */
+  readonly perhapsPaid?: Transfer | undefined
+  /** True if the bank has carried out the transfer. */
+  readonly isPaid?: boolean
+  readonly shownUnder?: Settlement['shownUnder']
+  readonly perhapsPaidAt?: Settlement['perhapsPaidAt']
+}
+
+/** Blocks whose books are made again in one write. */
+const bookedAtOnce = 8
+
+/** What a ruling clears in a settlement. */
+const undoubted = { shownUnder: undefined, perhapsPaidAt: undefined }
+
+export class Settling {
+  readonly #context: Context
+  readonly #sender: Sender
+  readonly #banks: BankExposure
+  readonly #totals: Map<string, VendorTotals>
+  /** Settlements of payments that no block has decided, newer than those in the store. */
+  readonly #recent = new Map<Digest, Settlement>()
+
+  constructor(context: Context, sender: Sender, banks: BankExposure, totals: Map<string, VendorTotals>) {
+    this.#context = context
+    this.#sender = sender
+    this.#banks = banks
+    this.#totals = totals
+  }
+
+  /** Settles a payment: from now on its vendor is due the money. */
+  settle({ digest: payload, payment: taken }: Pick<OpenPayment<TakenPayment>, 'digest' | 'payment'>): Change {
+    const { worth, payment } = taken
+    const { withholdingBp } = this.#context.home.own
+    const vendor = toHex(taken.vendor)
+    const { totals, transfer: amount } = settlePayment(this.#totals.get(vendor) ?? emptyTotals, worth, withholdingBp)
+    const due = exactShareOf(worth, withholdingBp)
+    const transfer = amount > 0n ? this.sign(payload, vendor, amount) : undefined
+    const about = { payload, vendor, vendorName: payment.details.vendor, worth, withholdingBp, due, time: Date.now() }
+    // an old copy holds payments that the lost store went on to settle
+    const perhapsPaidAt = transfer && unaskedAbout(this.#context, payment.time)
+    return this.#put({ ...about, transfer, perhapsPaidAt }, totals, transfer !== undefined)
+  }
+
+  /**
+   * Restores a payment that a lost store had settled, from what is known: the ledger and the bank answer first, the
+   * vendor later. The vendor is due the amount of the transfer that the auditor signed. If nobody has this transfer,
+   * it is due the payment's value in whole units, because the running total that rounded it is lost.
+   */
+  restore(restored: RestoredPayment): Change {
+    const { payload, vendor = '', vendorName = '', worth, transfer: shown, isPaid = false } = restored
+    const { withholdingBp } = this.#context.home.own
+    const before = this.#settlement(payload)
+    const transfer = before?.transfer ?? shown ?? this.#signAgain(restored)
+    const amount = transfer?.statement.amount ?? 0n
+    const payee = transfer ? toHex(transfer.statement.payee) : vendor
+    const isNew = transfer !== undefined && before?.transfer === undefined
+    const due = amount * 10_000n
+    const about = { payload, vendor: payee, vendorName, worth, withholdingBp, due, time: Date.now() }
+    const shownUnder = before?.transfer ? undefined : (restored.shownUnder ?? before?.shownUnder)
+    const others = restored.perhapsPaidAt?.filter(bank => bank !== transfer?.statement.bank) ?? []
+    const perhapsPaidAt = isNew && !shown && !isPaid && others.length > 0 ? others : undefined
+    const settlement = { ...about, transfer, shownUnder, perhapsPaidAt, replacedKeys: restored.replacedKeys }
+    const { operations, done } = this.#putLate(
+      settlement,
+      isNew ? this.#totalsWith(payee, amount) : undefined,
+      isNew && !isPaid,
+    )
+    const paid =
+      isNew && isPaid ? [this.#context.money.putTransferred(payload, transfer.statement.bank, Date.now())] : []
+    return { operations: [...operations, ...paid], done }
+  }
+
+  /** Signs a transfer in place of a lost one, unless its vendor is not known yet or gets nothing. */
+  #signAgain({ payload, vendor, worth, perhapsPaid }: RestoredPayment): Settlement['transfer'] {
+    const { withholdingBp } = this.#context.home.own
+    const isFair = perhapsPaid && isRoundedShare(perhapsPaid.amount, worth, withholdingBp)
+    const amount = isFair ? perhapsPaid.amount : wholeShareOf(worth, withholdingBp)
+    if (!vendor || amount === 0n) return undefined
+    return this.sign(payload, perhapsPaid ? toHex(perhapsPaid.payee) : vendor, amount, perhapsPaid?.bank)
+  }
+
+  /** Orders a frozen transfer again, as one that the auditor stands by: at its present bank if the other was removed. */
+  release(frozen: Settlement): Change {
+    const { bank, amount } = frozen.transfer!.statement
+    const isStranded = this.#context.home.members.hasEnded('bank', bank)
+    const transfer = isStranded ? this.sign(frozen.payload, frozen.vendor, amount) : frozen.transfer
+    return this.#putLate({ ...frozen, ...undoubted, transfer }, undefined, true)
+  }
+
+  /**
+   * Takes a settlement's open transfer, if it has one, out of the books, and of those of these blocks. The vendor is due what a bank has `paid` for
+   * the payment, which is ordered again because the bank may have lost it since, unless it was removed. Otherwise a
+   * transfer of nothing is ordered, which the bank remembers even if this store is lost.
+   */
+  replace(open: Settlement, paid: Settlement['transfer'], blocks: readonly BlockOf[]): Change {
+    const { home, money } = this.#context
+    const transfer = paid ?? this.sign(open.payload, open.vendor, 0n)
+    const { bank, amount, payee } = transfer.statement
+    const vendor = toHex(payee)
+    const ordered = open.transfer?.statement.amount ?? 0n
+    const less = this.#totalsWith(open.vendor, -ordered)
+    this.#totals.set(open.vendor, less)
+    // the fraction stays, because later transfers may have paid it
+    const due = open.due + (amount - ordered) * 10_000n
+    const settlement = { ...open, vendor, due, transfer, ...undoubted }
+    const isOpen = !home.members.hasEnded('bank', bank)
+    const { operations, done } = this.#putLate(settlement, this.#totalsWith(vendor, amount), isOpen)
+    return {
+      operations: [
+        money.putVendorTotals(open.vendor, less),
+        ...operations,
+        ...blocks.map(({ user, number }) => money.putStaleBooks(user, number, true)),
+      ],
+      done,
+    }
+  }
+
+  /** Returns a vendor's totals with a transfer of whole minor units. */
+  #totalsWith(vendor: string, amount: bigint): VendorTotals {
+    const { due, paid } = this.#totals.get(vendor) ?? emptyTotals
+    return { due: due + amount * 10_000n, paid: paid + amount }
+  }
+
+  /** Returns whether a lost store had settled the payment and its vendor has not presented it again yet. */
+  isUnclaimed(payload: Digest): boolean {
+    return this.#settlement(payload)?.vendorName === ''
+  }
+
+  isSettled(payload: Digest): boolean {
+    return this.#settlement(payload) !== undefined
+  }
+
+  #settlement(payload: Digest): Settlement | undefined {
+    return this.#recent.get(payload) ?? this.#context.money.settlement(payload)
+  }
+
+  /** Signs a transfer of minor units to a key in hex. It is neither stored nor ordered. */
+  sign(payload: Digest, vendor: string, amount: bigint, bank = this.#context.home.own.bank): SignedStatement<Transfer> {
+    const { network, fingerprint: signer, key } = this.#context.home
+    const heading = { network, signer, payload, time: Date.now() }
+    return signStatement({ kind: 'transfer', ...heading, bank, payee: bytesOfHex(vendor), amount }, key)
+  }
+
+  /** Stores a settlement, with the vendor's totals if they change. If it is open, orders its transfer. */
+  #put(settlement: Settlement, totals: VendorTotals | undefined, isOpen: boolean): Change {
+    const { money } = this.#context
+    const { payload, vendor } = settlement
+    this.#recent.set(payload, settlement)
+    const operations = [money.putSettlement(settlement)]
+    if (totals) {
+      this.#totals.set(vendor, totals)
+      operations.push(money.putVendorTotals(vendor, totals))
+    }
+    if (!isOpen) return { operations }
+    const number = this.#sender.next('transfer')
+    operations.push(money.putOpenTransfer(number, payload))
+    return { operations, done: () => this.#sender.addTransfer(number, settlement) }
+  }
+
+  /** Does the same for a payment whose block may be booked already, or never be. */
+  #putLate(settlement: Settlement, totals: VendorTotals | undefined, isOpen: boolean): Required<Change> {
+    const { operations, done } = this.#put(settlement, totals, isOpen)
+    return {
+      operations,
+      done: () => {
+        this.#leaveToStore(settlement)
+        done?.()
+      },
+    }
+  }
+
+  /** Forgets a settlement that is on disk by now, unless a newer one is being written. */
+  #leaveToStore(settlement: Settlement): void {
+    if (this.#recent.get(settlement.payload) === settlement) this.#recent.delete(settlement.payload)
+  }
+
+  /** Books a decided block whose payments are settled, and asks the banks to pay for its tokens. `lost` is for a lost store's. */
+  book(decided: DecidedBlock, lost?: { readonly mayBeThiefs: boolean }): Change {
+    const redemptions = this.#redemptionsOf(decided).map(redemption => this.#redeem(redemption, lost !== undefined))
+    // a thief can make up tokens in any bank's name for which nobody is charged
+    const books = [...(lost?.mayBeThiefs ? [] : this.#putLosses(decided)), this.#putBooks(decided)]
+    const settled = decided.transactions.flatMap(({ payload }) => this.#recent.get(payload) ?? [])
+    return {
+      operations: [...books, ...redemptions.flatMap(({ operations }) => operations)],
+      done: () => {
+        for (const settlement of settled) this.#leaveToStore(settlement)
+        for (const { done } of redemptions) done?.()
+      },
+    }
+  }
+
+  #redeem(redemption: OpenRedemption, isOfLostStore: boolean): Change {
+    const { home, money } = this.#context
+    // a bank is removed after everybody has settled with it, and cannot confirm that again
+    if (isOfLostStore && home.members.hasEnded('bank', redemption.bank))
+      return { operations: money.putRedeemed(redemption, Date.now()) }
+    this.#banks.add(redemption.bank, redemption.amount)
+    const number = this.#sender.next('redemption')
+    return {
+      operations: [money.putOpenRedemption(number, redemption)],
+      done: () => this.#sender.addRedemption(number, redemption),
+    }
+  }
+
+  /**
+   * Yields the books of one user's blocks or of all. Those with restored payments are made again first, and not with each
+   * payment, which would take minutes for a large block.
+   */
+  async *blockBooks(...which: Parameters<MoneyStore['blockBooks']>): ReturnType<MoneyStore['blockBooks']> {
+    const { money } = this.#context
+    for (const part of partsOf(await money.staleBooks(), bookedAtOnce))
+      await this.#context.write(part.map(stale => this.#bookAgain(stale.user, stale.number)))
+    yield* money.blockBooks(...which)
+  }
+
+  #bookAgain(user: string, number: number): Change {
+    const { store, money } = this.#context
+    const operations = [money.putStaleBooks(user, number, false)]
+    const kept = store.blockAnswer(user, number)
+    // the verdict on an open block may be on its way to the disk, with books from before the change
+    if (!kept) return { operations: store.block(user, number) ? [] : operations }
+    const { header, recordLeaf } = kept.answer
+    const { record } = decodeRecordVerdict(recordLeaf)
+    const transactions = bookedOf(kept)
+    const { height } = decodeHeader(header)
+    return { operations: [...operations, this.#putBooks({ user, number, record, height, transactions })] }
+  }
+
+  #putBooks({ user, number, record, height, transactions }: DecidedBlock): WriteOp {
+    const settled = transactions.flatMap(verdict => {
+      const settlement = this.#settlement(verdict.payload)
+      return settlement ? [{ settlement, verdict }] : []
+    })
+    const decided = settled.map(({ settlement, verdict }) => this.#decidedPayment(settlement, verdict))
+    const risks = settled.flatMap(({ settlement, verdict }) => this.#risksOf(settlement, verdict))
+    const sum = (of: (each: (typeof risks)[number]) => bigint): bigint =>
+      risks.reduce((all, each) => all + of(each), 0n)
+    const tokens = transactions.flatMap(transaction => transaction.tokens)
+    const books = {
+      record,
+      height,
+      payments: transactions.length,
+      settled: settled.length,
+      tokens: tokens.length,
+      invalid: tokens.filter(({ verdict }) => verdict !== '11').length,
+      ...blockBooks(decided),
+      risk: sum(({ risk }) => risk),
+      grossLoss: sum(({ grossLoss }) => grossLoss),
+      vendors: sharesOf(settled.map(({ settlement }) => settlement)),
+    }
+    return this.#context.money.putBlockBooks(user, number, books)
+  }
+
+  #decidedPayment({ worth, transfer }: Settlement, verdict: TransactionVerdict): DecidedPayment {
+    return { worth, consumed: this.consumedIn(verdict), transfer: transfer?.statement.amount ?? 0n }
+  }
+
+  /** Returns the value of the tokens that the ledger has consumed in a payment, in minor units. */
+  consumedIn({ tokens }: TransactionVerdict): bigint {
+    let consumed = 0n
+    for (const { bank, use } of tokens)
+      if (use === 'consumed') consumed += this.#context.home.members.bankOf(bank)?.tokenValue ?? 0n
+    return consumed
+  }
+
+  #risksOf({ withholdingBp }: Settlement, { tokens }: TransactionVerdict) {
+    const banks = [...new Set(tokens.map(({ bank }) => bank))]
+    return banks.map(bank => {
+      const own = tokens.filter(token => token.bank === bank)
+      const invalid = own.filter(({ use }) => use !== 'consumed').length
+      const tokenValue = this.#context.home.members.bankOf(bank)?.tokenValue ?? 0n
+      return blockRisk([{ tokens: own.length, invalid }], { tokenValue, withholdingBp })
+    })
+  }
+
+  /** Counts what was delivered for tokens that their bank had not published against the bank's limit. */
+  #putLosses({ user, number, transactions }: DecidedBlock): WriteOp[] {
+    const delivered = transactions.filter(({ payload }) => this.#settlement(payload))
+    const lost = this.#worthByBank(delivered, isBanksFault)
+    return [...lost].map(([bank, amount]) => {
+      this.#banks.add(bank, amount)
+      return this.#context.money.putBankLoss(user, number, bank, amount)
+    })
+  }
+
+  #worthByBank(transactions: readonly TransactionVerdict[], counts: (token: TokenVerdict) => boolean): Worth {
+    const worth = new Map<string, bigint>()
+    for (const token of transactions.flatMap(({ tokens }) => tokens)) {
+      const bank = counts(token) ? this.#context.home.members.bankOf(token.bank) : undefined
+      if (bank) worth.set(bank.name, (worth.get(bank.name) ?? 0n) + bank.tokenValue)
+    }
+    return worth
+  }
+
+  #redemptionsOf({ user, number, transactions, givenUp = [] }: DecidedBlock): OpenRedemption[] {
+    const consumedIn = (payments: typeof transactions) => this.#worthByBank(payments, ({ use }) => use === 'consumed')
+    const due = consumedIn(transactions)
+    const banks = new Set([...due.keys(), ...consumedIn(givenUp).keys()])
+    return [...banks].map(bank => ({ user, number, bank, amount: due.get(bank) ?? 0n }))
+  }
+}
+
+function sharesOf(settlements: readonly Settlement[]): VendorShare[] {
+  const shares = new Map<string, VendorShare>()
+  for (const { vendor, vendorName, transfer } of settlements) {
+    const { payments, paid } = shares.get(vendor) ?? { payments: 0, paid: 0n }
+    const amount = transfer?.statement.amount ?? 0n
+    shares.set(vendor, { vendor, name: vendorName, payments: payments + 1, paid: paid + amount })
+  }
+  return [...shares.values()]
+}

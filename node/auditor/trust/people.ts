@@ -1,0 +1,78 @@
+// The people behind the keys, according to their certificates: their names, and the keys that a newer one has
+// replaced.
+import { toHex } from '../../../proto/bytes.ts'
+import type { Certificate } from '../../../proto/certificates.ts'
+import { MupibError } from '../../../proto/errors.ts'
+import type { Change } from '../context.ts'
+import type { Person, TrustStore } from './trust-store.ts'
+
+export class People {
+  readonly #store: TrustStore
+  /** By public key in hex. */
+  readonly #people = new Map<string, Person>()
+  readonly #keysByName = new Map<string, Set<string>>()
+  /** The newest key for each replaced one. */
+  readonly #successors = new Map<string, string>()
+
+  private constructor(store: TrustStore) {
+    this.#store = store
+  }
+
+  static async open(store: TrustStore): Promise<People> {
+    const people = new People(store)
+    for (const [key, person] of await store.people()) people.#add(key, person)
+    return people
+  }
+
+  #add(key: string, person: Person): void {
+    this.#people.set(key, person)
+    this.#keysByName.set(person.name, (this.#keysByName.get(person.name) ?? new Set<string>()).add(key))
+    // a replaced key replaces none itself, so there is always one newest key
+    if (!this.#successors.has(key)) for (const replaced of person.replacedKeys) this.#successors.set(replaced, key)
+  }
+
+  /** Learns who a certificate's holder is; returns undefined if that was known. */
+  learn({ facts, name, replacedKeys }: Certificate): Change | undefined {
+    const key = toHex(facts.publicKey)
+    const known = this.#people.get(key)
+    if (known?.name === name && replacedKeys.every(replaced => known.replacedKeys.includes(replaced))) return undefined
+    const person = { name, replacedKeys: [...new Set([...(known?.replacedKeys ?? []), ...replacedKeys])] }
+    this.#add(key, person)
+    return { operations: [this.#store.putPerson(key, person)] }
+  }
+
+  nameOf(key: string): string | undefined {
+    return this.#people.get(key)?.name
+  }
+
+  /** Returns the earlier keys for which a key answers as well. */
+  replacedBy(key: string): readonly string[] {
+    return this.#people.get(key)?.replacedKeys ?? []
+  }
+
+  successorOf(key: string): string | undefined {
+    return this.#successors.get(key)
+  }
+
+  /**
+   * Finds a user's key from what people type: the key in hex, or the name of somebody who has paid here. Throws
+   * `bad_input`, `not_found`.
+   */
+  keyOf(text: string): string {
+    if (/^[0-9a-f]{64}$/.test(text)) return text
+    const named = [...(this.#keysByName.get(text) ?? [])]
+    const keys = named.filter(key => this.nameOf(key) === text && !this.#successors.has(key))
+    const [key, other] = keys
+    if (key === undefined)
+      throw new MupibError('not_found', `no user "${text}" has paid here`, {
+        field: 'user',
+        hint: 'others are named by their public keys: 64 characters of lower-case hex',
+      })
+    if (other !== undefined)
+      throw new MupibError('bad_input', `${keys.length} users are called ${text}`, {
+        field: 'user',
+        hint: `name one by its key: ${keys.join(', ')}`,
+      })
+    return key
+  }
+}

@@ -1,0 +1,234 @@
+// The users' trust according to the ledger: γ and W, computed over each user's blocks at all auditors, in ledger
+// order and without gaps (eqs 3 to 7). The answer to an own block may arrive before earlier ones, and waits for them.
+
+import { toHex } from '../../../proto/bytes.ts'
+import type { Digest } from '../../../proto/crypto/hash.ts'
+import { MupibError } from '../../../proto/errors.ts'
+import { createProof, type VerdictProof } from '../../../proto/proof.ts'
+import type { TrustTerms } from '../../../proto/records.ts'
+import { applyBlock, initialTrust } from '../../../proto/trust/trust.ts'
+import { decodeRecordVerdict, type TrustStep } from '../../../proto/verdict.ts'
+import type { FollowedBatch, LedgerClient, VerifiedAnswer } from '../../common/ledger-client/types.ts'
+import type { WriteOp } from '../../common/storage/database.ts'
+import type { Change, Context } from '../context.ts'
+import { People } from './people.ts'
+import type { KeptTrust } from './trust-store.ts'
+
+/** Any auditor can put blocks for invented keys on the ledger, millions a day. */
+const usersInMemory = 100_000
+
+export const sameTerms = (a: TrustTerms, b: TrustTerms): boolean =>
+  a.w0 === b.w0 && a.model === b.model && a.rounding === b.rounding
+
+/** A block in a user's history, with its proof. */
+export interface TrustStepProof {
+  readonly sequence: number
+  /** Fingerprint of the auditor's certificate. */
+  readonly auditor: Digest
+  readonly record: Digest
+  readonly charged: number
+  readonly proof: VerdictProof
+}
+
+export class TrustBook {
+  readonly #context: Context
+  readonly #client: LedgerClient
+  readonly people: People
+  /** What was read or computed lately; some of it may not be on disk yet. */
+  readonly #trustStates = new Map<string, KeptTrust>()
+  /** Certified answers that arrived before earlier ones, by user and number. */
+  readonly #ahead = new Map<string, Map<number, VerifiedAnswer>>()
+  readonly #closing = new AbortController()
+  #following: Promise<void> = Promise.resolve()
+  /**
+   * Called with a user whose γ or W may have changed, once that is on disk. `isLost` tells that the ledger has a block
+   * of this auditor that the store lacks.
+   */
+  #onChange: (user: string, isLost: boolean) => void = () => {}
+
+  private constructor(context: Context, client: LedgerClient, people: People) {
+    this.#context = context
+    this.#client = client
+    this.people = people
+  }
+
+  static async open(context: Context, client: LedgerClient): Promise<TrustBook> {
+    return new TrustBook(context, client, await People.open(context.trust))
+  }
+
+  /** Returns the auditor's terms for a user, as they were at the user's first payment. */
+  #termsOf(user: string): TrustTerms {
+    const { store, home } = this.#context
+    const { terms = home.own.terms } = store.user(user) ?? {}
+    if (terms.w0 <= home.own.terms.w0 || home.members.revokedCount(home.name) === 0) return terms
+    // a thief's first block can name any, and may have been taken for a lost store's before the revocation
+    const signer = store.block(user, 1)?.record.record.signer
+    return signer !== undefined && home.members.isRevoked(signer) ? home.own.terms : terms
+  }
+
+  /** Computes trust anew from the first so many blocks. */
+  #foldAgain(user: string, blocks: number): KeptTrust {
+    let trustState = this.#newTrustState(user)
+    for (let sequence = 1; sequence <= blocks; sequence++) {
+      const { recordLeaf } = this.#context.trust.step(user, sequence)
+      trustState = this.#next(trustState, decodeRecordVerdict(recordLeaf).user!)
+    }
+    return trustState
+  }
+
+  #newTrustState(user: string): KeptTrust {
+    const terms = this.#termsOf(user)
+    return { sequence: 0, ...initialTrust(terms), terms }
+  }
+
+  #next(trustState: KeptTrust, { sequence, gammaBefore, gammaAfter }: TrustStep): KeptTrust {
+    if (sequence !== trustState.sequence + 1 || gammaBefore !== trustState.gamma)
+      throw new MupibError('store_corrupt', 'the ledger certifies a history that does not follow from the one before')
+    return { ...trustState, ...applyBlock(trustState.terms, trustState, gammaAfter - gammaBefore), sequence }
+  }
+
+  /** Returns the trust that follows from the blocks of this key alone. */
+  #folded(user: string): KeptTrust {
+    const known = this.#trustStates.get(user)
+    // The terms change with the config for users without an own block, and when a recovery finds the first one.
+    const terms = this.#termsOf(user)
+    if (known && sameTerms(known.terms, terms)) return known
+    const kept = this.#context.trust.trustState(user)
+    // steps can be read again only once they are on disk
+    if (known && known.sequence !== kept?.sequence) return known
+    if (!kept) return this.#newTrustState(user)
+    const trustState = sameTerms(kept.terms, terms) ? kept : this.#foldAgain(user, kept.sequence)
+    this.#trustStates.set(user, trustState)
+    return trustState
+  }
+
+  /** Empties the memory of what is on disk, once there is much of it. */
+  async #forget(): Promise<void> {
+    if (this.#trustStates.size <= usersInMemory) return
+    const known = [...this.#trustStates]
+    await this.#context.written()
+    for (const [user, trustState] of known)
+      if (this.#trustStates.get(user) === trustState) this.#trustStates.delete(user)
+  }
+
+  /**
+   * Returns how far a user is trusted. A key answers for the keys that it replaced, and is trusted no further than
+   * they are; those are trusted no more.
+   */
+  trustState(user: string): KeptTrust {
+    const own = this.#folded(user)
+    if (this.people.successorOf(user) !== undefined) return { ...own, blockSize: 0 }
+    const replaced = this.people.replacedBy(user).map(key => this.#folded(key))
+    if (replaced.length === 0) return own
+    const charged = replaced.reduce((sum, { gamma }) => sum + gamma, 0)
+    const { gamma, blockSize } = applyBlock(own.terms, own, charged)
+    return { ...own, gamma, blockSize: Math.min(blockSize, ...replaced.map(before => before.blockSize)) }
+  }
+
+  /** Returns users with a decided block: all of them, unless there are more than memory holds. */
+  async users(): Promise<string[]> {
+    await this.#context.written()
+    return this.#context.trust.users(usersInMemory)
+  }
+
+  /**
+   * Adds a block's certified answer, and any that waited for it. A known one changes nothing. Write the change in the
+   * same turn, so that rows are in the order in which trust was computed.
+   */
+  take(answer: VerifiedAnswer): Change {
+    const { user } = answer.verdict
+    if (!user || answer.verdict.refusal !== undefined) return { operations: [] }
+    const name = toHex(user.key)
+    let trustState = this.#folded(name)
+    if (user.sequence <= trustState.sequence) return { operations: [] }
+    const ahead = this.#ahead.get(name) ?? new Map<number, VerifiedAnswer>()
+    ahead.set(user.sequence, answer)
+    const operations = []
+    for (let next = ahead.get(trustState.sequence + 1); next; next = ahead.get(trustState.sequence + 1)) {
+      ahead.delete(trustState.sequence + 1)
+      trustState = this.#next(trustState, next.verdict.user!)
+      operations.push(this.#context.trust.putStep(name, trustState.sequence, next.answer))
+    }
+    if (ahead.size > 0) this.#ahead.set(name, ahead)
+    else this.#ahead.delete(name)
+    if (operations.length === 0) return { operations }
+    this.#trustStates.set(name, trustState)
+    return { operations: [...operations, this.#context.trust.putTrustState(name, trustState)] }
+  }
+
+  /** Follows the ledger. Resolves once trust is up to date with the height that f+1 validators have reached. */
+  async catchUp(): Promise<void> {
+    const height = await this.#client.height()
+    await new Promise<void>((resolve, reject) => {
+      if (this.#context.trust.height() >= height) resolve()
+      this.#following = this.#follow(reached => {
+        if (reached >= height) resolve()
+      }).catch(error => {
+        reject(error)
+        // without verdicts, W is no longer known
+        if (!this.#closing.signal.aborted) this.#context.stopOn(error)
+      })
+    })
+  }
+
+  /** From now on, calls `listener` with users whose trust the ledger has changed. */
+  onChange(listener: (user: string, isLost: boolean) => void): void {
+    this.#onChange = listener
+  }
+
+  async #follow(onReached: (height: number) => void): Promise<void> {
+    const { signal } = this.#closing
+    const from = this.#context.trust.height() + 1
+    for await (const batch of this.#client.follow(from, ['tokenBlock'], signal)) {
+      await this.#context.write([this.#takeBatch(batch)])
+      onReached(batch.height)
+      await this.#forget()
+    }
+  }
+
+  #takeBatch({ height, answers }: FollowedBatch): Change {
+    const changed = new Map<string, boolean>()
+    const operations = answers.flatMap(answer => {
+      const taken = this.take(answer).operations
+      const lost = this.#noteLost(answer)
+      const user = answer.verdict.user && toHex(answer.verdict.user.key)
+      if (user !== undefined && taken.length + lost.length > 0)
+        changed.set(user, lost.length > 0 || changed.get(user) === true)
+      return [...taken, ...lost]
+    })
+    return {
+      operations: [...operations, this.#context.trust.putHeight(height)],
+      done: () => {
+        for (const [user, isLost] of changed) this.#onChange(user, isLost)
+      },
+    }
+  }
+
+  /** An own block is stored before it is submitted. If the store lacks one, it was signed by a store that is lost. */
+  #noteLost({ digest, verdict: { signer, user, number, refusal } }: VerifiedAnswer): WriteOp[] {
+    const { store, home } = this.#context
+    if (!user || refusal !== undefined || home.members.ofCertificate(signer)?.name !== home.name) return []
+    const name = toHex(user.key)
+    // an old copy may have another block with this number, which the ledger refused later
+    const isKnown =
+      (store.user(name)?.last.number ?? 0) >= number || store.block(name, number)?.record.digest === digest
+    return isKnown ? [] : [store.putLostBlock(name, number, digest)]
+  }
+
+  /** Returns a user's history, each block with its proof. */
+  async history(user: string): Promise<TrustStepProof[]> {
+    // trust changes in memory before its steps can be read from disk
+    await this.#context.written()
+    return (await this.#context.trust.steps(user)).map(answer => {
+      const { record, signer, user: trustState } = decodeRecordVerdict(answer.recordLeaf)
+      const { sequence, gammaBefore, gammaAfter } = trustState!
+      const proof = createProof(answer, this.#context.home.network, {})
+      return { sequence, auditor: signer, record, charged: gammaAfter - gammaBefore, proof }
+    })
+  }
+
+  async close(): Promise<void> {
+    this.#closing.abort()
+    await this.#following
+  }
+}

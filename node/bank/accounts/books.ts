@@ -1,0 +1,102 @@
+// What a bank's operator can do with the store alone: read accounts and books, and book cash.
+
+import { bytesOfHex } from '../../../proto/bytes.ts'
+import { MupibError } from '../../../proto/errors.ts'
+import type { Amount } from '../../../proto/money.ts'
+import { MemberBook } from '../../common/party/members/member-registry.ts'
+import type { Json } from '../../common/runtime/output.ts'
+import { openLevelDatabase } from '../../common/storage/level-database.ts'
+import { formerLists } from '../api/compat.ts'
+import { Context } from '../context.ts'
+import { noAccountError } from '../errors.ts'
+import type { BankHome } from '../home.ts'
+import { type Account, partyRoles } from './account-store.ts'
+import type { AccountId } from './accounts.ts'
+import { bookCash, type CashOrder } from './cash.ts'
+import { type BooksReport, reportBooks, type StatementRow, statementOf } from './statements.ts'
+
+export interface AccountWithBalance extends Account {
+  readonly balance: bigint
+}
+
+/** An account after a deposit or a debit. */
+export interface CashBooked extends AccountWithBalance {
+  /** If nothing has moved, because the reference was booked already: when, in milliseconds since 1970. */
+  readonly bookedBefore: number | undefined
+}
+
+export class Books {
+  readonly #context: Context
+
+  constructor(context: Context) {
+    this.#context = context
+  }
+
+  /** Throws `no_account`. */
+  account(key: AccountId): AccountWithBalance {
+    const account = this.#context.accounts.account(key)
+    if (!account) throw noAccountError(key)
+    return { ...account, balance: this.#context.accounts.balanceOf(key)! }
+  }
+
+  async accounts(): Promise<AccountWithBalance[]> {
+    const accounts = await this.#context.accounts.accounts()
+    return accounts.map(account => ({ ...account, balance: this.#context.accounts.balanceOf(account.key)! }))
+  }
+
+  /** Returns the accounts that the parties of this name use now: one for each role at most. */
+  accountsNamed(name: string): AccountWithBalance[] {
+    return partyRoles
+      .flatMap(role => this.#context.accounts.accountNamed(role, name) ?? [])
+      .map(key => this.account(key))
+  }
+
+  /** Books money that came in. What a lost store has left unpaid waits for the next start. Throws like `bookCash`. */
+  deposit(key: AccountId, amount: Amount, reference: string): Promise<CashBooked> {
+    return this.#book({ kind: 'deposit', key, amount, reference })
+  }
+
+  /** Books money that goes out, or takes a deposit back. Throws like `bookCash`. */
+  debit(key: AccountId, amount: Amount, reference: string): Promise<CashBooked> {
+    return this.#book({ kind: 'debit', key, amount, reference })
+  }
+
+  async #book(order: CashOrder): Promise<CashBooked> {
+    checkRecovered(this.#context)
+    const bookedBefore = await this.#context.books.run(() => bookCash(this.#context, order))
+    return { ...this.account(order.key), bookedBefore }
+  }
+
+  /** Returns a page of an account's entries after the one with a number, oldest first. Throws `no_account`. */
+  statement(account: AccountId, after = 0): Promise<StatementRow[]> {
+    return statementOf(this.#context, account, after)
+  }
+
+  /** Returns the books, checked against their journal. */
+  books(): Promise<BooksReport> {
+    return reportBooks(this.#context)
+  }
+
+  /** Returns the lists that the books of release 4c72fac had, as of an entry. */
+  formerLists(lastEntry: number): Promise<Json> {
+    return formerLists(this.#context.accounts, lastEntry)
+  }
+}
+
+/** Throws `store_behind` if a recovery has not finished. Without the ledger, nothing else shows that a store is an old copy. */
+export function checkRecovered({ home, tokens }: Context): void {
+  if (tokens.isRecovering())
+    throw new MupibError('store_behind', `the store of ${home.name} is an old copy, and lacks some of what it has paid`)
+}
+
+/** Does work on the store of a stopped bank. Throws `store_locked` while it runs. */
+export async function withStore<T>(home: BankHome, work: (context: Context) => Promise<T>): Promise<T> {
+  const { store, network, members } = home
+  const database = await openLevelDatabase(store, { genesisHash: bytesOfHex(network), createIfMissing: false })
+  try {
+    await (await MemberBook.open(members, database)).close()
+    return await work(new Context(home, database, () => {}))
+  } finally {
+    await database.close()
+  }
+}

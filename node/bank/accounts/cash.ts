@@ -1,0 +1,65 @@
+// Money that enters or leaves the books on the operator's word.
+import { MupibError } from '../../../proto/errors.ts'
+import { limits } from '../../../proto/limits.ts'
+import type { Amount } from '../../../proto/money.ts'
+import { isoTime } from '../../../proto/time.ts'
+import type { Context } from '../context.ts'
+import { fundsError, noAccountError } from '../errors.ts'
+import { isDoubted } from '../recovery/doubted-channels.ts'
+import { referenceBytesMax } from './account-store.ts'
+import { type AccountId, debitEvent, depositEvent } from './accounts.ts'
+
+/** Half of what the books can hold. The rest is for a recovery, which must book whatever a thief has published. */
+const depositsMax = limits.amount / 2n
+
+const events = { deposit: depositEvent, debit: debitEvent } as const
+
+export interface CashOrder {
+  readonly kind: keyof typeof events
+  readonly key: AccountId
+  readonly amount: Amount
+  readonly reference: string
+}
+
+/**
+ * Books a deposit or a debit, once for each reference. For a repeat, returns when it was booked, in milliseconds since
+ * 1970. Call it only in a turn of `books`. Throws `bad_input`, `no_account`, `conflict`, `too_large`, `insufficient_funds`.
+ */
+export async function bookCash(
+  context: Context,
+  { kind, key, amount, reference }: CashOrder,
+): Promise<number | undefined> {
+  const { accounts } = context
+  const isReference =
+    reference !== '' && Buffer.byteLength(reference) <= referenceBytesMax && !/\p{Cc}/u.test(reference)
+  if (amount === 0n || !isReference)
+    throw new MupibError('bad_input', `a ${kind} has an amount and a reference of up to ${referenceBytesMax} bytes`, {
+      field: amount === 0n ? 'amount' : 'reference',
+    })
+  if (!accounts.account(key)) throw noAccountError(key)
+  const known = accounts.entryOf(kind, '', reference)
+  // "wire 17 " would move the money of "wire 17" a second time
+  if (!known && /^ | $|\p{Cf}|[^\S ]/u.test(reference))
+    throw new MupibError('bad_input', 'the reference has a space at its edge, or a character that cannot be seen', {
+      field: 'reference',
+    })
+  // the first attempt may have named a key that was replaced since
+  const first = known?.postings.find(({ account }) => account !== 'cash')
+  const account = first && accounts.heirOf(first.account) === key ? first.account : key
+  const draft = context.draft()
+  const { outcome } = draft.post(events[kind]({ reference, time: Date.now(), amount }, account))
+  if (outcome === 'repeated') return known!.time
+  if (outcome === 'conflict')
+    throw new MupibError('conflict', `"${reference}" is another ${kind}`, {
+      field: 'reference',
+      hint: `that one changed the balance of ${accounts.account(first!.account)!.name} by ${first!.amount} at ${isoTime(known!.time)}`,
+    })
+  if (outcome === 'insufficient_funds')
+    throw fundsError(draft.balanceOf(key), amount, 'tokens and channels do not count: mupib bank statement USER')
+  // a thief's channel must not protect the thief's deposit
+  if (kind === 'debit') await context.checkUnpledged(key, amount, file => !isDoubted(context, file))
+  else if (outcome === 'too_large' || -draft.balanceOf('cash') > depositsMax)
+    throw new MupibError('too_large', 'more money than the books can hold', { field: 'amount' })
+  await context.write(draft.operations)
+  return undefined
+}

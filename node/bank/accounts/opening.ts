@@ -1,0 +1,62 @@
+// Opens accounts for certificates. Accounts of users and vendors belong to a key, so a person with a new key gets
+// another one under the same name, and the money of the earlier ones moves there.
+import { toHex } from '../../../proto/bytes.ts'
+import type { Certificate } from '../../../proto/certificates.ts'
+import { MupibError } from '../../../proto/errors.ts'
+import { createAmount } from '../../../proto/money.ts'
+import type { Context } from '../context.ts'
+import { partyRoles } from './account-store.ts'
+import { type AccountId, moveEvent } from './accounts.ts'
+
+/**
+ * Opens an account, or finds it. Call it only in a turn of `books`. Throws `wrong_role`, `conflict`, and `name_taken`
+ * if the name belongs to somebody whose key the certificate does not replace.
+ */
+export async function openAccount(context: Context, certificate: Certificate): Promise<void> {
+  const { accounts } = context
+  const { name, der, replacedKeys } = certificate
+  const role = partyRoles.find(candidate => candidate === certificate.role)
+  if (!role) throw new MupibError('wrong_role', `a ${certificate.role} has no account`, { field: 'certificate' })
+  const key = accounts.accountOf(certificate)
+  if (!accounts.account(key)) {
+    // no certificate proves that its holder has the key, and an auditor's money would come to this account
+    const auditor = context.home.members
+      .all('auditor')
+      .find(({ certificates }) => certificates.some(({ publicKey }) => toHex(publicKey) === key))
+    if (auditor && (role !== 'auditor' || auditor.name !== name))
+      throw new MupibError('conflict', `this is a key of the auditor ${auditor.name}`, { field: 'certificate' })
+    const taken = accounts.accountNamed(role, name)
+    if (taken !== undefined && !replacedKeys.includes(taken))
+      throw new MupibError('name_taken', `${role} ${name} has an account with another key`, {
+        field: 'certificate',
+        account: taken,
+      })
+    await context.write(
+      accounts.putAccount({ key, name, role, certificate: new Uint8Array(der), openedAt: Date.now() }),
+    )
+    context.log({ kind: 'account_opened', account: key, name, role })
+  }
+  // not for a certificate that was replaced itself
+  if (replacedKeys.length > 0 && accounts.accountNamed(role, name) === key) await moveMoney(context, replacedKeys, key)
+}
+
+/** Moves what earlier keys have, and owe, to the newest. */
+async function moveMoney(context: Context, earlier: readonly AccountId[], to: AccountId): Promise<void> {
+  const { accounts, tokens } = context
+  const { role, name } = accounts.account(to)!
+  const draft = context.draft()
+  const reference = `after entry ${accounts.lastEntry()}`
+  let debt = tokens.debt(to)
+  for (const from of earlier) {
+    // only a lost store may have had it
+    const old = accounts.account(from)
+    if (old && (old.role !== role || old.name !== name)) continue
+    const balance = old ? draft.balanceOf(from) : 0n
+    if (balance > 0n)
+      draft.mustPost(moveEvent({ reference, time: Date.now(), amount: createAmount(balance) }, from, to))
+    debt += tokens.debt(from)
+    draft.add(tokens.putDebt(from, 0n), accounts.putHeir(from, to))
+  }
+  draft.add(tokens.putDebt(to, debt))
+  await context.write(draft.operations)
+}

@@ -1,0 +1,129 @@
+// Message 4 in figure 1 of the first paper: an auditor pays a vendor for a settled payment, once.
+import { toHex } from '../../../proto/bytes.ts'
+import { type Certificate, certifiedKeys } from '../../../proto/certificates.ts'
+import type { Digest } from '../../../proto/crypto/hash.ts'
+import { MupibError } from '../../../proto/errors.ts'
+import { createAmount } from '../../../proto/money.ts'
+import { type SignedStatement, type Transfer, verifyStatement } from '../../../proto/statements.ts'
+import { clockSkewMsMax } from '../../common/http/signed-http.ts'
+import { transfersPerPage } from '../../common/runtime/parts.ts'
+import type { Context } from '../context.ts'
+import { noAccountError } from '../errors.ts'
+import { type AccountId, cancelEvent, transferEvent } from './accounts.ts'
+import type { BooksDraft } from './books-draft.ts'
+
+type Signed = SignedStatement<Transfer>
+
+export interface Transferred {
+  readonly payload: Digest
+  readonly amount: bigint
+  readonly state: 'paid' | 'repeated' | 'insufficient_funds' | 'no_account' | 'recalled'
+}
+
+/**
+ * Returns the auditor's account from which a transfer is paid. The auditor brings it, or the vendor whom it pays, in case
+ * this bank had carried it out and lost its store since. Throws `bad_signature`, `wrong_network`, `bad_input`.
+ */
+function payerOf(
+  { home, accounts }: Context,
+  { content, statement, signature }: Signed,
+  by: Certificate,
+  field: string,
+) {
+  const { network, signer, bank, payee } = statement
+  if (network !== home.network) throw new MupibError('wrong_network', 'a transfer of another network', { field })
+  if (bank !== home.name) throw new MupibError('bad_input', `a transfer for ${bank}, not ${home.name}`, { field })
+  const { members } = home
+  const isPayee = certifiedKeys(by).includes(toHex(payee))
+  const name = by.role === 'auditor' ? by.name : isPayee ? members.ofCertificate(signer)?.name : undefined
+  const certificates = (name !== undefined && members.find('auditor', name)?.certificates) || []
+  // not the caller's own if the ledger lacks it: the auditor could not check the transfer when it recovers
+  const own = certificates.find(({ fingerprint }) => fingerprint === signer)
+  // the auditor itself may bring what it signed with a retired key; from others, it could be a thief's
+  const isOthers = by.role !== 'auditor' && members.isRetired(signer, Date.now())
+  if (!own || isOthers || !verifyStatement({ content, statement, signature }, own.publicKey))
+    throw new MupibError('bad_signature', `a transfer that no auditor signed for ${by.name}`, { field })
+  return by.role === 'auditor' ? accounts.accountOf(by) : accounts.accountNamed('auditor', name!)
+}
+
+/**
+ * Carries out an auditor's transfers in order, in one write. One that lacks money or payee may be retried. Throws
+ * `no_account`, `conflict` if a payment was already paid for with other content, and whatever is wrong with a
+ * signature.
+ * @param recallUpTo from now on, no vendor can bring what this auditor has signed up to then (milliseconds since 1970).
+ *   Throws `wrong_role` for a vendor.
+ */
+export async function payTransfers(
+  context: Context,
+  transfers: readonly Signed[],
+  by: Certificate,
+  recallUpTo?: number,
+): Promise<{ results: Transferred[]; balance: bigint }> {
+  if (recallUpTo !== undefined && by.role !== 'auditor')
+    throw new MupibError('wrong_role', 'only an auditor can recall transfers')
+  const payers = transfers.map((signed, i) => payerOf(context, signed, by, `transfers[${i}]`))
+  const own = context.accounts.accountOf(by)
+  return context.books.run(async () => {
+    if (!context.accounts.account(own)) throw noAccountError(own)
+    const draft = context.draft()
+    const results = transfers.map((signed, i) => pay(context, draft, signed, payers[i], by.role === 'auditor'))
+    // a thief of the key could otherwise recall all that the next key will ever sign
+    const upTo = Math.min(recallUpTo ?? 0, Date.now() + clockSkewMsMax)
+    if (upTo > 0 && upTo > context.accounts.recalledUpTo(own)) draft.add(context.accounts.putRecalledUpTo(own, upTo))
+    await context.write(draft.operations)
+    return { results, balance: draft.balanceOf(own) }
+  })
+}
+
+function pay(
+  { accounts }: Context,
+  draft: BooksDraft,
+  signed: Signed,
+  auditor: AccountId | undefined,
+  isAuditors: boolean,
+): Transferred {
+  const { payload, payee, amount, time } = signed.statement
+  const account = accounts.payeeOf(toHex(payee))
+  if (auditor === undefined || (amount > 0n && accounts.account(account)?.role !== 'vendor'))
+    return { payload, amount, state: 'no_account' }
+  if (!isAuditors && time <= accounts.recalledUpTo(auditor)) return { payload, amount, state: 'recalled' }
+  const occasion = { reference: payload, time: Date.now(), amount: createAmount(amount) }
+  const posted = draft.post(amount > 0n ? transferEvent(occasion, auditor, account) : cancelEvent(occasion, auditor))
+  switch (posted.outcome) {
+    case 'booked':
+      draft.add(accounts.putTransfer({ signed, auditor, entry: posted.entry.number }))
+      return { payload, amount, state: 'paid' }
+    case 'repeated':
+      return { payload, amount, state: 'repeated' }
+    case 'conflict':
+      // an auditor that had lost its store may have signed another one, and either pays the vendor
+      if (!isAuditors) return { payload, amount, state: 'repeated' }
+      throw new MupibError('conflict', `payment ${payload} was transferred with other content`, { payload })
+    default:
+      return { payload, amount, state: posted.outcome === 'no_account' ? 'no_account' : 'insufficient_funds' }
+  }
+}
+
+/** One would not do: an old transfer that waited for its vendor's account comes after newer ones. */
+const newestMax = 64
+
+/** Those after a payment, that of a payment, or only the newest that were signed before a time (milliseconds since 1970). */
+export interface WhichTransfers {
+  readonly after?: Digest | undefined
+  readonly payment?: Digest | undefined
+  readonly newestBefore?: number | undefined
+}
+
+/** Returns a page of the transfers that were carried out for an auditor, as it signed them, ordered by payment. */
+export async function transfersOf(
+  { accounts }: Context,
+  auditor: Certificate,
+  { after, payment, newestBefore }: WhichTransfers,
+): Promise<SignedStatement<Transfer>[]> {
+  const account = accounts.accountOf(auditor)
+  if (payment !== undefined) return [accounts.transfer(account, payment)?.signed ?? []].flat()
+  const found = await (newestBefore === undefined
+    ? accounts.transfersOf(account, after, transfersPerPage)
+    : accounts.newestTransfersOf(account, newestBefore, newestMax))
+  return found.map(({ signed }) => signed)
+}

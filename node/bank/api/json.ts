@@ -1,0 +1,136 @@
+// The bank's answers as JSON and CSV.
+
+import { join } from 'node:path'
+import { toHex } from '../../../proto/bytes.ts'
+import { groupToJson } from '../../../proto/payment/payment.ts'
+import { proofToJson, type VerdictProof } from '../../../proto/proof.ts'
+import { isoTime } from '../../../proto/time.ts'
+import { withFormerNames } from '../../common/http/compat.ts'
+import { csv } from '../../common/runtime/csv.ts'
+import type { Json, Plain } from '../../common/runtime/output.ts'
+import type { AccountWithBalance } from '../accounts/books.ts'
+import type { BooksReport, PublicationSummary, StatementRow } from '../accounts/statements.ts'
+import type { Bank, HandedOut } from '../bank.ts'
+import type { Reputation } from '../channels/reputation-store.ts'
+import type { Returned } from '../tokens/returns.ts'
+
+export interface AccountJson {
+  readonly key: string
+  readonly name: string
+  readonly role: string
+  readonly balance: string
+}
+
+export interface StatementRowJson extends Omit<StatementRow, 'time' | 'amount' | 'balance'> {
+  readonly time: string
+  readonly amount: string
+  readonly balance: string
+}
+
+export interface StatementOfJson {
+  readonly account: AccountJson
+  readonly rows: readonly StatementRowJson[]
+}
+
+export const accountToJson = ({ key, name, role, balance }: AccountWithBalance): AccountJson => ({
+  key,
+  name,
+  role,
+  balance: balance.toString(),
+})
+
+export const rowToJson = ({ time, amount, balance, ...rest }: StatementRow): StatementRowJson => ({
+  ...rest,
+  time: isoTime(time),
+  amount: amount.toString(),
+  balance: balance.toString(),
+})
+
+export const statementToJson = (account: AccountWithBalance, rows: readonly StatementRow[]): StatementOfJson => ({
+  account: accountToJson(account),
+  rows: rows.map(rowToJson),
+})
+
+/** Rows in one page of a statement. An account gets one for each payment, so all of them may not fit into memory. */
+export const statementRowsMax = 1_024
+
+/** Returns the entry after which a statement may go on; undefined for its last page. */
+export const nextPageAfter = ({ rows }: StatementOfJson): number | undefined => rows[statementRowsMax - 1]?.entry
+
+/** Joins the pages of a statement after entry `since`. `page` returns each by the entry after which it begins. */
+export async function wholeStatement(
+  page: (after: number) => Promise<StatementOfJson>,
+  since = 0,
+): Promise<StatementOfJson> {
+  const pages = [await page(since)]
+  for (let after = nextPageAfter(pages[0]!); after !== undefined; after = nextPageAfter(pages.at(-1)!))
+    pages.push(await page(after))
+  return { account: pages.at(-1)!.account, rows: pages.flatMap(({ rows }) => rows) }
+}
+
+/** Returns where a folder has a bank's last statement (last-statement.ts). */
+export const lastStatementFile = (folder: string, bank: string): string => join(folder, `last-statement-${bank}.jsonl`)
+
+const csvColumns = ['entry', 'time', 'kind', 'reference', 'amount', 'balance']
+
+const csvRows = ({ account: { role, name }, rows }: StatementOfJson) =>
+  rows.map(({ entry, time, kind, reference, amount, balance }) => {
+    return { role, name, entry, time, kind, reference, amount: BigInt(amount), balance: BigInt(balance) }
+  })
+
+/** Formats a statement as CSV (RFC 4180), with a header. */
+export const statementToCsv = (statement: StatementOfJson): string =>
+  csv(csvRows(statement), { columns: csvColumns, lineEnd: '\r\n' })
+
+/** Formats the statements of several accounts as one CSV, with the account in the first column. */
+export const statementsToCsv = (statements: readonly StatementOfJson[]): string =>
+  csv(statements.flatMap(csvRows), { columns: ['role', 'name', ...csvColumns], lineEnd: '\r\n' })
+
+export const proofJson = (proof: VerdictProof): unknown => JSON.parse(proofToJson(proof))
+
+/** Formats tokens as handed to their holder. */
+export const handedOutToJson = ({ publication, tokens, proof }: HandedOut) => ({
+  publication,
+  tokens: tokens.map(({ group, index, signature }) => ({
+    group: groupToJson(group),
+    index,
+    signature: toHex(signature),
+  })),
+  proof: proofJson(proof),
+})
+
+export const reputationToJson = ({ findings, ...rest }: Reputation): Json => ({
+  ...rest,
+  findings: findings.map(({ time, ...finding }) => withFormerNames({ ...finding, time: isoTime(time) })),
+})
+
+/** Formats a return with its verdicts and the holder's new balance. */
+export function returnedToJson(bank: Bank, { number, payload, record, tokens, refunded, balance }: Returned) {
+  return {
+    return: number,
+    digest: payload,
+    record,
+    tokens: tokens.map(({ publication, index, verdict, reason, ...token }) => ({
+      serial: bank.serialText({ bank: token.bank, publication, index }),
+      verdict,
+      reason,
+    })),
+    refundedTokens: refunded,
+    balance: balance.toString(),
+  }
+}
+
+export type PublicationJson = ReturnType<typeof publicationToJson>
+export type BooksJson = Plain<ReturnType<typeof booksToJson>>
+
+export const publicationToJson = ({ issuedAt, payBy, expiry, ...rest }: PublicationSummary) => ({
+  ...rest,
+  issuedAt: isoTime(issuedAt),
+  payBy: isoTime(payBy),
+  expiry: isoTime(expiry),
+})
+
+export const booksToJson = ({ outstandingTokens, ...rest }: BooksReport) => ({
+  ...rest,
+  outstandingTokens: outstandingTokens.map(row => ({ ...row, expiry: isoTime(row.expiry) })),
+})

@@ -1,0 +1,157 @@
+// A bank's operations for its operator: at the running service, or in this process on the bank's store.
+import { bytesOfHex, fromHex } from '../../../proto/bytes.ts'
+import { parseCertificate } from '../../../proto/certificates.ts'
+import { sha256Hex } from '../../../proto/crypto/hash.ts'
+import { parseAmount } from '../../../proto/money.ts'
+import { returnFromJson } from '../../../proto/payment/payment.ts'
+import { isoTime } from '../../../proto/time.ts'
+import { ownService, wholeStoreMs } from '../../common/http/client.ts'
+import { withFormerNames } from '../../common/http/compat.ts'
+import { CertificateChecks, certificateBytes } from '../../common/http/identity.ts'
+import { identityOf, runningService } from '../../common/party/party-home.ts'
+import { type Json, type Output, plain } from '../../common/runtime/output.ts'
+import { partyRoles } from '../accounts/account-store.ts'
+import type { Books, CashBooked } from '../accounts/books.ts'
+import type { Bank } from '../bank.ts'
+import { type BankHome, openBankHome } from '../home.ts'
+import { issuePolicyOf } from '../tokens/policy.ts'
+import {
+  accountToJson,
+  booksToJson,
+  handedOutToJson,
+  proofJson,
+  publicationToJson,
+  returnedToJson,
+  statementToJson,
+} from './json.ts'
+
+/** A request for tokens; keys and order in hex. */
+interface IssueJson {
+  readonly holder: string
+  readonly count: number
+  readonly order?: string
+}
+
+/** What the service and the commands offer, as JSON. */
+export type BankOperations = ReturnType<typeof bankOperations>
+
+/** Reads an operator's order. Throws `malformed`, `wrong_role`, `certificate_dead`. */
+function orderOf(bank: Bank, { holder, count, order }: IssueJson) {
+  bank.checkHolder(holder, order)
+  return { holder: bytesOfHex(holder), count, ...(order === undefined ? {} : { order }) }
+}
+
+const cashToJson = ({ bookedBefore, ...account }: CashBooked) => ({
+  account: accountToJson(account),
+  ...(bookedBefore !== undefined && { bookedBefore: isoTime(bookedBefore) }),
+})
+
+/** The operations that need no ledger. */
+export type BooksOperations = ReturnType<typeof booksOperations>
+
+export function booksOperations(bank: Books) {
+  return {
+    accounts: async (name?: string) => ({
+      accounts: (name === undefined ? await bank.accounts() : bank.accountsNamed(name)).map(accountToJson),
+    }),
+    deposit: async (account: string, amount: string, reference: string) =>
+      cashToJson(await bank.deposit(account, parseAmount(amount), reference)),
+    debit: async (account: string, amount: string, reference: string) =>
+      cashToJson(await bank.debit(account, parseAmount(amount), reference)),
+    /** Returns a page for `wholeStatement`. */
+    statement: async (account: string, after: number) =>
+      statementToJson(bank.account(account), await bank.statement(account, after)),
+    async books() {
+      const books = withFormerNames(booksToJson(await bank.books()))
+      return plain({ ...books, ...(await bank.formerLists(books.entries)) })
+    },
+  }
+}
+
+/** Creates the operations on a bank that runs in this process. */
+export function bankOperations(bank: Bank, checks: CertificateChecks) {
+  return {
+    ...booksOperations(bank),
+    /** Opens an account for a certificate in base64. */
+    async open(certificate: string) {
+      const der = certificateBytes(certificate)
+      // after the loss of a store, the vendors of an auditor that has ended are paid from its account again
+      const isOfEnded = bank.home.members.ofCertificate(sha256Hex(der))?.hasEnded
+      const checked = isOfEnded ? parseCertificate(der) : checks.check(der, partyRoles, Date.now())
+      return { account: accountToJson(await bank.openAccount(checked)) }
+    },
+    issue: async (request: IssueJson) => ({ ...(await bank.issue(orderOf(bank, request))), published: false }),
+    async issueFinal(request: IssueJson): Promise<Json> {
+      const handed = await bank.issueFinal(orderOf(bank, request))
+      return { order: handed.order, ...handedOutToJson(handed) }
+    },
+    publish: async () => ({ published: await bank.publish() }),
+    publications: async (before?: number) => (await bank.publications(before)).map(publicationToJson),
+    tokens: async (publication: number, holder: string | undefined) =>
+      handedOutToJson(bank.handOut(publication, holder === undefined ? {} : { holder: bytesOfHex(holder) })),
+    takeBack: async (given: unknown) => returnedToJson(bank, await bank.takeBack(returnFromJson(given, 'return'))),
+    /** Redeems certified answers to token blocks, in hex. */
+    redeem: async (answers: readonly string[]) => plain(await bank.redeem(answers.map(fromHex), 'operator')),
+    redeemEnded: async (auditor: string, after: number) => plain(await bank.redeemEnded(auditor, after)),
+    proof: async (publication: number) => proofJson(bank.proof(publication)),
+    status: async () => plain(bank.status()),
+  }
+}
+
+function remoteBank(home: BankHome, base: string): BankOperations {
+  const call = ownService(identityOf(home), base)
+  const scan = ownService(identityOf(home), base, { limitMs: wholeStoreMs })
+  return {
+    open: certificate => call('POST', '/accounts', { certificate }),
+    accounts: name => call('GET', name === undefined ? '/accounts' : `/accounts?name=${name}`),
+    deposit: (account, amount, reference) => call('POST', '/deposits', { account, amount, reference }),
+    debit: (account, amount, reference) => call('POST', '/debits', { account, amount, reference }),
+    issue: request => call('POST', '/issue?publish=0', request),
+    issueFinal: request => call('POST', '/issue', request),
+    publish: () => call('POST', '/publish', {}),
+    publications: before => call('GET', before === undefined ? '/publications' : `/publications?before=${before}`),
+    tokens: (publication, holder) =>
+      call('GET', `/publications/${publication}/tokens${holder === undefined ? '' : `?holder=${holder}`}`),
+    takeBack: given => call('POST', '/returns', given),
+    redeem: answers => call('POST', '/redemptions', { answers }),
+    redeemEnded: (auditor, after) => scan('POST', '/redemptions/ended', { auditor, after }),
+    statement: (account, after) => call('GET', `/statement/${account}?after=${after}`),
+    books: () => scan('GET', '/books'),
+    proof: publication => call('GET', `/publications/${publication}/proof`),
+    status: () => call('GET', '/status'),
+  }
+}
+
+/** Does something with the bank in a directory. Throws what the operation throws. */
+export async function withBank<T>(
+  output: Output,
+  work: (operations: BankOperations) => Promise<T>,
+  advice = '',
+): Promise<T> {
+  const running = runningService(output.dir, 'bank')
+  const home = openBankHome(output.dir)
+  if (running) return work(remoteBank(home, running.http))
+  const { Bank } = await import('../bank.ts')
+  output.progress(`no bank runs: this command opens its store and waits for the validators${advice}`)
+  const checks = new CertificateChecks(home.roots, home.members)
+  const bank = await Bank.open({ home, policy: issuePolicyOf(home, checks), isForCommand: true })
+  try {
+    return await work(bankOperations(bank, checks))
+  } finally {
+    await bank.close()
+  }
+}
+
+/** Does the same with operations that need no ledger. `offline` does without it, and throws like `withStore`. */
+export async function withBooks<T>(
+  output: Output,
+  { offline }: { readonly offline?: boolean },
+  work: (operations: BooksOperations) => Promise<T>,
+): Promise<T> {
+  if (!offline || runningService(output.dir, 'bank')) return withBank(output, work, '; --offline does without them')
+  const { Books, withStore } = await import('../accounts/books.ts')
+  return withStore(openBankHome(output.dir), context => {
+    if (context.tokens.isRecovering()) output.progress('this store is an old copy whose recovery has not finished')
+    return work(booksOperations(new Books(context)))
+  })
+}

@@ -1,0 +1,78 @@
+// Makes the refusal of a booking final. Its caller gives up, so neither a recording of that request nor an earlier attempt
+// that was held back may be booked once the money is there, not even after a restart (docs/decisions/signed-http.md).
+import type { FastifyReply, FastifyRequest } from 'fastify'
+import { toHex } from '../../../proto/bytes.ts'
+import { MupibError } from '../../../proto/errors.ts'
+import { hangUpOf } from '../../common/http/rate-limit.ts'
+import { callerOf, requestError } from '../../common/http/server.ts'
+import { clockSkewMsMax } from '../../common/http/signed-http.ts'
+import { numberAt, putNumber } from '../../common/party/rows.ts'
+import { actorKey, actorPrefixes } from '../../common/party/store-keys.ts'
+import { TurnOfEach } from '../../common/runtime/mutex.ts'
+import type { Database, WriteOp } from '../../common/storage/database.ts'
+
+type Write = (operations: readonly WriteOp[]) => Promise<void>
+
+/** Returns whether the bank noted a time while its own clock was far ahead. Nobody must be locked out until then. */
+const wasClockWrong = (noted: number): boolean => noted > Date.now() + 2 * clockSkewMsMax
+
+/** Keeps one time for each caller, by that caller's own clock: when it signed the newest request that was refused. */
+export class Refusals {
+  readonly #database: Database
+  readonly #write: Write
+  readonly #writing = new TurnOfEach<string>()
+  /** Attempts at one booking take turns, or an earlier one could pass while a later one is being refused. */
+  readonly #attempts = new TurnOfEach<string>()
+
+  /** `write` has to sync. */
+  constructor(database: Database, write: Write) {
+    this.#database = database
+    this.#write = write
+  }
+
+  /**
+   * Books what a signed request asks for. Throws what `book` throws, a refusal only once it is on disk, and
+   * `rate_limited` if the request is no newer than a refused one. An honest caller then signs again. A repeat whose caller hangs up
+   * before its turn is dropped (`stopped`), or the repeats of one outage would fill the bank.
+   */
+  guard<T>(reply: FastifyReply, book: () => Promise<T>): Promise<T> {
+    const { request } = reply
+    const caller = toHex(callerOf(request).facts.publicKey)
+    const { time, bodyHash } = request.signed!.facts
+    return this.#attempts.run(caller + bodyHash, () => this.#attempt(caller, time, book), hangUpOf(reply))
+  }
+
+  async #attempt<T>(caller: string, time: number, book: () => Promise<T>): Promise<T> {
+    const key = actorKey(actorPrefixes.refusedUpTo, caller)
+    const behindMs = (): number => {
+      const refused = numberAt(this.#database, key) ?? 0
+      return wasClockWrong(refused) ? 0 : refused + 1 - time
+    }
+    const retryAfterMs = behindMs()
+    if (retryAfterMs > 0)
+      throw new MupibError('rate_limited', 'this request is no newer than one that the bank has refused', {
+        hint: `if the clock was set back, try again in ${Math.ceil(retryAfterMs / 1000)} s`,
+        retryAfterMs,
+      })
+    try {
+      return await book()
+    } catch (error) {
+      if (requestError(error).status < 500)
+        await this.#writing.run(caller, () => this.#write(behindMs() > 0 ? [] : [putNumber(key, time)]))
+      throw error
+    }
+  }
+}
+
+/**
+ * Throws `rate_limited` if a request was signed before the bank's start (milliseconds since 1970). A lost store may have refused
+ * it, or a command while the bank was stopped. Only for the operator, who usually has the bank's clock.
+ */
+export function checkSignedSince({ signed }: FastifyRequest, startedAt: number): void {
+  const retryAfterMs = startedAt - signed!.facts.time
+  if (retryAfterMs > 0 && !wasClockWrong(startedAt))
+    throw new MupibError('rate_limited', 'this request was signed before the bank started', {
+      hint: `if your clock is behind, try again in ${Math.ceil(retryAfterMs / 1000)} s`,
+      retryAfterMs,
+    })
+}

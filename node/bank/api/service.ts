@@ -1,0 +1,234 @@
+// The bank's HTTP API: parties with an account ask about their own; everything else is for its operator.
+import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
+import { bytesEqual, bytesOfHex, fromHex, toHex } from '../../../proto/bytes.ts'
+import { MupibError } from '../../../proto/errors.ts'
+import { returnFromJson } from '../../../proto/payment/payment.ts'
+import { decodeStatement, type StatementJson, statementToJson as signedToJson } from '../../../proto/statements.ts'
+import { isoTime } from '../../../proto/time.ts'
+import { addOpenApiRoute } from '../../common/http/openapi.ts'
+import { hangUpOf } from '../../common/http/rate-limit.ts'
+import { schemaFault } from '../../common/http/schemas.ts'
+import { bodyLimits, callerOf, createServer, operatorScan, type ServerOptions } from '../../common/http/server.ts'
+import { addMemberRoutes } from '../../common/party/members/member-routes.ts'
+import { plain } from '../../common/runtime/output.ts'
+import { partyRoles } from '../accounts/account-store.ts'
+import type { AccountId } from '../accounts/accounts.ts'
+import type { Bank } from '../bank.ts'
+import type { GivenUp } from '../tokens/redemption.ts'
+import { addChannelRoutes } from './channel-routes.ts'
+import {
+  accountToJson,
+  handedOutToJson,
+  nextPageAfter,
+  returnedToJson,
+  statementToCsv,
+  statementToJson,
+} from './json.ts'
+import type { BankOperations } from './operations.ts'
+import { checkSignedSince } from './refusals.ts'
+import { bankSchemas } from './schemas.ts'
+
+const isOwn = (request: FastifyRequest, bank: Bank): boolean =>
+  bytesEqual(callerOf(request).facts.publicKey, bank.home.key.publicKey)
+
+/** Reading the largest publication takes some ten milliseconds. */
+const publicationWork = 100
+
+/** Cost of requests beyond their bytes, in signature checks; signing takes half as long. */
+const workOf = {
+  /** A new order has a publication made. A repeated one may share its publication with large ones. */
+  withdrawal: (body: unknown): number => (body as { count: number }).count / 2 + publicationWork,
+  return: (body: unknown): number => {
+    const { groups, payment } = body as { groups: readonly unknown[]; payment: { tokens: readonly unknown[] } }
+    return payment.tokens.length + groups.length * publicationWork
+  },
+  /** The holder's signature is checked for each payment, which takes some 300 characters. */
+  redemption: (body: unknown): number =>
+    (body as { answers: readonly string[] }).answers.reduce((sum, { length }) => sum + length / 300, 0),
+  transfer: (body: unknown): number => (body as { transfers: readonly unknown[] }).transfers.length,
+} as const
+
+type CashJson = Readonly<Record<'account' | 'amount' | 'reference', string>>
+
+interface StatementQuery {
+  readonly format?: 'json' | 'csv'
+  readonly after?: string
+}
+
+/** Creates the routes of a bank. `operations` are its operator's, on the same bank. */
+export function createBankServer(bank: Bank, operations: BankOperations, options: ServerOptions): FastifyInstance {
+  const server = createServer(options)
+  server.setSchemaErrorFormatter((faults, part) => schemaFault(faults, part))
+  addOpenApiRoute(server, `bank ${bank.home.name}`)
+  addPartyRoutes(server, bank)
+  addOperatorRoutes(server, operations, bank)
+  addTokenRoutes(server, operations, bank)
+  addChannelRoutes(server, bank)
+  addMemberRoutes(server, bank.book, () => bank.startedAt)
+  return server
+}
+
+async function sendStatement(reply: FastifyReply, query: StatementQuery, bank: Bank, key: AccountId): Promise<unknown> {
+  const { format = 'json', after = '0' } = query
+  const statement = statementToJson(bank.account(key), await bank.statement(key, Number(after)))
+  const next = nextPageAfter(statement)
+  // RFC 8288
+  if (next !== undefined) reply.header('link', `<?format=${format}&after=${next}>; rel="next"`)
+  if (format !== 'csv') return statement
+  reply.type('text/csv; charset=utf-8')
+  return statementToCsv(statement)
+}
+
+function addPartyRoutes(server: FastifyInstance, bank: Bank): void {
+  const parties = { access: partyRoles }
+  const accountOf = (request: FastifyRequest): AccountId => bank.accountOf(callerOf(request))
+  const holderOf = (request: FastifyRequest): Uint8Array => bytesOfHex(accountOf(request))
+  const { withdrawal, redemption, transfer, statement, statementOf } = bankSchemas
+  server.get('/account', { config: parties, schema: bankSchemas.account }, request =>
+    accountToJson(bank.account(accountOf(request))),
+  )
+  server.get<{ Querystring: StatementQuery }>(
+    '/statement',
+    { config: { ...parties, isScan: true }, schema: statement },
+    (request, reply) => sendStatement(reply, request.query, bank, accountOf(request)),
+  )
+  server.get<{ Params: { key: string }; Querystring: StatementQuery }>(
+    '/statement/:key',
+    { schema: statementOf },
+    (request, reply) => sendStatement(reply, request.query, bank, request.params.key),
+  )
+  server.post<{ Body: { order: string; count: number } }>(
+    '/withdrawals',
+    { config: { access: ['user'], work: workOf.withdrawal }, schema: withdrawal },
+    async (request, reply) => {
+      const handed = await bank.refusals.guard(reply, () =>
+        bank.issueFinal({ ...request.body, holder: holderOf(request) }, read => server.scan(request, read)),
+      )
+      const { balance } = bank.account(accountOf(request))
+      return { order: handed.order, ...handedOutToJson(handed), record: toHex(handed.record), balance }
+    },
+  )
+  server.get('/withdrawals', { config: { access: ['user'] }, schema: bankSchemas.withdrawals }, async request => {
+    const orders = await bank.ordersOf(holderOf(request), read => server.scan(request, read))
+    return {
+      orders: orders.map(({ order, count, publication, isRenamed }) => ({
+        order,
+        count,
+        publication,
+        recovered: isRenamed,
+      })),
+    }
+  })
+  server.post<{ Body: { serials: readonly string[] } }>(
+    '/tokens/state',
+    { config: { access: ['user'], isScan: true }, schema: bankSchemas.tokenState, bodyLimit: bodyLimits.payment },
+    async request => ({ states: await bank.tokenStates(holderOf(request), request.body.serials) }),
+  )
+  server.post(
+    '/returns',
+    {
+      config: { access: ['user', 'self'], work: workOf.return },
+      schema: bankSchemas.return,
+      bodyLimit: bodyLimits.payment,
+    },
+    async (request, reply) => {
+      const given = returnFromJson(request.body, 'return')
+      if (!isOwn(request, bank) && !bytesEqual(given.tokens[0]!.group.holder, holderOf(request)))
+        throw new MupibError('holder_mismatch', 'only their holder brings tokens back', { field: 'holder' })
+      return returnedToJson(bank, await bank.takeBack(given, hangUpOf(reply)))
+    },
+  )
+  server.post<{ Body: { answers: readonly string[]; givenUp?: GivenUp } }>(
+    '/redemptions',
+    {
+      config: { access: ['auditor', 'self'], work: workOf.redemption },
+      schema: redemption,
+      bodyLimit: bodyLimits.batch,
+    },
+    request => {
+      const { answers, givenUp } = request.body
+      return bank.redeem(answers.map(fromHex), isOwn(request, bank) ? 'operator' : callerOf(request), givenUp)
+    },
+  )
+  server.post<{ Body: { transfers: readonly StatementJson[]; recallUpTo?: number } }>(
+    '/transfers',
+    { config: { access: ['auditor', 'vendor'], work: workOf.transfer }, schema: transfer, bodyLimit: bodyLimits.batch },
+    request => {
+      const transfers = request.body.transfers.map(({ content, signature }) =>
+        decodeStatement('transfer', fromHex(content), bytesOfHex(signature)),
+      )
+      return bank.transfer(transfers, callerOf(request), request.body.recallUpTo)
+    },
+  )
+  server.get<{ Querystring: { after: string } }>(
+    '/starts',
+    { config: { access: ['auditor', 'vendor'] }, schema: bankSchemas.starts },
+    ({ query }) => bank.startsAfter(Number(query.after)),
+  )
+  server.get<{ Querystring: { after?: string; payment?: string; newestBefore?: string } }>(
+    '/transfers',
+    { config: { access: ['auditor'] }, schema: bankSchemas.transfers },
+    async request => {
+      const { after, payment, newestBefore } = request.query
+      const which = { after, payment, newestBefore: newestBefore === undefined ? undefined : Number(newestBefore) }
+      const transfers = await bank.transfersOf(callerOf(request), which, read => server.scan(request, read))
+      return { transfers: transfers.map(signedToJson) }
+    },
+  )
+}
+
+function addOperatorRoutes(server: FastifyInstance, operations: BankOperations, bank: Bank): void {
+  const { openAccount, accounts, books } = bankSchemas
+  server.post<{ Body: { certificate: string } }>('/accounts', { schema: openAccount }, request =>
+    operations.open(request.body.certificate),
+  )
+  server.get<{ Querystring: { name?: string } }>('/accounts', { ...operatorScan, schema: accounts }, request =>
+    operations.accounts(request.query.name),
+  )
+  for (const kind of ['deposit', 'debit'] as const)
+    server.post<{ Body: CashJson }>(`/${kind}s`, { schema: bankSchemas[kind] }, (request, reply) => {
+      const { account, amount, reference } = request.body
+      checkSignedSince(request, bank.startedAt)
+      return bank.refusals.guard(reply, () => operations[kind](account, amount, reference))
+    })
+  server.post<{ Body: { auditor: string; after: number } }>(
+    '/redemptions/ended',
+    { schema: bankSchemas.redeemEnded },
+    ({ body }) => operations.redeemEnded(body.auditor, body.after),
+  )
+  server.get('/books', { ...operatorScan, schema: books }, () => operations.books())
+  server.get<{ Params: { record: string } }>('/redemptions/:record', { schema: bankSchemas.paidFor }, ({ params }) => {
+    const redemption = bank.redemption(params.record)
+    return redemption ? { redemption: plain({ ...redemption, time: isoTime(redemption.time) }) } : {}
+  })
+}
+
+function addTokenRoutes(server: FastifyInstance, operations: BankOperations, bank: Bank): void {
+  const { status, publications, tokens, proof, issue, publish } = bankSchemas
+  server.get('/status', { config: { access: 'anyone' }, schema: status }, () => operations.status())
+  server.get<{ Querystring: { before?: string } }>(
+    '/publications',
+    { ...operatorScan, schema: publications },
+    ({ query: { before } }) => operations.publications(before === undefined ? undefined : Number(before)),
+  )
+  server.get<{ Params: { number: string }; Querystring: { holder?: string } }>(
+    '/publications/:number/tokens',
+    { ...operatorScan, schema: tokens },
+    ({ params, query }) => operations.tokens(Number(params.number), query.holder),
+  )
+  server.get<{ Params: { number: string } }>('/publications/:number/proof', { schema: proof }, ({ params }) =>
+    operations.proof(Number(params.number)),
+  )
+  server.post<{ Body: { holder: string; count: number; order?: string }; Querystring: { publish?: string } }>(
+    '/issue',
+    { schema: issue },
+    ({ body, query, signed }, reply) => {
+      // repeating a request repeats its order
+      const order = { order: signed!.facts.nonce, ...body }
+      return bank.refusals.guard<object>(reply, () =>
+        query.publish === '0' ? operations.issue(order) : operations.issueFinal(order),
+      )
+    },
+  )
+  server.post('/publish', { schema: publish }, () => operations.publish())
+}

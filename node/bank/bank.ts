@@ -1,0 +1,458 @@
+// The bank: holds accounts, issues tokens for their money and publishes them, takes unspent ones back, and pays
+// auditors for consumed ones and vendors on their behalf. Everything is on disk before it is submitted or answered,
+// and is found again after a crash.
+
+import { randomBytes } from 'node:crypto'
+import { bytesOfHex, toHex } from '../../proto/bytes.ts'
+import type { Certificate } from '../../proto/certificates.ts'
+import type { Digest } from '../../proto/crypto/hash.ts'
+import { MupibError } from '../../proto/errors.ts'
+import type { Amount } from '../../proto/money.ts'
+import type { GivenBack } from '../../proto/payment/payment.ts'
+import { serialText } from '../../proto/payment/serial.ts'
+import { createProof, type VerdictProof } from '../../proto/proof.ts'
+import type { SignedStatement, Transfer } from '../../proto/statements.ts'
+import type { TokenVerdict } from '../../proto/verdict.ts'
+import type { ChannelBook, ChannelShown } from '../common/channel/escrow/book.ts'
+import type { InTurn } from '../common/http/rate-limit.ts'
+import type { LedgerClient } from '../common/ledger-client/types.ts'
+import { connectMember } from '../common/party/connect-member.ts'
+import { blocksAfterLoss, MemberFollower } from '../common/party/members/member-follower.ts'
+import { MemberBook } from '../common/party/members/member-registry.ts'
+import type { PartyLog } from '../common/party/party-log.ts'
+import { commandReachMs, reachLedger } from '../common/party/reach-ledger.ts'
+import type { OwnSequence } from '../common/party/sequence.ts'
+import { abandon, shutDown } from '../common/runtime/shut-down.ts'
+import type { Database } from '../common/storage/database.ts'
+import { openLevelDatabase } from '../common/storage/level-database.ts'
+import type { LooseToken } from '../ledger/form.ts'
+import type { Redemption, Starts } from './accounts/account-store.ts'
+import type { AccountId } from './accounts/accounts.ts'
+import { type AccountWithBalance, Books, type CashBooked } from './accounts/books.ts'
+import { bookCash } from './accounts/cash.ts'
+import { openAccount } from './accounts/opening.ts'
+import type { PublicationSummary } from './accounts/statements.ts'
+import { payTransfers, type Transferred, transfersOf, type WhichTransfers } from './accounts/transfers.ts'
+import type { Refusals } from './api/refusals.ts'
+import type { OpeningRequest } from './channels/channel-rules.ts'
+import { Channels } from './channels/channels.ts'
+import { isFormerKey, type ReputationEvidence, Reputations } from './channels/reputation.ts'
+import type { Reputation } from './channels/reputation-store.ts'
+import { Context } from './context.ts'
+import { noAccountError } from './errors.ts'
+import type { BankHome } from './home.ts'
+import { type RedeemedStretch, redeemEnded } from './recovery/ended-auditors.ts'
+import { beginStart, recoverIssued } from './recovery/recovery.ts'
+import { Expiry } from './tokens/expiry.ts'
+import { Issuing, tokensOf } from './tokens/issuer.ts'
+import type { SequenceKind } from './tokens/own-record-store.ts'
+import { type DecisionBooks, OwnRecords } from './tokens/own-records.ts'
+import { type IssuePolicy, openPolicy } from './tokens/policy.ts'
+import { Publishing } from './tokens/publishing.ts'
+import { type GivenUp, type Redeemed, type Redeemer, Redemptions } from './tokens/redemption.ts'
+import { type Returned, Returns } from './tokens/returns.ts'
+import { orderBytes } from './tokens/rules.ts'
+import type { Issued, PaidOrder } from './tokens/store.ts'
+import { type TokenKnown, tokenStates } from './tokens/token-state.ts'
+
+/** What an auditor gets in addition to results. */
+interface SinceStart {
+  /** Balance of its account, in minor units. */
+  readonly balance: bigint
+  /** When the bank started, in milliseconds since 1970. Since then it was not restored from a copy. */
+  readonly startedAt: number
+}
+
+export interface BankOptions {
+  readonly home: BankHome
+  /** Asked before tokens are issued. By default everybody with an account and the money gets some. */
+  readonly policy?: IssuePolicy
+  /** Continue from the ledger although the store is an old copy. */
+  readonly recover?: boolean
+  /** False fills no orders and opens no channels, while the operator books what an old copy lacks. */
+  readonly spending?: boolean
+  /**
+   * It runs for one command. It then throws `unreachable` rather than wait for the validators for ever. Its start charges
+   * no doubted channel and fills no open order, since the operator may be in the middle of undoing a theft.
+   */
+  readonly isForCommand?: boolean
+  readonly log?: PartyLog
+  /** Makes a start fail that waits for the validators. */
+  readonly signal?: AbortSignal
+  /** Used instead of the home's store. */
+  readonly database?: Database
+}
+
+/** Tokens as handed out, with the proof that their publication is final. */
+export interface HandedOut {
+  readonly publication: number
+  readonly tokens: readonly LooseToken[]
+  readonly proof: VerdictProof
+  /** The publication as signed, which has the hashes of the tokens. */
+  readonly record: Uint8Array
+}
+
+/** A request for tokens. Without a name, the order gets a new one. */
+export interface IssueRequest {
+  readonly holder: Uint8Array
+  readonly count: number
+  /** 16 bytes in hex. */
+  readonly order?: string
+}
+
+export class Bank extends Books {
+  readonly home: BankHome
+  readonly client: LedgerClient
+  readonly book: MemberBook
+  readonly refusals: Refusals
+  readonly #context: Context
+  readonly #records: OwnRecords
+  readonly #issuing: Issuing
+  readonly #publishing: Publishing
+  readonly #returns: Returns
+  readonly #redemptions: Redemptions
+  readonly #expiry: Expiry
+  readonly #channels: Channels
+  readonly #reputations: Reputations
+  readonly #value: bigint
+  readonly #follower: MemberFollower
+  readonly #startedAt = Date.now()
+
+  private constructor(
+    context: Context,
+    { client, book, follower }: { client: LedgerClient; book: MemberBook; follower: MemberFollower },
+    sequences: Readonly<Record<SequenceKind, OwnSequence>>,
+    { policy, isForCommand = false }: BankOptions,
+  ) {
+    super(context)
+    this.home = context.home
+    this.client = client
+    this.book = book
+    this.refusals = context.refusals
+    this.#follower = follower
+    this.#context = context
+    this.#value = context.home.members.named('bank', context.home.name).tokenValue
+    const books: DecisionBooks = {
+      decided: async (kind, number, kept, operations) => {
+        if (kind === 'return') {
+          const { record, bytes } = context.records.record('return', number)!
+          context.shares.countAnswer(toHex(record.user), bytes.length, kept.answer)
+          await this.#returns.refund(record, kept, operations)
+          return this.#refunded([record.user])
+        }
+        await context.write(operations)
+        // not before: a thief of the key may have taken this number, and operators go by the log (`formerKeys`)
+        context.log({ kind: 'published', publication: number })
+        await this.#expiry.alarm.set()
+      },
+      voided: async (kind, numbers, refusal, operations) => {
+        if (kind === 'return') return this.#returns.forget(numbers, operations)
+        const shares = numbers.flatMap(number => context.tokens.publication(number)!.shares)
+        await this.#publishing.release(numbers[0]!, mark =>
+          this.#issuing.refund(numbers, refusal, [...operations, mark]),
+        )
+        this.#refunded(shares.map(({ holder }) => holder))
+      },
+    }
+    this.#records = new OwnRecords(context, client, books, sequences)
+    this.#issuing = new Issuing(context, this.#records, policy ?? openPolicy, this.#value)
+    this.#publishing = new Publishing(context, this.#records)
+    this.#returns = new Returns(context, this.#records)
+    this.#redemptions = new Redemptions(context)
+    this.#expiry = new Expiry(context)
+    this.#channels = new Channels(context, client, isForCommand || !context.allowsSpending)
+    this.#reputations = new Reputations(context)
+  }
+
+  /**
+   * Opens store and ledger, compares the bank's sequences with the ledger, and continues with what was stored and
+   * undecided. Throws `store_behind` for an old copy of a store, and whatever opening store and client throws.
+   */
+  static async open(options: BankOptions): Promise<Bank> {
+    const { home, log = () => {}, recover = false } = options
+    const database =
+      options.database ?? (await openLevelDatabase(home.store, { genesisHash: bytesOfHex(home.network) }))
+    const context = new Context(home, database, log, options.spending)
+    const book = await MemberBook.open(home.members, database)
+    let client: LedgerClient | undefined
+    let follower: MemberFollower | undefined
+    let bank: Bank | undefined
+    try {
+      client = await connectMember(home, log, options.signal)
+      if (options.isForCommand) await reachLedger(client, commandReachMs)
+      follower = await MemberFollower.open(client, book, context, recover ? blocksAfterLoss : 0)
+      const sequences = await context.records.sequences()
+      bank = new Bank(context, { client, book, follower }, sequences, options)
+      await bank.#start(options)
+      return bank
+    } catch (error) {
+      return abandon(error, ...(bank ? [bank] : [follower, client, context]))
+    }
+  }
+
+  async #start({ recover = false, isForCommand }: BankOptions): Promise<void> {
+    const context = this.#context
+    await context.write([context.accounts.putStart(this.#startedAt, recover)])
+    await beginStart(context, recover)
+    const heads = await this.#records.resume(recover)
+    if (recover) await recoverIssued(context, this.client, this.#returns, heads)
+    this.#publishing.resume(heads.publication.number)
+    void this.#records.submitOpen('return')
+    await this.#publishing.voidDead()
+    if (!isForCommand) await this.#issuing.resume()
+    await this.#channels.resume(recover)
+    if (recover) await context.write([context.tokens.putRecovering(false)])
+    await this.expireDue(Date.now())
+    await this.#expiry.alarm.set()
+  }
+
+  /** Rejects if the bank cannot continue because a write failed. */
+  get failed(): Promise<never> {
+    return this.#context.failed
+  }
+
+  /**
+   * Opens an account for the party of a checked certificate. Repeating it changes nothing. Throws like `openAccount`.
+   */
+  async openAccount(certificate: Certificate): Promise<AccountWithBalance> {
+    const key = this.accountOf(certificate)
+    await this.#bringIn(key, () => openAccount(this.#context, certificate))
+    return this.account(key)
+  }
+
+  /**
+   * Does the work, and then pays what was waiting for it: tokens and channels of a lost store may need the new
+   * account or money.
+   */
+  #bringIn<T>(key: AccountId, work: () => Promise<T>): Promise<T> {
+    return this.#context.books.run(async () => {
+      const result = await work()
+      // do this in the same turn, before the money can be spent on anything else
+      await this.#channels.settleLost([key])
+      return result
+    })
+  }
+
+  /** A refund may be what tokens or channels of a lost store wait for. The sequence that brought it need not wait. */
+  #refunded(holders: readonly Uint8Array[]): void {
+    const { books } = this.#context
+    books
+      .run(() => this.#channels.settleLost(holders.map(toHex)))
+      .catch(error => books.isClosed || this.#context.stopOn(error))
+  }
+
+  /** Returns the key of the account for a party's certificate, whether the account is open or not. Throws `conflict`. */
+  accountOf(certificate: Certificate): AccountId {
+    return this.#context.accounts.accountOf(certificate)
+  }
+
+  /** Throws `wrong_role` or `certificate_dead` for an operator's new order whose tokens nobody could spend or return. */
+  checkHolder(key: AccountId, order = ''): void {
+    if (order && this.#context.tokens.order(key, order)) return
+    const role = this.#context.accounts.account(key)?.role
+    if (role && role !== 'user')
+      throw new MupibError('wrong_role', `only users can spend or return tokens, and this account has the role ${role}`)
+    if (isFormerKey(this.#context, key))
+      throw new MupibError('certificate_dead', 'this key was revoked or replaced, so its tokens would be lost', {
+        hint: 'name the new certificate',
+      })
+  }
+
+  /** Books money that came in, and pays what has waited for it. Throws like `bookCash`. */
+  override async deposit(key: AccountId, amount: Amount, reference: string): Promise<CashBooked> {
+    const bookedBefore = await this.#bringIn(key, () =>
+      bookCash(this.#context, { kind: 'deposit', key, amount, reference }),
+    )
+    return { ...this.account(key), bookedBefore }
+  }
+
+  /**
+   * Issues tokens without publishing them. Resolves with the publication's number once they are stored. Throws like
+   * `Issuing.issue`.
+   */
+  async issue(request: IssueRequest): Promise<{ publication: number; count: number; order: string }> {
+    const order = { ...request, order: request.order ?? randomBytes(orderBytes).toString('hex') }
+    return { publication: await this.#issuing.issue(order), count: order.count, order: order.order }
+  }
+
+  /**
+   * Issues and publishes tokens. Resolves once the publication is final. Repeating the order returns the same tokens.
+   * They are read within `inTurn`, because repeats that pile up while the ledger stands still are all woken at once.
+   */
+  async issueFinal(
+    request: IssueRequest,
+    inTurn: InTurn = read => read(),
+  ): Promise<HandedOut & { readonly order: string }> {
+    const { publication, order } = await this.issue(request)
+    // the order says best what became of it, also if only another caller was told of the ledger's refusal
+    await this.#publishing.publish(publication).finally(() => this.#issuing.checkRefused(request.holder, order))
+    return { order, ...(await inTurn(async () => this.handOut(publication, { holder: request.holder, order }))) }
+  }
+
+  /**
+   * Returns a holder's orders that were not refused and whose tokens have not expired, for a wallet that has lost
+   * them.
+   */
+  async ordersOf(holder: Uint8Array, inTurn: InTurn = read => read()): Promise<PaidOrder[]> {
+    const { tokens, books } = this.#context
+    // the lost wallet's last order may still be on its way to the disk
+    await books.settled()
+    const now = Date.now()
+    const isAlive = ({ publication }: PaidOrder): boolean => (tokens.tokenUse(publication)?.expiry ?? now) >= now
+    return inTurn(async () =>
+      (await tokens.ordersOf(toHex(holder))).filter(order => order.refusal === undefined && isAlive(order)),
+    )
+  }
+
+  /** Fills open orders and submits all open publications. Resolves with their numbers once they are final. */
+  async publish(): Promise<number[]> {
+    await this.#issuing.resume()
+    return this.#publishing.publishAll()
+  }
+
+  /**
+   * Returns the tokens of a final publication: all, or those of a holder or an order. Throws `not_found`,
+   * `undecided`.
+   */
+  handOut(number: number, of: { readonly holder?: Uint8Array | undefined; readonly order?: string } = {}): HandedOut {
+    const issued = this.#published(number)
+    return { publication: number, tokens: tokensOf(issued, of), proof: this.proof(number), record: issued.record.bytes }
+  }
+
+  #published(number: number): Issued {
+    const issued = this.#context.tokens.publication(number)
+    if (!issued) throw new MupibError('not_found', `this bank made no publication ${number}`)
+    return issued
+  }
+
+  /** Returns the proof that a publication is final. Throws `not_found`, `undecided`. */
+  proof(number: number): VerdictProof {
+    this.#published(number)
+    const kept = this.#context.records.answer('publication', number)
+    if (!kept)
+      throw new MupibError('undecided', `publication ${number} is not final yet`, { hint: 'mupib bank publish' })
+    return createProof(kept.answer, this.home.network)
+  }
+
+  /** Returns a serial as people write it, with this bank's name for its own tokens. */
+  serialText({ bank, publication, index }: Pick<TokenVerdict, 'bank' | 'publication' | 'index'>): string {
+    return serialText(this.home.members, bank, publication, index)
+  }
+
+  /** Takes tokens back. Resolves with the certified verdict on each. Throws like `Returns.takeBack`. */
+  takeBack(given: GivenBack, hungUp?: AbortSignal): Promise<Returned> {
+    return this.#returns.takeBack(given, hungUp)
+  }
+
+  /** Pays an auditor for consumed tokens, given the ledger's answers. Throws like `Redemptions.redeem`. */
+  async redeem(
+    answers: readonly Uint8Array[],
+    by: Redeemer,
+    givenUp?: GivenUp,
+  ): Promise<{ results: Redeemed[] } & SinceStart> {
+    const redeemed = await this.#redemptions.redeem(answers, by, givenUp)
+    if (givenUp) this.#refunded(redeemed.results.map(({ user }) => bytesOfHex(user)))
+    return { ...redeemed, startedAt: this.#startedAt }
+  }
+
+  /** Does the same from the ledger, for an auditor that has ended. See `redeemEnded`. */
+  redeemEnded(auditor: string, after: number): Promise<RedeemedStretch> {
+    return redeemEnded(this.#context, this.client, this.#redemptions, { auditor, after })
+  }
+
+  /** When the bank started, in milliseconds since 1970. Its store may be an old copy of one that it had before. */
+  get startedAt(): number {
+    return this.#startedAt
+  }
+
+  /** Pays vendors from auditors' accounts. Throws like `payTransfers`. */
+  async transfer(
+    transfers: readonly SignedStatement<Transfer>[],
+    by: Certificate,
+    recallUpTo?: number,
+  ): Promise<{ results: Transferred[] } & SinceStart> {
+    return { ...(await payTransfers(this.#context, transfers, by, recallUpTo)), startedAt: this.#startedAt }
+  }
+
+  /** Sums up the starts after a time, in milliseconds since 1970. */
+  startsAfter(time: number): Promise<Starts> {
+    return this.#context.accounts.startsAfter(time)
+  }
+
+  /** Returns transfers that were carried out for an auditor. See `transfersOf`. */
+  async transfersOf(
+    auditor: Certificate,
+    which: WhichTransfers,
+    inTurn: InTurn = read => read(),
+  ): Promise<SignedStatement<Transfer>[]> {
+    // the auditor takes what is missing here for unpaid
+    await this.#context.books.settled()
+    return inTurn(() => transfersOf(this.#context, auditor, which))
+  }
+
+  /** Takes escrow and opens a channel. Throws like `Channels.open`. */
+  openChannel(request: OpeningRequest): Promise<ChannelShown> {
+    return this.#channels.open(request)
+  }
+
+  /** Returns the channels of this bank's customers, with their news. */
+  get channels(): ChannelBook {
+    return this.#channels.book
+  }
+
+  /** Throws `no_account`. */
+  async reputation(key: AccountId): Promise<Reputation> {
+    if (!this.#context.accounts.account(key)) throw noAccountError(key)
+    return this.#context.reputations.of(key)
+  }
+
+  /** Throws like `Reputations.report`. */
+  reportMisconduct(evidence: ReputationEvidence, reporter: Uint8Array): Promise<Reputation> {
+    return this.#reputations.report(evidence, reporter)
+  }
+
+  /** Returns what the bank knows about a holder's tokens. Throws like `tokenStates`. */
+  tokenStates(holder: Uint8Array, serials: readonly string[]): Promise<Record<string, TokenKnown>> {
+    return tokenStates(this.#context, this.#returns, holder, serials)
+  }
+
+  /**
+   * Books what has expired unspent, as the bank's timer does. Returns the publications that had some. Time in
+   * milliseconds.
+   */
+  expireDue(now: number): Promise<number[]> {
+    return this.#expiry.expireDue(now)
+  }
+
+  /** Returns what was paid for a token block, if anything. */
+  redemption(record: Digest): Redemption | undefined {
+    return this.#context.accounts.redemption(record)
+  }
+
+  publications(before = Number.MAX_SAFE_INTEGER): Promise<PublicationSummary[]> {
+    return this.#publishing.list(before)
+  }
+
+  status(): Record<string, unknown> {
+    return {
+      name: this.home.name,
+      pid: process.pid,
+      state: this.#context.allowsSpending ? 'running' : 'no-spending',
+      tokenValue: this.#value,
+      entries: this.#context.accounts.lastEntry(),
+      ...this.#publishing.counts(),
+      returns: this.#records.sequence('return').decided.number,
+      peers: this.client.connections(),
+    }
+  }
+
+  async close(): Promise<void> {
+    this.#expiry.alarm.stop()
+    await shutDown(
+      () => Promise.all([this.#channels.stop(), this.#follower.close()]),
+      () => this.book.close(),
+      () => this.client.close(),
+      () => this.#context.close(),
+    )
+  }
+}

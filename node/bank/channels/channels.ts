@@ -1,0 +1,398 @@
+// Channels at the bank: holds a client's escrow, and pays out what the ledger certifies, whoever submitted it. See
+// channel-rules.ts and ../channel/escrow/rules.ts for the rules.
+
+import { bytesEqual, toHex } from '../../../proto/bytes.ts'
+import type { ChannelClaim } from '../../../proto/channel/claims.ts'
+import { channelDigest, channelEscrow, encodeTerms, signChannel, verifyChannel } from '../../../proto/channel/terms.ts'
+import type { Digest } from '../../../proto/crypto/hash.ts'
+import { MupibError } from '../../../proto/errors.ts'
+import { createAmount, zeroAmount } from '../../../proto/money.ts'
+import {
+  ChannelBook,
+  type ChannelChange,
+  type ChannelOwner,
+  type ChannelShown,
+  type OpeningRefused,
+  refusedError,
+} from '../../common/channel/escrow/book.ts'
+import {
+  type ChannelFile,
+  isPaidOut,
+  openingRefused,
+  type Payout,
+  payoutOf,
+  type SignedOpening,
+  signedFile,
+} from '../../common/channel/escrow/rules.ts'
+import type { LedgerClient } from '../../common/ledger-client/types.ts'
+import { oldCopyHint } from '../../common/party/sequence.ts'
+import { TurnOfEach } from '../../common/runtime/mutex.ts'
+import { Alarm } from '../../common/runtime/timers.ts'
+import type { WriteOp } from '../../common/storage/database.ts'
+import { type AccountId, escrowEvent, moveEvent, type Posted, settleEvent } from '../accounts/accounts.ts'
+import type { BooksDraft } from '../accounts/books-draft.ts'
+import type { Context } from '../context.ts'
+import { fundsError, noAccountError } from '../errors.ts'
+import { clientKeyOf, isDoubted, isOwed } from '../recovery/doubted-channels.ts'
+import { collectDebt } from '../recovery/lost-tokens.ts'
+import { askAgainAt, checkOpening, neededFor, type OpeningRequest, signedForMs } from './channel-rules.ts'
+import { isFormerKey } from './reputation.ts'
+import { checkReputation } from './reputation-store.ts'
+import { UnsettledChannels } from './unsettled-channels.ts'
+
+const settle: ChannelClaim = { form: 'settle' }
+
+/** Due channels about which the ledger is asked at once. Each takes turns of the books, for which claims wait too. */
+const askedAtOnce = 16
+
+export class Channels implements ChannelOwner {
+  readonly book: ChannelBook
+  readonly #context: Context
+  readonly #client: LedgerClient
+  readonly #holdsDoubted: boolean
+  /** Channels about which the ledger is being asked, or is about to be. */
+  readonly #asking = new Set<Digest>()
+  readonly #asks = new TurnOfEach<'due'>(askedAtOnce)
+  /** An opening counts against its client's share only once it is submitted, so few may be past the check at once. */
+  readonly #openings = new TurnOfEach<AccountId>(32)
+  readonly #unsettled = new UnsettledChannels()
+  readonly #alarm = new Alarm({
+    next: () => this.#nextDue(),
+    ring: () => this.#askDue(),
+    onFailure: error => this.#context.stopOn(error),
+  })
+  #isStopped = false
+
+  /** With `holdsDoubted`, nobody is charged for a channel that may be a thief's. */
+  constructor(context: Context, client: LedgerClient, holdsDoubted: boolean) {
+    this.#holdsDoubted = holdsDoubted
+    this.#context = context
+    this.#client = client
+    this.book = new ChannelBook(context, client, this)
+  }
+
+  /**
+   * Catches up with the ledger, submits openings that it has not decided, and asks about channels that are due. With
+   * `recover`, takes over the channels of a lost store, also those that open only later. Throws `store_behind`.
+   */
+  async resume(recover: boolean): Promise<void> {
+    const { channels } = this.#context
+    if (recover) await this.#context.write([channels.putRecovered(Date.now())])
+    await this.book.resume(await this.#client.height())
+    await this.#context.books.run(() => this.#settleAllLost())
+    for await (const { channel } of channels.due()) {
+      const file = channels.file(channel)!
+      this.#note(file)
+      // what was refused before this start may be taken now, as under a renewed certificate
+      if ((file.status?.windowEnd ?? 0) < Date.now()) void this.#ask(channel)
+    }
+    await this.#alarm.set()
+  }
+
+  /**
+   * Puts the client's money into escrow, signs, and has the channel opened. Resolves once the ledger has opened it.
+   * Repeating the request returns the same answer. Throws `bad_input`, `channel_terms`, `bad_signature`, `too_late`,
+   * `no_account`, `wrong_role`, `blocked` (reputation), `insufficient_funds`, `rate_limited`, `too_many`, and the ledger's refusal.
+   */
+  open(request: OpeningRequest): Promise<ChannelShown> {
+    return this.#openings.run(toHex(request.terms.client), () => this.#openInTurn(request))
+  }
+
+  async #openInTurn(request: OpeningRequest): Promise<ChannelShown> {
+    const channel = channelDigest(request.terms)
+    const isNew = !this.#context.channels.file(channel)
+    const file = await this.#context.books.run(() => this.#escrow(channel, request))
+    if (file.refusal !== undefined)
+      throw new MupibError(file.refusal, `channel ${channel} never opened: ${file.refusal}`, {
+        hint: 'the money went back: agree on another channel',
+      })
+    const client = toHex(file.terms.client)
+    // whatever comes of it, the bank may have to submit a record in its own name: the opening again, or a settlement
+    const countOwn = (): void => {
+      if (isNew) this.#context.shares.count(client, encodeTerms(file.terms).length)
+    }
+    if (!file.status) await this.#open(file, client).finally(countOwn)
+    return this.book.show(channel)
+  }
+
+  async #escrow(channel: Digest, request: OpeningRequest): Promise<ChannelFile> {
+    const { channels, home } = this.#context
+    const known = channels.file(channel)
+    // a repeat gets its old answer, however late it comes, even after the bank's certificate was renewed
+    if (known) return known
+    const { terms } = request
+    const now = Date.now()
+    // any valid certificate of the bank will do; the ledger checks the bank's signature against its key
+    const own = home.members.validOf(home.members.named('bank', home.name), now)
+    const usable = own.filter(({ publicKey }) => bytesEqual(publicKey, home.key.publicKey))
+    const certificates = usable.map(({ fingerprint }) => fingerprint)
+    checkOpening(request, { network: home.network, certificates }, now)
+    await this.#checkParty(terms.client, 'client')
+    await this.#checkParty(terms.vendor, 'vendor')
+    await this.#context.checkSpendable(toHex(terms.client), channelEscrow(terms))
+    this.#context.shares.check(toHex(terms.client))
+    this.#unsettled.checkRoom(terms.client)
+    const signatures = { ...request.signatures, bank: signChannel(channel, 'bank', home.key) }
+    const file = signedFile(channel, terms, signatures, terms.openBy)
+    const draft = this.#context.draft()
+    const escrow = channelEscrow(terms)
+    const posted = postEscrow(draft, channel, toHex(terms.client), escrow)
+    if (!('entry' in posted)) throw fundsError(posted.balance, escrow)
+    draft.add(...channels.putFile(file, undefined))
+    // BE1: the signature is in the file, and nobody sees it before this is on disk
+    await this.#context.write(draft.operations)
+    this.#unsettled.note(file)
+    this.#context.log({ kind: 'channel_signed', channel, escrow })
+    await this.#alarm.set()
+    return file
+  }
+
+  async #checkParty(key: Uint8Array, party: 'client' | 'vendor'): Promise<void> {
+    const { accounts, reputations } = this.#context
+    const account = accounts.account(toHex(key))
+    if (!account) throw noAccountError(toHex(key))
+    const role = party === 'client' ? 'user' : 'vendor'
+    if (account.role !== role)
+      throw new MupibError('wrong_role', `the ${party} of a channel is a ${role}, not a ${account.role}`, {
+        field: party,
+      })
+    // nothing that such a key signs can cost reputation
+    if (isFormerKey(this.#context, account.key))
+      throw new MupibError('blocked', `this key of the ${party} was revoked or replaced`, { field: party })
+    await checkReputation(reputations, account.key, party)
+  }
+
+  /**
+   * Takes over an opening with this bank's signature that its books do not know. Only a lost store, or a thief of the
+   * key, can have signed it.
+   */
+  takeUp(channel: Digest, { terms, signatures }: SignedOpening): ChannelFile | undefined {
+    const { home, channels, tokens } = this.#context
+    const { members, name } = home
+    if (members.bankOf(terms.bank)?.name !== name) return undefined
+    // it may have had another key then
+    if (!verifyChannel(channel, 'bank', members.certificate(terms.bank)!.publicKey, signatures.bank)) return undefined
+    const file = signedFile(channel, terms, signatures, terms.openBy)
+    // A store that was lost before the last recovery cannot have allowed for a later opening. It has hardly signed for
+    // a key that is barred by now either, whose owner would be charged before anybody knows of a theft.
+    const mayBeLost =
+      terms.openBy <= channels.recoveredAt() + signedForMs && clientKeyOf(this.#context, file) !== 'barred'
+    if (mayBeLost || tokens.isRecovering()) return file
+    throw new MupibError(
+      'store_behind',
+      `this bank signed channel ${channel}, which this store does not know: it is an old copy, or the key is stolen`,
+      {
+        hint: oldCopyHint,
+      },
+    )
+  }
+
+  /** Has the ledger open a channel. If it refuses, updates the books and throws the refusal. */
+  async #open(file: ChannelFile, caller?: string): Promise<void> {
+    const refused = await this.book.open(file, caller)
+    if (!refused) return
+    await this.#refused(file.channel, refused)
+    throw refusedError(file.channel, refused.refusal)
+  }
+
+  /** Has the ledger settle a channel whose time is over. If it refuses, updates the books and throws the refusal. */
+  async #settle(channel: Digest): Promise<void> {
+    const { verdict, time } = await this.book.submit({ channel, content: settle })
+    if (verdict.refusal === undefined) return
+    await this.#refused(channel, { refusal: verdict.refusal, time })
+    throw refusedError(channel, verdict.refusal)
+  }
+
+  /** Acts on a refusal: returns the channel's money, or asks again later. */
+  #refused(channel: Digest, { refusal, time }: OpeningRefused): Promise<void> {
+    return this.#context.books.run(async () => {
+      const before = this.#context.channels.file(channel)!
+      const step = openingRefused(before, refusal)
+      if (step) this.#context.log({ kind: 'channel_void', channel, refusal })
+      else if (before.due === undefined) return
+      const change = step ?? { file: { ...before, due: askAgainAt(before, time, Date.now()) }, payout: undefined }
+      await this.write([{ ...change, before }], this.#context.channels.putFile(change.file, before))
+    })
+  }
+
+  /** Books the settlement of channels, each once (BE2). */
+  async write(changes: readonly ChannelChange[], operations: readonly WriteOp[]): Promise<void> {
+    const draft = this.#context.draft()
+    // a batch of the ledger may bring more than a call can have arguments
+    for (const operation of operations) draft.add(operation)
+    for (const { before, file, payout } of changes) {
+      if (!before) this.#takeLost(draft, file)
+      else if (this.#context.channels.isUnbacked(file.channel)) this.#back(draft, file)
+      else if (payout) this.#pay(draft, file, payout)
+      if (file.status?.contestedAt !== undefined) this.#contested(draft, file)
+    }
+    await this.#context.write(draft.operations)
+    for (const { file } of changes) this.#note(file)
+    const debtors = this.#context.channels.isRecovered() ? changes.flatMap(change => this.#debtorsPaidBy(change)) : []
+    await this.settleLost(debtors)
+    if (changes.length > 0) await this.#alarm.set()
+  }
+
+  /** Returns who has got money from a change, and may owe it. The others may be named in any number of a thief's channels. */
+  #debtorsPaidBy({ file, payout }: ChannelChange): AccountId[] {
+    const { accounts, tokens } = this.#context
+    if (!payout || !accounts.entryOf('settle', '', file.channel)) return []
+    return tokens.debt(accounts.heirOf(payout.vendor)) > 0n ? [payout.client, payout.vendor] : [payout.client]
+  }
+
+  /** A thief's channels may stay open for ever, and must not take the room of others. */
+  #note(file: ChannelFile): void {
+    if (!isDoubted(this.#context, file) || !this.#context.channels.isUnbacked(file.channel) || isPaidOut(file))
+      this.#unsettled.note(file)
+  }
+
+  /** Books a channel that a lost store had signed. */
+  #takeLost(draft: BooksDraft, file: ChannelFile): void {
+    const { channel, terms } = file
+    draft.add(...this.#context.channels.putUnbacked(file, true))
+    const isBacked = this.#back(draft, file)
+    this.#context.log({ kind: 'channel_recovered', channel, escrow: channelEscrow(terms), isBacked })
+  }
+
+  /**
+   * Takes the money of a lost store's channel, and pays out what is due. Returns false unless both parties have accounts
+   * and the client owes it and has enough.
+   */
+  #back(draft: BooksDraft, file: ChannelFile): boolean {
+    const { channel, terms } = file
+    const [payout, amount] = [payoutOf(file), neededFor(file)]
+    if (amount > 0n) {
+      const { accounts } = this.#context
+      // the money may be a thief's deposit, which the operator is about to take back
+      if (isDoubted(this.#context, file) && this.#holdsDoubted) return false
+      if (!isOwed(this.#context, file) || !accounts.account(accounts.payeeOf(toHex(terms.vendor)))) return false
+      // the client's money has moved if it has a new key
+      const client = accounts.heirOf(toHex(terms.client))
+      this.#gather(draft, channel, client, amount)
+      if (!('entry' in postEscrow(draft, channel, client, amount))) return false
+      if (payout) this.#pay(draft, file, { ...payout, returned: zeroAmount })
+    }
+    draft.add(...this.#context.channels.putUnbacked(file, false))
+    return true
+  }
+
+  /** Moves what a client's newest key lacks for a channel from its former keys, if they have that much. */
+  #gather(draft: BooksDraft, channel: Digest, client: AccountId, amount: bigint): void {
+    const former = this.#context.accounts.keysOf(client).slice(1)
+    const lacking = amount - draft.balanceOf(client)
+    const parts = draft.partsFrom(former, lacking)
+    if (parts.reduce((sum, [, part]) => sum + part, 0n) < lacking) return
+    for (const [key, part] of parts)
+      draft.mustPost(moveEvent({ reference: `for channel ${channel}`, time: Date.now(), amount: part }, key, client))
+  }
+
+  /**
+   * Takes what a lost store's channels and tokens wait for from the owners of these keys, as far as they now have the
+   * money, and pays out what is due. Call it only in a turn of `books`.
+   */
+  async settleLost(keys: readonly AccountId[]): Promise<void> {
+    if (!this.#context.channels.isRecovered()) return
+    const debtors = new Set(keys.map(key => this.#context.accounts.heirOf(key)))
+    await this.#context.write(this.#settleLost(debtors, await this.#context.unbackedOf([...debtors])).operations)
+  }
+
+  /** Does the same for everybody. */
+  async #settleAllLost(): Promise<void> {
+    const { channels, tokens } = this.#context
+    const files = (await channels.unbacked()).map(channel => channels.file(channel)!)
+    const { operations } = this.#settleLost((await tokens.debts()).keys(), files)
+    // earlier versions did not list them by party
+    await this.#context.write([...files.flatMap(file => channels.putUnbacked(file, true)), ...operations])
+  }
+
+  #settleLost(debtors: Iterable<AccountId>, files: readonly ChannelFile[]): BooksDraft {
+    const draft = this.#context.draft()
+    for (const debtor of debtors) collectDebt(this.#context, draft, debtor)
+    for (const file of files) this.#back(draft, file)
+    return draft
+  }
+
+  #pay(draft: BooksDraft, { channel, status }: ChannelFile, payout: Payout): void {
+    const { accounts } = this.#context
+    // a client's debts have moved to its newest key
+    const parties = { client: accounts.heirOf(payout.client), vendor: accounts.payeeOf(payout.vendor) }
+    draft.mustPost(settleEvent({ reference: channel, time: Date.now() }, { ...payout, ...parties }))
+    const { paid, returned } = payout
+    this.#context.log({ kind: 'channel_paid_out', channel, by: status?.by ?? 'refusal', paid, returned })
+  }
+
+  #contested(draft: BooksDraft, { channel, terms }: ChannelFile): void {
+    // a recovery does not know yet whose keys were replaced, and would blame them for their thieves
+    if (this.#context.tokens.isRecovering() || isFormerKey(this.#context, toHex(terms.client))) return
+    const finding = { kind: 'contested_close', channel, time: Date.now() } as const
+    draft.add(this.#context.reputations.put(toHex(terms.client), finding))
+    this.#context.log({ kind: 'misconduct', account: toHex(terms.client), what: finding.kind, channel })
+  }
+
+  /** Returns when to ask the ledger about the next channel. */
+  async #nextDue(): Promise<number | undefined> {
+    // each answer sets the alarm again
+    if (this.#asking.size >= askedAtOnce) return undefined
+    for await (const { due, channel } of this.#context.channels.due(askedAtOnce))
+      if (!this.#asking.has(channel)) return due + 1
+    return undefined
+  }
+
+  async #askDue(): Promise<void> {
+    const now = Date.now()
+    for await (const { due, channel } of this.#context.channels.due()) {
+      if (due >= now) break
+      if (!this.#asking.has(channel)) void this.#ask(channel)
+    }
+  }
+
+  /** Asks the ledger about a channel: settles it because its time is over, or proves that it never opened. */
+  async #ask(channel: Digest): Promise<void> {
+    this.#asking.add(channel)
+    await this.#asks.run('due', () => this.#askInTurn(channel))
+  }
+
+  async #askInTurn(channel: Digest): Promise<void> {
+    if (this.#isStopped) return
+    let file: ChannelFile | undefined
+    try {
+      file = this.#context.channels.file(channel)!
+      // it may have been paid out or opened since the list of those that are due was read
+      if (isPaidOut(file)) await this.#putOff(file)
+      else if (Math.min(file.due ?? 0, file.status?.windowEnd ?? 0) < Date.now())
+        await (file.status ? this.#settle(channel) : this.#open(file))
+    } catch (error) {
+      const code = error instanceof MupibError ? error.code : 'bug'
+      if (this.#isStopped) return
+      this.#context.log({ kind: 'channel_unsettled', channel, code })
+      if (file) await this.#putOff(file).catch(() => {})
+    } finally {
+      this.#asking.delete(channel)
+      if (!this.#isStopped) await this.#alarm.set().catch(error => this.#isStopped || this.#context.stopOn(error))
+    }
+  }
+
+  /** Validators can turn a record away without a certified refusal. Its channel would then be due again at once. */
+  #putOff({ channel, due }: ChannelFile): Promise<void> {
+    return this.#context.books.run(async () => {
+      const before = this.#context.channels.file(channel)!
+      if (before.due !== due) return
+      // earlier versions could leave one that is paid out due for ever
+      const file = { ...before, due: isPaidOut(before) ? undefined : askAgainAt(before, 0, Date.now()) }
+      await this.#context.write(this.#context.channels.putFile(file, before))
+    })
+  }
+
+  /** Stops following the ledger. Resolves once nothing is being written any more. */
+  async stop(): Promise<void> {
+    this.#isStopped = true
+    this.#alarm.stop()
+    await this.book.stop()
+  }
+}
+
+/** Moves a client's money into escrow for a channel. Happens once, because the reference is the channel. */
+function postEscrow(draft: BooksDraft, channel: Digest, client: AccountId, amount: bigint): Posted {
+  const occasion = { reference: channel, time: Date.now(), amount: createAmount(amount) }
+  return draft.post(escrowEvent(occasion, client))
+}

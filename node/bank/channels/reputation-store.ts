@@ -1,0 +1,106 @@
+// Reputation, from 0 to 100, which a bank checks before it opens a channel. Everybody starts with 100. It falls only
+// on evidence that anybody can check, by the table below, once for each kind and channel, and never rises. Both
+// parties of a channel need more than 50.
+
+import { Reader, toHex } from '../../../proto/bytes.ts'
+import { parseCertificate } from '../../../proto/certificates.ts'
+import type { Digest } from '../../../proto/crypto/hash.ts'
+import { MupibError } from '../../../proto/errors.ts'
+import { putNumber } from '../../common/party/rows.ts'
+import { actorKey, actorPrefixes, actorRange, numberOfKey } from '../../common/party/store-keys.ts'
+import type { Database, WriteOp } from '../../common/storage/database.ts'
+import type { AccountStore } from '../accounts/account-store.ts'
+import type { AccountId } from '../accounts/accounts.ts'
+
+/** What a client can be proved to have done, with its number in the store and its cost. */
+export const misconducts = {
+  /** It closed at an earlier payment than the vendor proved, by negligence or on purpose. */
+  contested_close: { tag: 1, severity: 30 },
+  /** It signed two different payments with the same index. */
+  conflicting_payments: { tag: 2, severity: 50 },
+  /** It signed a payment with a bad lock, which would make earlier receipts useless. */
+  bad_lock: { tag: 3, severity: 50 },
+} as const
+export type Misconduct = keyof typeof misconducts
+
+const reputationMost = 100
+/** Both parties of a channel need more than this. */
+const reputationNeeded = 50
+
+export interface Finding {
+  readonly kind: Misconduct
+  readonly channel: Digest
+  readonly severity: number
+  /** When the bank learnt about it, in milliseconds since 1970. */
+  readonly time: number
+}
+
+export interface Reputation {
+  readonly key: AccountId
+  readonly reputation: number
+  readonly findings: readonly Finding[]
+}
+
+const kindOf = (tag: number): Misconduct =>
+  (Object.keys(misconducts) as Misconduct[]).find(kind => misconducts[kind].tag === tag)!
+
+/** Returns the reputation after these findings. */
+const reputationAfter = (findings: readonly Pick<Finding, 'severity'>[]): number =>
+  Math.max(0, reputationMost - findings.reduce((sum, { severity }) => sum + severity, 0))
+
+export class ReputationStore {
+  readonly #database: Database
+  readonly #accounts: AccountStore
+
+  constructor(database: Database, accounts: AccountStore) {
+    this.#database = database
+    this.#accounts = accounts
+  }
+
+  /** Stores a finding, once for each kind and channel. Repeating it only changes the time. */
+  put(key: AccountId, { kind, channel, time }: Omit<Finding, 'severity'>): WriteOp {
+    const row = actorKey(actorPrefixes.misconduct, key, misconducts[kind].tag, channel)
+    return putNumber(row, time)
+  }
+
+  has(key: AccountId, { kind, channel }: Pick<Finding, 'kind' | 'channel'>): boolean {
+    return this.#database.has(actorKey(actorPrefixes.misconduct, key, misconducts[kind].tag, channel))
+  }
+
+  /** Returns all keys of the person who has this one. */
+  #keysOf(key: AccountId): Set<AccountId> {
+    const account = this.#accounts.account(key)
+    const newest = account && this.#accounts.account(this.#accounts.accountNamed(account.role, account.name)!)
+    return new Set(newest ? [key, newest.key, ...parseCertificate(newest.certificate).replacedKeys] : [key])
+  }
+
+  /** Returns the reputation of the person who has a key. A new key does not raise it. */
+  async of(key: AccountId): Promise<Reputation> {
+    const findings: Finding[] = []
+    for (const own of this.#keysOf(key))
+      for await (const [row, value] of this.#database.iterate(actorRange(actorPrefixes.misconduct, own))) {
+        const kind = kindOf(numberOfKey(row.subarray(33, 41)))
+        const channel = toHex(row.subarray(41))
+        findings.push({ kind, channel, severity: misconducts[kind].severity, time: new Reader(value).u64() })
+      }
+    return { key, reputation: reputationAfter(findings), findings }
+  }
+}
+
+/** Throws `blocked` if a party's reputation is too low for a channel. */
+export async function checkReputation(
+  store: ReputationStore,
+  key: AccountId,
+  party: 'client' | 'vendor',
+): Promise<void> {
+  const { reputation } = await store.of(key)
+  if (reputation > reputationNeeded) return
+  throw new MupibError(
+    'blocked',
+    `the reputation of the ${party} is ${reputation}: a channel needs more than ${reputationNeeded}`,
+    {
+      field: party,
+      reputation,
+    },
+  )
+}

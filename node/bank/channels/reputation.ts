@@ -1,0 +1,93 @@
+// Checks evidence against the client of a channel and lowers its reputation, whoever brings the evidence, once for
+// each kind and channel.
+import { bytesEqual, toHex } from '../../../proto/bytes.ts'
+import { decodeMisconduct, verifyMisconduct } from '../../../proto/channel/misconduct.ts'
+import { type ChannelTerms, channelDigest } from '../../../proto/channel/terms.ts'
+import { type Digest, sha256Hex } from '../../../proto/crypto/hash.ts'
+import { MupibError } from '../../../proto/errors.ts'
+import type { AccountId } from '../accounts/accounts.ts'
+import type { Context } from '../context.ts'
+import { noAccountError } from '../errors.ts'
+import type { Misconduct, Reputation } from './reputation-store.ts'
+
+/** Evidence against the client of a channel. */
+export interface ReputationEvidence {
+  readonly kind: Misconduct
+  readonly terms: ChannelTerms
+  /** The ledger's answer to a contested close, or two signed payments (proto/channel/misconduct.ts). */
+  readonly material: Uint8Array
+}
+
+/** Returns whether an account's key was revoked or replaced. What it signs may be a thief's, so it costs no reputation. */
+export function isFormerKey({ accounts, home }: Context, key: AccountId): boolean {
+  const account = accounts.account(key)
+  if (!account) return false
+  return (
+    accounts.accountNamed(account.role, account.name) !== key || home.members.isRevoked(sha256Hex(account.certificate))
+  )
+}
+
+/** Handles evidence against the clients of channels. */
+export class Reputations {
+  readonly #context: Context
+  /** Channels whose vendor reported a good lock as bad. */
+  readonly #falselyReported = new Set<Digest>()
+
+  constructor(context: Context) {
+    this.#context = context
+  }
+
+  /**
+   * Lowers the client's reputation, once for each kind and channel, and returns the new one. `reporter` is the public
+   * key of whoever brings the evidence. Throws `no_account`, `wrong_network`, `bad_proof`, `malformed`, `wrong_role`,
+   * `not_found`.
+   */
+  async report(evidence: ReputationEvidence, reporter: Uint8Array): Promise<Reputation> {
+    const { kind, terms } = evidence
+    const key = toHex(terms.client)
+    const channel = channelDigest(terms)
+    const { accounts, reputations, home } = this.#context
+    const account = accounts.account(key)
+    if (!account) throw noAccountError(key)
+    if (account.role !== 'user') throw new MupibError('wrong_role', `${account.name} is no client`, { field: 'terms' })
+    if (isFormerKey(this.#context, key))
+      throw new MupibError('bad_proof', `this key of ${account.name} was revoked or replaced`)
+    if (terms.network !== home.network) throw new MupibError('wrong_network', 'a channel of another network')
+    if (reputations.has(key, { kind, channel })) return reputations.of(key)
+    if (!this.#proves(evidence, channel, reporter))
+      throw new MupibError('bad_proof', `this does not prove ${kind.replaceAll('_', ' ')}`)
+    await this.#context.books.run(async () => {
+      // a client could report itself on invented terms without end
+      if (reputations.has(key, { kind, channel }) || (await reputations.of(key)).reputation === 0) return
+      await this.#context.write([reputations.put(key, { kind, channel, time: Date.now() })])
+      this.#context.log({ kind: 'misconduct', account: key, what: kind, channel })
+    })
+    return reputations.of(key)
+  }
+
+  #proves({ kind, terms, material }: ReputationEvidence, channel: Digest, reporter: Uint8Array): boolean {
+    if (kind === 'contested_close') {
+      const { verdict } = this.#context.readAnswer(material)
+      return verdict.channel?.channel === channel && verdict.channel.contestedAt !== undefined
+    }
+    const misconduct = decodeMisconduct(material)
+    if (misconduct.kind !== kind) return false
+    if (kind === 'bad_lock') this.#checkLockReport(channel, terms, reporter)
+    const isProved = verifyMisconduct(terms, misconduct)
+    if (!isProved && kind === 'bad_lock') this.#falselyReported.add(channel)
+    return isProved
+  }
+
+  /**
+   * Checking a BLS lock takes as long as a thousand signatures and blocks everything else. So only the vendor of an
+   * open or settled channel may ask for it, since only the vendor sees the locks, and not again after a false report.
+   */
+  #checkLockReport(channel: Digest, terms: ChannelTerms, reporter: Uint8Array): void {
+    if (!bytesEqual(terms.vendor, reporter))
+      throw new MupibError('wrong_role', 'only its vendor reports a bad lock of a channel', { field: 'terms' })
+    if (!this.#context.channels.file(channel)?.status)
+      throw new MupibError('not_found', `no channel ${channel} was opened through this bank`)
+    if (this.#falselyReported.has(channel))
+      throw new MupibError('bad_proof', 'a bad lock of this channel was reported before, and was good')
+  }
+}

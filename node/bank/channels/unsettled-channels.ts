@@ -1,0 +1,35 @@
+// Limits a client's channels at all vendors together. A client can make all of them end at once, and their vendors'
+// claims pass through the same bank, auditors and ledger. What is not claimed within the window goes back to the client.
+import { toHex } from '../../../proto/bytes.ts'
+import type { Digest } from '../../../proto/crypto/hash.ts'
+import { MupibError } from '../../../proto/errors.ts'
+import { type ChannelFile, isPaidOut } from '../../common/channel/escrow/rules.ts'
+
+/** Most channels of one client that are not paid out. Two slow cores take some six seconds for their claims. */
+const ofClientMax = 256
+/** And once the bank has so many in all, so that it takes over a hundred clients to fill a window of a minute. */
+const crowded = { channels: 1_024, ofClientMax: 16 } as const
+
+export class UnsettledChannels {
+  readonly #ofClient = new Map<string, Set<Digest>>()
+  #count = 0
+
+  /** Notes a channel as it is stored now. */
+  note(file: ChannelFile): void {
+    const client = toHex(file.terms.client)
+    const own = this.#ofClient.get(client) ?? new Set()
+    this.#count -= own.size
+    if (isPaidOut(file)) own.delete(file.channel)
+    else own.add(file.channel)
+    this.#count += own.size
+    if (own.size > 0) this.#ofClient.set(client, own)
+    else this.#ofClient.delete(client)
+  }
+
+  /** Throws `too_many` unless the client with this key may have one more. */
+  checkRoom(client: Uint8Array): void {
+    const own = this.#ofClient.get(toHex(client))?.size ?? 0
+    if (own >= (this.#count >= crowded.channels ? crowded.ofClientMax : ofClientMax))
+      throw new MupibError('too_many', `this client has ${own} channels at this bank`, { hint: 'close some first' })
+  }
+}

@@ -1,0 +1,73 @@
+// A bank's config.json, in addition to what all parties have: {"lifetime": {"payByMs", "settlementMs"},
+// "redemptionMs", "formerKeys": [{"key", "upTo"}], "policy": {"auditor", "minimumBlockSize"}}.
+import { resolve } from 'node:path'
+import type { SigningKey } from '../../proto/crypto/keys.ts'
+import { FieldReader } from '../../proto/field-reader.ts'
+import { limits } from '../../proto/limits.ts'
+import { type ActorHome, openActorHome } from '../common/party/party-home.ts'
+import { readIdentity } from '../validator/config.ts'
+import { defaultLifetime, type TokenLifetime } from './tokens/rules.ts'
+
+const tenYearsMs = 3_650 * 86_400_000
+/** Auditors redeem the last spent tokens within this time after their expiry. */
+const defaultRedemptionMs = 30 * 86_400_000
+
+export interface BankSettings {
+  readonly lifetime: TokenLifetime
+  /** Time from the expiry of tokens until unspent ones are booked as expired, in milliseconds. */
+  readonly redemptionMs: number
+  /**
+   * Keys that the bank had before. Only with them can a recovery find out who holds the tokens that they signed. `upTo`
+   * is the last publication that the bank made itself: a thief's must not be charged to the holders that they name.
+   */
+  readonly formerKeys: readonly { readonly file: string; readonly key: SigningKey; readonly upTo: number }[]
+  /** The auditor whose trust a user needs in order to get tokens. If absent, anybody with an account gets some. */
+  readonly policy: { readonly auditor: string; readonly minimumBlockSize: number } | undefined
+}
+
+export type BankHome = ActorHome & { readonly own: BankSettings }
+
+function readPolicy(config: FieldReader): BankSettings['policy'] {
+  if (!config.has('policy')) return undefined
+  const fields = config.object('policy')
+  const auditor = fields.has('auditor') ? fields.text('auditor') : undefined
+  const minimumBlockSize = fields.integer('minimumBlockSize', 1, limits.blockTokens, 1)
+  if (auditor === undefined && fields.has('minimumBlockSize')) fields.fail('auditor', 'the name of the auditor to ask')
+  fields.end()
+  return auditor === undefined ? undefined : { auditor, minimumBlockSize }
+}
+
+/** Reads `formerKeys` of the config in a folder. Throws `bad_config`, `bad_key`. */
+export function readFormerKeys(config: FieldReader, folder: string): BankSettings['formerKeys'] {
+  const listed = config.has('formerKeys') ? config.array('formerKeys', limits.replacedKeys) : []
+  return listed.map(value => {
+    const fields = new FieldReader(value, 'formerKeys', 'bad_config')
+    const [file, upTo] = [fields.text('key'), fields.integer('upTo', 0, Number.MAX_SAFE_INTEGER)]
+    fields.end()
+    return { file, key: readIdentity(resolve(folder, file)).key, upTo }
+  })
+}
+
+/** Opens a bank's home. Throws `bad_config`, `bad_genesis`, `bad_key`, `permission`. */
+export function openBankHome(dir: string): BankHome {
+  return openActorHome(dir, 'bank', (config, { genesis, dir: folder }) => {
+    const { settlementMs } = genesis.timing
+    const fields = config.object('lifetime')
+    const lifetime = {
+      payByMs: fields.integer('payByMs', 1, tenYearsMs, defaultLifetime.payByMs),
+      settlementMs: fields.integer(
+        'settlementMs',
+        settlementMs,
+        tenYearsMs,
+        Math.max(settlementMs, defaultLifetime.settlementMs),
+      ),
+    }
+    fields.end()
+    return {
+      lifetime,
+      formerKeys: readFormerKeys(config, folder),
+      redemptionMs: config.integer('redemptionMs', 0, tenYearsMs, defaultRedemptionMs),
+      policy: readPolicy(config),
+    }
+  })
+}

@@ -1,0 +1,56 @@
+// Channels without escrow that a revoked key of the bank has signed. A lost store may have done that, or a thief, who
+// checks neither money nor certificates. See docs/decisions/doubted-channels.md.
+import { toHex } from '../../../proto/bytes.ts'
+import { type ChannelFile, isPaidOut } from '../../common/channel/escrow/rules.ts'
+import { neededFor } from '../channels/channel-rules.ts'
+import { isFormerKey } from '../channels/reputation.ts'
+import type { Context } from '../context.ts'
+
+/** Only a user's `present` key is charged. An `unknown` one may become that with an account, a `barred` one never. */
+type ClientKey = 'present' | 'unknown' | 'barred'
+
+/** The doubted channels between two parties, by name. */
+export interface DoubtedChannels {
+  readonly client: string | undefined
+  readonly clientKey: ClientKey
+  /** Undefined for all keys that have no vendor's account. */
+  readonly vendor: string | undefined
+  readonly channels: number
+  /** What the open ones could carry, and what the others were settled for, in minor units. Both can exceed what books can hold. */
+  readonly open: bigint
+  readonly claimed: bigint
+}
+
+/** Returns whether a channel without escrow may be a thief's. */
+export const isDoubted = ({ home }: Context, { terms }: ChannelFile): boolean => home.members.isRevoked(terms.bank)
+
+/** Returns what the bank knows about the key that has signed as the client. */
+export function clientKeyOf(context: Context, { terms }: ChannelFile): ClientKey {
+  const key = toHex(terms.client)
+  const account = context.accounts.account(context.accounts.heirOf(key))
+  if (!account) return 'unknown'
+  return account.key === key && account.role === 'user' && !isFormerKey(context, key) ? 'present' : 'barred'
+}
+
+/** Returns whether its client has to pay for a channel without escrow. The thief may have a former key of anybody. */
+export const isOwed = (context: Context, file: ChannelFile): boolean =>
+  !isDoubted(context, file) || clientKeyOf(context, file) === 'present'
+
+/** Sums doubted channels up by their parties, so that made-up keys do not lengthen the list. */
+export function sumDoubted(context: Context, files: readonly ChannelFile[]): DoubtedChannels[] {
+  const { accounts } = context
+  const sums = new Map<string, DoubtedChannels>()
+  for (const file of files) {
+    const payee = accounts.account(accounts.payeeOf(toHex(file.terms.vendor)))
+    const parties = {
+      client: accounts.account(accounts.heirOf(toHex(file.terms.client)))?.name,
+      clientKey: clientKeyOf(context, file),
+      vendor: payee?.role === 'vendor' ? payee.name : undefined,
+    }
+    const row = JSON.stringify(parties)
+    const sum = sums.get(row) ?? { ...parties, channels: 0, open: 0n, claimed: 0n }
+    const column = isPaidOut(file) ? 'claimed' : 'open'
+    sums.set(row, { ...sum, channels: sum.channels + 1, [column]: sum[column] + neededFor(file) })
+  }
+  return [...sums.values()]
+}

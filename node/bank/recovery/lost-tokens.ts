@@ -1,0 +1,107 @@
+// Gives the tokens that a lost store had issued back to their holders, and makes these pay: at once from what the old
+// copy has in the account, and later from what is booked again. Otherwise the same money would buy tokens twice.
+import { bytesEqual, bytesOfHex, toHex } from '../../../proto/bytes.ts'
+import { digestOf } from '../../../proto/crypto/hash.ts'
+import type { SigningKey } from '../../../proto/crypto/keys.ts'
+import { createAmount } from '../../../proto/money.ts'
+import { type AccountId, lostPriceEvent, lostRefundEvent } from '../accounts/accounts.ts'
+import type { BooksDraft } from '../accounts/books-draft.ts'
+import type { Context } from '../context.ts'
+import { signTokens } from '../tokens/issuer.ts'
+import { type HolderShare, orderBytes } from '../tokens/rules.ts'
+import type { Issued } from '../tokens/store.ts'
+import { unsealOrders } from './sealed-orders.ts'
+
+/** Returns the key with which the bank itself has signed a publication, if it still has it. */
+function keyOf({ home, tokens }: Context, publication: number): SigningKey | undefined {
+  const { publicKey } = home.members.certificate(tokens.tokenUse(publication)!.bank)!
+  const former = home.own.formerKeys.flatMap(({ key, upTo }) => (publication <= upTo ? [key] : []))
+  return [home.key, ...former].find(own => bytesEqual(own.publicKey, publicKey))
+}
+
+/** Returns whether a publication is under a revoked key, and later than the last that the operator names as the bank's own. */
+export function isDisowned(context: Context, publication: number): boolean {
+  const { members, own } = context.home
+  const signer = context.tokens.tokenUse(publication)!.bank
+  const { publicKey } = members.certificate(signer)!
+  const isNamed = own.formerKeys.some(({ key }) => bytesEqual(key.publicKey, publicKey))
+  return isNamed && members.isRevoked(signer) && !keyOf(context, publication)
+}
+
+/**
+ * Restores the orders of lost publications, each publication in one write, and notes what their holders owe. One stays
+ * unclaimed if the bank cannot read its orders, or if signing these again does not give the published hashes.
+ */
+export async function claimLostTokens(context: Context): Promise<void> {
+  for (const publication of await context.tokens.unclaimed()) {
+    const { record } = context.tokens.publication(publication)!
+    const key = keyOf(context, publication)
+    const shares = key && unsealOrders(record.record, key)
+    if (!shares) continue
+    const { hashes, signatures } = await signTokens(context, record.record, shares, key)
+    if (bytesEqual(hashes, record.record.hashes))
+      await context.books.run(() => claim(context, { record, shares, signatures }, key))
+  }
+}
+
+function claim(context: Context, issued: Issued, key: SigningKey): Promise<void> {
+  const draft = context.draft()
+  const shares = issued.shares.map(share => restoreOrder(context, draft, issued, share, key))
+  const debts = new Map<AccountId, bigint>()
+  for (const { holder, owed } of shares) {
+    const debtor = context.accounts.heirOf(toHex(holder))
+    debts.set(debtor, (debts.get(debtor) ?? context.tokens.debt(debtor)) + owed)
+  }
+  for (const [debtor, debt] of debts) draft.add(context.tokens.putDebt(debtor, debt))
+  draft.add(context.tokens.putPublication({ ...issued, shares }))
+  return context.write([...draft.operations, context.tokens.dropUnclaimed(issued.record.record.number)])
+}
+
+/** Returns a second name for an order: the same at every recovery, and one that its holder cannot take beforehand. */
+const aliasOf = ({ record }: Issued, { holder }: HolderShare, key: SigningKey): string =>
+  digestOf('orderAlias', key.secret(), bytesOfHex(record.digest), holder).slice(0, 2 * orderBytes)
+
+/** Stores the order of a share. Returns the share under the order's name, with what is owed for it in minor units. */
+function restoreOrder(
+  { tokens }: Context,
+  draft: BooksDraft,
+  issued: Issued,
+  share: HolderShare,
+  key: SigningKey,
+): HolderShare & { readonly owed: bigint } {
+  const { number: publication, value } = issued.record.record
+  const account = toHex(share.holder)
+  const amount = value * BigInt(share.count)
+  const known = tokens.order(account, share.order)
+  const stands = known !== undefined && known.refusal === undefined
+  // the copy has the order as paid but unpublished
+  if (stands && known.publication === 0 && known.count === share.count) {
+    const occasion = { reference: `${account}/${share.order}`, time: Date.now(), amount: createAmount(amount) }
+    draft.mustPost(lostPriceEvent(occasion, 'tokens'))
+    draft.add(...tokens.putOrder({ ...known, publication }))
+    return { ...share, owed: 0n }
+  }
+  // it was filled a second time while the key for this publication was missing
+  const order = stands ? aliasOf(issued, share, key) : share.order
+  draft.add(
+    ...tokens.putOrder({ ...share, order, amount, entry: 0, publication, refusal: undefined, isRenamed: stands }),
+  )
+  return { ...share, order, owed: amount }
+}
+
+/**
+ * Makes somebody pay what is owed for lost tokens, from the accounts of all keys of that person and as far as possible,
+ * or pays what the bank owes. `debtor` is the newest key.
+ */
+export function collectDebt({ tokens, accounts }: Context, draft: BooksDraft, debtor: AccountId): void {
+  const debt = tokens.debt(debtor)
+  if (debt === 0n || !accounts.account(debtor)) return
+  const occasion = { reference: `after entry ${accounts.lastEntry()}, for ${debtor}`, time: Date.now() }
+  if (debt < 0n) draft.mustPost(lostRefundEvent({ ...occasion, amount: createAmount(-debt) }, debtor))
+  let left = debt > 0n ? debt : 0n
+  for (const [key, amount] of draft.partsFrom(accounts.keysOf(debtor), left)) {
+    draft.mustPost(lostPriceEvent({ ...occasion, amount }, key))
+    left -= amount
+  }
+  if (left !== debt) draft.add(tokens.putDebt(debtor, left))
+}

@@ -1,0 +1,213 @@
+// The bank's own records on the ledger: numbered, submitted, and decided in order. Each is on disk
+// before it is submitted, and found again after a crash. shared/sequence.ts has the rules.
+
+import type { Digest } from '../../../proto/crypto/hash.ts'
+import { MupibError } from '../../../proto/errors.ts'
+import type { LedgerRecord, SequenceHead, SignedRecord } from '../../../proto/records.ts'
+import type { Refusal } from '../../../proto/verdict.ts'
+import type { LedgerClient, VerifiedAnswer } from '../../common/ledger-client/types.ts'
+import { lostRecords } from '../../common/party/decided-records.ts'
+import {
+  appendToSequence,
+  checkAgainstLedger,
+  decideInSequence,
+  nextInSequence,
+  type OwnSequence,
+  oldCopyHint,
+} from '../../common/party/sequence.ts'
+import type { WriteOp } from '../../common/storage/database.ts'
+import type { Context } from '../context.ts'
+import { type KeptAnswer, type SequenceKind, sequenceKinds } from './own-record-store.ts'
+
+/** Updates the books after a decision, in the same write as the given operations. */
+export interface DecisionBooks {
+  decided(kind: SequenceKind, number: number, kept: KeptAnswer, operations: readonly WriteOp[]): Promise<void>
+  /** Handles records that will never be on the ledger, in order: the first was refused, and the rest with it. */
+  voided(
+    kind: SequenceKind,
+    numbers: readonly number[],
+    refusal: Refusal,
+    operations: readonly WriteOp[],
+  ): Promise<void>
+}
+
+type RecordsContext = Pick<Context, 'records' | 'sequences' | 'write' | 'log' | 'stopOn'>
+
+export class OwnRecords {
+  readonly #context: RecordsContext
+  readonly #client: LedgerClient
+  readonly #books: DecisionBooks
+  readonly #sequences: Record<SequenceKind, OwnSequence>
+  /**
+   * Submitted and undecided records. By digest, because a refused record's number is used again while answers to
+   * later ones are still on their way.
+   */
+  readonly #deciding = new Map<Digest, Promise<KeptAnswer>>()
+  /** Waits for a record and all before it. Shared, or an outage of the ledger would take quadratic memory. */
+  readonly #decidingUpTo = new Map<Digest, Promise<void>>()
+
+  constructor(
+    context: RecordsContext,
+    client: LedgerClient,
+    books: DecisionBooks,
+    sequences: Readonly<Record<SequenceKind, OwnSequence>>,
+  ) {
+    this.#context = context
+    this.#client = client
+    this.#books = books
+    this.#sequences = { ...sequences }
+  }
+
+  sequence(kind: SequenceKind): OwnSequence {
+    return this.#sequences[kind]
+  }
+
+  /**
+   * Compares the sequences with the ledger. With `recover`, an old copy of a store continues from the ledger's last
+   * record. Returns the ledger's last records as they were compared. Throws `store_behind`, `unreachable`.
+   */
+  async resume(recover: boolean): Promise<Record<SequenceKind, SequenceHead>> {
+    const heads = await Promise.all(sequenceKinds.map(kind => this.#client.sequenceHead(kind)))
+    for (const [i, kind] of sequenceKinds.entries()) {
+      if (recover) await this.#goOnFrom(kind, heads[i]!)
+      checkAgainstLedger(this.#sequences[kind], heads[i]!, `${kind} records that were signed here`)
+    }
+    return Object.fromEntries(sequenceKinds.map((kind, i) => [kind, heads[i]])) as Record<SequenceKind, SequenceHead>
+  }
+
+  /**
+   * Continues from the ledger's last record if that is unknown here: open records were decided, or their number belongs to
+   * another.
+   */
+  async #goOnFrom(kind: SequenceKind, head: SequenceHead): Promise<void> {
+    const { open, decided } = this.#sequences[kind]
+    if (head.number <= decided.number || open.some(({ digest }) => digest === head.digest)) return
+    // That a record is not decided has no proof, but the head proves all that it descends from.
+    const onLedger = new Map<Digest, VerifiedAnswer>()
+    const isWanted = (number: number): boolean => open.length > 0 && number > decided.number
+    for await (const { signed, decided: answer } of lostRecords(this.#client, kind, head, isWanted))
+      if (signed.record.number <= decided.number + open.length) onLedger.set(signed.digest, answer)
+    for (const { number, digest } of open) {
+      const found = onLedger.get(digest)
+      if (!found) break
+      await this.#conclude(kind, number, found)
+    }
+    const rest = this.#sequences[kind].open.map(({ number }) => number)
+    if (rest.length > 0) await this.#void(kind, rest, 'number_used')
+    const found = await this.#client.lookUp(head.digest)
+    // so that the next start continues the sequence from here
+    if (found) await this.#context.write([this.#context.records.putAnswer(kind, head.number, found)])
+    this.#sequences[kind] = { decided: head, open: [] }
+  }
+
+  #void(kind: SequenceKind, numbers: readonly number[], refusal: Refusal): Promise<void> {
+    const forgotten = numbers.map(number => this.#context.records.forget(kind, number))
+    return this.#books.voided(kind, numbers, refusal, forgotten)
+  }
+
+  /** Returns number and predecessor of the next record. Stay in one turn of the sequences until `append`. */
+  next(kind: SequenceKind): ReturnType<typeof nextInSequence> {
+    return nextInSequence(this.#sequences[kind])
+  }
+
+  /** Adds a stored record with the next number. */
+  append(kind: SequenceKind, record: SignedRecord<LedgerRecord>): void {
+    this.#sequences[kind] = appendToSequence(this.#sequences[kind], record.digest)
+  }
+
+  /** Submits the open records of a kind, up to a number, once each. Resolves when all are decided; throws if one fails. */
+  submitOpen(kind: SequenceKind, upTo = Number.POSITIVE_INFINITY): Promise<void> {
+    const { decided, open } = this.#sequences[kind]
+    const wanted = open.slice(0, Math.max(0, upTo - decided.number))
+    const known = wanted.findLastIndex(({ digest }) => this.#decidingUpTo.has(digest))
+    let all = known < 0 ? Promise.resolve() : this.#decidingUpTo.get(wanted[known]!.digest)!
+    for (const { number, digest } of wanted.slice(known + 1)) {
+      const forget = (): void => void this.#decidingUpTo.delete(digest)
+      all = Promise.all([all, this.submit(kind, number)]).then(forget)
+      all.catch(forget)
+      this.#decidingUpTo.set(digest, all)
+    }
+    return all
+  }
+
+  /**
+   * Submits an open record once, after those before it, and stores the answer. Answers arrive in any order and are
+   * stored in order of numbers, without a gap: a restart takes every record below the newest answer for decided.
+   */
+  submit(kind: SequenceKind, number: number): Promise<KeptAnswer> {
+    const { records, sequences: turns } = this.#context
+    const { decided: last, open } = this.#sequences[kind]
+    const at = number - last.number - 1
+    const digest = open[at]?.digest
+    if (digest === undefined) throw new MupibError('bug', `${kind} ${number} is to be submitted and not open`)
+    const known = this.#deciding.get(digest)
+    if (known) return known
+    const record = records.record(kind, number)
+    if (record?.digest !== digest) throw new MupibError('bug', `${kind} ${number} is open and not stored`)
+    const previous = open[at - 1]
+    const before = previous && this.#untilClosed(kind, previous)
+    const decided = this.#client.submit(record).then(
+      async answer => {
+        await before
+        return turns.run(() => this.#conclude(kind, number, answer))
+      },
+      async (error: unknown) => {
+        // There is no certified refusal for a dead certificate that has used up its share; f+1 validators say so.
+        if (!(error instanceof MupibError) || error.code !== 'certificate_dead') throw error
+        await before
+        return turns.run(() => this.#refuse(kind, number, digest, 'certificate_dead'))
+      },
+    )
+    this.#deciding.set(digest, decided)
+    const forget = (): void => void this.#deciding.delete(digest)
+    decided.then(forget, forget)
+    return decided
+  }
+
+  /** Resolves once an open record is decided or void. Throws why it stays open, such as `stopped`. */
+  #untilClosed(kind: SequenceKind, { number, digest }: SequenceHead): Promise<unknown> {
+    const closed = this.submit(kind, number).catch((error: unknown) => {
+      if (this.#isOpen(kind, digest)) throw error
+    })
+    // its successor may fail first, and then never asks
+    closed.catch(() => {})
+    return closed
+  }
+
+  #isOpen(kind: SequenceKind, digest: Digest): boolean {
+    return this.#sequences[kind].open.some(head => head.digest === digest)
+  }
+
+  async #conclude(kind: SequenceKind, number: number, answered: VerifiedAnswer): Promise<KeptAnswer> {
+    const { digest, verdict, answer } = answered
+    if (verdict.refusal !== undefined) return this.#refuse(kind, number, digest, verdict.refusal)
+    const kept: KeptAnswer = { digest, answer }
+    const { sequence } = decideInSequence(this.#sequences[kind], digest, false)
+    await this.#books.decided(kind, number, kept, [this.#context.records.putAnswer(kind, number, kept)])
+    this.#sequences[kind] = sequence
+    return kept
+  }
+
+  /** Everything after a refused record is refused with it, so the first refusal voids the rest. */
+  async #refuse(kind: SequenceKind, number: number, digest: Digest, refusal: Refusal): Promise<never> {
+    if (this.#isOpen(kind, digest)) {
+      if (refusal === 'number_used') this.#stopBehind(kind, number)
+      const { sequence, voided } = decideInSequence(this.#sequences[kind], digest, true)
+      const numbers = voided.map(head => head.number)
+      await this.#void(kind, numbers, refusal)
+      this.#sequences[kind] = sequence
+    }
+    this.#context.log({ kind: 'refused', record: digest, number, refusal })
+    throw new MupibError(refusal, `the ledger refused ${kind} ${number}: ${refusal}`)
+  }
+
+  /**
+   * The last record of a lost store was still undecided when this one started. Every further record would be refused as
+   * well, so the open ones are left to the recovery.
+   */
+  #stopBehind(kind: SequenceKind, number: number): never {
+    const what = `the ledger holds another ${kind} ${number} than this store: it is an old copy, or the key is stolen`
+    this.#context.stopOn(new MupibError('store_behind', what, { hint: oldCopyHint }))
+    throw new MupibError('stopped', `${kind} ${number} is not decided: its signer stops`)
+  }
+}

@@ -1,0 +1,61 @@
+// HTTP routes for channels that banks and auditors share: parties look at their channels, wait for news, and have
+// claims submitted.
+import type { FastifyInstance, FastifyRequest } from 'fastify'
+import { fromHex, toHex } from '../../../../proto/bytes.ts'
+import { certifiedKeys } from '../../../../proto/certificates.ts'
+import { decodeClaim } from '../../../../proto/channel/claims.ts'
+import type { Digest } from '../../../../proto/crypto/hash.ts'
+import { MupibError } from '../../../../proto/errors.ts'
+import { type Access, hangUpOf } from '../../http/rate-limit.ts'
+import { bodyLimits, callerOf } from '../../http/server.ts'
+import { channelWork } from '../limits.ts'
+import type { ChannelBook } from './book.ts'
+import { channelToJson, closedToJson, newsToJson } from './json.ts'
+import { channelSchemas } from './schemas.ts'
+
+/** The caller's public key in hex. */
+export const callerKey = (request: FastifyRequest): string => toHex(callerOf(request).facts.publicKey)
+
+/** Adds the routes of a book of channels. `access` says who may look at a channel and have claims submitted. */
+export function addChannelBookRoutes(
+  server: FastifyInstance,
+  book: ChannelBook,
+  { network, access }: { readonly network: Digest; readonly access: Access },
+): void {
+  const { channel, close, news } = channelSchemas
+  server.get<{ Querystring: { after?: string; wait?: string } }>(
+    '/channels',
+    { config: { access: ['user', 'vendor'] }, schema: news },
+    async (request, reply) => {
+      const { after = '0', wait } = request.query
+      // only a few requests of a party may wait
+      const asked = { after: Number(after), wait: wait === '1' && !request.isCopy, signal: hangUpOf(reply) }
+      const party = callerOf(request).facts.publicKey
+      return newsToJson(await book.news(party, { ...asked, inTurn: read => server.scan(request, read) }))
+    },
+  )
+  server.get<{ Params: { channel: string } }>(
+    '/channels/:channel',
+    { config: { access }, schema: channel },
+    request => {
+      const shown = book.show(request.params.channel)
+      const { role } = callerOf(request)
+      const own = certifiedKeys(callerOf(request))
+      const isParty = [shown.terms.client, shown.terms.vendor].some(key => own.includes(toHex(key)))
+      // who pays whom concerns only the parties; auditors submit claims and see what they submitted
+      if ((role === 'user' || role === 'vendor') && !isParty)
+        throw new MupibError('not_found', `no channel ${request.params.channel} of yours`)
+      return channelToJson(shown)
+    },
+  )
+  server.post<{ Params: { channel: string }; Body: { claim: string } }>(
+    '/channels/:channel/close',
+    { config: { access, work: () => channelWork.claim }, schema: close, bodyLimit: bodyLimits.payment },
+    async (request, reply) => {
+      const claim = decodeClaim(fromHex(request.body.claim))
+      const { replacedKeys } = callerOf(request)
+      const answer = await book.close(request.params.channel, claim, callerKey(request), replacedKeys, hangUpOf(reply))
+      return closedToJson(answer, network)
+    },
+  )
+}

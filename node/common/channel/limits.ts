@@ -1,0 +1,73 @@
+// Sizes, counts and times of the stream between a client and a vendor. Local settings on which the two may differ.
+import type { ChannelTerms } from '../../../proto/channel/terms.ts'
+import type { Genesis } from '../../../proto/genesis.ts'
+
+const KiB = 1024
+
+export const channelLimits = {
+  /** Most bytes that a vendor delivers for one unit. */
+  contentBytes: 64 * KiB,
+  /** Bytes of one frame. */
+  frameBytes: 64 * KiB + 512,
+  /** Bytes that may wait for the peer; above that, the stream is cut. All units that may be `ahead` have to fit. */
+  queueBytes: 5 * KiB * KiB,
+  /**
+   * Most payments that a client may make before they are served. This many units are at risk, and this many are
+   * delivered again to a client that reconnects without them.
+   */
+  ahead: 64,
+  /**
+   * Payments that may be on their way to a vendor that has lost them. More than twice `ahead`, because only units that
+   * come again count as progress.
+   */
+  resentPayments: 256,
+  /** Most payments whose locks may wait to be checked together, and how long the first of them waits. */
+  lockBatch: 256,
+  lockWaitMs: 250,
+  /** Payments handled together, with one check of their locks and one write. */
+  turnPayments: 256,
+  /** A part of what may be ahead, so that a client signs the next payments while its vendor checks the last. */
+  clientTurnEvents: 16,
+  /**
+   * Locks that a vendor checks without a pause. Nothing else happens meanwhile, and a BLS lock takes up to a tenth of
+   * a second.
+   */
+  turnLocks: { xor: 256, schnorr: 64, bls: 4 },
+  /** Limits `lockBatch`. Locks that wait are checked out of turn, in all channels at once if those end together. */
+  waitingLocks: { xor: 256, schnorr: 64, bls: 1 },
+  /** Channels in one page of a relay's news, not counting the rest of the last block. */
+  newsChannels: 256,
+  /** Proofs of a page that are checked without a pause. A flooded till may pause for long, so it must not do so after each. */
+  turnProofs: 32,
+  /** How long before a channel's expiry both sides end it, so that their claims reach the ledger in time. */
+  expiryMarginMs: 10_000,
+  /** Addresses of a vendor that a client tries; libp2p dials no more. */
+  addresses: 25,
+  /** How long a wallet allows for the opening to be decided; half its life, for a short channel. */
+  openWithinMs: 300_000,
+  /**
+   * The longest dispute window that a wallet accepts without asking, because a vendor that vanishes locks the
+   * client's money that long.
+   */
+  windowUnaskedMs: 3_600_000,
+} as const
+
+/** What requests cost a service, in signature checks: reading a BLS key, checking a quorum, hashing from a claim to its anchor. */
+export const channelWork = { offer: 50, opening: 10, claim: 40 } as const
+
+interface Ending {
+  readonly terms: { readonly expiry: number }
+  readonly expiryMarginMs: number
+}
+
+/** Returns whether it is time for both sides to end a channel. */
+export const isExpired = ({ terms, expiryMarginMs }: Ending, now: number): boolean =>
+  now >= terms.expiry - expiryMarginMs
+
+/** Returns whether it is too late for the ledger to open a channel, even if its clock is behind. */
+export const hasLapsed = ({ openBy }: ChannelTerms, { timing }: Genesis): boolean =>
+  Date.now() > openBy + timing.driftMs
+
+/** Returns how much of a dispute window one step of an answer may take, in milliseconds: a tenth, within limits. */
+export const windowPartMs = (windowMs: number, { min, max }: { readonly min: number; readonly max: number }): number =>
+  Math.min(max, Math.max(min, windowMs / 10))

@@ -1,0 +1,140 @@
+// Handles events in turns. Everything that arrives during one turn makes up the next, so one check and one synced
+// write serve all of it.
+import { setTimeout as pause } from 'node:timers/promises'
+import { FairOrder } from '../http/fair-queue.ts'
+import { TimeShares } from '../p2p/time-shares.ts'
+
+/** How long somebody counts as a customer after it was last served, in milliseconds. */
+const presentMs = 10_000
+
+/** Between longer pieces of work, a newcomer would need many seconds even to connect. */
+const longMs = 50
+/** So these count even for a client that is alone, which then gets three times its share. */
+const aloneFactor = 1 / 3
+
+/** More than the longest turn, in milliseconds. */
+const creditMs = 1_000
+/** What a turn costs in the order besides its steps: reading frames, a write, a round of the event loop. */
+const turnMsLeast = 1
+/** One of so many turns goes to whoever has waited longest, so work that nobody has counted cannot starve anybody. */
+const oldestEvery = 4
+
+/**
+ * Lets channels take turns with each other and with everything else in the process. Turns alone would not be fair: one
+ * can take a thousand times as long as another. So a client has only its share of the time, unless it is alone.
+ */
+export class Pace {
+  readonly #shares = new TimeShares()
+  /** What lets each waiting channel go on, with its customer, in the order of arrival. */
+  readonly #waiting = new Map<() => void, string>()
+  readonly #order = new FairOrder(creditMs)
+  #turns = 0
+  #serving: NodeJS.Immediate | undefined
+  #latest: { readonly customer: string; readonly at: number } | undefined
+  #sharedUntil = Number.NEGATIVE_INFINITY
+
+  /** Counts work for a customer, in milliseconds. */
+  charge(customer: string, workMs: number): void {
+    const [latest, at] = [this.#latest, performance.now()]
+    if (latest && latest.customer !== customer) this.#sharedUntil = latest.at + presentMs
+    this.#latest = { customer, at }
+    this.#order.charge(customer, workMs)
+    if (at < this.#sharedUntil) this.#shares.charge(customer, workMs)
+    else if (workMs > longMs) this.#shares.charge(customer, workMs * aloneFactor)
+  }
+
+  /** Waits until a customer's work so far is within its share, or for the signal. */
+  async rest(customer: string, signal: AbortSignal): Promise<void> {
+    const waitMs = this.#shares.waitMs(customer)
+    if (waitMs > 0) await pause(waitMs, undefined, { signal }).catch(() => {})
+  }
+
+  /** Waits for a turn, or for the signal. Most turns go to the customer that has had the least work. */
+  next(customer: string, signal?: AbortSignal): Promise<void> {
+    // not `unlessAborted`, which costs too much for every payment
+    return new Promise(resolve => {
+      if (signal?.aborted) return resolve()
+      const go = (): void => {
+        signal?.removeEventListener('abort', go)
+        this.#waiting.delete(go)
+        resolve()
+      }
+      signal?.addEventListener('abort', go)
+      this.#waiting.set(go, customer)
+      this.#order.charge(customer, turnMsLeast)
+      this.#serving ??= setImmediate(() => this.#serve())
+    })
+  }
+
+  /** Gives one turn in each round of the event loop. */
+  #serve(): void {
+    this.#turns += 1
+    const [oldest] = this.#waiting.keys()
+    const go = this.#turns % oldestEvery === 0 ? oldest : this.#leastServed()
+    go?.()
+    this.#serving = this.#waiting.size > 0 ? setImmediate(() => this.#serve()) : undefined
+  }
+
+  #leastServed(): (() => void) | undefined {
+    let [first, leastMs]: [(() => void) | undefined, number] = [undefined, Number.POSITIVE_INFINITY]
+    for (const [go, customer] of this.#waiting) {
+      const workMs = this.#order.workOf(customer)
+      if (workMs < leastMs) [first, leastMs] = [go, workMs]
+    }
+    if (first) this.#order.begin(this.#waiting.get(first)!)
+    return first
+  }
+}
+
+interface Waiting<Event> {
+  readonly event: Event
+  readonly resolve: () => void
+  readonly reject: (error: unknown) => void
+}
+
+export class Turns<Event> {
+  readonly #handle: (events: readonly Event[]) => Promise<void>
+  readonly #eventsMax: number
+  #waiting: Waiting<Event>[] = []
+  #running: Promise<void> | undefined
+  #failure: { readonly error: unknown } | undefined
+
+  /** If `handle` fails once, everything later is refused with the same error, because it is unknown what was stored. */
+  constructor(eventsMax: number, handle: (events: readonly Event[]) => Promise<void>) {
+    this.#eventsMax = eventsMax
+    this.#handle = handle
+  }
+
+  /** Resolves once the event was handled. An urgent event comes before all that wait. */
+  push(event: Event, isUrgent = false): Promise<void> {
+    if (this.#failure) return Promise.reject(this.#failure.error)
+    return new Promise((resolve, reject) => {
+      const waiting = { event, resolve, reject }
+      if (isUrgent) this.#waiting.unshift(waiting)
+      else this.#waiting.push(waiting)
+      this.#running ??= this.#run()
+    })
+  }
+
+  /** Waits for everything pushed so far. */
+  async drained(): Promise<void> {
+    await this.#running
+  }
+
+  async #run(): Promise<void> {
+    // whatever else arrives in this tick belongs to the first turn
+    await Promise.resolve()
+    while (this.#waiting.length > 0) {
+      const turn = this.#waiting.splice(0, this.#eventsMax)
+      if (!this.#failure)
+        await this.#handle(turn.map(({ event }) => event)).catch((error: unknown) => {
+          this.#failure = { error }
+        })
+      for (const { resolve, reject } of turn) {
+        if (this.#failure) reject(this.#failure.error)
+        else resolve()
+      }
+    }
+    this.#running = undefined
+  }
+}

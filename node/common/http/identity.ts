@@ -1,0 +1,131 @@
+// Identity over HTTP: the own certificate with its key, and checks of everybody else's.
+import { fromBase64, toBase64 } from '../../../proto/bytes.ts'
+import { type Certificate, checkIssuer, parseCertificate } from '../../../proto/certificates.ts'
+import { type Digest, sha256Hex } from '../../../proto/crypto/hash.ts'
+import type { SigningKey } from '../../../proto/crypto/keys.ts'
+import { MupibError } from '../../../proto/errors.ts'
+import { limits } from '../../../proto/limits.ts'
+import { certificatesFor, type Members } from '../../../proto/payment/members.ts'
+import type { CertificateFacts, Role } from '../../../proto/records.ts'
+
+/** A party of a network: what it signs with, and the roots that certify others. */
+export interface Identity {
+  readonly network: Digest
+  readonly key: SigningKey
+  readonly certificate: Certificate
+  readonly roots: readonly Certificate[]
+}
+
+/** Checked certificates that are cached. A check costs about as much as ten signatures. */
+const knownMax = 4_096
+
+/**
+ * Checks certificates against the roots, their validity period, and what the ledger says about members and
+ * revocations.
+ */
+export class CertificateChecks {
+  readonly #roots: readonly Certificate[]
+  readonly #members: Members | undefined
+  readonly #known = new Map<Digest, Certificate>()
+  /** The certificates under which services last answered, by role and name. */
+  readonly #services = new Map<string, Certificate>()
+
+  /** Without `members`, every certificate issued by a root is valid until it expires. */
+  constructor(roots: readonly Certificate[], members?: Members) {
+    this.#roots = roots
+    this.#members = members
+  }
+
+  /**
+   * Returns the certificate if a root issued it for one of these roles and it is valid now; without `now`, at any
+   * time. Throws `bad_certificate`, `wrong_role`, `certificate_dead`, `not_admitted`.
+   */
+  check(der: Uint8Array, roles: readonly Role[], now: number | undefined): Certificate {
+    const fingerprint = sha256Hex(der)
+    return this.#valid(this.#known.get(fingerprint) ?? this.#parse(der, fingerprint), roles, now)
+  }
+
+  /** Returns whether a certificate, as `certificateToText` encodes it, has been read before and is cheap to check. */
+  knows(text: unknown): boolean {
+    return typeof text === 'string' && this.#known.has(sha256Hex(Buffer.from(text, 'base64')))
+  }
+
+  #valid(certificate: Certificate, roles: readonly Role[], now: number | undefined): Certificate {
+    const { name, role, facts } = certificate
+    if (!roles.includes(role))
+      throw new MupibError('wrong_role', `${name} is ${role} where ${roles.join(' or ')} may act`, {
+        field: 'certificate',
+      })
+    const admitted = this.#admitted(certificate)
+    this.checkAlive(certificate, admitted)
+    if (now !== undefined && (now < facts.notBefore || now > facts.notAfter))
+      throw new MupibError('certificate_dead', `the certificate of ${name} is not valid now`, {
+        field: 'certificate',
+        hint: 'have it renewed: mupib authority renew NAME, or for users and vendors: issue NAME --role ROLE --public-key KEY --out FOLDER',
+      })
+    // banks and auditors are known by name, so a certificate that is not on the ledger is only an application
+    if (now !== undefined && admitted?.every(({ notAfter }) => notAfter < now))
+      throw new MupibError('not_admitted', `the ledger has no valid certificate for this key of ${name}`, {
+        field: 'certificate',
+        hint: 'have it admitted: mupib authority admit CERTIFICATE',
+      })
+    return certificate
+  }
+
+  /** Notes that a service answered under this certificate. */
+  heard(service: Certificate): void {
+    this.#services.set(`${service.role}/${service.name}`, service)
+  }
+
+  /** Returns the certificate under which a service last answered, if it is still valid. */
+  lastOf(role: Role, name: string, now: number): Certificate | undefined {
+    const last = this.#services.get(`${role}/${name}`)
+    try {
+      return last && this.#valid(last, [role], now)
+    } catch {
+      return undefined
+    }
+  }
+
+  /** Returns the ledger's certificates for the key of a bank or an auditor; undefined for others. */
+  #admitted({ role, name, facts }: Certificate): CertificateFacts[] | undefined {
+    const member = role === 'bank' || role === 'auditor' ? this.#members?.named(role, name) : undefined
+    return member && certificatesFor(member, facts.publicKey)
+  }
+
+  /** Throws `certificate_dead` for a revoked key and a member that has ended, whichever certificate they show. */
+  checkAlive(certificate: Certificate, admitted = this.#admitted(certificate) ?? []): void {
+    const { role, name, facts } = certificate
+    const members = this.#members
+    if (!members) return
+    // on the ledger, one certificate of a key speaks for all of them
+    const ofKey = [facts, ...admitted.slice(0, 1)]
+    if (ofKey.some(({ fingerprint }) => members.isDead(fingerprint)) || members.find(role, name)?.hasEnded)
+      throw new MupibError('certificate_dead', `the certificate of ${name} was revoked`, { field: 'certificate' })
+  }
+
+  #parse(der: Uint8Array, fingerprint: Digest): Certificate {
+    const certificate = parseCertificate(der)
+    checkIssuer(certificate, this.#roots)
+    if (this.#known.size >= knownMax) this.#known.clear()
+    this.#known.set(fingerprint, certificate)
+    return certificate
+  }
+}
+
+/** Encodes a certificate for headers and JSON: base64 of its DER. */
+export const certificateToText = (certificate: Certificate): string => toBase64(certificate.der)
+
+/** Decodes what `certificateToText` returned. Throws `bad_certificate`, `too_large`. */
+export function certificateBytes(text: string): Uint8Array {
+  if (text.length > 2 * limits.certificateBytes)
+    throw new MupibError('too_large', `a certificate of more than ${limits.certificateBytes} bytes`, {
+      field: 'certificate',
+    })
+  try {
+    if (text !== '') return fromBase64(text)
+  } catch {
+    // refused below
+  }
+  throw new MupibError('bad_certificate', 'a certificate is the base64 of its DER', { field: 'certificate' })
+}

@@ -1,0 +1,85 @@
+// `GET /openapi.json`: a service's routes as an OpenAPI 3.0 document, made at the first request for it.
+import Fastify, { type FastifyInstance, type FastifySchema, type RouteOptions } from 'fastify'
+import type { Access } from './rate-limit.ts'
+import { number, object, route, text } from './schemas.ts'
+
+/** Schemas by method and path ("GET /status"), for routes whose handlers check their input themselves. */
+export type RouteDescriptions = Readonly<Record<string, object>>
+
+/** The routes that serve.ts adds to every service. */
+const processRoutes: RouteDescriptions = {
+  'GET /metrics': {
+    summary: 'metrics for Prometheus',
+    response: { 200: { content: { 'text/plain': { schema: text } } } },
+  },
+  'POST /copies': route('copies its store for the process of mupib backup on the same machine', object({}), {
+    body: object({ process: number }),
+  }),
+}
+
+const securitySchemes = {
+  signature: {
+    type: 'apiKey',
+    in: 'header',
+    name: 'mupib-signature',
+    description:
+      'An Ed25519 signature over the method, the path and the headers mupib-certificate, mupib-to, mupib-time, mupib-nonce and mupib-body.',
+  },
+  code: {
+    type: 'apiKey',
+    in: 'header',
+    name: 'mupib-code',
+    description: 'Instead of the signature: a code over the same, under a key that caller and service share.',
+  },
+} as const
+
+/** Adds the route. Call it before adding the routes that the document is to have. */
+export function addOpenApiRoute(server: FastifyInstance, title: string, descriptions: RouteDescriptions = {}): void {
+  let document: Promise<object> | undefined
+  const routes: RouteOptions[] = []
+  server.get('/openapi.json', { config: { access: 'anyone' }, schema: {} }, () => {
+    document ??= documentOf(title, routes, { ...processRoutes, ...descriptions })
+    return document
+  })
+  server.addHook('onRoute', added => void routes.push({ ...added }))
+}
+
+/** The library describes only routes that are added after it has loaded, so it gets copies on a server that never listens. */
+async function documentOf(title: string, routes: RouteOptions[], descriptions: RouteDescriptions): Promise<object> {
+  const { default: swagger } = await import('@fastify/swagger')
+  const described = Fastify({ exposeHeadRoutes: false })
+  described.setValidatorCompiler(() => () => true).setSerializerCompiler(() => String)
+  const description =
+    'Requests and replies are signed, as docs/decisions/signed-http.md says. Whatever changes something may be repeated.'
+  await described.register(swagger, {
+    openapi: { openapi: '3.0.3', info: { title, version: '1', description }, components: { securitySchemes } },
+  })
+  for (const { method, url, config, schema = descriptions[`${method} ${url}`] ?? {} } of routes) {
+    if (method === 'HEAD') continue
+    described.route({ method, url, schema: operationOf(schema, config?.access ?? ['self']), handler: () => {} })
+  }
+  await described.ready()
+  return described.swagger()
+}
+
+function operationOf({ response = {}, ...request }: FastifySchema, access: Access): FastifySchema {
+  const callers = access === 'anyone' ? [access] : access.map(role => (role === 'self' ? 'the operator' : role))
+  return {
+    ...forOpenApi(request, false),
+    response: forOpenApi(response as object, true),
+    description: `Callers: ${callers.join(', ')}.`,
+    security: [{ signature: [] }, { code: [] }, ...(access === 'anyone' ? [{}] : [])],
+  }
+}
+
+/**
+ * Copies schemas without `propertyNames`, which OpenAPI 3.0 lacks, and without deprecated fields. An answer may get
+ * more fields in a later release, so its schema forbids none.
+ */
+function forOpenApi(schemas: object, isAnswer: boolean): object {
+  const json = JSON.stringify(schemas, (key, value) => {
+    const closesAnswer = isAnswer && key === 'additionalProperties' && value === false
+    return closesAnswer || key === 'propertyNames' || value?.deprecated === true ? undefined : value
+  })
+  return JSON.parse(json)
+}

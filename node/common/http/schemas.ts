@@ -1,0 +1,74 @@
+// Parts for the JSON schemas of services, and how errors against them are reported.
+import type { FastifySchemaValidationError } from 'fastify'
+import { errorCodes, MupibError } from '../../../proto/errors.ts'
+
+export const hex = (bytes: number) => ({ type: 'string', pattern: `^[0-9a-f]{${2 * bytes}}$` }) as const
+export const anyHex = (bytesMax: number) =>
+  ({ type: 'string', pattern: '^([0-9a-f]{2})+$', maxLength: 2 * bytesMax }) as const
+export const amount = { type: 'string', pattern: '^(0|[1-9][0-9]{0,18})$', description: 'minor units' } as const
+export const signedAmount = { type: 'string', pattern: '^(0|-?[1-9][0-9]{0,18})$', description: 'minor units' } as const
+export const time = { type: 'string', format: 'date-time' } as const
+export const count = { type: 'integer', minimum: 0 } as const
+/** A count in a query, where everything is text. */
+export const countText = { type: 'string', pattern: '^(0|[1-9][0-9]{0,14})$' } as const
+/** The largest that `countText` allows. Whoever keeps another party's number to send it back must take no larger one. */
+export const countTextMax = 10 ** 15 - 1
+export const text = { type: 'string' } as const
+export const number = { type: 'integer', minimum: 1 } as const
+/** In a query: whether to wait for news. */
+export const wait = { type: 'string', enum: ['0', '1'] } as const
+/** An answer whose fields the schema does not list. */
+export const report = { type: 'object', additionalProperties: true } as const
+/** A field that is kept for programs of an earlier release. /openapi.json leaves it out. */
+export const formerField = { deprecated: true } as const
+
+/** An object with exactly these properties; those in `optional` may be absent. */
+export function object<T extends Record<string, object>>(required: T, optional: Record<string, object> = {}) {
+  const names = Object.keys(required)
+  return {
+    type: 'object',
+    additionalProperties: false,
+    // OpenAPI 3.0 forbids an empty list
+    ...(names.length > 0 && { required: names }),
+    properties: { ...required, ...optional },
+  }
+}
+
+export const list = (items: object, most?: number, least = 0) => ({
+  type: 'array',
+  items,
+  minItems: least,
+  ...(most === undefined ? {} : { maxItems: most }),
+})
+
+const error = {
+  type: 'object',
+  required: ['error'],
+  properties: {
+    error: {
+      type: 'object',
+      required: ['code', 'message'],
+      properties: { code: { type: 'string', enum: errorCodes }, message: text, hint: text, field: text },
+    },
+  },
+}
+
+export const proof = { type: 'object', description: 'a proof file: mupib verify', additionalProperties: true }
+
+/** A route: what it accepts, and what it returns. */
+export const route = (
+  summary: string,
+  answer: object,
+  request: { body?: object; querystring?: object; params?: object } = {},
+) => ({ summary, ...request, response: { 200: answer, default: error } })
+
+/** Converts a schema error to the same form as any other bad input. */
+export function schemaFault(faults: readonly FastifySchemaValidationError[], part: string): MupibError {
+  const [fault] = faults
+  const { missingProperty, additionalProperty } = (fault?.params ?? {}) as Record<string, string | undefined>
+  const path = (fault?.instancePath ?? '').split('/').filter(name => name !== '')
+  const field = [...path, missingProperty ?? additionalProperty].filter(name => name !== undefined).join('.')
+  const what = additionalProperty === undefined ? (fault?.message ?? 'is wrong') : 'is not known here'
+  const where = field === '' ? part : `${part}: ${field}`
+  return new MupibError('bad_input', `${where} ${what}`, field === '' ? {} : { field })
+}

@@ -1,0 +1,185 @@
+// The HTTP service of a party: JSON, signed requests and replies, errors with stable codes, run.json while it is
+// ready, a graceful stop. A route is only for the party's own operator unless its `access` says otherwise.
+
+import Fastify, { type FastifyInstance, type FastifyRequest } from 'fastify'
+import type { Certificate } from '../../../proto/certificates.ts'
+import { MupibError } from '../../../proto/errors.ts'
+import { ownFaults, toMupibError } from '../runtime/errors.ts'
+import { toJson } from '../runtime/output.ts'
+import { removeRunFile, writeRunFile } from '../runtime/run-file.ts'
+import { shutDown } from '../runtime/shut-down.ts'
+import { withResolvers } from '../runtime/with-resolvers.ts'
+import { boundConnections, httpServerOptions, listenAt } from './http-server.ts'
+import type { CertificateChecks, Identity } from './identity.ts'
+import { Admission } from './rate-limit.ts'
+import { signReply } from './signed-http.ts'
+
+/** What a server needs to know about its party. */
+export interface ServerOptions {
+  readonly identity: Identity
+  readonly checks: CertificateChecks
+}
+
+/** Longest bodies of requests, for Fastify's `bodyLimit`. */
+export const bodyLimits = {
+  /** By default. */
+  usual: 16 * 1024,
+  /**
+   * One payment with as many tokens as a block may hold, the terms of a channel, or the ledger's answer to a record.
+   */
+  payment: 1024 * 1024,
+  /** Many of those. */
+  batch: 8 * 1024 * 1024,
+} as const
+
+/** Options of a route for the operator whose cost depends on what is stored. */
+export const operatorScan = { config: { isScan: true } } as const
+
+const statusOf = (error: MupibError): number => {
+  switch (error.code) {
+    case 'not_found':
+    case 'undecided':
+    case 'no_account':
+      return 404
+    case 'bad_signature':
+    case 'bad_certificate':
+    case 'certificate_dead':
+      return 401
+    case 'wrong_role':
+    case 'permission':
+      return 403
+    case 'too_large':
+      return 413
+    case 'conflict':
+    case 'name_taken':
+    case 'insufficient_funds':
+    case 'too_early':
+    case 'too_late':
+    case 'already_settled':
+    case 'claim_low':
+      return 409
+    case 'rate_limited':
+      return 429
+    case 'unreachable':
+    case 'timeout':
+    case 'stopped':
+    case 'too_many_files':
+      return 503
+    default:
+      return ownFaults.includes(error.code) ? 500 : 400
+  }
+}
+
+/** Converts a handler's error to a reply. */
+export function requestError(error: unknown): { status: number; failure: MupibError } {
+  const status = (error as { statusCode?: unknown }).statusCode
+  if (error instanceof MupibError || typeof status !== 'number' || status >= 500) {
+    const failure = toMupibError(error)
+    return { status: statusOf(failure), failure }
+  }
+  const code = status === 413 ? 'too_large' : status === 404 ? 'not_found' : 'bad_input'
+  return { status, failure: new MupibError(code, (error as Error).message) }
+}
+
+/** Creates a server without routes. Every reply goes through `toJson`, and is signed if the request was. */
+export function createServer({ identity, checks }: ServerOptions): FastifyInstance {
+  // bodies are used exactly as signed: no properties are removed, and no types converted
+  const ajv = { customOptions: { ...httpServerOptions.ajv.customOptions, removeAdditional: false, coerceTypes: false } }
+  const server = Fastify({ ...httpServerOptions, bodyLimit: bodyLimits.usual, ajv })
+  const admission = new Admission(identity, checks, boundConnections(server.server))
+  server.decorate('scan', (request, run) => admission.scan(request, run))
+  server.decorateRequest('caller', undefined)
+  server.decorateRequest('signed', undefined)
+  server.decorateRequest('isCopy', false)
+  // Fastify's own parsers check no signatures
+  server.removeAllContentTypeParsers()
+  server.addContentTypeParser('application/json', admission.parse.bind(admission))
+  server.setReplySerializer(payload => toJson(payload))
+  // schemas of replies are only documentation; otherwise each start would compile serializers that nothing calls
+  server.setSerializerCompiler(() => toJson)
+  server.addHook('onRequest', (request, reply) => admission.admit(request, reply))
+  const noteFailure = (error: unknown, request: FastifyRequest): ReturnType<typeof requestError> => {
+    const { status, failure } = requestError(error)
+    if (status < 500) admission.refused(request)
+    return { status, failure }
+  }
+  server.addHook('onRoute', route => {
+    const { handler } = route
+    route.handler = (request, reply) =>
+      admission.handle(request, async () => {
+        try {
+          return await handler.call(server, request, reply)
+        } catch (error) {
+          // before a copy of the request gets its turn
+          noteFailure(error, request)
+          throw error
+        }
+      })
+  })
+  server.addHook('onSend', async (request, reply, payload) => {
+    const text = typeof payload === 'string' ? payload : ''
+    admission.sending(request, reply, text.length)
+    if (request.signed === undefined) return payload
+    const body = Buffer.from(text)
+    reply.headers(signReply(identity, request.signed, request.caller, reply.statusCode, body))
+    return payload
+  })
+  server.setErrorHandler((error, request, reply) => {
+    const { status, failure } = noteFailure(error, request)
+    return reply.status(status).send({ error: failure.toJSON() })
+  })
+  // the hooks refuse unknown routes
+  server.setNotFoundHandler(() => {})
+  return server
+}
+
+/** Returns the caller of a route that is not open to anybody. */
+export function callerOf(request: FastifyRequest): Certificate {
+  if (!request.caller) throw new MupibError('bad_signature', 'the request is not signed')
+  return request.caller
+}
+
+/** Listens and returns the address. Throws `port_taken`, `permission`, `bad_config`. */
+export const listen = (server: FastifyInstance, http: { host: string; port: number }): Promise<string> =>
+  listenAt(server, http).catch(error => {
+    throw toMupibError(error)
+  })
+
+/** What `runService` needs. */
+export interface Service {
+  readonly server: FastifyInstance
+  readonly peerId: string
+  /** Rejects if the service cannot continue. */
+  readonly failed: Promise<never>
+  close(): Promise<void>
+}
+
+/**
+ * Runs a service until SIGINT or SIGTERM, or until it fails: listens, writes run.json, and closes everything in
+ * order. Throws why it could not start or continue.
+ */
+export async function runService(
+  service: Service,
+  home: { readonly http: { host: string; port: number }; readonly runFile: string },
+  onReady: (http: string) => void,
+): Promise<void> {
+  const { promise: stopped, resolve: stop } = withResolvers()
+  process.once('SIGINT', stop)
+  process.once('SIGTERM', stop)
+  const run = async (): Promise<void> => {
+    const http = await listen(service.server, home.http)
+    const startedAt = new Date().toISOString()
+    writeRunFile(home.runFile, { pid: process.pid, startedAt, peerId: service.peerId, multiaddrs: [], http })
+    onReady(http)
+    await Promise.race([stopped, service.failed])
+  }
+  // what ended the service comes first, so it is reported rather than an error while stopping it
+  await shutDown(
+    run,
+    () => process.removeListener('SIGINT', stop),
+    () => process.removeListener('SIGTERM', stop),
+    () => removeRunFile(home.runFile),
+    () => service.server.close(),
+    () => service.close(),
+  )
+}

@@ -1,0 +1,67 @@
+// The interface through which banks, auditors and the authority use the ledger.
+import type { Digest } from '../../../proto/crypto/hash.ts'
+import type { RecordKind, SequenceHead, SignedRecord } from '../../../proto/records.ts'
+import type { RecordVerdict, TransactionVerdict } from '../../../proto/verdict.ts'
+import type { RecordAnswer } from '../../../proto/wire/client-messages.ts'
+
+/** A certified answer that the client has verified against genesis. */
+export interface VerifiedAnswer {
+  readonly digest: Digest
+  readonly verdict: RecordVerdict
+  /** One for each payment of a token block or return, in order. */
+  readonly transactions: readonly TransactionVerdict[]
+  readonly height: number
+  /** Time of the ledger block, in milliseconds since 1970. */
+  readonly time: number
+  /** The answer as received, from which proof files are made. */
+  readonly answer: RecordAnswer
+}
+
+/** The next part of the ledger, as f+1 validators report it. */
+export interface FollowedBatch {
+  /** Everything up to here was delivered in this batch and earlier ones. */
+  readonly height: number
+  /** By height; may be empty. No proof fixes the order within a block, so a validator can change it. */
+  readonly answers: readonly VerifiedAnswer[]
+}
+
+export interface ValidatorConnection {
+  readonly name: string
+  readonly connected: boolean
+  /** The newest final height that it has reported. */
+  readonly height: number | undefined
+}
+
+export interface LedgerClient {
+  /**
+   * Submits to every connected validator, and to each that connects later, until the record is decided. Resolves with
+   * the verified answer, which may be a certified refusal. Safe to repeat with the same bytes. Rejects with a stable
+   * code if validators refuse the bytes outright, or with `stopped` when the client closes.
+   */
+  submit(record: SignedRecord): Promise<VerifiedAnswer>
+  /**
+   * The verified answer to a record if the ledger has decided it; undefined if f+1 validators do not know it as
+   * decided, and no other shows it within two seconds after them.
+   */
+  lookUp(digest: Digest): Promise<VerifiedAnswer | undefined>
+  /**
+   * The bytes of a decided record as they travel, checked against the digest, which covers everything but the
+   * signature at their end. Undefined where f+1 validators do not have them, and nobody who is connected does.
+   */
+  recordBytes(digest: Digest): Promise<Uint8Array | undefined>
+  /** Head of one of the own streams, confirmed by f+1 validators (the highest number so confirmed). */
+  sequenceHead(kind: RecordKind, user?: Uint8Array): Promise<SequenceHead>
+  /**
+   * Verified answers of all final records of these kinds, block by block from a height on, until the signal aborts.
+   * No proof fixes a record's place in its block, so do not rely on the order within one.
+   * Whoever keeps the height of a batch after it has dealt with the batch may go on from the height after it. Throws
+   * `stopped` when the client closes.
+   */
+  follow(fromHeight: number, kinds: readonly RecordKind[], signal: AbortSignal): AsyncIterable<FollowedBatch>
+  /** The newest final height that f+1 validators have reached. */
+  height(): Promise<number>
+  connections(): readonly ValidatorConnection[]
+  /** Resolves once `count` validators are connected (default f+1). */
+  ready(count?: number): Promise<void>
+  close(): Promise<void>
+}

@@ -1,0 +1,62 @@
+// The file with the validators' addresses. It is watched, because addresses may change while a validator or a client
+// runs.
+import * as fs from 'node:fs'
+import * as path from 'node:path'
+import { MupibError } from '../../../proto/errors.ts'
+import { readPeers } from '../../validator/config.ts'
+
+export interface AddressBook {
+  /** Returns a validator's addresses; none if the file has none. */
+  addresses(name: string): readonly string[]
+  close(): void
+}
+
+/** Waits this long, in milliseconds, so that the several events of one replacement cause one reading. */
+const settleMs = 20
+/** Pause before reading the file again if the process had run out of file descriptors, in milliseconds. */
+const rereadMs = 1_000
+
+/**
+ * Opens the file and calls `onChange` with each later content that is valid. Throws `bad_config`, `permission`,
+ * `too_many_files`.
+ */
+export function openAddressBook(
+  file: string,
+  onChange: (book: AddressBook) => void,
+  onError: (error: unknown) => void,
+): AddressBook {
+  let peers = readPeers(file)
+  let timer: NodeJS.Timeout | undefined
+  const book: AddressBook = {
+    addresses: name => peers.get(name) ?? [],
+    close() {
+      clearTimeout(timer)
+      watcher.close()
+    },
+  }
+  const read = (): void => {
+    try {
+      peers = readPeers(file)
+    } catch (error) {
+      onError(error)
+      // probably a half-finished write, and the next event brings the rest; but no event reports free descriptors
+      if (error instanceof MupibError && error.code === 'too_many_files') timer = setTimeout(read, rereadMs)
+      return
+    }
+    onChange(book)
+  }
+  // watches the folder, because a file replaced by renaming is a different file
+  const watcher = fs.watch(path.dirname(path.resolve(file)), (_event, name) => {
+    if (name !== null && name !== path.basename(file)) return
+    clearTimeout(timer)
+    timer = setTimeout(read, settleMs)
+  })
+  watcher.on('error', onError)
+  try {
+    // no event tells of a change since the first reading
+    peers = readPeers(file)
+  } catch {
+    timer = setTimeout(read, settleMs)
+  }
+  return book
+}

@@ -1,0 +1,57 @@
+// Keeps each peer to a share of this thread's time. A peer can send any number of valid messages that cost more here
+// than there, so counting its mistakes is not enough.
+import { setTimeout as pause } from 'node:timers/promises'
+import { createLru } from '../runtime/lru.ts'
+import { networkLimits } from './limits.ts'
+
+/** What a frame can cost, with room for a slow machine: a signature takes 66 bytes, and 0.1 ms to check. */
+const msPerByteMost = 1 / 200
+
+/** The generic cell rate algorithm (ITU-T I.371), in milliseconds of work. */
+export class TimeShares {
+  /** When each peer's work so far would be done at its share, by the monotonic clock. */
+  readonly #dueAt = createLru<string, number>(networkLimits.penaltyPeers)
+  readonly #share: number
+  readonly #burstMs: number
+
+  /** Each peer may take this part of the time, and `burstMs` of work without a pause. */
+  constructor(share: number = networkLimits.peerTimeShare, burstMs: number = networkLimits.peerBurstMs) {
+    this.#share = share
+    this.#burstMs = burstMs
+  }
+
+  /** Counts work that was done for a peer. It began at `begun`, if it was timed. */
+  charge(peerId: string, workMs: number, begun = performance.now()): void {
+    this.#dueAt.set(peerId, Math.max(this.#dueAt.get(peerId) ?? 0, begun) + workMs / this.#share)
+  }
+
+  /** Counts the time since `begun`, but at most `mostMs`: the process may have been suspended. Returns the time now. */
+  chargeSince(peerId: string, begun: number, mostMs: number): number {
+    const now = performance.now()
+    const workMs = Math.min(now - begun, mostMs)
+    // dated back from the end, or the time that is not counted would pass for a rest
+    this.charge(peerId, workMs, now - workMs)
+    return now
+  }
+
+  /** Handles a peer's frame at its cost. Returns a promise only if the next one has to wait. */
+  handle(peerId: string, frame: Uint8Array, work: () => void): Promise<void> | undefined {
+    const begun = performance.now()
+    work()
+    this.chargeSince(peerId, begun, this.#burstMs + frame.length * msPerByteMost)
+    return this.rest(peerId)
+  }
+
+  /** Returns the milliseconds until the peer is within its share again; at most 0 if it is. */
+  waitMs(peerId: string): number {
+    return (this.#dueAt.get(peerId) ?? 0) - performance.now() - this.#burstMs / this.#share
+  }
+
+  /** Returns a promise only if the peer has to wait. It rejects at the signal. */
+  rest(peerId: string, signal?: AbortSignal): Promise<void> | undefined {
+    const waitMs = this.waitMs(peerId)
+    return waitMs > 0
+      ? pause(waitMs, undefined, { ref: false, signal }).then(() => this.rest(peerId, signal))
+      : undefined
+  }
+}

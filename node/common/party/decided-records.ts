@@ -1,0 +1,69 @@
+// Fetches decided records: many, retrying until a validator has them, or one with its answer.
+import { setTimeout } from 'node:timers/promises'
+import type { Digest } from '../../../proto/crypto/hash.ts'
+import { MupibError } from '../../../proto/errors.ts'
+import type { SequenceHead } from '../../../proto/records.ts'
+import { decodeRecord, type LedgerRecord, type SignedRecord } from '../../../proto/records.ts'
+import { clientSettings } from '../ledger-client/settings.ts'
+import type { LedgerClient, VerifiedAnswer } from '../ledger-client/types.ts'
+import { unlessAborted } from '../runtime/interrupt.ts'
+
+/** Records fetched at once. */
+const fetchedAtOnce = 64
+
+interface Asking {
+  readonly client: LedgerClient
+  readonly signal: AbortSignal
+  /** Called with `pruned` whenever nobody has a record. */
+  readonly onMissing: (error: MupibError) => void
+}
+
+/** Yields decided records in the order of their digests. Rejects when the signal aborts or the client closes. */
+export async function decidedRecords(digests: readonly Digest[], asking: Asking): Promise<SignedRecord[]> {
+  const records: SignedRecord[] = []
+  for (let from = 0; from < digests.length; from += fetchedAtOnce) {
+    const some = digests.slice(from, from + fetchedAtOnce)
+    records.push(...(await Promise.all(some.map(digest => decidedRecord(digest, asking)))))
+  }
+  return records
+}
+
+/** Fetches one record. That nobody has it is temporary, until a validator that does is connected. */
+async function decidedRecord(digest: Digest, { client, signal, onMissing }: Asking): Promise<SignedRecord> {
+  for (let attempt = 0; ; attempt++) {
+    // the request stays open while nobody is connected, and stopping must not wait for that
+    const bytes = await unlessAborted(signal, client.recordBytes(digest))
+    if (bytes) return decodeRecord(bytes)
+    onMissing(new MupibError('pruned', `no validator gives record ${digest}, which is decided`, { digest }))
+    const { retryFirstMs, retryCapMs } = clientSettings
+    await setTimeout(Math.min(retryCapMs, retryFirstMs * 2 ** attempt), undefined, { signal })
+  }
+}
+
+/**
+ * Fetches an own record that a store lacks, with its answer. The digest vouches for its kind. Throws `unreachable`,
+ * naming `what`, if no validator has both yet.
+ */
+export async function lostRecord<T extends LedgerRecord>(
+  client: LedgerClient,
+  digest: Digest,
+  what: string,
+): Promise<{ readonly signed: SignedRecord<T>; readonly decided: VerifiedAnswer }> {
+  const [bytes, decided] = await Promise.all([client.recordBytes(digest), client.lookUp(digest)])
+  if (!bytes || !decided) throw new MupibError('unreachable', `no validator has ${what}`)
+  return { signed: decodeRecord(bytes) as SignedRecord<T>, decided }
+}
+
+/** Yields own records from the last of a sequence backwards, for as long as their numbers are wanted. Throws like `lostRecord`. */
+export async function* lostRecords<T extends LedgerRecord>(
+  client: LedgerClient,
+  kind: T['kind'],
+  head: SequenceHead,
+  isWanted: (number: number) => boolean,
+): AsyncGenerator<Awaited<ReturnType<typeof lostRecord<T>>>> {
+  for (let { number, digest } = head; number > 0 && isWanted(number); number--) {
+    const lost = await lostRecord<T>(client, digest, `${kind} ${number}`)
+    yield lost
+    digest = lost.signed.record.previous
+  }
+}

@@ -1,0 +1,114 @@
+// Shares what a bank or an auditor may add to the ledger in a day (E8) fairly among those for whom it signs records.
+// Somebody who has tokens issued and returned, channels opened and closed, or tokens checked that a bank never published,
+// all day long pays nothing for it and would otherwise use up everybody's part. What is counted here must be no less
+// than what the ledger charges, or validators would refuse vendors' claims as well.
+
+import { MupibError } from '../../../proto/errors.ts'
+import type { Genesis } from '../../../proto/genesis.ts'
+import type { RecordAnswer } from '../../../proto/wire/client-messages.ts'
+import { blockCost, recordCost } from '../../ledger/cost.ts'
+import { Budget } from '../http/shares.ts'
+import type { Database } from '../storage/database.ts'
+import { decodeJson, encodeJson, put } from './rows.ts'
+import { actorKey, actorPrefixes } from './store-keys.ts'
+
+const dayMs = 86_400_000
+
+/** More than the answer to any record takes besides its transactions' verdicts. */
+const leafBytes = 600
+/** The part that only vendors' claims can use. Users who have used up the rest could otherwise close their channels at 0. */
+const claimsPart = 1 / 8
+/** The part of a day's budget that a restart may forget. */
+const unsavedPart = 1 / 1_024
+
+/** Prices every record like the dearest kind, which leaves room for the verdicts of usual payments. */
+const estimateOf = (recordBytes: number): number => recordCost('publication', recordBytes, leafBytes)
+
+const spentKey = actorKey(actorPrefixes.ledgerSpent)
+
+/** Bytes that customers had in use at a time, in milliseconds since 1970. */
+type Spent = Record<'common' | 'claims', ReturnType<Budget['summary']>> & { readonly time: number }
+
+export class LedgerShares {
+  readonly #database: Database
+  readonly #common: Budget
+  readonly #claims: Budget
+  /** Each record may be alone in its block. */
+  readonly #blockBytes: number
+  readonly #unsavedMax: number
+  #unsaved = 0
+
+  /** Goes on from what the store says was used, because the ledger remembers that too. */
+  constructor({ limits, validators }: Pick<Genesis, 'limits' | 'validators'>, database: Database) {
+    const perSecond = (limits.clientBytesPerDay * 1_000) / dayMs
+    this.#database = database
+    this.#common = new Budget((1 - claimsPart) * perSecond, dayMs)
+    this.#claims = new Budget(claimsPart * perSecond, dayMs)
+    this.#blockBytes = blockCost(validators.length)
+    this.#unsavedMax = unsavedPart * limits.clientBytesPerDay
+    const row = database.get(spentKey)
+    if (!row) return
+    const { common, claims, time } = decodeJson<Spent>(row)
+    const left = Math.exp(-Math.max(0, Date.now() - time) / dayMs)
+    for (const [customer, bytes] of common) this.#common.charge(customer, left * bytes)
+    for (const [customer, bytes] of claims) this.#claims.charge(customer, left * bytes)
+    // the clock was ahead, and every start would begin with all of it
+    if (time > Date.now()) this.#save()
+  }
+
+  /** Counts a record of about this many bytes against somebody's share. Throws `rate_limited`. */
+  take(customer: string, recordBytes: number): void {
+    this.check(customer)
+    this.count(customer, recordBytes)
+  }
+
+  /** The same for a vendor's claim, which has a reserve. */
+  takeClaim(customer: string, recordBytes: number): void {
+    if (this.has(customer) || this.#claims.waitMs(customer, performance.now()) > 0) this.take(customer, recordBytes)
+    else this.#charge(this.#claims, customer, this.#estimate(recordBytes))
+  }
+
+  /** Returns whether something is left of somebody's share. */
+  has(customer: string): boolean {
+    return this.#common.waitMs(customer, performance.now()) === 0
+  }
+
+  /** Throws `rate_limited` if somebody has used up a share. */
+  check(customer: string): void {
+    const retryAfterMs = this.#common.waitMs(customer, performance.now())
+    if (retryAfterMs === 0) return
+    throw new MupibError('rate_limited', 'the caller has used up a fair share of what may go to the ledger in a day', {
+      hint: `try again in ${Math.ceil(retryAfterMs / 60_000)} min`,
+      retryAfterMs,
+    })
+  }
+
+  /** Counts a record that goes to the ledger in any case, also beyond the share. */
+  count(customer: string, recordBytes: number): void {
+    this.#charge(this.#common, customer, this.#estimate(recordBytes))
+  }
+
+  /** Counts what a return or a token block has cost beyond its estimate. Its holder decides how long the verdicts are. */
+  countAnswer(customer: string, recordBytes: number, { transactionLeaves }: RecordAnswer): void {
+    const verdictBytes = transactionLeaves.reduce((sum, { length }) => sum + length, 0)
+    const excess = recordCost('tokenBlock', recordBytes, leafBytes + verdictBytes) - estimateOf(recordBytes)
+    if (excess > 0) this.#charge(this.#common, customer, excess)
+  }
+
+  #estimate(recordBytes: number): number {
+    return this.#blockBytes + estimateOf(recordBytes)
+  }
+
+  #charge(budget: Budget, customer: string, bytes: number): void {
+    budget.charge(customer, bytes)
+    this.#unsaved += bytes
+    if (this.#unsaved >= this.#unsavedMax) this.#save()
+  }
+
+  #save(): void {
+    this.#unsaved = 0
+    const spent: Spent = { common: this.#common.summary(), claims: this.#claims.summary(), time: Date.now() }
+    // if the store fails, so does the write of the record
+    this.#database.write([put(spentKey, encodeJson(spent))], { sync: false }).catch(() => {})
+  }
+}

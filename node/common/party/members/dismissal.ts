@@ -1,0 +1,107 @@
+// Ends a service whose key was revoked or whose bank was removed. Validators hang up on it without a word, so it asks
+// the other banks and auditors, and believes only the ledger's proof. See docs/decisions/dismissal.md.
+import { setMaxListeners } from 'node:events'
+import { fromHex } from '../../../../proto/bytes.ts'
+import { quorumOf } from '../../../../proto/chain.ts'
+import { MupibError } from '../../../../proto/errors.ts'
+import { FieldReader } from '../../../../proto/field-reader.ts'
+import { certificatesFor, type Member } from '../../../../proto/payment/members.ts'
+import type { Membership, Revocation } from '../../../../proto/records.ts'
+import { decodeRecordAnswer } from '../../../../proto/wire/client-messages.ts'
+import { exchange } from '../../http/exchange.ts'
+import type { Service } from '../../http/server.ts'
+import type { LedgerClient } from '../../ledger-client/types.ts'
+import { parseBounded } from '../../runtime/bounded-json.ts'
+import { abandon } from '../../runtime/shut-down.ts'
+import type { ActorHome } from '../party-home.ts'
+import { connectedValidators } from '../reach-ledger.ts'
+import { serviceNamed } from '../services.ts'
+import { acceptedRecord } from './member-registry.ts'
+
+/** How often a member looks whether it is cut off, in milliseconds. */
+const everyMs = 2_000
+const replyLimits = { limitMs: 10_000, replyBytesMax: 1024 * 1024 } as const
+
+/** Returns the record that another member proves. Throws if it proves none. Unsigned, since nobody answers a dead key. */
+async function ask(home: ActorHome, { name, role }: Member, signal: AbortSignal): Promise<Membership | Revocation> {
+  const url = new URL(`/dismissals/${home.fingerprint}`, serviceNamed(home.servicesFile, name, role).base)
+  const { body } = await exchange({ method: 'GET', url, headers: {}, body: new Uint8Array(), signal, ...replyLimits })
+  const told = new FieldReader(parseBounded(body, 16), `the reply of ${name}`, 'malformed')
+  return acceptedRecord(fromHex(told.text('record')), decodeRecordAnswer(fromHex(told.text('answer'))), home.genesis)
+}
+
+/** Returns why a record ends this service, if it does. The code has exit status 2, after which systemd does not restart it. */
+function reasonToStop(home: ActorHome, record: Membership | Revocation, isServing: boolean): MupibError | undefined {
+  const { role, name, key, members } = home
+  if (record.kind === 'revocation') {
+    const member = members.find(role, name)
+    const ofKey = [home, ...(member ? certificatesFor(member, key.publicKey) : [])]
+    if (!ofKey.some(({ fingerprint }) => fingerprint === record.certificate)) return undefined
+    return new MupibError('bad_certificate', `the authority has revoked this key of ${name}`, {
+      hint: 'if it has a newer one, put that key.json and certificate.pem into its folder; else see "A key is stolen" in docs/operators.md',
+    })
+  }
+  // a removed auditor can pay nobody, and its operator can read its books only while it runs
+  if (record.action !== 'end' || record.name !== name || (role === 'auditor' && isServing)) return undefined
+  const hint =
+    role === 'bank'
+      ? 'see "A bank joins or leaves" in docs/operators.md for last statements and payouts'
+      : 'a member never returns'
+  return new MupibError('bad_certificate', `the authority has removed ${name}`, { hint })
+}
+
+/** Resolves with the reason to stop. `client` is undefined during the start. */
+function watch(home: ActorHome, client: () => LedgerClient | undefined, signal: AbortSignal): Promise<MupibError> {
+  const quorum = quorumOf(home.genesis.validators.length)
+  // one question to each at a time, so that one who stalls holds up no other
+  const asked = new Set<string>()
+  return new Promise(resolve => {
+    const hear = async (other: Member): Promise<void> => {
+      asked.add(other.name)
+      const record = await ask(home, other, signal).catch(() => undefined)
+      asked.delete(other.name)
+      const reason = record && reasonToStop(home, record, client() !== undefined)
+      if (reason) resolve(reason)
+    }
+    const look = (): void => {
+      const serving = client()
+      if (serving && connectedValidators(serving) >= quorum) return
+      for (const other of [...home.members.all('bank'), ...home.members.all('auditor')])
+        if (other.name !== home.name && !other.hasEnded && !asked.has(other.name)) void hear(other)
+    }
+    const timer = setInterval(look, everyMs)
+    signal.addEventListener('abort', () => clearInterval(timer))
+  })
+}
+
+/**
+ * Opens a bank's or an auditor's service, and has it fail with `bad_certificate` once it is dismissed. If that happens
+ * during the start, the signal aborts, and this throws the same.
+ */
+export async function untilDismissed<T extends Service & { readonly client: LedgerClient }>(
+  home: ActorHome,
+  open: (signal: AbortSignal) => Promise<T>,
+): Promise<T> {
+  const [starting, watching] = [new AbortController(), new AbortController()]
+  // one for each member that is being asked
+  setMaxListeners(0, watching.signal)
+  let client: LedgerClient | undefined
+  const dismissed = watch(home, () => client, watching.signal)
+  void dismissed.then(reason => client ?? starting.abort(reason))
+  const service = await open(starting.signal)
+    // the start may have had no more need of the validators
+    .then(opened => (starting.signal.aborted ? abandon(starting.signal.reason, opened) : opened))
+    .catch(error => {
+      watching.abort()
+      throw starting.signal.reason ?? error
+    })
+  client = service.client
+  const failed = Promise.race([dismissed.then(reason => Promise.reject(reason)), service.failed])
+  // nobody waits for it until the service listens
+  failed.catch(() => {})
+  const close = (): Promise<void> => {
+    watching.abort()
+    return service.close()
+  }
+  return { ...service, failed, close }
+}

@@ -1,0 +1,200 @@
+// Stores the authority's records, so that a party knows the members and the revoked certificates. The records can be
+// passed on without trust, because each names the one before it (R1), and the ledger certified the last. Whoever
+// passes them on can withhold only the newest.
+
+import { Reader, Writer } from '../../../../proto/bytes.ts'
+import { decodeHeader } from '../../../../proto/chain.ts'
+import { type Digest, zeroDigest } from '../../../../proto/crypto/hash.ts'
+import { MupibError } from '../../../../proto/errors.ts'
+import { type Genesis, genesisHash, validatorKeys } from '../../../../proto/genesis.ts'
+import type { Members } from '../../../../proto/payment/members.ts'
+import { verifyAnswer } from '../../../../proto/proof.ts'
+import {
+  decodeRecord,
+  type Membership,
+  type Revocation,
+  recordKinds,
+  type SignedRecord,
+} from '../../../../proto/records.ts'
+import { decodeRecordAnswer, encodeRecordAnswer, type RecordAnswer } from '../../../../proto/wire/client-messages.ts'
+import { Turn } from '../../runtime/mutex.ts'
+import type { Database } from '../../storage/database.ts'
+import { numberAt, put, putNumber } from '../rows.ts'
+import { actorKey, actorPrefixes, actorRange } from '../store-keys.ts'
+
+/** Sequences of the authority. */
+export const authorityKinds = ['membership', 'revocation'] as const
+export type AuthorityKind = (typeof authorityKinds)[number]
+
+/** The last known record of a sequence; number 0 and zeros if there is none. */
+export interface AuthorityHead {
+  readonly number: number
+  readonly digest: Digest
+}
+
+/** Consecutive records of one sequence, with the ledger's answer to the last. */
+export interface AuthorityPage {
+  readonly records: readonly Uint8Array[]
+  readonly answer: RecordAnswer
+}
+
+/** A decided record, with the ledger's answer if it is known here. */
+interface DecidedRecord {
+  readonly bytes: Uint8Array
+  readonly answer: RecordAnswer | undefined
+}
+
+/** After this many blocks without news, their height is written. A restart follows at most these again. */
+const heightStep = 256
+/** Most records that a page may have. */
+export const pageMax = 1_024
+/** Records in a page from here: some 30 kB of revocations. A wallet waits two seconds for one, also on a slow link. */
+const pageRecords = 64
+
+const rowKey = (kind: AuthorityKind, number: number): Uint8Array =>
+  actorKey(actorPrefixes.authorityRecord, Uint8Array.of(recordKinds[kind]), number)
+const heightKey = actorKey(actorPrefixes.authorityHeight)
+
+function encodeRow({ bytes, answer }: DecidedRecord): Uint8Array {
+  const certified = answer ? encodeRecordAnswer(answer) : new Uint8Array(0)
+  return new Writer(bytes.length + certified.length + 8).bytes(bytes).bytes(certified).finish()
+}
+
+function decodeRow(row: Uint8Array): DecidedRecord {
+  const reader = new Reader(row)
+  const [bytes, certified] = [reader.bytes(row.length), reader.bytes(row.length)]
+  reader.end()
+  return { bytes, answer: certified.length > 0 ? decodeRecordAnswer(certified) : undefined }
+}
+
+function readRecord(bytes: Uint8Array): SignedRecord<Membership | Revocation> {
+  const signed = decodeRecord(bytes)
+  const { record } = signed
+  if (record.kind === 'membership' || record.kind === 'revocation') return { ...signed, record }
+  throw new MupibError('malformed', `a ${record.kind} is no record of the authority`)
+}
+
+/** Checks that records from another party continue what is known of a sequence. Throws `bad_proof`, `malformed`. */
+export function checkPage(page: AuthorityPage, kind: AuthorityKind, known: AuthorityHead, genesis: Genesis): void {
+  let last = known
+  for (const bytes of page.records) {
+    const { record, digest } = readRecord(bytes)
+    if (record.kind !== kind || record.number !== last.number + 1 || record.previous !== last.digest)
+      throw new MupibError('bad_proof', `a ${kind} that does not follow on the one before it`)
+    last = { number: record.number, digest }
+  }
+  checkAccepted(last.digest, page.answer, genesis)
+}
+
+function checkAccepted(record: Digest, answer: RecordAnswer, genesis: Genesis): void {
+  const { verdict } = verifyAnswer(answer, genesisHash(genesis), validatorKeys(genesis))
+  if (verdict.record !== record || verdict.refusal !== undefined)
+    throw new MupibError('bad_proof', 'the ledger did not accept this record of the authority')
+}
+
+/** Returns a single record of the authority, if the answer proves that the ledger has accepted it. Throws `bad_proof`, `malformed`. */
+export function acceptedRecord(bytes: Uint8Array, answer: RecordAnswer, genesis: Genesis): Membership | Revocation {
+  const { record, digest } = readRecord(bytes)
+  checkAccepted(digest, answer, genesis)
+  return record
+}
+
+export class MemberBook {
+  readonly members: Members
+  readonly #database: Database
+  readonly #turn = new Turn()
+  readonly #listeners = new Set<() => void>()
+  readonly #heads: Record<AuthorityKind, AuthorityHead> = {
+    membership: { number: 0, digest: zeroDigest },
+    revocation: { number: 0, digest: zeroDigest },
+  }
+  /** Numbers of the records that have ended members, by name. */
+  readonly #ends = new Map<string, number>()
+  #height = 0
+  #writtenHeight = 0
+
+  private constructor(members: Members, database: Database) {
+    this.members = members
+    this.#database = database
+  }
+
+  /** Reads what is stored, and updates `members`. */
+  static async open(members: Members, database: Database): Promise<MemberBook> {
+    const book = new MemberBook(members, database)
+    book.#writtenHeight = numberAt(database, heightKey) ?? 0
+    book.#height = book.#writtenHeight
+    for await (const [, row] of database.iterate(actorRange(actorPrefixes.authorityRecord))) {
+      const { bytes, answer } = decodeRow(row)
+      book.#apply(readRecord(bytes), answer)
+    }
+    return book
+  }
+
+  #apply({ record, digest }: SignedRecord<Membership | Revocation>, answer: RecordAnswer | undefined): void {
+    this.members.apply(record, answer && decodeHeader(answer.header).time)
+    this.#heads[record.kind] = { number: record.number, digest }
+    if (record.kind === 'membership' && record.action === 'end') this.#ends.set(record.name, record.number)
+  }
+
+  head(kind: AuthorityKind): AuthorityHead {
+    return this.#heads[kind]
+  }
+
+  /** Height up to which everything on the ledger is known; 0 for a party that does not follow it. */
+  get height(): number {
+    return this.#height
+  }
+
+  /** Adds decided records that are not known yet. Resolves once they are on disk and in force. */
+  take(decided: readonly DecidedRecord[], height = this.#height): Promise<void> {
+    return this.#turn.run(async () => {
+      const fresh = decided
+        .map(({ bytes, answer }) => ({ signed: readRecord(bytes), answer }))
+        .filter(({ signed: { record } }) => record.number > this.#heads[record.kind].number)
+        // a validator can shuffle those of one block
+        .sort((a, b) => a.signed.record.number - b.signed.record.number)
+      if (fresh.length > 0 || height - this.#writtenHeight >= heightStep) {
+        const rows = fresh.map(({ signed: { record, bytes }, answer }) =>
+          put(rowKey(record.kind, record.number), encodeRow({ bytes, answer })),
+        )
+        await this.#database.write([...rows, putNumber(heightKey, height)], { sync: fresh.length > 0 })
+        this.#writtenHeight = height
+      }
+      this.#height = height
+      for (const { signed, answer } of fresh) this.#apply(signed, answer)
+      if (fresh.length > 0) for (const tell of this.#listeners) tell()
+    })
+  }
+
+  /** Calls `listener` after each change, until the returned function is called. */
+  onChange(listener: () => void): () => void {
+    this.#listeners.add(listener)
+    return () => this.#listeners.delete(listener)
+  }
+
+  /**
+   * Returns the next records after a number; undefined if there are none. Only for a party that follows the ledger,
+   * because it has every answer.
+   */
+  after(kind: AuthorityKind, number: number): AuthorityPage | undefined {
+    const last = Math.min(this.#heads[kind].number, number + pageRecords)
+    if (last <= number) return undefined
+    const rows = Array.from({ length: last - number }, (_, i) => this.#database.get(rowKey(kind, number + 1 + i))!)
+    return { records: rows.map(row => decodeRow(row).bytes), answer: decodeRow(rows.at(-1)!).answer! }
+  }
+
+  /** Returns the record that has revoked the key of a member's certificate, or else the one that has ended the member. */
+  dismissalOf(certificate: Digest): DecidedRecord | undefined {
+    const member = this.members.ofCertificate(certificate)
+    if (!member) return undefined
+    const revocation = this.members.revocationOf(certificate)
+    const number = revocation ?? this.#ends.get(member.name)
+    if (number === undefined) return undefined
+    return decodeRow(this.#database.get(rowKey(revocation ? 'revocation' : 'membership', number))!)
+  }
+
+  /** Resolves once nothing is being written any more. */
+  close(): Promise<void> {
+    return this.#turn.close()
+  }
+}

@@ -1,0 +1,205 @@
+// The folder of a bank, auditor, vendor or user: config, key, certificate, store, and run.json of the running
+// process.
+import { readdirSync } from 'node:fs'
+import { basename, join } from 'node:path'
+import { bytesEqual, toHex } from '../../../proto/bytes.ts'
+import { type Certificate, checkIssuer, parseCertificate } from '../../../proto/certificates.ts'
+import type { Digest } from '../../../proto/crypto/hash.ts'
+import { type SigningKey, signingKeyFromSeed } from '../../../proto/crypto/keys.ts'
+import { MupibError } from '../../../proto/errors.ts'
+import type { FieldReader } from '../../../proto/field-reader.ts'
+import { type Genesis, genesisHash } from '../../../proto/genesis.ts'
+import { Members } from '../../../proto/payment/members.ts'
+import { readGenesis, readIdentity } from '../../validator/config.ts'
+import type { Identity } from '../http/identity.ts'
+import { besideFile, readConfig, readText, statOf } from '../runtime/files.ts'
+import { type RunInfo, readRunFile } from '../runtime/run-file.ts'
+import { someOf } from './services.ts'
+
+export type MemberRole = 'bank' | 'auditor'
+export type PartyRole = MemberRole | 'vendor' | 'user'
+
+/** Everything that a party's programs need at the start. */
+export interface PartyHome {
+  readonly role: PartyRole
+  /** As its certificate names it. */
+  readonly name: string
+  /** The folder of its config. */
+  readonly dir: string
+  readonly genesis: Genesis
+  readonly network: Digest
+  readonly seed: Uint8Array
+  readonly key: SigningKey
+  readonly certificate: Certificate
+  /** Fingerprint of its own certificate. */
+  readonly fingerprint: Digest
+  readonly roots: readonly Certificate[]
+  /** Members in genesis at first; a `MemberBook` adds what the ledger has decided since. */
+  readonly members: Members
+  /** Addresses of services by name (services.ts). */
+  readonly servicesFile: string
+  readonly store: string
+}
+
+/** A party that others call over HTTP. */
+export interface ServiceHome extends PartyHome {
+  readonly http: { readonly host: string; readonly port: number }
+  readonly runFile: string
+}
+
+/** A bank or an auditor, which also uses the ledger. */
+export interface ActorHome extends ServiceHome {
+  readonly role: MemberRole
+  readonly peersFile: string
+}
+
+/** Returns what a party signs with. */
+export const identityOf = ({ network, key, certificate, roots }: PartyHome): Identity => ({
+  network,
+  key,
+  certificate,
+  roots,
+})
+
+/**
+ * Finds a party's config: `dir` is its own folder, or the network's folder with one of the given name. Throws
+ * `bad_config` if there is none, or it is somebody else's.
+ */
+export function partyConfigFile(dir: string, role: PartyRole, folder: string = role): string {
+  const inside = join(dir, folder, 'config.json')
+  if (statOf(inside) !== undefined) return inside
+  const own = join(dir, 'config.json')
+  if (statOf(own) !== undefined) {
+    const name = folder === role ? undefined : nameIn(own)
+    if (name === undefined || name === basename(folder)) return own
+    throw new MupibError('bad_config', `${dir} is the folder of ${name}, not of ${basename(folder)}`, {
+      hint: "name the network's directory with --dir",
+    })
+  }
+  const names = role === 'user' || role === 'vendor' ? partyNames(dir, role) : []
+  if (names.length > 0) {
+    const message = folder === role ? `which ${role}?` : `${dir} has no ${role} ${basename(folder)}`
+    throw new MupibError('bad_config', message, { hint: `name one with --${role}: ${someOf(names)}` })
+  }
+  throw new MupibError('bad_config', `no config of ${role === 'auditor' ? 'an' : 'a'} ${role} in ${dir}`, {
+    hint:
+      role === 'user' && statOf(join(dir, 'genesis.json'))
+        ? 'mupib user create NAME'
+        : 'name the directory of a network with --dir, or make one with "mupib testnet up"',
+  })
+}
+
+/** Returns the names of the users or vendors that have a folder in a network's directory. */
+export function partyNames(dir: string, role: 'user' | 'vendor'): string[] {
+  const folder = join(dir, `${role}s`)
+  if (statOf(folder) === undefined) return []
+  const names = readdirSync(folder).sort()
+  return names.filter(name => statOf(join(folder, name, 'config.json')))
+}
+
+/** Returns the name in the certificate beside a config; undefined if there is none yet. */
+function nameIn(file: string): string | undefined {
+  const certificate = besideFile(file, readConfig(file).text('certificate', 'certificate.pem'))
+  return statOf(certificate) && readCertificateFile(certificate).name
+}
+
+/** Returns a party's service if it is running. Reads only the files that this needs. */
+export function runningService(dir: string, role: PartyRole, folder?: string): RunInfo | undefined {
+  const file = partyConfigFile(dir, role, folder)
+  const runFile = readConfig(file).text('runFile', 'run.json')
+  return readRunFile(besideFile(file, runFile))
+}
+
+/** Reads what every party's config has. The caller reads the rest and calls `end`. */
+function readParty(file: string, config: FieldReader, role: PartyRole): PartyHome {
+  const dir = besideFile(file, '.')
+  const path = (name: string, fallback?: string): string => besideFile(file, config.text(name, fallback))
+  const genesisFile = path('genesis')
+  const keyFile = path('key')
+  const certificateFile = path('certificate')
+  const servicesFile = path('services', '../services.json')
+  const store = path('store')
+  const genesis = readGenesis(genesisFile)
+  const { seed } = readIdentity(keyFile)
+  const key = signingKeyFromSeed(seed)
+  const certificate = readCertificateFile(certificateFile)
+  const { name, facts } = certificate
+  if (certificate.role !== role)
+    throw new MupibError('bad_config', `${file}: ${name} is ${certificate.role}, not ${role}`)
+  if (!bytesEqual(facts.publicKey, key.publicKey))
+    throw new MupibError('bad_key', `${keyFile} is not the key of the certificate ${certificateFile}`)
+  const roots = genesis.roots.map(({ der }) => parseCertificate(der))
+  checkIssuer(certificate, roots)
+  const network = genesisHash(genesis)
+  const { fingerprint } = facts
+  const members = new Members(genesis)
+  return { role, name, dir, genesis, network, seed, key, certificate, fingerprint, roots, members, servicesFile, store }
+}
+
+function readService(file: string, config: FieldReader, role: PartyRole): ServiceHome {
+  const party = readParty(file, config, role)
+  const fields = config.object('http')
+  const http = { host: fields.text('host', '127.0.0.1'), port: fields.integer('port', 0, 65_535, 0) }
+  fields.end()
+  return { ...party, http, runFile: besideFile(file, config.text('runFile', 'run.json')) }
+}
+
+/** Reads a role's own settings. */
+type ReadOwn<T> = (config: FieldReader, party: PartyHome) => T
+
+/** Adds the role's own settings to a home, and checks that the config has nothing else. */
+function withOwn<H extends PartyHome, T>(home: H, config: FieldReader, readOwn: ReadOwn<T>): H & { readonly own: T } {
+  const own = readOwn(config, home)
+  config.end()
+  return { ...home, own }
+}
+
+/** Opens a wallet's home. Throws `bad_config`, `bad_genesis`, `bad_key`, `bad_certificate`, `permission`. */
+export function openPartyHome<T>(file: string, role: PartyRole, readOwn: ReadOwn<T>): PartyHome & { readonly own: T } {
+  const config = readConfig(file)
+  return withOwn(readParty(file, config, role), config, readOwn)
+}
+
+/** Opens the home of a party with an HTTP service. Throws like `openPartyHome`. */
+export function openServiceHome<T>(
+  file: string,
+  role: PartyRole,
+  readOwn: ReadOwn<T>,
+): ServiceHome & { readonly own: T } {
+  const config = readConfig(file)
+  return withOwn(readService(file, config, role), config, readOwn)
+}
+
+/** Opens the home of a bank or an auditor. Throws like `openPartyHome`. */
+export function openActorHome<T>(dir: string, role: MemberRole, readOwn: ReadOwn<T>): ActorHome & { readonly own: T } {
+  const file = partyConfigFile(dir, role)
+  const config = readConfig(file)
+  const service = readService(file, config, role)
+  const peersFile = besideFile(file, config.text('peers'))
+  return { ...withOwn(service, config, readOwn), role, peersFile }
+}
+
+/** Throws `certificate_dead` if a party's own certificate has expired. Others would only hang up, or be blamed for it. */
+export function checkUnexpired({ certificate: { name, role, facts } }: Pick<PartyHome, 'certificate'>): void {
+  if (Date.now() <= facts.notAfter) return
+  const issue = `mupib authority issue ${name} --role ${role} --public-key ${toHex(facts.publicKey)} --out FOLDER`
+  const hint =
+    role === 'user'
+      ? `${issue}, then mupib user renew FOLDER/certificate.pem --user ${name}`
+      : role === 'vendor'
+        ? `${issue}, then put FOLDER/certificate.pem into its folder`
+        : `while validators run: mupib authority renew ${name} --out ITS-FOLDER/certificate.pem`
+  const date = new Date(facts.notAfter).toISOString()
+  throw new MupibError('certificate_dead', `the certificate of ${name} expired at ${date}`, { hint })
+}
+
+/** Reads a certificate file. Throws `bad_certificate`, `permission`. */
+export function readCertificateFile(file: string): Certificate {
+  const hint = 'a certificate is a file such as FOLDER/certificate.pem'
+  const pem = readText(file, 'bad_certificate', 64 * 1024, hint)
+  try {
+    return parseCertificate(pem)
+  } catch (cause) {
+    throw new MupibError('bad_certificate', `${file}: ${(cause as Error).message}`, { hint, cause })
+  }
+}

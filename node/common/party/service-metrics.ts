@@ -1,0 +1,49 @@
+// Metrics of banks, auditors and tills, in addition to those of every program.
+import type { FastifyInstance } from 'fastify'
+import { Counter, Gauge, Histogram, Registry } from 'prom-client'
+import { measureProgram } from '../../validator/monitoring/metrics.ts'
+import { folderBytes } from '../runtime/files.ts'
+import type { ServiceHome } from './party-home.ts'
+
+/** Adds `GET /metrics` to a service before it listens. `state` returns the state as in its status. */
+export function addMetrics(
+  server: FastifyInstance,
+  { name, role, certificate, store }: ServiceHome,
+  state: () => string = () => 'running',
+): void {
+  const registry = new Registry()
+  const registers = [registry]
+  measureProgram(registry, { name, role, state, storeBytes: () => folderBytes(store) })
+  new Gauge({
+    name: 'mupib_certificate_expiry_timestamp_seconds',
+    help: 'When the own certificate runs out, in seconds since 1970',
+    registers,
+  }).set(certificate.facts.notAfter / 1_000)
+  const requests = new Histogram({
+    name: 'mupib_http_request_seconds',
+    help: 'Time from a request to its answer, long polls included',
+    labelNames: ['method', 'route', 'status'],
+    buckets: [0.002, 0.01, 0.05, 0.2, 1, 10],
+    registers,
+  })
+  // The histogram has too many labels to start each at 0, so an alert on it would miss a route's first failure.
+  const responses = new Counter({
+    name: 'mupib_http_responses_total',
+    help: 'Answers, by the class of their status',
+    labelNames: ['status'],
+    registers,
+  })
+  for (const status of ['2xx', '4xx', '5xx']) responses.inc({ status }, 0)
+  server.addHook('onResponse', async (request, reply) => {
+    const { method, routeOptions } = request
+    const route = routeOptions.url ?? 'none'
+    responses.inc({ status: `${Math.floor(reply.statusCode / 100)}xx` })
+    requests.observe({ method, route, status: reply.statusCode }, reply.elapsedTime / 1_000)
+  })
+  server.get('/metrics', { config: { access: 'anyone' } }, async (_request, reply) =>
+    reply
+      .type(registry.contentType)
+      .serializer(String)
+      .send(await registry.metrics()),
+  )
+}

@@ -1,0 +1,44 @@
+// services.json: the addresses of a network's services by name: {"bank": "http://127.0.0.1:4100", "auditor":
+// "http://…"}. Like peers.json for validators. Looked at for every call, so that a service that moved is found.
+import { MupibError } from '../../../proto/errors.ts'
+import type { Role } from '../../../proto/records.ts'
+import type { Peer } from '../http/client.ts'
+import { readJson, statOf } from '../runtime/files.ts'
+
+interface ServicesFile {
+  /** Tells one state of the file from another. */
+  readonly stamp: string
+  readonly listed: Record<string, unknown>
+}
+
+/** Files that have not changed since they were read. */
+const known = new Map<string, ServicesFile>()
+/** A file may change again without another time of change if that is as recent as this, in milliseconds. */
+const recentMs = 1_000
+
+function servicesIn(file: string): Record<string, unknown> {
+  const stats = statOf(file)
+  if (stats === undefined) return {}
+  const stamp = `${stats.ino} ${stats.size} ${stats.mtimeMs}`
+  const before = known.get(file)
+  if (before?.stamp === stamp) return before.listed
+  const listed = (readJson(file, 'bad_config') ?? {}) as Record<string, unknown>
+  if (Date.now() - stats.mtimeMs > recentMs) known.set(file, { stamp, listed })
+  return listed
+}
+
+const namesMax = 10
+
+/** Lists names for a hint. */
+export const someOf = (names: readonly string[]): string =>
+  [...names.slice(0, namesMax), ...(names.length > namesMax ? ['…'] : [])].join(', ')
+
+/** Finds a service by its name. Throws `unreachable` if its address is unknown, `bad_config` if the file is damaged. */
+export function serviceNamed(servicesFile: string, name: string, role: Role): Peer {
+  const listed = servicesIn(servicesFile)
+  const base = listed[name]
+  if (typeof base === 'string' && /^https?:\/\/[^/]+\/?$/.test(base) && URL.canParse(base)) return { base, name, role }
+  throw new MupibError('unreachable', `no address of the ${role} ${name} is known`, {
+    hint: `${servicesFile} lists ${someOf(Object.keys(listed)) || 'nobody'}; an address belongs there as http://HOST:PORT without a path`,
+  })
+}

@@ -1,0 +1,166 @@
+// The final state in the database, verified when read: every page against its parent's hash, every row against its
+// bucket, starting from the trusted root. Verified parts are cached, so a repeated look-up hashes only its key.
+
+import { LRUCache } from 'lru-cache'
+import { toLatin1 } from '../../../proto/bytes.ts'
+import { assert } from '../../../proto/errors.ts'
+import type { Database, WriteOp } from './database.ts'
+import { CorruptionError } from './errors.ts'
+import { statePageKey, stateRowKey } from './keys.ts'
+import { storeLimits } from './limits.ts'
+import { PageCache } from './page-cache.ts'
+import {
+  childHash,
+  childNumber,
+  emptyHash,
+  findEntry,
+  type HashText,
+  hashBytes,
+  hashKey,
+  hashPage,
+  hashRow,
+  isBucket,
+  isPage,
+  nibbleAt,
+  type Page,
+  rootNumber,
+  toPage,
+} from './state-pages.ts'
+
+/** A state row with values computed for it. Maps use the key as text. */
+export interface Row {
+  readonly key: Uint8Array
+  readonly row: Uint8Array
+  readonly keyHash: HashText
+}
+
+/** Rows and pages changed by a commit. */
+export interface StateChange {
+  readonly root: HashText
+  readonly rows: ReadonlyMap<string, Row>
+  readonly pages: ReadonlyMap<number, Page>
+}
+
+/** `isBeside` tells whether another row is part of the same change. */
+type IsLasting = (key: Uint8Array, row: Uint8Array, isBeside: (key: Uint8Array) => boolean) => boolean
+
+/** How much of the state to keep in memory. */
+export interface StateCacheOptions {
+  /** Names rows that are expected to stay as they are. They are seldom read soon, so they are cached only once they are. */
+  readonly isLasting?: IsLasting
+  readonly pageBytesCached?: number
+  readonly rowBytesCached?: number
+}
+
+const rowOverheadBytes = 200
+
+export class StateBase {
+  readonly #database: Database
+  readonly #isLasting: IsLasting
+  #root: HashText
+  readonly #pages: PageCache
+  readonly #rows: LRUCache<string, Row>
+  // Committed, but perhaps not written yet.
+  readonly #unwrittenPages = new Map<number, Page>()
+  readonly #unwrittenRows = new Map<string, Row>()
+
+  constructor(database: Database, root: Uint8Array, options: StateCacheOptions) {
+    assert(root.length === hashBytes, 'a state root has 32 bytes')
+    this.#database = database
+    this.#isLasting = options.isLasting ?? (() => false)
+    this.#root = toLatin1(root)
+    this.#pages = new PageCache(options.pageBytesCached ?? storeLimits.pageBytesCached)
+    this.#rows = new LRUCache({
+      maxSize: options.rowBytesCached ?? storeLimits.rowBytesCached,
+      sizeCalculation: ({ key, row }) => key.length + row.length + rowOverheadBytes,
+    })
+  }
+
+  get root(): HashText {
+    return this.#root
+  }
+
+  /** Returns the row under a key, or undefined if the tree proves that there is none. Throws CorruptionError. */
+  get(key: Uint8Array, keyText: string): Uint8Array | undefined {
+    const known = this.#unwrittenRows.get(keyText) ?? this.#rows.get(keyText)
+    if (known !== undefined) return known.row
+    const keyHash = hashKey(key)
+    const rowHash = this.#rowHash(keyHash)
+    if (rowHash === undefined) return undefined
+    const row = this.#database.get(stateRowKey(key))
+    if (row === undefined) throw new CorruptionError('store is damaged: a state row is missing', { stateKey: key })
+    if (hashRow(key, row) !== rowHash) {
+      throw new CorruptionError('store is damaged: a state row is not the one that the root commits to', {
+        stateKey: key,
+      })
+    }
+    this.#rows.set(keyText, { key, row, keyHash })
+    return row
+  }
+
+  /** Returns the hash of a key, from the cache if its row is there. */
+  keyHash(key: Uint8Array, keyText: string): HashText {
+    return (this.#rows.peek(keyText) ?? this.#unwrittenRows.get(keyText))?.keyHash ?? hashKey(key)
+  }
+
+  #rowHash(keyHash: HashText): HashText | undefined {
+    let number = rootNumber
+    let expected = this.#root
+    for (let depth = 0; expected !== emptyHash; depth++) {
+      const page = this.page(number, depth, keyHash, expected)
+      if (isBucket(page.bytes)) return findEntry(page, keyHash)
+      const nibble = nibbleAt(keyHash, depth)
+      expected = childHash(page, nibble)
+      number = childNumber(number, nibble)
+    }
+    return undefined
+  }
+
+  /**
+   * Returns the page with a number, at `depth` above `keyHash`, which must have the expected hash. The next commit
+   * may overwrite its bytes. Throws CorruptionError.
+   */
+  page(number: number, depth: number, keyHash: HashText, expected: HashText): Page {
+    const known = this.#pages.get(number) ?? this.#unwrittenPages.get(number)?.bytes
+    if (known !== undefined) return toPage(depth, keyHash, known)
+    const bytes = this.#database.get(statePageKey(depth, keyHash))
+    if (bytes === undefined)
+      throw new CorruptionError('store is damaged: a page of the state tree is missing', { depth })
+    if (!isPage(bytes) || hashPage(bytes) !== expected) {
+      throw new CorruptionError('store is damaged: a page of the state tree is not the one that its parent names', {
+        depth,
+      })
+    }
+    this.#pages.set(number, bytes)
+    return toPage(depth, keyHash, bytes)
+  }
+
+  /**
+   * Makes a change the final state at once. Returns the operations that store it, and what to call when that is done.
+   */
+  commit({ root, rows, pages }: StateChange): { ops: WriteOp[]; written: () => void } {
+    const ops: WriteOp[] = []
+    const isBeside = (key: Uint8Array): boolean => rows.has(toLatin1(key))
+    for (const [text, row] of rows) {
+      const isLasting = this.#isLasting(row.key, row.row, isBeside)
+      ops.push({ type: 'put', key: stateRowKey(row.key), value: row.row, isLasting })
+      if (isLasting) this.#rows.delete(text)
+      else this.#rows.set(text, row)
+      this.#unwrittenRows.set(text, row)
+    }
+    for (const [number, page] of pages) {
+      ops.push({ type: 'put', key: statePageKey(page.depth, page.sample), value: page.bytes })
+      this.#pages.set(number, page.bytes)
+      this.#unwrittenPages.set(number, page)
+    }
+    this.#root = root
+    const written = (): void => {
+      // Keeps what a later commit has put in its place.
+      for (const [text, row] of rows) if (this.#unwrittenRows.get(text) === row) this.#unwrittenRows.delete(text)
+      for (const [number, page] of pages) {
+        if (this.#unwrittenPages.get(number) === page) this.#unwrittenPages.delete(number)
+      }
+    }
+    return { ops, written }
+  }
+}

@@ -1,0 +1,119 @@
+// Parties of a test network with certificates, accounts and money at its bank.
+
+import { toHex } from '../../../proto/bytes.ts'
+import { type Certificate, parseCertificate } from '../../../proto/certificates.ts'
+import type { Digest } from '../../../proto/crypto/hash.ts'
+import type { SigningKey } from '../../../proto/crypto/keys.ts'
+import { issueCertificate } from '../../../proto/issuing.ts'
+import { createAmount } from '../../../proto/money.ts'
+import type { HolderPayment } from '../../../proto/payment/payment.ts'
+import { type Membership, type Role, signRecord } from '../../../proto/records.ts'
+import { keyOf } from '../../../proto/testing/fixtures.ts'
+import { encodeRecordAnswer } from '../../../proto/wire/client-messages.ts'
+import type { Bank } from '../../bank/bank.ts'
+import type { Identity } from '../../common/http/identity.ts'
+import { layOutTokens } from '../../ledger/form.ts'
+import type { TestLedger, TestNetwork } from '../client.ts'
+import { userKey } from './homes.ts'
+
+/** Issuing takes milliseconds, so networks share certificates. Within one, every call returns another. */
+const issued = new Map<string, Uint8Array[]>()
+const usedIn = new WeakMap<TestNetwork, Set<Uint8Array>>()
+
+/** Creates a party with a certificate of the network's authority, by default with the key of `userKey`. */
+export async function identify(
+  net: TestNetwork,
+  role: Exclude<Role, 'authority'>,
+  name: string,
+  key: SigningKey = userKey(name),
+  replacedKeys: readonly string[] = [],
+): Promise<Identity> {
+  const roots = net.genesis.roots.map(({ der }) => parseCertificate(der))
+  const { notBefore, notAfter } = roots[0]!.facts
+  const issuer = { issuer: roots[0]!, issuerKey: keyOf('authority') }
+  const named = { name, role, publicKey: key.publicKey, replacedKeys }
+  const about = `${roots[0]!.facts.fingerprint} ${role} ${name} ${toHex(key.publicKey)} ${replacedKeys}`
+  const earlier = issued.get(about) ?? []
+  const used = usedIn.get(net) ?? new Set()
+  issued.set(about, earlier)
+  usedIn.set(net, used)
+  const der =
+    earlier.find(unused => !used.has(unused)) ??
+    (await issueCertificate({ ...issuer, ...named, notBefore, notAfter })).der
+  if (!earlier.includes(der)) earlier.push(der)
+  used.add(der)
+  return { network: net.ledger.network, key, certificate: parseCertificate(der), roots }
+}
+
+/** Makes the ledger end the membership of the first bank or auditor in genesis. */
+export function endMember({ ledger, genesis }: TestNetwork, role: 'bank' | 'auditor'): void {
+  const { name, certificate, tokenValue } = genesis.members.find(member => member.role === role)!
+  const signer = genesis.authority.fingerprint
+  const { number, digest: previous } = ledger.head('membership', signer, undefined)
+  const heading = { network: ledger.network, signer, number: number + 1, previous }
+  const end = { kind: 'membership', action: 'end', ...heading, name, role, certificate, tokenValue } as const
+  ledger.take(signRecord(end, keyOf('authority')).bytes)
+}
+
+/**
+ * Makes the ledger admit a certificate's member, or give a member its next certificate. Returns the record's digest.
+ */
+export function admit(
+  { ledger, genesis }: TestNetwork,
+  { name, role, facts, der }: Certificate,
+  tokenValue = 0n,
+): Digest {
+  const { fingerprint: signer } = genesis.authority
+  const { number, digest: previous } = ledger.head('membership', signer, undefined)
+  const heading = { network: ledger.network, signer, number: number + 1, previous }
+  const member = { name, role: role as Membership['role'], certificate: facts, certificateDer: der, tokenValue }
+  return ledger.take(
+    signRecord({ kind: 'membership', action: 'admit', ...heading, ...member }, keyOf('authority')).bytes,
+  )
+}
+
+/** Makes the ledger revoke certificates. */
+export function revoke({ ledger, genesis }: TestNetwork, ...certificates: Digest[]): void {
+  const { fingerprint: signer } = genesis.authority
+  for (const certificate of certificates) {
+    const { number, digest: previous } = ledger.head('revocation', signer, undefined)
+    const heading = { network: ledger.network, signer, number: number + 1, previous }
+    ledger.take(signRecord({ kind: 'revocation', ...heading, certificate, reason: 'stolen' }, keyOf('authority')).bytes)
+  }
+}
+
+/** Opens a party's account with this much money. Repeating it changes nothing. */
+export async function openAccount(
+  bank: Bank,
+  net: TestNetwork,
+  role: 'user' | 'vendor' | 'auditor',
+  name: string,
+  money: number | bigint = 0,
+  key?: SigningKey,
+): Promise<Identity> {
+  const identity = await identify(net, role, name, key)
+  const { key: account } = await bank.openAccount(identity.certificate)
+  if (BigInt(money) > 0n) await bank.deposit(account, createAmount(BigInt(money)), `for ${role} ${name}`)
+  return identity
+}
+
+/** Makes the ledger decide a token block of an auditor; returns its encoded certified answer. */
+export function decideBlock(
+  ledger: TestLedger,
+  user: SigningKey,
+  payments: readonly HolderPayment[],
+  pending = false,
+  signer = ledger.genesis.members.find(({ role }) => role === 'auditor')!.certificate.fingerprint,
+  key = keyOf(ledger.genesis.members.find(({ certificate }) => certificate.fingerprint === signer)?.name ?? 'auditor'),
+): Uint8Array {
+  const { network } = ledger
+  const head = ledger.head('tokenBlock', signer, user.publicKey)
+  const { groups, transactions } = layOutTokens(payments)
+  const terms = head.number === 0 ? ({ w0: 100, model: 'neutral', rounding: 'floor' } as const) : undefined
+  const heading = { network, signer, number: head.number + 1, previous: head.digest }
+  const record = signRecord(
+    { kind: 'tokenBlock', ...heading, user: user.publicKey, pending, terms, groups, transactions },
+    key,
+  )
+  return encodeRecordAnswer(ledger.answers.get(ledger.take(record.bytes))!)
+}

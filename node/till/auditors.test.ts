@@ -1,0 +1,48 @@
+// A till whose auditor takes questions and never answers.
+import { once } from 'node:events'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { expect, it, onTestFinished, vi } from 'vitest'
+import { CertificateChecks } from '../common/http/identity.ts'
+import * as machine from '../common/runtime/connections-max.ts'
+import { numbered } from '../testing/p2p.ts'
+import { PartyWorld } from '../testing/parties/party-world.ts'
+import { until } from '../testing/waiting.ts'
+import { Auditors, waitsOfUserMax } from './auditors.ts'
+import type { Sale } from './store.ts'
+
+const pending = (user: number): Sale =>
+  ({ digest: 'ab', given: { payment: { auditor: 'auditor', holder: numbered(user) } } }) as Sale
+
+/** Makes a call, the n-th of its kind. */
+type Call = (auditors: Auditors, n: number) => Promise<unknown>
+
+it.each<[string, Call, number, string]>([
+  ['waits of one user', auditors => auditors.wait(pending(0)), waitsOfUserMax, 'auditor'],
+  ['waits of many users', (auditors, n) => auditors.wait(pending(n)), 16, 'auditor'],
+  ['other calls', auditors => auditors.isUnknown('auditor', 'ab', 0), 32, 'another'],
+])('has only so many %s open at an auditor, and still asks other things', async (_, call, most, askedNext) => {
+  const world = await PartyWorld.start()
+  onTestFinished(() => world.close())
+  const { home, store } = (await world.till('kiosk')).till
+  const asked: string[] = []
+  const silent = createServer(({ url }) => asked.push(url!)).listen({ port: 0, host: '127.0.0.1' })
+  onTestFinished(() => void silent.close().closeAllConnections())
+  await once(silent, 'listening')
+  for (const name of ['auditor', 'another'])
+    world.address(name, `http://127.0.0.1:${(silent.address() as AddressInfo).port}`)
+
+  const ending = new AbortController()
+  const callsMax = vi.spyOn(machine, 'callsMax').mockImplementation(services => 64 / services)
+  onTestFinished(() => callsMax.mockRestore())
+  const auditors = new Auditors(home, 2, store, new CertificateChecks(home.roots), ending.signal)
+  const calls = Array.from({ length: most + 10 }, (_, n) => call(auditors, n))
+  const open = (): number => asked.filter(url => url.startsWith('/payments')).length
+  await until(() => open() >= most)
+  calls.push(auditors.isTrusted(askedNext, 'alice', 1))
+  await until(() => asked.includes('/trust/alice'))
+  const opened = open()
+  ending.abort()
+  await Promise.allSettled(calls)
+  expect(opened).toBe(most)
+})

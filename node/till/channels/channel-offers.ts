@@ -1,0 +1,100 @@
+// Which channels a vendor accepts, and how many. Without clock, store or network.
+
+import { bytesEqual } from '../../../proto/bytes.ts'
+import type { ChannelTerms, LockSuiteName } from '../../../proto/channel/terms.ts'
+import { MupibError } from '../../../proto/errors.ts'
+import type { ChannelState } from '../../../proto/verdict.ts'
+import { channelLimits, windowPartMs } from '../../common/channel/limits.ts'
+import type { VendorHome } from '../home.ts'
+import type { ChannelSettings } from './channel-settings.ts'
+import type { Goods } from './goods.ts'
+
+/** The vendor's conditions for channels, as part of `GET /offer`. */
+export interface ChannelOffer {
+  readonly unit: bigint
+  readonly suites: readonly LockSuiteName[]
+  readonly paymentsMax: number
+  readonly windowMs: number
+  /** Bytes of a unit, if it is a piece of a file. */
+  readonly chunkBytes?: number
+}
+
+/** Most accepted offers that are not open yet, because each is stored. */
+const offeredMax = 1_000
+/** Most of them for one client, so that none takes the place of others. */
+const offeredOfClientMax = 16
+/** Most channels of one client that are not settled. Claims for thousands would keep one that is urgent from the ledger. */
+const liveOfClientMax = 64
+/** And once the till is half full, so that it takes many clients to keep others out. */
+const liveOfClientCrowdedMax = 4
+/** The time allowed for each claim if all channels end at once: about twice what it takes on two slow cores. */
+const claimMs = 50
+/** The time for all claims. Most of a window is kept for faults; one of less than a minute is for experiments. */
+const claimsMs = { min: 60_000, max: Number.POSITIVE_INFINITY }
+/** How long an offer may keep its place: twice what wallets ask for. */
+const openWithinMsMax = 2 * channelLimits.openWithinMs
+
+export function channelOffer(settings: ChannelSettings, { units, chunkBytes }: Goods): ChannelOffer {
+  const { unit, suites, windowMs } = settings
+  // no more payments than the file has pieces
+  const paymentsMax = Math.min(settings.paymentsMax, units)
+  return { unit, suites, paymentsMax, windowMs, ...(chunkBytes === undefined ? {} : { chunkBytes }) }
+}
+
+/** Returns until when a channel may be served, in milliseconds since 1970. A claim needs the till's certificate too. */
+export const servedUntil = ({ certificate }: VendorHome, { expiry }: ChannelTerms): number =>
+  Math.min(expiry, certificate.facts.notAfter) - channelLimits.expiryMarginMs
+
+/** Checks terms that a client offers at this time, in milliseconds since 1970. Throws `wrong_network`, `channel_terms`. */
+export function checkWanted(home: VendorHome, offer: ChannelOffer, terms: ChannelTerms, now: number): void {
+  const { members, network, own, name } = home
+  const { unit, suites, paymentsMax, windowMs } = offer
+  const refuse = (field: keyof ChannelTerms, hint: string): never => {
+    throw new MupibError('channel_terms', `${name} does not take a channel with this ${field}`, { field, hint })
+  }
+  if (terms.network !== network) throw new MupibError('wrong_network', 'a channel of another network')
+  if (members.bankOf(terms.bank)?.name !== own.bank || members.isDead(terms.bank))
+    refuse('bank', `through the bank ${own.bank} only`)
+  if (!suites.includes(terms.suite)) refuse('suite', `one of ${suites.join(', ')}`)
+  if (terms.unit < unit) refuse('unit', `at least ${unit}`)
+  if (terms.paymentsMax > paymentsMax) refuse('paymentsMax', `at most ${paymentsMax}`)
+  if (terms.windowMs < windowMs) refuse('windowMs', `at least ${windowMs} ms to answer a close`)
+  // a client that closes alone makes the vendor wait so long for its money
+  const windowMsMax = Math.max(windowMs, channelLimits.windowUnaskedMs)
+  if (terms.windowMs > windowMsMax) refuse('windowMs', `at most ${windowMsMax} ms`)
+  if (terms.openBy > now + openWithinMsMax) refuse('openBy', `within ${openWithinMsMax} ms`)
+  if (servedUntil(home, terms) <= now + channelLimits.expiryMarginMs) refuse('expiry', 'it is nearly over')
+}
+
+/** A channel that was accepted and is not settled. */
+export interface Accepted {
+  readonly terms: ChannelTerms
+  /** Undefined until the ledger's answer has arrived. */
+  state: ChannelState | undefined
+  /** It is over for the till, with nothing to claim. Its client decides how long it stays unsettled. */
+  needsNoClaim?: boolean
+}
+
+/** Returns the shortest of these channels' windows and the setting, which may have been lower when they were accepted. */
+export const shortestWindowMs = (live: readonly Accepted[], windowMs: number): number =>
+  live.reduce((least, { terms }) => Math.min(least, terms.windowMs), windowMs)
+
+/**
+ * Throws `rate_limited` unless there is room for one more channel of this client. A till has no more channels than it
+ * can claim in a part of its window of `windowMs`: clients who let them all end at once would get the rest back.
+ */
+export function checkRoom(live: readonly Accepted[], client: Uint8Array, windowMs: number): void {
+  const claimable = live.filter(({ needsNoClaim }) => !needsNoClaim)
+  const liveMax = windowPartMs(shortestWindowMs(claimable, windowMs), claimsMs) / claimMs
+  if (claimable.length >= liveMax)
+    throw new MupibError('rate_limited', 'this vendor has as many channels as it can claim in time', {
+      hint: 'try again later; the vendor can make room with a windowMs above ten minutes',
+    })
+  const own = live.filter(({ terms }) => bytesEqual(terms.client, client))
+  const offered = (among: readonly Accepted[]): number => among.filter(({ state }) => !state).length
+  const isCrowded = claimable.length >= liveMax / 2 || offered(live) >= offeredMax / 2
+  if (own.length >= (isCrowded ? liveOfClientCrowdedMax : liveOfClientMax))
+    throw new MupibError('rate_limited', `this client has ${own.length} channels here`, { hint: 'close some first' })
+  if (offered(live) >= offeredMax || offered(own) >= offeredOfClientMax)
+    throw new MupibError('rate_limited', 'too many channels wait to be opened here', { hint: 'try again later' })
+}

@@ -1,0 +1,65 @@
+// A vendor's config.json, in addition to what all services have: {"bank", "auditors"?, "checkTokens"?, "prices"?,
+// "trustFloor"?, "channels"?}.
+
+import type { FieldReader } from '../../proto/field-reader.ts'
+import { limits } from '../../proto/limits.ts'
+import { informationLimits } from '../../proto/payment/information.ts'
+import { openServiceHome, partyConfigFile, type ServiceHome } from '../common/party/party-home.ts'
+import { type ChannelSettings, readChannelSettings } from './channels/channel-settings.ts'
+import type { VendorSettings } from './till.ts'
+
+/** A vendor's settings, including those for channels. */
+export interface VendorOwn extends VendorSettings {
+  /** Undefined if it accepts no channels. */
+  readonly channels: ChannelSettings | undefined
+}
+
+export type VendorHome = ServiceHome & { readonly own: VendorOwn }
+
+interface RawSettings extends Omit<VendorOwn, 'auditors'> {
+  readonly auditors: readonly string[] | undefined
+}
+
+/** Most sales in one reply of the till: about 3 MB. */
+export const salesPageMax = 10_000
+
+/** Most items in a catalogue. */
+const itemsMax = 10_000
+
+function readPrices(config: FieldReader): ReadonlyMap<string, bigint> {
+  const listed = config.object('prices')
+  const items = listed.names()
+  if (items.length > itemsMax) config.fail('prices', `at most ${itemsMax} items`)
+  if (items.some(item => Buffer.byteLength(item) > informationLimits.textBytes))
+    config.fail('prices', `items of at most ${informationLimits.textBytes} bytes each`)
+  const prices = new Map(items.map(item => [item, listed.amount(item, limits.amount)] as const))
+  listed.end()
+  return prices
+}
+
+const readOwn = (config: FieldReader): RawSettings => ({
+  bank: config.text('bank'),
+  auditors: config.has('auditors')
+    ? config.texts('auditors', limits.members, 'a list of at least one name')
+    : undefined,
+  checkTokens: config.boolean('checkTokens', true),
+  prices: readPrices(config),
+  trustFloor: config.has('trustFloor') ? config.integer('trustFloor', 1, limits.blockTokens) : undefined,
+  channels: readChannelSettings(config),
+})
+
+/**
+ * Opens a vendor's home: `dir` is its own folder, or a network's with the vendor's `name`. Throws like
+ * `openServiceHome`.
+ */
+export function openVendorHome(dir: string, name?: string): VendorHome {
+  const file = partyConfigFile(dir, 'vendor', vendorFolder(name))
+  const home = openServiceHome(file, 'vendor', readOwn)
+  const { members, own } = home
+  // an auditor admitted later is accepted once the config lists it
+  const auditors = own.auditors ?? members.all('auditor').map(({ name }) => name)
+  return { ...home, own: { ...own, auditors } }
+}
+
+/** Returns a vendor's folder within a network's. */
+export const vendorFolder = (name: string | undefined): string => (name === undefined ? 'vendor' : `vendors/${name}`)

@@ -1,0 +1,73 @@
+// Does the work of a vendor's commands, at the running till or in this process on the vendor's store.
+
+import { ownService } from '../common/http/client.ts'
+import { identityOf, runningService } from '../common/party/party-home.ts'
+import type { Json } from '../common/runtime/output.ts'
+import { openVendorHome, salesPageMax, type VendorHome, vendorFolder } from './home.ts'
+import type { SaleRow } from './json.ts'
+import type { VendorStore } from './store.ts'
+
+/** Reads the store if no till is running. Presents nothing that is open. */
+async function inStore<T>(home: VendorHome, work: (store: VendorStore) => Promise<T>): Promise<T> {
+  const [{ openLevelDatabase }, { bytesOfHex }, { VendorStore }] = await Promise.all([
+    import('../common/storage/level-database.ts'),
+    import('../../proto/bytes.ts'),
+    import('./store.ts'),
+  ])
+  const database = await openLevelDatabase(home.store, { genesisHash: bytesOfHex(home.network) })
+  const store = new VendorStore(database, home.network)
+  try {
+    return await work(store)
+  } finally {
+    await store.close()
+  }
+}
+
+type SalesPage = (limit: number, before: number | undefined) => Promise<readonly SaleRow[]>
+
+/** Reads pages of sales until `take` has had `limit` of them, or there are no older ones. */
+export async function eachSale(page: SalesPage, take: (sale: SaleRow) => void, limit: number, pageMax = salesPageMax) {
+  let before: number | undefined
+  for (let left = limit; left > 0; left -= pageMax) {
+    const rows = await page(Math.min(left, pageMax), before)
+    for (const row of rows) take(row)
+    if (rows.length < pageMax) return
+    before = rows.at(-1)!.number
+  }
+}
+
+/** Hands a vendor's newest sales to `take`, newest first: at most `limit`, or all. */
+export async function readSales(
+  dir: string,
+  name: string | undefined,
+  take: (sale: SaleRow) => void,
+  limit = Number.POSITIVE_INFINITY,
+): Promise<void> {
+  const running = runningService(dir, 'vendor', vendorFolder(name))
+  const home = openVendorHome(dir, name)
+  if (running) {
+    const call = ownService(identityOf(home), running.http)
+    const page: SalesPage = (most, before) => call('GET', `/sales?limit=${most}${before ? `&before=${before}` : ''}`)
+    return eachSale(page, take, limit)
+  }
+  const { saleToJson } = await import('./json.ts')
+  return inStore(home, store => eachSale(async (...at) => (await store.newest(...at)).map(saleToJson), take, limit))
+}
+
+/** Returns a sale with everything that was signed about it. Throws `bad_input`, `not_found`. */
+export async function saleOf(dir: string, name: string | undefined, payment: string): Promise<Json> {
+  const running = runningService(dir, 'vendor', vendorFolder(name))
+  const home = openVendorHome(dir, name)
+  if (running) return ownService(identityOf(home), running.http)('GET', `/sales/${encodeURIComponent(payment)}`)
+  const [{ evidenceToJson }, { notTaken }, { checkDigest }] = await Promise.all([
+    import('./json.ts'),
+    import('./till.ts'),
+    import('../../proto/payment/payment.ts'),
+  ])
+  const digest = checkDigest(payment)
+  return inStore(home, async store => {
+    const sale = store.sale(digest)
+    if (!sale) throw notTaken(digest)
+    return evidenceToJson(sale)
+  })
+}

@@ -1,0 +1,108 @@
+// Puts certified answers together from the final chain: a record's leaf, its path to the verdict root, and the proof
+// that the block is final.
+import { toHex } from '../../../proto/bytes.ts'
+import { encodeHeader } from '../../../proto/chain.ts'
+import type { Digest } from '../../../proto/crypto/hash.ts'
+import { merkleLevels, pathInLevels } from '../../../proto/crypto/merkle.ts'
+import { encodeFinality } from '../../../proto/finality.ts'
+import type { RecordAnswer } from '../../../proto/wire/client-messages.ts'
+import type { ChainStore, StoredAnswer, StoredBlock } from '../replica/chain-store.ts'
+import type { FinalRecord } from '../replica/executor.ts'
+
+type KeptAnswer = Pick<StoredAnswer, 'leaf' | 'transactions'>
+
+/** Creates the answers to the records of one final block. There may be hundreds, so they share what is equal. */
+export class BlockAnswers {
+  readonly stored: StoredBlock
+  readonly #shared: Pick<
+    RecordAnswer,
+    'header' | 'verdictRoot' | 'stateRoot' | 'historyRoot' | 'leafCount' | 'finality'
+  >
+  readonly #levels: ReturnType<typeof merkleLevels>
+
+  constructor(chain: ChainStore, stored: StoredBlock) {
+    this.stored = stored
+    const { block, verdictRoot, stateRoot, historyRoot, leafHashes } = stored
+    this.#shared = {
+      header: encodeHeader(block.header),
+      verdictRoot,
+      stateRoot,
+      historyRoot,
+      leafCount: leafHashes.length,
+      finality: encodeFinality(chain.finality(stored)),
+    }
+    this.#levels = merkleLevels(leafHashes)
+  }
+
+  /** Returns the answer to the record at this position. */
+  at(place: number, { leaf, transactions }: KeptAnswer): RecordAnswer {
+    const path = pathInLevels(this.#levels, place).map(toHex)
+    return { recordLeaf: leaf, leafIndex: place, path, transactionLeaves: transactions, ...this.#shared }
+  }
+}
+
+/** The most memory that recent answers take: room for some thousand token blocks of a hundred tokens. */
+const recentBytesMax = 8 * 1024 * 1024
+
+interface RecentAnswer extends KeptAnswer {
+  readonly height: number
+  readonly place: number
+}
+
+/** Estimates the memory of an answer, with the objects around its leaves. */
+const memoryOf = ({ transactions }: RecentAnswer): number =>
+  transactions.reduce((sum, leaf) => sum + leaf.length + 128, 1_024)
+
+/**
+ * The answers to the newest final records. A validator that is behind a client gets its submissions after their
+ * decision, and rebuilding an answer from the store would cost it about as much as deciding the record did.
+ */
+export class RecentAnswers {
+  readonly #chain: ChainStore
+  /** Oldest first. */
+  readonly #records = new Map<Digest, RecentAnswer>()
+  #bytes = 0
+  /** Late submissions come in the order of their blocks, so the next one probably needs the same block. */
+  #lastBlock: BlockAnswers | undefined
+
+  constructor(chain: ChainStore) {
+    this.#chain = chain
+  }
+
+  /** Remembers records that are final and on disk, and forgets the oldest. */
+  add(records: readonly FinalRecord[]): void {
+    for (const { digest, answer, stored, place } of records) {
+      // The block and the record's leaf may be views into far larger buffers, such as a frame of fetched blocks.
+      // The leaves of the payments have a buffer of their own.
+      const leaf = new Uint8Array(answer.leaf)
+      const recent = { leaf, transactions: answer.transactions, height: stored.block.header.height, place }
+      this.#records.set(digest, recent)
+      this.#bytes += memoryOf(recent)
+    }
+    for (const [digest, oldest] of this.#records) {
+      if (this.#bytes <= recentBytesMax) break
+      this.#records.delete(digest)
+      this.#bytes -= memoryOf(oldest)
+    }
+  }
+
+  /** Returns the leaves of a record, if it is recent. */
+  leavesOf(record: Digest): KeptAnswer | undefined {
+    return this.#records.get(record)
+  }
+
+  /** Returns the answer to a record, if it is recent. */
+  answerTo(record: Digest): RecordAnswer | undefined {
+    const recent = this.#records.get(record)
+    if (!recent) return undefined
+    if (this.#lastBlock?.stored.block.header.height !== recent.height)
+      this.#lastBlock = new BlockAnswers(this.#chain, this.#chain.mustHave(recent.height))
+    return this.#lastBlock.at(recent.place, recent)
+  }
+}
+
+/** Returns the answer to a decided record; undefined if it is not decided. */
+export function answerTo(chain: ChainStore, record: Digest): RecordAnswer | undefined {
+  const answer = chain.answer(record)
+  return answer && new BlockAnswers(chain, chain.mustHave(answer.height)).at(answer.place, answer)
+}

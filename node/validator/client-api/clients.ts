@@ -1,0 +1,318 @@
+// Serves client sessions: banks, auditors and the authority submit records, ask for answers and follow the ledger.
+
+import type { Digest } from '../../../proto/crypto/hash.ts'
+import { MupibError } from '../../../proto/errors.ts'
+import type { RecordKind, SignedRecord } from '../../../proto/records.ts'
+import { decodeRecordVerdict } from '../../../proto/verdict.ts'
+import {
+  type ClientFrame,
+  type ClientMessage,
+  decodeClientFrame,
+  encodeClientFrame,
+  type ValidatorStatus,
+} from '../../../proto/wire/client-messages.ts'
+import { networkLimits } from '../../common/p2p/limits.ts'
+import type { Session, SessionHandlers } from '../../common/p2p/sessions.ts'
+import { TimeShares } from '../../common/p2p/time-shares.ts'
+import { codeOf, isDamage, isSendersFault } from '../../common/runtime/faults.ts'
+import { signingRoles } from '../../ledger/admission.ts'
+import { headOf, sequenceOfSigner } from '../../ledger/queries.ts'
+import type { Admission } from '../mempool/admission.ts'
+import type { FairQueue } from '../mempool/fair-queue.ts'
+import type { ChainStore } from '../replica/chain-store.ts'
+import type { Executor, FinalRecord } from '../replica/executor.ts'
+import type { ClientReply } from '../replica/fault-injection.ts'
+import { answerTo, BlockAnswers, RecentAnswers } from './answers.ts'
+
+export interface ClientsPorts {
+  /** Where everybody's messages wait their turn. */
+  readonly inbox: FairQueue
+  readonly executor: Executor
+  readonly chain: ChainStore
+  readonly admission: Admission
+  /** Lets an adversary lie to clients. */
+  readonly injected?: ClientReply | undefined
+  /** Gossips a new record that its client does not send to every validator itself. */
+  gossip(signed: SignedRecord): void
+  status(): ValidatorStatus
+  /** A client sent something that no honest client sends. */
+  blame(peerId: string, reason: string): void
+  /** Something went wrong here: a damaged store or a bug. */
+  failed(error: unknown): void
+}
+
+interface Follow {
+  kinds: ReadonlySet<RecordKind>
+  next: number
+  running: boolean
+}
+
+interface Client {
+  readonly session: Session
+  readonly follows: Map<number, Follow>
+  /**
+   * Loops that are sending to this client: one for each follow request, and those cancelled while waiting for the
+   * client to read.
+   */
+  following: number
+  /** Request ids by the digest that they wait for, and their total. */
+  readonly waits: Map<Digest, Set<number>>
+  waiting: number
+}
+
+const blocksAtOnce = 64
+
+export class Clients {
+  readonly #ports: ClientsPorts
+  readonly #clients = new Set<Client>()
+  readonly #waiting = new Map<Digest, Set<Client>>()
+  readonly #shares = new TimeShares(networkLimits.clientTimeShare, networkLimits.clientBurstMs)
+  /** Spares the store for late submissions, and for followers who keep up. */
+  readonly #recent: RecentAnswers
+
+  constructor(ports: ClientsPorts) {
+    this.#ports = ports
+    this.#recent = new RecentAnswers(ports.chain)
+  }
+
+  get count(): number {
+    return this.#clients.size
+  }
+
+  /** Starts serving a new session. */
+  open(session: Session): SessionHandlers {
+    const client: Client = { session, follows: new Map(), following: 0, waits: new Map(), waiting: 0 }
+    this.#clients.add(client)
+    return {
+      onFrame: frame =>
+        this.#ports.inbox.run(session.peerId, () =>
+          // Nobody would read the answer.
+          session.isOpen ? this.#timed(client, () => this.#handle(client, decodeClientFrame(frame))) : undefined,
+        ),
+      onClose: () => this.#forget(client),
+    }
+  }
+
+  /** Keeps a client to its share of the time. Turns are not enough: one request may cost as much as a thousand others. */
+  #timed<T>({ session: { peerId } }: Client, work: () => T): T {
+    const begun = performance.now()
+    try {
+      return work()
+    } finally {
+      this.#shares.chargeSince(peerId, begun, networkLimits.requestChargeMs)
+      const waitMs = this.#shares.waitMs(peerId)
+      if (waitMs > 0) this.#ports.inbox.pause(peerId, waitMs)
+    }
+  }
+
+  #forget(client: Client): void {
+    this.#clients.delete(client)
+    for (const digest of client.waits.keys()) this.#unwait(client, digest)
+    client.follows.clear()
+  }
+
+  #send(client: Client, id: number, honest: ClientMessage): void {
+    const { injected } = this.#ports
+    const message = injected ? injected(honest) : honest
+    // Thousands of requests may wait. Once the session is cut, encoding their answers is pointless.
+    if (message && client.session.isOpen) client.session.send(encodeClientFrame({ id, ...message }))
+  }
+
+  async #handle(client: Client, frame: ClientFrame): Promise<void> {
+    try {
+      await this.#answer(client, frame)
+    } catch (error) {
+      // A bad request gets an error; bytes that are not a request end the session (the caller throws).
+      this.#sendError(client, frame.id, error)
+    }
+    // Reads nothing more from a client that does not read.
+    if (client.session.bufferedBytes > networkLimits.sessionUnreadBytes) await client.session.drained()
+  }
+
+  #sendError(client: Client, id: number, error: unknown): void {
+    const code = codeOf(error)
+    if (isSendersFault(code)) this.#ports.blame(client.session.peerId, `request_${code}`)
+    if (isDamage(code) || code === 'bug') this.#ports.failed(error)
+    if (isDamage(code)) {
+      this.#send(client, id, { type: 'error', code: 'stopped', message: 'this validator has to stop', hint: undefined })
+    } else {
+      const { message, hint, fields } = error instanceof MupibError ? error : new MupibError('bug', 'a bug')
+      const retryAfterMs = typeof fields.retryAfterMs === 'number' ? fields.retryAfterMs : undefined
+      this.#send(client, id, { type: 'error', code, message, hint, retryAfterMs })
+    }
+  }
+
+  async #answer(client: Client, frame: ClientFrame): Promise<void> {
+    const { id } = frame
+    switch (frame.type) {
+      case 'submit':
+        return this.#submit(client, id, frame.record, frame.sentToAll, frame.answer)
+      case 'queryRecord': {
+        const answer = answerTo(this.#ports.chain, frame.digest)
+        if (answer) this.#send(client, id, { type: 'answer', answer })
+        else {
+          const state = this.#ports.executor.holds(frame.digest) ? 'held' : 'unknown'
+          this.#send(client, id, { type: 'received', digest: frame.digest, state })
+        }
+        return
+      }
+      case 'fetchRecord': {
+        const { chain } = this.#ports
+        // a record that is not final may still be refused or never be decided, so nobody gets it
+        const record = chain.isDecided(frame.digest) ? chain.recordBytes(frame.digest) : undefined
+        this.#send(client, id, { type: 'record', record })
+        return
+      }
+      case 'querySequence': {
+        const { state } = this.#ports.executor
+        const sequence = sequenceOfSigner(state, frame.signer, frame.kind, frame.user)
+        if (!sequence)
+          throw new MupibError('unknown_signer', 'no member that signs this kind has this certificate', {
+            field: 'signer',
+          })
+        const head = headOf(state, sequence)
+        // the state moves on before the write, and whoever asked for this record now would be told that there is none
+        if (head.number > 0 && !this.#ports.chain.isDecided(head.digest))
+          throw new MupibError('rate_limited', 'the last record of this sequence is being written')
+        this.#send(client, id, { type: 'sequenceHead', ...head })
+        return
+      }
+      case 'follow':
+        return this.#follow(client, id, frame.fromHeight, frame.kinds)
+      case 'cancel':
+        client.follows.delete(id)
+        for (const [digest, ids] of client.waits) {
+          if (ids.delete(id)) client.waiting--
+          if (ids.size === 0) this.#unwait(client, digest)
+        }
+        return
+      case 'queryStatus':
+        this.#send(client, id, { type: 'status', status: this.#ports.status() })
+        return
+      default:
+        throw new MupibError('malformed', `a client does not send ${frame.type}`)
+    }
+  }
+
+  #submit(client: Client, id: number, bytes: Uint8Array, sentToAll: boolean, wanted: boolean): void {
+    const { state, signed } = this.#ports.admission.take(bytes, ({ record }) => {
+      if (!signingRoles[record.kind].some(role => role === client.session.role))
+        throw new MupibError('wrong_role', `${client.session.role} clients submit no ${record.kind} records`)
+    })
+    if (state === 'held' && !sentToAll) this.#ports.gossip(signed)
+    if (!wanted) return
+    if (state === 'decided') {
+      const answer = this.#recent.answerTo(signed.digest) ?? answerTo(this.#ports.chain, signed.digest)!
+      this.#send(client, id, { type: 'answer', answer })
+    } else this.#wait(client, signed.digest, id)
+  }
+
+  #wait(client: Client, digest: Digest, id: number): void {
+    const ids = client.waits.get(digest) ?? new Set<number>()
+    if (ids.has(id)) return
+    if (client.waiting >= networkLimits.sessionWaits || ids.size >= networkLimits.recordWaits)
+      throw new MupibError('rate_limited', 'too many requests of this session wait for their answers')
+    client.waiting++
+    client.waits.set(digest, ids.add(id))
+    const clients = this.#waiting.get(digest) ?? new Set<Client>()
+    this.#waiting.set(digest, clients.add(client))
+  }
+
+  #unwait(client: Client, digest: Digest): void {
+    client.waiting -= client.waits.get(digest)?.size ?? 0
+    client.waits.delete(digest)
+    const clients = this.#waiting.get(digest)
+    clients?.delete(client)
+    if (clients?.size === 0) this.#waiting.delete(digest)
+  }
+
+  /** Sends the answers to final records to the clients that wait for them. */
+  answer(records: readonly FinalRecord[]): void {
+    let block: BlockAnswers | undefined
+    for (const { digest, answer, stored, place } of records) {
+      const clients = this.#waiting.get(digest)
+      if (!clients) continue
+      if (block?.stored !== stored) block = new BlockAnswers(this.#ports.chain, stored)
+      const whole = block.at(place, answer)
+      for (const client of [...clients]) {
+        for (const id of client.waits.get(digest) ?? []) this.#send(client, id, { type: 'answer', answer: whole })
+        this.#unwait(client, digest)
+      }
+    }
+  }
+
+  /** Records are final and on disk: sends them to whoever waits for them, then to whoever follows the ledger. */
+  recordsFinal(records: readonly FinalRecord[]): void {
+    this.answer(records)
+    this.#recent.add(records)
+    for (const client of this.#clients) for (const id of client.follows.keys()) void this.#followOn(client, id)
+  }
+
+  /** Starts following the ledger, or restarts under an id that is in use. */
+  #follow(client: Client, id: number, fromHeight: number, kinds: readonly RecordKind[]): void {
+    const next = Math.max(1, fromHeight)
+    const known = client.follows.get(id)
+    if (known) {
+      known.kinds = new Set(kinds)
+      known.next = next
+    } else {
+      if (Math.max(client.follows.size, client.following) >= networkLimits.sessionFollows)
+        throw new MupibError('rate_limited', 'this session follows the ledger too many times')
+      client.follows.set(id, { kinds: new Set(kinds), next, running: false })
+    }
+    void this.#followOn(client, id)
+  }
+
+  /** Sends a follower what it lacks, no faster than it reads. */
+  async #followOn(client: Client, id: number): Promise<void> {
+    const follow = client.follows.get(id)
+    if (!follow || follow.running) return
+    follow.running = true
+    client.following++
+    try {
+      // blocks that are final but not on disk yet come with the next call
+      while (client.follows.get(id) === follow && follow.next <= this.#ports.status().height) {
+        const last = Math.min(this.#ports.status().height, follow.next + blocksAtOnce - 1)
+        // No iterator: it would hold on to the store's buffers and files for as long as the client does not read.
+        for (let height = follow.next; height <= last && height === follow.next; height++) {
+          if (client.follows.get(id) !== follow) return
+          // A follower may go through the whole chain, and a client may have several, so they wait their turn like
+          // its requests.
+          await this.#ports.inbox.run(client.session.peerId, async () => {
+            const sends = this.#sendFollowed(client, id, follow, height)
+            while (client.follows.get(id) === follow && !this.#timed(client, () => sends.next()).done) {
+              // One block may hold more than may wait for a client.
+              await client.session.drained()
+              await this.#shares.rest(client.session.peerId)
+            }
+          })
+          if (follow.next === height) follow.next++
+        }
+        if (client.follows.get(id) !== follow) return
+        this.#send(client, id, { type: 'followed', height: follow.next - 1 })
+      }
+    } catch (error) {
+      client.follows.delete(id)
+      this.#sendError(client, id, error)
+    } finally {
+      follow.running = false
+      client.following--
+    }
+  }
+
+  /** Sends the answers of one block, and yields after each. */
+  *#sendFollowed(client: Client, id: number, follow: Follow, height: number): Generator<void> {
+    const { chain } = this.#ports
+    const stored = chain.mustHave(height)
+    let block: BlockAnswers | undefined
+    for (const [place, digest] of stored.block.records.entries()) {
+      const recent = this.#recent.leavesOf(digest)
+      const kept = recent ?? chain.decision(digest)
+      if (!kept) throw new MupibError('store_corrupt', `the answer to record ${digest} is missing`)
+      if (!follow.kinds.has(decodeRecordVerdict(kept.leaf).kind)) continue
+      block ??= new BlockAnswers(chain, stored)
+      this.#send(client, id, { type: 'answer', answer: block.at(place, recent ?? chain.answer(digest)!) })
+      yield
+    }
+  }
+}

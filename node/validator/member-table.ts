@@ -1,0 +1,51 @@
+// Who may connect: validators and the authority by genesis, banks and auditors by the final state. Cached in a table,
+// because every connection asks.
+
+import { peerIdOf } from '../../proto/crypto/peer-id.ts'
+import type { Genesis } from '../../proto/genesis.ts'
+import type { PeerRole } from '../common/p2p/host.ts'
+import { listMembers } from '../ledger/queries.ts'
+import type { StateReader } from '../ledger/state.ts'
+
+interface Entry {
+  readonly role: PeerRole
+  readonly notAfter: number
+}
+
+export class MemberTable {
+  readonly #genesis: Genesis
+  readonly #now: () => number
+  #entries = new Map<string, Entry>()
+
+  constructor(genesis: Genesis, state: StateReader, now: () => number) {
+    this.#genesis = genesis
+    this.#now = now
+    this.refresh(state)
+  }
+
+  /** Updates the table after a membership or a revocation. Returns peer ids that may no longer connect. */
+  refresh(state: StateReader): string[] {
+    const before = this.#entries
+    const always = Number.MAX_SAFE_INTEGER
+    const entries = new Map<string, Entry>()
+    for (const { peerId } of this.#genesis.validators) entries.set(peerId, { role: 'validator', notAfter: always })
+    entries.set(this.#genesis.authority.peerId, { role: 'authority', notAfter: always })
+    for (const { role, endedFrom, certificates } of listMembers(state)) {
+      if ((role !== 'bank' && role !== 'auditor') || endedFrom !== 0) continue
+      // a key keeps the certificate that lasts longest, which need not be its newest
+      for (const { publicKey, deadFrom, notAfter } of [...certificates].sort((a, b) => a.notAfter - b.notAfter))
+        if (deadFrom === 0) entries.set(peerIdOf(publicKey), { role, notAfter })
+    }
+    this.#entries = entries
+    return [...before.keys()].filter(peerId => !entries.has(peerId))
+  }
+
+  /**
+   * Returns the role of a peer that may connect now. An expired certificate does not let a peer in, although records
+   * are judged by block time.
+   */
+  roleOf(peerId: string): PeerRole | undefined {
+    const entry = this.#entries.get(peerId)
+    return entry && this.#now() <= entry.notAfter ? entry.role : undefined
+  }
+}

@@ -1,0 +1,347 @@
+// The records that this validator holds and that are not final: which are work, and which go into a proposal (rules 1
+// and 2). Pure: no clock, no I/O. Records were checked before they came here.
+import type { Digest } from '../../../proto/crypto/hash.ts'
+import { limits } from '../../../proto/limits.ts'
+import { channelChecks, type SequenceHead, type SignedRecord } from '../../../proto/records.ts'
+import { type ChainView, type ProposalLimits, Selection, weightOf } from './selection.ts'
+
+/** The sequence of a record. */
+export interface RecordSequence {
+  readonly name: string
+  readonly head: SequenceHead
+}
+
+/** A pending record with its sequence. */
+export interface Held {
+  readonly signed: SignedRecord
+  readonly sequence: string
+  /** What it counts toward the tokens of a proposal. */
+  readonly weight: number
+  /** Signature checks that a block is expected to need for it. */
+  readonly checks: number
+  /** Not work yet, because its signatures are being checked ahead of the vote. */
+  readonly isWithheld: boolean
+  /**
+   * True if only a proposal brought it. It counts toward that block, not toward its client's quota, and leaves with
+   * the block.
+   */
+  readonly isProposedOnly: boolean
+}
+
+type Changing<T> = { -readonly [K in keyof T]: T[K] }
+
+export type Added = 'added' | 'known' | 'full'
+
+/**
+ * Whoever signs with one certificate. So a stolen key that was replaced cannot use the quota of its member's new one.
+ */
+interface Client {
+  records: number
+  bytes: number
+  /** Shares of blocks that this node has proposed for it. */
+  served: number
+  /** Records for which it had no room; fetched again once half of its quota is free. */
+  readonly turnedAway: Set<Digest>
+}
+
+/** Holds pending records by digest, by arrival and by sequence. */
+export class Mempool {
+  readonly #held = new Map<Digest, Changing<Held>>()
+  readonly #sequences = new Map<string, Map<number, Digest[]>>()
+  readonly #clients = new Map<Digest, Client>()
+  readonly #ready = new Set<Digest>()
+  readonly #proposedOnly = new Set<Digest>()
+  /** Share of the client served last. A client that was away starts from here, so it is not owed more. */
+  #served = 0
+  #announced = 0
+  /** As many records of one client as all validators can hold, and so announce. */
+  readonly #turnedAwayMax: number
+
+  constructor(validators = 1) {
+    this.#turnedAwayMax = validators * limits.poolRecordsPerClient
+  }
+
+  get size(): number {
+    return this.#held.size
+  }
+
+  /** Records that only proposals brought. */
+  get proposedOnly(): ReadonlySet<Digest> {
+    return this.#proposedOnly
+  }
+
+  get(digest: Digest): Held | undefined {
+    return this.#held.get(digest)
+  }
+
+  isReady(digest: Digest): boolean {
+    return this.#ready.has(digest)
+  }
+
+  /**
+   * Returns digests to announce: all if they are few; otherwise the oldest that are work, and the others in turns. So
+   * records that wait forever (a client may skip numbers) do not keep the rest from being announced.
+   */
+  toAnnounce(most: number): Digest[] {
+    const all = [...this.#held.keys()].filter(digest => !this.#proposedOnly.has(digest))
+    if (all.length <= most) return all
+    const chosen = new Set(this.oldestWork(most / 2))
+    const from = this.#announced % all.length
+    for (let i = 0; i < all.length && chosen.size < most; i++) {
+      chosen.add(all[(from + i) % all.length]!)
+      this.#announced = from + i + 1
+    }
+    return [...chosen]
+  }
+
+  /** Returns the records that have been work for the longest time. */
+  oldestWork(most: number): Digest[] {
+    const work: Digest[] = []
+    for (const digest of this.#ready) if (work.push(digest) >= most) break
+    return work
+  }
+
+  /** Returns whether its client recently had no room for the record, so that it need not be fetched again. */
+  isTurnedAway(digest: Digest): boolean {
+    for (const { turnedAway } of this.#clients.values()) if (turnedAway.has(digest)) return true
+    return false
+  }
+
+  /** Whoever has records here. */
+  clients(): Digest[] {
+    return [...this.#clients.keys()]
+  }
+
+  /** Clients that may not have room for another record, and how many they have. */
+  full(): Map<Digest, number> {
+    const full = [...this.#clients].filter(([client]) => !this.#hasRoom(client, limits.recordBytes))
+    return new Map(full.map(([client, { records }]) => [client, records]))
+  }
+
+  #hasRoom(client: Digest, bytes: number): boolean {
+    const use = this.#clients.get(client)
+    return !use || (use.records < limits.poolRecordsPerClient && use.bytes + bytes <= limits.poolBytesPerClient)
+  }
+
+  /**
+   * Adds a record. Returns `full` if its client's quota is used up; nothing has changed then. A record that only a
+   * proposal brought needs no quota. If it arrives another way too, it comes under the quota and is `added`.
+   */
+  add(signed: SignedRecord, sequence: string, isProposedOnly = false): Added {
+    const known = this.#held.get(signed.digest)
+    // The copy that stays is what counts, and another signature may have another length.
+    const { digest, record, bytes } = known?.signed ?? signed
+    const client = record.signer
+    if (known && (isProposedOnly || !known.isProposedOnly)) return 'known'
+    if (!isProposedOnly && !this.#hasRoom(client, bytes.length)) {
+      const { turnedAway } = this.#clients.get(client)!
+      // the oldest goes, or a client could fill this once and have the validators fetch its other records for ever
+      turnedAway.add(digest)
+      if (turnedAway.size > this.#turnedAwayMax) turnedAway.delete(turnedAway.values().next().value!)
+      return 'full'
+    }
+    if (isProposedOnly) this.#proposedOnly.add(digest)
+    else {
+      const use = this.#clients.get(client) ?? { records: 0, bytes: 0, served: 0, turnedAway: new Set() }
+      use.records += 1
+      use.bytes += bytes.length
+      this.#clients.set(client, use)
+    }
+    if (known) {
+      known.isProposedOnly = false
+      this.#proposedOnly.delete(digest)
+      return 'added'
+    }
+    const cost = { weight: weightOf(signed), checks: channelChecks(record) }
+    this.#held.set(digest, { signed, sequence, ...cost, isWithheld: false, isProposedOnly })
+    const numbers = this.#sequences.get(sequence) ?? new Map<number, Digest[]>()
+    const same = numbers.get(record.number)
+    if (same) same.push(digest)
+    else numbers.set(record.number, [digest])
+    this.#sequences.set(sequence, numbers)
+    return 'added'
+  }
+
+  /** Sets how many checks a block is expected to need for a record. */
+  expect(digest: Digest, checks: number): void {
+    const held = this.#held.get(digest)
+    if (held) held.checks = checks
+  }
+
+  /**
+   * Keeps a record out of proposals, together with those that follow it in its sequence. Returns those that are no
+   * longer work.
+   */
+  withhold(digest: Digest): Digest[] {
+    const held = this.#held.get(digest)
+    if (!held) return []
+    held.isWithheld = true
+    const cut = this.#ready.delete(digest) ? [digest] : []
+    const numbers = this.#sequences.get(held.sequence)!
+    for (let number = held.signed.record.number + 1; cut.length > 0; number++) {
+      const following = (numbers.get(number) ?? []).filter(each => this.#ready.delete(each))
+      if (following.length === 0) break
+      cut.push(...following)
+    }
+    return cut
+  }
+
+  /**
+   * Keeps a client's records only as long as blocks contain them, as if only proposals had brought them. Returns
+   * those that are no longer work.
+   */
+  giveUp(client: Digest): Digest[] {
+    const cut: Digest[] = []
+    for (const [digest, held] of this.#held) {
+      if (held.isProposedOnly || held.signed.record.signer !== client) continue
+      cut.push(...this.withhold(digest))
+      held.isWithheld = false
+      held.isProposedOnly = true
+      this.#proposedOnly.add(digest)
+    }
+    this.#clients.delete(client)
+    return cut
+  }
+
+  /** Ends `withhold`. `newlyReady` then returns what has become work. */
+  release(digest: Digest): void {
+    const held = this.#held.get(digest)
+    if (held) held.isWithheld = false
+  }
+
+  /**
+   * Returns records of a sequence that have become work, given its last record in the final state: numbers up to that
+   * one's + 1, then every consecutive successor. A used number is work too, because it gets a certified refusal.
+   */
+  newlyReady(sequence: string, head: SequenceHead): Digest[] {
+    const numbers = this.#sequences.get(sequence)
+    if (!numbers) return []
+    const fresh: Digest[] = []
+    const mark = (digests: readonly Digest[]): boolean => {
+      const fit = digests.filter(digest => this.#mayBeReady(digest))
+      for (const digest of fit) {
+        if (this.#ready.has(digest)) continue
+        this.#ready.add(digest)
+        fresh.push(digest)
+      }
+      return fit.length > 0
+    }
+    for (const [number, digests] of numbers) if (number <= head.number) mark(digests)
+    let number = head.number + 1
+    while (mark(numbers.get(number) ?? [])) number++
+    return fresh
+  }
+
+  #mayBeReady(digest: Digest): boolean {
+    const held = this.#held.get(digest)
+    return held !== undefined && !held.isWithheld && !held.isProposedOnly
+  }
+
+  /** Yields records that wait for a predecessor. */
+  *waiting(): Iterable<Held> {
+    for (const held of this.#held.values()) if (!this.#ready.has(held.signed.digest)) yield held
+  }
+
+  /** Yields all records of a sequence. */
+  *ofSequence(sequence: string): Iterable<Held> {
+    for (const digests of this.#sequences.get(sequence)?.values() ?? [])
+      for (const digest of digests) yield this.#held.get(digest)!
+  }
+
+  /**
+   * Marks a record as work whatever its predecessors, because it is due a refusal. Returns false if it already was
+   * work or is not held.
+   */
+  markReady(digest: Digest): boolean {
+    if (!this.#mayBeReady(digest) || this.#ready.has(digest)) return false
+    this.#ready.add(digest)
+    return true
+  }
+
+  /**
+   * Unmarks and returns records that a refusal has cut off from the end of their sequence: they are no longer work,
+   * because a predecessor is missing. Records due a refusal stay. Without this, leaders would keep proposing and find
+   * nothing to propose.
+   */
+  noLongerReady(sequence: string, head: SequenceHead, isOwed: (held: Held) => boolean): Digest[] {
+    const numbers = this.#sequences.get(sequence)
+    if (!numbers) return []
+    let unbroken = head.number + 1
+    while (numbers.has(unbroken)) unbroken++
+    const cut: Digest[] = []
+    for (const [number, digests] of numbers) {
+      if (number < unbroken) continue
+      for (const digest of digests)
+        if (this.#ready.has(digest) && !isOwed(this.#held.get(digest)!) && this.#ready.delete(digest)) cut.push(digest)
+    }
+    return cut
+  }
+
+  /** Drops final records. Returns one of them for each of their sequences. */
+  remove(digests: Iterable<Digest>): Map<string, SignedRecord> {
+    const sequences = new Map<string, SignedRecord>()
+    for (const digest of digests) {
+      const held = this.#held.get(digest)
+      if (!held) continue
+      this.#held.delete(digest)
+      this.#ready.delete(digest)
+      this.#proposedOnly.delete(digest)
+      sequences.set(held.sequence, held.signed)
+      this.#leaveSequence(held)
+      if (!held.isProposedOnly) this.#leaveClient(held)
+    }
+    return sequences
+  }
+
+  #leaveSequence(held: Held): void {
+    const numbers = this.#sequences.get(held.sequence)
+    const number = held.signed.record.number
+    const left = numbers?.get(number)?.filter(digest => digest !== held.signed.digest) ?? []
+    if (left.length > 0) numbers?.set(number, left)
+    else numbers?.delete(number)
+    if (numbers?.size === 0) this.#sequences.delete(held.sequence)
+  }
+
+  #leaveClient(held: Held): void {
+    const use = this.#clients.get(held.signed.record.signer)
+    if (!use) return
+    use.records -= 1
+    use.bytes -= held.signed.bytes.length
+    if (use.records * 2 < limits.poolRecordsPerClient && use.bytes * 2 < limits.poolBytesPerClient)
+      use.turnedAway.clear()
+    if (use.records === 0) this.#clients.delete(held.signed.record.signer)
+  }
+
+  /**
+   * Chooses records for a proposal on a parent. Clients take turns, starting with the one that had the smallest share
+   * of this node's proposals (dominant resource fairness, Ghodsi et al., NSDI 2011). So nobody has to wait because
+   * somebody else sends a lot, or records that are slow to check.
+   */
+  choose(chain: ChainView, most: ProposalLimits, isEligible: (held: Held) => boolean = () => true): Digest[] {
+    const selection = new Selection(this.#sequences, this.#held, chain, most)
+    const queues = new Map<Client, Digest[]>()
+    for (const digest of this.#ready) {
+      const held = this.#held.get(digest)!
+      if (!isEligible(held)) continue
+      const client = this.#clients.get(held.signed.record.signer)!
+      client.served = Math.max(client.served, this.#served)
+      const queue = queues.get(client)
+      if (queue) queue.push(digest)
+      else queues.set(client, [digest])
+    }
+    // Taken from the end. Claims have deadlines, and customers decide how heavy the other records of their bank are.
+    const rank = (digest: Digest): number => Number(this.#held.get(digest)!.signed.record.kind === 'channelClose')
+    for (const queue of queues.values()) queue.reverse().sort((a, b) => rank(a) - rank(b))
+    while (queues.size > 0) {
+      const next = [...queues.keys()].reduce((least, client) => (client.served < least.served ? client : least))
+      const share = selection.takeFrom(queues.get(next)!)
+      if (share === undefined) {
+        queues.delete(next)
+        continue
+      }
+      this.#served = next.served
+      next.served += share
+    }
+    return selection.inOrder()
+  }
+}

@@ -1,0 +1,132 @@
+// What a validator reports in its log and on /events: a line for each final block and each fault, so that a stalled
+// network explains itself.
+import pino from 'pino'
+import type { Effect } from '../../../consensus/types.ts'
+import { printableJson } from '../../../proto/json.ts'
+import { isoTime } from '../../../proto/time.ts'
+import type { LogLevel } from '../config.ts'
+import type { Commit } from '../replica/executor.ts'
+import type { NodeEvent } from './http.ts'
+
+export type Log = pino.Logger
+export type Level = 'debug' | 'info' | 'warn' | 'error' | 'fatal'
+
+/** An event with its log message. */
+export interface LogEvent {
+  readonly level: Level
+  readonly message: string
+  readonly event: NodeEvent
+}
+
+/**
+ * Creates a log that writes JSON lines to stdout without buffering, because the last lines before a crash matter
+ * most.
+ */
+export function createLog(level: LogLevel, name: string): Log {
+  const options = { level, base: { node: name }, timestamp: pino.stdTimeFunctions.isoTime }
+  return pino({ ...options, hooks: { streamWrite: printableJson } }, pino.destination({ sync: true }))
+}
+
+/** Sends events to the log and to subscribers of /events. */
+export class Events {
+  readonly #log: Log
+  readonly #listeners = new Set<(event: NodeEvent) => void>()
+
+  constructor(log: Log) {
+    this.#log = log
+  }
+
+  emit({ level, message, event }: LogEvent): void {
+    this.#log[level]({ event: event.type, ...event, type: undefined }, message)
+    for (const listener of this.#listeners) listener(event)
+  }
+
+  /** Returns a function that ends the subscription. */
+  subscribe(listener: (event: NodeEvent) => void): () => void {
+    this.#listeners.add(listener)
+    return () => this.#listeners.delete(listener)
+  }
+}
+
+const logEvent = (level: Level, message: string, event: NodeEvent): LogEvent => ({ level, message, event })
+
+export const linkEvent = (peer: string, up: boolean): LogEvent =>
+  logEvent('info', up ? 'link up' : 'link down', { type: 'link', peer, up })
+
+/** Describes a commit. */
+export function finalBlockEvent({ tip, records, verdicts }: Commit): LogEvent {
+  const { block, stateRoot } = tip
+  const { height, view, time } = block.header
+  const event = {
+    type: 'block',
+    height,
+    view,
+    digest: block.digest,
+    stateRoot,
+    blockTime: isoTime(time),
+    records: records.length,
+    verdicts,
+  }
+  // Heartbeats of an idle network are not worth a line.
+  return logEvent(records.length > 0 ? 'info' : 'debug', 'final', event)
+}
+
+/** Describes an effect of the consensus core; undefined if it is not worth reporting. */
+export function eventOf(effect: Effect, nameOf: (validator: number) => string): LogEvent | undefined {
+  if (effect.type === 'evidence') {
+    const { validator, type } = effect.evidence
+    const event = { type: 'equivocation', validator: nameOf(validator), evidence: type }
+    return logEvent('warn', 'a validator signed two things of which it may sign one', event)
+  }
+  if (effect.type !== 'report') return undefined
+  const { event } = effect
+  switch (event.type) {
+    case 'timedOut': {
+      // Nobody else is to blame if this node held the proposal back itself.
+      const cause = event.held ? { held: event.held, silent: [] } : { silent: event.silent.map(nameOf) }
+      const fields = { type: 'view_timed_out', view: event.view, leader: nameOf(event.leader), ...cause }
+      return logEvent('info', 'view timed out', fields)
+    }
+    case 'timeoutChanged':
+      return logEvent('info', 'view timeout changed', { type: 'view_timeout_changed', timeoutMs: event.timeoutMs })
+    case 'skipped':
+      return logEvent('info', 'silent leader skipped', {
+        type: 'leader_skipped',
+        view: event.view,
+        leader: nameOf(event.leader),
+      })
+    case 'rejected':
+      return logEvent('warn', 'proposal rejected', {
+        type: 'proposal_rejected',
+        view: event.view,
+        leader: nameOf(event.leader),
+        reason: event.reason,
+      })
+    case 'maySign':
+      return logEvent('info', 'votes from here on', { type: 'may_vote', fromView: event.fromView })
+    case 'suspended':
+      return logEvent(
+        'error',
+        'others hold votes of this key that the store lacks: it was wiped or is an old copy; follows without voting until `mupib node rejoin --config FILE`',
+        { type: 'suspended', view: event.view },
+      )
+    case 'outcomeDiffers': {
+      const { digest: block, own, certified } = event
+      const fields = { type: 'outcome_differs', block, own, certified }
+      return logEvent('fatal', 'a certified block has another outcome here: votes no more', fields)
+    }
+    case 'split':
+      return logEvent(
+        'fatal',
+        'a finalization contradicts the final chain here: more than f validators lie; votes no more',
+        {
+          type: 'split',
+          view: event.certificate.view,
+        },
+      )
+    default: {
+      const { type, ...fields } = event
+      return logEvent('debug', type, { type, ...fields })
+    }
+  }
+}

@@ -1,0 +1,111 @@
+// A validator's pages if their readers misbehave: whoever reads /events too slowly, or disappears, is dropped and
+// does no harm.
+import { once } from 'node:events'
+import * as http from 'node:http'
+import * as net from 'node:net'
+import { afterEach, expect, it, onTestFinished, vi } from 'vitest'
+import { stopAfter } from '../../testing/p2p.ts'
+import { until } from '../../testing/waiting.ts'
+import { type NodeEvent, type NodeReader, startHttp } from './http.ts'
+
+const listeners = new Set<(event: NodeEvent) => void>()
+
+const reader: NodeReader = {
+  status: () => ({ name: 'v0' }),
+  metrics: async () => ({ contentType: 'text/plain', text: '' }),
+  blocks: async () => [],
+  block: async () => Promise.reject(new Error('none')),
+  token: async () => ({}),
+  record: async () => ({}),
+  evidence: async () => [],
+  subscribe: listener => {
+    listeners.add(listener)
+    return () => listeners.delete(listener)
+  },
+}
+
+afterEach(() => listeners.clear())
+
+async function listen(): Promise<{ url: string; socket: net.Socket }> {
+  const { url, stop } = await startHttp(reader, { host: '127.0.0.1', port: 0 })
+  stopAfter(stop)
+  const socket = net.connect(Number(new URL(url).port), '127.0.0.1')
+  socket.on('error', () => {})
+  stopAfter(() => {
+    socket.destroy()
+  })
+  socket.write('GET /events HTTP/1.1\r\nHost: localhost\r\n\r\n')
+  await until(() => listeners.size === 1)
+  return { url, socket }
+}
+
+const tell = (event: NodeEvent): void => {
+  for (const listener of [...listeners]) listener(event)
+}
+
+it('cuts a reader off that does not keep up, and survives what is told in the same moment', async () => {
+  const { socket } = await listen()
+  socket.pause()
+  const words = 'x'.repeat(100_000)
+  for (let count = 0; count < 400; count++) tell({ type: 'block', words })
+  await until(() => listeners.size === 0)
+  tell({ type: 'block' })
+})
+
+it('forgets a reader that has gone', async () => {
+  const { socket, url } = await listen()
+  socket.destroy()
+  for (let count = 0; count < 20; count++) tell({ type: 'block', count })
+  await until(() => listeners.size === 0)
+  expect((await fetch(`${url}/status`)).status).toBe(200)
+})
+
+it('shows nothing to a web page whose name was pointed at this machine', async () => {
+  const { url } = await listen()
+  const [response] = await once(
+    http.get(`${url}/status`, { headers: { host: 'evil.example' }, agent: false }),
+    'response',
+  )
+  expect(response.resume().statusCode).toBe(403)
+})
+
+async function serve(record: NodeReader['record']): Promise<string> {
+  const { url, stop } = await startHttp({ ...reader, record }, { host: '127.0.0.1', port: 0 })
+  stopAfter(stop)
+  onTestFinished(() => void vi.useRealTimers())
+  return url
+}
+
+it('rests after costly pages, and shows its status meanwhile', async () => {
+  let made = 0
+  const url = await serve(async () => {
+    vi.advanceTimersByTime(200)
+    return { made: ++made }
+  })
+  vi.useFakeTimers({ toFake: ['performance'] })
+  const pages = [1, 2].map(async () => (await fetch(`${url}/records/a`)).json())
+  await Promise.race(pages)
+  expect(await (await fetch(`${url}/status`)).json()).toEqual({ name: 'v0' })
+  expect(made).toBe(1)
+  vi.advanceTimersByTime(1_000)
+  expect(await Promise.all(pages)).toContainEqual({ made: 2 })
+})
+
+it('keeps no long page for a reader that does not read', async () => {
+  const url = await serve(async () => ({ text: 'x'.repeat(20_000_000) }))
+  vi.useFakeTimers({ toFake: ['setTimeout'] })
+  const [page] = await once(http.get(`${url}/records/a`, { agent: false }), 'response')
+  vi.advanceTimersByTime(10_000)
+  await expect(page.toArray()).rejects.toMatchObject({ code: 'ECONNRESET' })
+})
+
+it('gives the place of the oldest reader of events to one too many', async () => {
+  const { url, socket } = await listen()
+  const ended = once(socket.resume(), 'close')
+  for (let count = 0; count < 32; count++) {
+    const [events] = await once(http.get(`${url}/events`, { agent: false }), 'response')
+    events.on('error', () => {})
+  }
+  await ended
+  await until(() => listeners.size === 32)
+})

@@ -1,0 +1,213 @@
+// Prometheus metrics: those that every program has, and a validator's own. They observe effects and events from
+// outside, so no rule depends on them.
+import * as prometheus from 'prom-client'
+import type { Effect } from '../../../consensus/types.ts'
+import { errorCodes } from '../../../proto/errors.ts'
+import { recordKinds } from '../../../proto/records.ts'
+import { refusals } from '../../../proto/verdict.ts'
+import { version } from '../../common/runtime/version.ts'
+import type { LimitedClient } from '../mempool/admission.ts'
+import type { Commit } from '../replica/executor.ts'
+
+/** A program's identity in its metrics, and what is read at each scrape. */
+interface Measured {
+  readonly name: string
+  readonly role: string
+  /** What it is doing, in one word, as in its status. */
+  state(): string
+  storeBytes(): Promise<number>
+}
+
+/** Made once: they cannot be stopped, and would keep a timer and all the memory of each validator that has run here. */
+let ofProcess: prometheus.Metric[] | undefined
+
+function measureProcess(): prometheus.Metric[] {
+  const register = new prometheus.Registry()
+  prometheus.collectDefaultMetrics({ register })
+  // gauges with names of counters, which Prometheus' own checker refuses
+  for (const what of ['handles', 'requests', 'resources']) register.removeSingleMetric(`nodejs_active_${what}_total`)
+  return register.getMetricsAsArray().map(({ name }) => register.getSingleMetric(name)!)
+}
+
+/** Adds the metrics of every program: identity, state, store size, and the usual ones of a Node process. */
+export function measureProgram(registry: prometheus.Registry, { name, role, state, storeBytes }: Measured): void {
+  const registers = [registry]
+  ofProcess ??= measureProcess()
+  for (const metric of ofProcess) registry.registerMetric(metric)
+  new prometheus.Gauge({
+    name: 'mupib_info',
+    help: 'Always 1; its labels say what runs',
+    labelNames: ['name', 'role', 'version'],
+    registers,
+  }).set({ name, role, version }, 1)
+  new prometheus.Gauge({
+    name: 'mupib_state',
+    help: '1 for the state that the program is in',
+    labelNames: ['state'],
+    registers,
+    collect() {
+      this.reset()
+      this.set({ state: state() }, 1)
+    },
+  })
+  new prometheus.Gauge({
+    name: 'mupib_store_bytes',
+    help: 'Size of the store on disk, roughly',
+    registers,
+    async collect() {
+      this.set(await storeBytes())
+    },
+  })
+}
+
+/** Two of the process's metrics under the names that release 4c72fac gave them. */
+function addFormerNames(registry: prometheus.Registry): void {
+  new prometheus.Gauge({
+    name: 'mupib_process_resident_bytes',
+    help: 'The same as process_resident_memory_bytes',
+    registers: [registry],
+    collect() {
+      this.set(process.memoryUsage.rss())
+    },
+  })
+  new prometheus.Counter({
+    name: 'mupib_process_cpu_seconds_total',
+    help: 'The same as process_cpu_seconds_total',
+    registers: [registry],
+    collect() {
+      const { user, system } = process.cpuUsage()
+      this.reset()
+      this.inc((user + system) / 1e6)
+    },
+  })
+}
+
+/** Values read at scrape time rather than counted. */
+export interface Gauges extends Measured {
+  height(): number
+  view(): number
+  viewTimeoutMs(): number
+  clockOffsetMs(): number | undefined
+  pendingRecords(): number
+  connectedValidators(): number
+  sessions(): number
+  limited(): readonly LimitedClient[]
+  /** The part of a day's budget that clients have spent. */
+  budgetsSpent(): ReadonlyMap<string, number>
+  gossipSkipped(): number
+}
+
+const viewEnds: readonly string[] = ['notarized', 'nullified', 'timedOut', 'skipped']
+
+/** Counters and histograms of one validator, in their own registry. */
+export class Metrics {
+  readonly registry = new prometheus.Registry()
+  readonly #views = this.#counter('mupib_views_total', 'Views ended, by how', ['end'])
+  readonly #blocks = this.#counter('mupib_blocks_final_total', 'Ledger blocks that became final')
+  readonly #records = this.#counter('mupib_records_final_total', 'Records that became final', ['kind', 'answer'])
+  readonly #tokens = this.#counter('mupib_tokens_total', 'Tokens decided, by verdict', ['verdict'])
+  readonly #refused = this.#counter('mupib_messages_refused_total', 'Messages refused, by code', ['code'])
+  readonly #evidence = this.#counter('mupib_equivocations_total', 'Equivocations seen')
+  readonly #writes = new prometheus.Histogram({
+    name: 'mupib_write_seconds',
+    help: 'Duration of one synced write',
+    buckets: [0.0005, 0.001, 0.002, 0.005, 0.01, 0.05, 0.2, 1],
+    registers: [this.registry],
+  })
+  #countedHeight: number
+
+  #counter<T extends string>(name: string, help: string, labelNames: T[] = []): prometheus.Counter<T> {
+    return new prometheus.Counter({ name, help, labelNames, registers: [this.registry] })
+  }
+
+  /** Gives every label its series. Prometheus' `increase()` misses the first event of a series that begins at 1. */
+  #startAtZero(): void {
+    for (const end of viewEnds) this.#views.inc({ end }, 0)
+    for (const kind of Object.keys(recordKinds))
+      for (const answer of ['decided', ...refusals]) this.#records.inc({ kind, answer }, 0)
+    for (const verdict of ['11', '01', '10', '00']) this.#tokens.inc({ verdict }, 0)
+    for (const code of [...errorCodes, 'false_answer', 'bad_request']) this.#refused.inc({ code }, 0)
+  }
+
+  constructor(gauges: Gauges) {
+    this.#startAtZero()
+    this.#countedHeight = gauges.height()
+    measureProgram(this.registry, gauges)
+    addFormerNames(this.registry)
+    const gauge = (name: string, help: string, read: () => number | undefined): void => {
+      new prometheus.Gauge({
+        name,
+        help,
+        registers: [this.registry],
+        collect() {
+          const value = read()
+          if (value === undefined) this.remove()
+          else this.set(value)
+        },
+      })
+    }
+    gauge('mupib_height', 'Height of the last final block', gauges.height)
+    gauge('mupib_view', 'Current view', gauges.view)
+    gauge('mupib_view_timeout_seconds', 'How long the current view may take', () => gauges.viewTimeoutMs() / 1_000)
+    gauge('mupib_clock_offset_seconds', 'How far this clock is ahead of recent blocks', () => {
+      const offsetMs = gauges.clockOffsetMs()
+      return offsetMs === undefined ? undefined : offsetMs / 1_000
+    })
+    gauge('mupib_records_pending', 'Records held that are not final', gauges.pendingRecords)
+    gauge('mupib_validators_connected', 'Other validators with a live link', gauges.connectedValidators)
+    new prometheus.Gauge({
+      name: 'mupib_client_records_limited',
+      help: 'Records that wait because their client is limited, by client and reason',
+      labelNames: ['client', 'reason'],
+      registers: [this.registry],
+      collect() {
+        this.reset()
+        for (const { client, reason, records } of gauges.limited()) this.set({ client, reason }, records)
+      },
+    })
+    new prometheus.Gauge({
+      name: 'mupib_client_budget_spent',
+      help: 'What part a client has spent of the bytes that it may add to the ledger in a day',
+      labelNames: ['client'],
+      registers: [this.registry],
+      collect() {
+        this.reset()
+        for (const [client, part] of gauges.budgetsSpent()) this.set({ client }, part)
+      },
+    })
+    gauge('mupib_client_sessions', 'Sessions of banks, auditors and the authority', gauges.sessions)
+    new prometheus.Counter({
+      name: 'mupib_gossip_skipped_total',
+      help: 'Gossip publications left out because too much was in flight',
+      registers: [this.registry],
+      collect() {
+        this.reset()
+        this.inc(gauges.gossipSkipped())
+      },
+    })
+  }
+
+  observe(effect: Effect): void {
+    if (effect.type === 'evidence') this.#evidence.inc()
+    if (effect.type !== 'report') return
+    const { type } = effect.event
+    if (viewEnds.includes(type)) this.#views.inc({ end: type })
+  }
+
+  /** Counts what became final, by consensus or by block sync. */
+  committed({ records, verdicts, tip }: Commit): void {
+    const { height } = tip.block.header
+    this.#blocks.inc(height - this.#countedHeight)
+    this.#countedHeight = height
+    for (const { verdict } of records) this.#records.inc({ kind: verdict.kind, answer: verdict.refusal ?? 'decided' })
+    for (const [verdict, count] of Object.entries(verdicts)) this.#tokens.inc({ verdict }, count)
+  }
+
+  refused(code: string): void {
+    this.#refused.inc({ code })
+  }
+
+  write(seconds: number): void {
+    this.#writes.observe(seconds)
+  }
+}

@@ -1,0 +1,54 @@
+// Pages that anybody may ask for, in states in which they once failed.
+import { afterEach, expect, it, vi } from 'vitest'
+import { type ChannelOpen, unnumbered } from '../../../proto/records.ts'
+import { createTestChannel } from '../../../proto/testing/channel.ts'
+import { keyOf, TestNetwork } from '../../testing/network.ts'
+import { Hand } from '../../testing/records.ts'
+import { ChainStore } from '../replica/chain-store.ts'
+
+let net: TestNetwork
+afterEach(() => net.close().finally(() => vi.restoreAllMocks()))
+
+it('a validator without a block has no proof of genesis, and does not take that for damage', async () => {
+  net = await TestNetwork.create()
+  await net.start(0)
+  expect((await fetch(`${net.validator(0).http}/blocks/0`)).status).toBe(404)
+  for (const page of ['/blocks/9007199254740992', '/blocks?from=1e21', '/blocks/Infinity'])
+    expect((await fetch(`${net.validator(0).http}${page}`)).status, page).toBe(400)
+})
+
+it("shows a channel's record with its amounts", async () => {
+  net = await TestNetwork.create({ validators: 1 })
+  await net.start(0)
+  const hand = new Hand(net, 'bank')
+  const { terms, signatures } = createTestChannel(
+    { client: keyOf('ann'), vendor: keyOf('shop'), bank: keyOf('bank') },
+    { network: net.network, bank: hand.fingerprint, openBy: Date.now() + 60_000 },
+  )
+  const signed = hand.sign<ChannelOpen>({ kind: 'channelOpen', nonce: 1, terms, signatures }, unnumbered)
+  await net.reach((await (await net.client('bank')).submit(signed)).height)
+  expect(await net.get(0, `/records/${signed.digest}`)).toMatchObject({ channel: { paid: '0', returned: '0' } })
+})
+
+it('shows who consumed a token, and refuses names that are none', async () => {
+  net = await TestNetwork.create({ validators: 1 })
+  await net.start(0)
+  const { signed, tokens } = new Hand(net, 'bank').publication(1, 'ann')
+  await (await net.client('bank')).submit(signed)
+  const block = new Hand(net, 'auditor').block('ann', [tokens])
+  const { height } = await (await net.client('auditor')).submit(block)
+  await net.reach(height)
+  expect(await net.get(0, '/tokens/bank-1-0')).toMatchObject({
+    state: 'consumed',
+    consumed: { record: block.digest, by: 'auditor', height, transaction: 0 },
+  })
+  expect(await net.get(0, `/records/${block.digest}`)).toMatchObject({ payments: [{ record: block.digest }] })
+  const pages = ['/tokens/bank', '/records/ab', '/tokens/auditor-1-0']
+  const replies = await Promise.all(pages.map(page => fetch(`${net.validator(0).http}${page}`)))
+  expect(replies.map(({ status }) => status)).toEqual([400, 400, 404])
+
+  // as while the block is being written
+  vi.spyOn(ChainStore.prototype, 'decision').mockReturnValue(undefined)
+  const page = await net.get(0, '/tokens/bank-1-0')
+  expect([page.state, page.consumed]).toEqual(['unspent', undefined])
+})

@@ -1,0 +1,118 @@
+// A chain that the next block may extend, and what the ledger would do with records in that block.
+import type { Block, Header } from '../../../proto/chain.ts'
+import type { Digest } from '../../../proto/crypto/hash.ts'
+import type { SignedRecord } from '../../../proto/records.ts'
+import type { StateView } from '../../common/storage/state-tree.ts'
+import { admission } from '../../ledger/admission.ts'
+import { budgetPause, budgetSpent } from '../../ledger/budget.ts'
+import { isAlive, type Moment, signerOf } from '../../ledger/members.ts'
+import { headOf, listMembers, sequenceName, sequenceOfRecord } from '../../ledger/queries.ts'
+import { Rehearsal } from '../../ledger/rehearsal.ts'
+import type { ExpectedCost } from '../../ledger/signature-memo.ts'
+import type { RecordSequence } from '../mempool/mempool.ts'
+
+/** An unfinalized block of a branch, and the total length of its records. */
+interface Unfinalized {
+  readonly block: Block
+  readonly bytes: number
+}
+
+export class Branch {
+  readonly view: StateView
+  readonly unfinalized: readonly Unfinalized[]
+  readonly #header: Header
+  readonly #quietMs: number
+  /** Parts of budgets, by certificate: every record that arrives asks. */
+  readonly #spent = new Map<Digest, number>()
+  #arrivals: Rehearsal | undefined
+
+  /**
+   * @param header of its last block
+   * @param view the state after it
+   * @param quietMs milliseconds between two blocks of a network that works (E7)
+   */
+  constructor(header: Header, view: StateView, quietMs: number, unfinalized: readonly Unfinalized[] = []) {
+    this.#header = header
+    this.view = view
+    this.#quietMs = quietMs
+    this.unfinalized = unfinalized
+  }
+
+  /** Returns height and time of a block proposed now (rule 2b). */
+  #next(now: number): Moment {
+    return { height: this.#header.height + 1, time: Math.max(this.#header.time + 1, now) }
+  }
+
+  /** The height of the next block and the time of its parent, by which budgets are judged (E8). */
+  get #parent(): Moment {
+    return { height: this.#header.height + 1, time: this.#header.time }
+  }
+
+  /** Creates a rehearsal for a block proposed now. `now` in milliseconds. */
+  rehearsal(now: number): Rehearsal {
+    const at = this.#next(now)
+    return new Rehearsal(this.view.fork(), at, at.time - this.#header.time - this.#quietMs)
+  }
+
+  /**
+   * Returns the expected cost of executing a record that has just come in, after all that came before it: they mostly
+   * look up the same. Call it once for each.
+   */
+  costOfArrival(signed: SignedRecord, now: number): ExpectedCost {
+    this.#arrivals ??= this.rehearsal(now)
+    return this.#arrivals.costOf(signed)
+  }
+
+  /** Returns the expected cost of executing the record. `now` in milliseconds. */
+  costOf(signed: SignedRecord, now: number): ExpectedCost {
+    return this.rehearsal(now).costOf(signed)
+  }
+
+  /** Returns whether the state refuses a record whatever comes before it. `now` in milliseconds. */
+  isRefused(signed: SignedRecord, now: number): boolean {
+    const admitted = admission(this.view, signed, this.#next(now))
+    return typeof admitted !== 'string' && 'refused' in admitted
+  }
+
+  /** Returns whether the certificate is dead. `now` in milliseconds. */
+  isDead(certificate: Digest, now: number): boolean {
+    const at = this.#next(now)
+    const signer = signerOf(this.view, certificate, at.height)
+    return signer !== undefined && !isAlive(signer, at)
+  }
+
+  /**
+   * Returns the milliseconds of block time until records of the certificate are accepted: 0 if they are now, infinite
+   * if they never will be (E8, E9).
+   */
+  budgetPause(certificate: Digest): number {
+    return this.budgetSpent(certificate) < 1 ? 0 : budgetPause(this.view, certificate, this.#parent)
+  }
+
+  /** Returns the part of a day's budget that the certificate has spent. */
+  budgetSpent(certificate: Digest): number {
+    const part = this.#spent.get(certificate) ?? budgetSpent(this.view, certificate, this.#parent)
+    this.#spent.set(certificate, part)
+    return part
+  }
+
+  /** Returns the part of a day's budget that each member has spent with its newest certificate, if any. */
+  budgetsSpent(): Map<string, number> {
+    const parts = listMembers(this.view).map(({ name, certificates }) => {
+      const { fingerprint } = certificates.at(-1)!
+      return [name, this.budgetSpent(fingerprint)] as const
+    })
+    return new Map(parts.filter(([, part]) => part > 0))
+  }
+
+  /** Returns a record's sequence; undefined if the signer is unknown. */
+  sequenceOf(signed: SignedRecord): RecordSequence | undefined {
+    const sequence = sequenceOfRecord(this.view, signed)
+    return sequence && { name: sequenceName(sequence), head: headOf(this.view, sequence) }
+  }
+
+  /** Returns the name of the member with a certificate. */
+  nameOf(certificate: Digest): string {
+    return signerOf(this.view, certificate, Number.MAX_SAFE_INTEGER)?.member.name ?? certificate
+  }
+}

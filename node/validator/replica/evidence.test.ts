@@ -1,0 +1,31 @@
+// What a validator keeps against a liar is limited, so that a list of all evidence stays small enough to be read.
+import { expect, it } from 'vitest'
+import { createBlock, signProposal } from '../../../proto/chain.ts'
+import { sha256Hex, zeroDigest } from '../../../proto/crypto/hash.ts'
+import { keyOf } from '../../../proto/testing/fixtures.ts'
+import { createMemoryDatabase } from '../../common/storage/memory-database.ts'
+import { EvidenceKeeper, listEvidence } from './evidence.ts'
+
+it('keeps one pair of large proposals against a validator, also after a restart', async () => {
+  const database = createMemoryDatabase()
+  const records = Array.from({ length: 1_024 }, (_, at) => sha256Hex(Buffer.from(String(at))))
+  for (const view of [1, 2]) {
+    const [first, second] = [1, 2].map(time => {
+      const place = { network: zeroDigest, height: 1, view, time, parent: zeroDigest, parentOutcome: zeroDigest }
+      const block = createBlock(place, records)
+      return {
+        block,
+        signature: signProposal(zeroDigest, block, keyOf('v1')),
+        parentCertificate: undefined,
+        nullifications: [],
+      }
+    })
+    const keeper = await EvidenceKeeper.open(database)
+    const evidence = { type: 'proposals', validator: 0, first: first!, second: second! } as const
+    await database.write(
+      keeper.equivocation(evidence, () => 'v1'),
+      { sync: true },
+    )
+  }
+  expect(await listEvidence(database)).toHaveLength(1)
+})

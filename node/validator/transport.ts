@@ -1,0 +1,301 @@
+// A validator's network: decodes what arrives over links, gossip and requests, encodes what is sent, and stays
+// connected to the other validators. Indices are those of the validators in genesis.
+import type { Message } from '../../consensus/types.ts'
+import {
+  decodeProposal,
+  decodeQuorumCertificate,
+  decodeVote,
+  encodeProposal,
+  encodeQuorumCertificate,
+  encodeVote,
+} from '../../proto/chain.ts'
+import type { Digest } from '../../proto/crypto/hash.ts'
+import { MupibError } from '../../proto/errors.ts'
+import { type Genesis, type GenesisValidator, validatorIndexOf } from '../../proto/genesis.ts'
+import { limits } from '../../proto/limits.ts'
+import {
+  type ConsensusFrame,
+  decodeConsensusFrame,
+  decodeFetchRequest,
+  decodeFetchResponse,
+  encodeConsensusFrame,
+  encodeFetchRequest,
+  encodeFetchResponse,
+  type FetchRequest,
+  type FetchResponse,
+} from '../../proto/wire/validator-messages.ts'
+import { type AddressBook, openAddressBook } from '../common/p2p/address-book.ts'
+import { createGossip, type Gossip, type Verdict } from '../common/p2p/gossip.ts'
+import { createHost, type Host, type PeerRole } from '../common/p2p/host.ts'
+import { networkLimits } from '../common/p2p/limits.ts'
+import { createLinks, type Links } from '../common/p2p/links.ts'
+import { createRedialer, type Redialer } from '../common/p2p/redial.ts'
+import { createRequests, type Requests } from '../common/p2p/requests.ts'
+import { createSessionServer, type Session, type SessionHandlers, type SessionServer } from '../common/p2p/sessions.ts'
+import { codeOf, isDamage, isOfTheMoment, isSendersFault } from '../common/runtime/faults.ts'
+import type { Level } from './monitoring/events.ts'
+import type { Peers, Replica } from './replica/replica.ts'
+import { topics } from './sync/announcements.ts'
+import type { Patience } from './sync/fetcher.ts'
+
+export interface TransportOptions {
+  readonly genesis: Genesis
+  readonly network: Digest
+  readonly self: number
+  readonly seed: Uint8Array
+  readonly listen: readonly string[]
+  readonly peersFile: string
+  roleOf(peerId: string): PeerRole | undefined
+  /** Returns the receiver of what validators send. It is created later, because it sends through the transport. */
+  replica(): Pick<Replica, 'linkUp' | 'peerReachable' | 'admits' | 'receive' | 'announced' | 'gossiped' | 'answer'>
+  openSession(session: Session): SessionHandlers
+  onLink(peer: number, up: boolean): void
+  /** A message was refused with this code. */
+  refused(code: string): void
+  /** Something went wrong here, not caused by others: a damaged store or a bug. */
+  failed(error: unknown): void
+  log(level: Level, event: Record<string, unknown>, message: string): void
+}
+
+const messageFrame = (message: Message): Uint8Array => {
+  switch (message.type) {
+    case 'vote':
+      return encodeConsensusFrame({ type: 'vote', bytes: encodeVote(message.vote) })
+    case 'certificate':
+      return encodeConsensusFrame({ type: 'certificate', bytes: encodeQuorumCertificate(message.certificate) })
+    case 'proposal':
+      return encodeConsensusFrame({ type: 'proposal', bytes: encodeProposal(message.proposal) })
+  }
+}
+
+export class Transport implements Peers {
+  readonly #options: TransportOptions
+  #host: Host | undefined
+  #links: Links | undefined
+  #requests: Requests | undefined
+  #gossip: Gossip | undefined
+  #sessions: SessionServer | undefined
+  #redialer: Redialer | undefined
+  #book: AddressBook | undefined
+
+  constructor(options: TransportOptions) {
+    this.#options = options
+  }
+
+  // Start and stop
+
+  async start(): Promise<void> {
+    const { genesis, network, seed, listen, roleOf } = this.#options
+    const host = await createHost({
+      privateKey: seed,
+      listen,
+      networkTag: network.slice(0, 16),
+      isAdmitted: roleOf,
+      log: ({ kind, ...fields }) => this.#options.log('debug', { event: kind, ...fields }, kind),
+    })
+    this.#host = host
+    const { random } = Math
+    this.#links = await createLinks({
+      host,
+      random,
+      admits: (peerId, bytes) => this.#admits(peerId, bytes),
+      onFrame: (peerId, frame) => this.#onFrame(peerId, frame),
+      onLinkUp: peerId => this.#onLink(peerId, true),
+      onLinkDown: peerId => this.#onLink(peerId, false),
+    })
+    this.#requests = await createRequests({
+      host,
+      random,
+      onRequest: (peerId, bytes) => this.#onRequest(peerId, bytes),
+      onReachable: () => this.#options.replica().peerReachable(),
+    })
+    this.#sessions = await createSessionServer({ host, onSession: session => this.#options.openSession(session) })
+    this.#gossip = await createGossip({
+      host,
+      topics: Object.values(topics),
+      onMessage: (peerId, bytes) => this.#onGossip(peerId, bytes),
+    })
+    await host.start()
+    await this.#gossip.start()
+    const others = genesis.validators.filter((_, index) => index !== this.#options.self)
+    this.#book = this.#openBook(others)
+    const peers = others.map(({ name, peerId }) => ({ peerId, multiaddrs: this.#book!.addresses(name) }))
+    this.#redialer = createRedialer({ host, peers, isMutual: true, random })
+  }
+
+  #openBook(others: readonly GenesisValidator[]): AddressBook {
+    const { peersFile, log } = this.#options
+    return openAddressBook(
+      peersFile,
+      book => {
+        for (const { name, peerId } of others) {
+          const known = book.addresses(name)
+          if (known.length > 0) this.#redialer?.setAddresses(peerId, known)
+        }
+      },
+      error => log('warn', { event: 'peers_file', reason: String(error) }, 'the peers file cannot be read or watched'),
+    )
+  }
+
+  async stop(): Promise<void> {
+    this.#book?.close()
+    this.#redialer?.stop()
+    await this.#gossip?.stop()
+    await this.#sessions?.stop()
+    await this.#requests?.stop()
+    await this.#links?.stop()
+    await this.#host?.stop()
+  }
+
+  multiaddrs(): readonly string[] {
+    return this.#host?.multiaddrs() ?? []
+  }
+
+  /** Returns the validators with a live link. */
+  linked(): readonly number[] {
+    return this.#indices(this.#links?.linkedPeers() ?? [])
+  }
+
+  reachable(): readonly number[] {
+    return this.#indices(this.#requests?.reachablePeers() ?? [])
+  }
+
+  #indices(peerIds: readonly string[]): number[] {
+    const indices: number[] = []
+    for (const peerId of peerIds) {
+      const index = validatorIndexOf(this.#options.genesis, peerId)
+      if (index !== undefined) indices.push(index)
+    }
+    return indices.sort((a, b) => a - b)
+  }
+
+  #peerIdOf(index: number): string {
+    return this.#options.genesis.validators[index]!.peerId
+  }
+
+  #onLink(peerId: string, up: boolean): void {
+    const peer = validatorIndexOf(this.#options.genesis, peerId)
+    if (peer === undefined) return
+    if (up) this.#options.replica().linkUp(peer)
+    this.#options.onLink(peer, up)
+  }
+
+  // Sending
+
+  send(to: number, message: Message): void {
+    this.#links?.send(this.#peerIdOf(to), messageFrame(message))
+  }
+
+  broadcast(message: Message): void {
+    this.#links?.broadcast(messageFrame(message))
+  }
+
+  publish(topic: string, bytes: Uint8Array): void {
+    this.#gossip?.publish(topic, bytes)
+  }
+
+  announce(digests: readonly Digest[], to?: number): void {
+    const frame = encodeConsensusFrame({ type: 'announcement', digests })
+    if (to === undefined) this.#links?.broadcast(frame)
+    else this.#links?.send(this.#peerIdOf(to), frame)
+  }
+
+  gossipSkipped(): number {
+    return this.#gossip?.skipped() ?? 0
+  }
+
+  blame(peer: number, reason: string): void {
+    this.#options.refused('false_answer')
+    this.#host?.penalize(this.#peerIdOf(peer), networkLimits.penaltyMalformed, reason)
+  }
+
+  /** Penalizes a client for a request that no honest client makes. */
+  blameClient(peerId: string, reason: string): void {
+    this.#options.refused('bad_request')
+    this.#host?.penalize(peerId, networkLimits.penaltyBadRequest, reason)
+  }
+
+  drop(peerId: string, reason: string): void {
+    this.#host?.dropPeer(peerId, reason)
+  }
+
+  // Receiving. Throwing cuts the stream and costs the peer points.
+
+  #admits(peerId: string, bytes: number): boolean {
+    const from = validatorIndexOf(this.#options.genesis, peerId)
+    return from === undefined || this.#options.replica().admits(from, bytes)
+  }
+
+  #onFrame(peerId: string, bytes: Uint8Array): void {
+    const from = validatorIndexOf(this.#options.genesis, peerId)
+    if (from === undefined) return
+    try {
+      this.#takeFrame(from, decodeConsensusFrame(bytes))
+    } catch (error) {
+      const code = codeOf(error)
+      this.#options.refused(code)
+      // A problem here must not cut the link to an honest peer.
+      if (isSendersFault(code)) throw error
+      this.#options.failed(error)
+    }
+  }
+
+  #takeFrame(from: number, frame: ConsensusFrame): void {
+    const replica = this.#options.replica()
+    switch (frame.type) {
+      case 'announcement':
+        replica.announced(from, frame.digests)
+        break
+      case 'vote':
+        replica.receive(from, { type: 'vote', vote: decodeVote(frame.bytes) })
+        break
+      case 'certificate':
+        replica.receive(from, { type: 'certificate', certificate: decodeQuorumCertificate(frame.bytes) })
+        break
+      case 'proposal':
+        replica.receive(from, { type: 'proposal', proposal: decodeProposal(frame.bytes) })
+        break
+    }
+  }
+
+  async #onGossip(peerId: string, bytes: Uint8Array): Promise<Verdict> {
+    try {
+      const state = await this.#options.replica().gossiped(peerId, bytes)
+      // A validator that already has it need not forward it; the publisher sends it to the others.
+      return state === 'held' ? 'accept' : 'ignore'
+    } catch (error) {
+      const code = codeOf(error)
+      this.#options.refused(code)
+      if (isSendersFault(code)) return 'reject'
+      if (!isOfTheMoment(code)) this.#options.failed(error)
+      return 'ignore'
+    }
+  }
+
+  async #onRequest(peerId: string, bytes: Uint8Array): Promise<Uint8Array> {
+    // Only validators may open a stream for requests.
+    const from = validatorIndexOf(this.#options.genesis, peerId)!
+    const request = decodeFetchRequest(bytes)
+    try {
+      return encodeFetchResponse(await this.#options.replica().answer(from, request))
+    } catch (error) {
+      this.#options.failed(error)
+      throw isDamage(codeOf(error)) ? new MupibError('stopped', 'this validator has to stop') : error
+    }
+  }
+
+  // Requests
+
+  async request(peer: number, request: FetchRequest, patience: Patience): Promise<FetchResponse> {
+    const answer = await this.#requests!.request(this.#peerIdOf(peer), encodeFetchRequest(request), {
+      ...patience,
+      maxResponseBytes: limits.fetchBytes,
+    })
+    try {
+      return decodeFetchResponse(answer, request.type)
+    } catch (error) {
+      if (isSendersFault(codeOf(error))) this.blame(peer, `an answer that is ${codeOf(error)}`)
+      throw error
+    }
+  }
+}

@@ -1,0 +1,438 @@
+// A user's channels: opened at the bank, paid from over a stream to the vendor, closed on the ledger. They are stored
+// in the wallet's folder `channels`, separate from its tokens.
+
+import { bytesOfHex, toHex } from '../../../proto/bytes.ts'
+import { decodeHeader } from '../../../proto/chain.ts'
+import {
+  type ChannelTerms,
+  encodeTerms,
+  type LockSuiteName,
+  lockSuites,
+  signChannel,
+  verifyChannel,
+} from '../../../proto/channel/terms.ts'
+import type { Digest } from '../../../proto/crypto/hash.ts'
+import { type ErrorCode, MupibError } from '../../../proto/errors.ts'
+import { isDigest } from '../../../proto/payment/payment.ts'
+import { type ChannelStatus, channelStage } from '../../../proto/verdict.ts'
+import { naming } from '../../bank/errors.ts'
+import { channelLimits, hasLapsed } from '../../common/channel/limits.ts'
+import { answerText, ChannelLedger, type Reputation } from '../../common/channel/relays.ts'
+import {
+  type CertifiedStatus,
+  type ChannelStore,
+  openChannelStore,
+  type StoredChannel,
+} from '../../common/channel/store.ts'
+import { MemberNews } from '../../common/party/members/member-news.ts'
+import { createBackoff } from '../../common/runtime/backoff.ts'
+import { isOutcomeUnknown, toMupibError } from '../../common/runtime/errors.ts'
+import { Turn } from '../../common/runtime/mutex.ts'
+import { abandon } from '../../common/runtime/shut-down.ts'
+import { Counterparties, type OfferedChannels } from '../counterparties.ts'
+import type { WalletHome } from '../wallet.ts'
+import { draftChannel, type VendorPlace, vendorPlace } from './client.ts'
+import { type ClientRule, stepClient } from './client-rules.ts'
+
+/** What a user wants from a channel; the vendor's offer determines the rest. */
+export interface OpeningOptions {
+  /** Name in services.json, or address. */
+  readonly vendor: string
+  /** Value of one payment; by default what the vendor asks. */
+  readonly unit?: bigint
+  /** By default a thousand, or as many as the vendor accepts. */
+  readonly payments?: number | undefined
+  readonly suite: LockSuiteName
+  readonly expiresInMs: number
+  /** By default what the vendor asks. */
+  readonly windowMs?: number
+}
+
+/** A channel as shown to its client; money in minor units, times in milliseconds since 1970. */
+export interface ClientChannelShown {
+  readonly channel: Digest
+  readonly vendor: string
+  /** `draft` until the wallet has heard that the ledger opened it, and `lapsed` once it is too late to open it. */
+  readonly state: ChannelStatus['state'] | 'draft' | 'lapsed'
+  readonly suite: LockSuiteName
+  readonly unit: bigint
+  readonly paymentsMax: number
+  /** Payments made. */
+  readonly made: number
+  readonly expiry: number
+  readonly windowMs: number
+  readonly status: ChannelStatus | undefined
+}
+
+/** Where the vendor listens for a channel's payments. */
+export interface Listening {
+  readonly multiaddrs: readonly string[]
+  readonly chunkBytes: number | undefined
+  /** The vendor says that it takes no more payments. The ledger may not know that. */
+  readonly hasEnded: boolean
+  /** The last payment that the vendor claims to hold. */
+  readonly held: { readonly index: number; readonly word: Uint8Array } | undefined
+  /** Of the vendor that says so. */
+  readonly certificate: Digest | undefined
+}
+
+const defaultPayments = 1_000
+/** A vendor's refusals to sign. Without its signature, nobody can open the channel. */
+const unsigned: readonly ErrorCode[] = ['channel_terms', 'wrong_role', 'wrong_network', 'bad_input']
+
+/** Returns whether a bank or an auditor has answered that the ledger does not have a channel. */
+export const isUnopened = (error: unknown): boolean => ['not_found', 'undecided'].includes(toMupibError(error).code)
+
+export const notOpenYet = (channel: Digest): MupibError =>
+  new MupibError('undecided', 'this channel is not open yet', { hint: `mupib channel open --channel ${channel}` })
+
+export class WalletChannels {
+  readonly home: WalletHome
+  readonly store: ChannelStore
+  readonly ledger: ChannelLedger
+  readonly step: ClientRule
+  readonly #parties: Counterparties
+  readonly #news: MemberNews
+  readonly #ending: AbortSignal
+  readonly #learning = new Turn()
+
+  private constructor(home: WalletHome, store: ChannelStore, news: MemberNews, ending: AbortSignal, step: ClientRule) {
+    this.#news = news
+    this.#ending = ending
+    this.home = home
+    this.store = store
+    this.step = step
+    const auditors = home.members.all('auditor').map(({ name }) => name)
+    this.ledger = new ChannelLedger(home, home.own.bank, auditors, ending, news)
+    this.#parties = new Counterparties(home, news, ending)
+  }
+
+  /**
+   * Opens a wallet's channels. Throws what opening a store throws, such as `store_locked` while another command uses
+   * them.
+   */
+  static async open(home: WalletHome, ending: AbortSignal, step = stepClient): Promise<WalletChannels> {
+    const store = await openChannelStore(home)
+    try {
+      const { bank, auditor } = home.own
+      const news = await MemberNews.open({ home, database: store.database, bank, auditors: [auditor] })
+      return new WalletChannels(home, store, news, ending, step)
+    } catch (error) {
+      return abandon(error, store)
+    }
+  }
+
+  /**
+   * Agrees with the vendor, has the bank hold the money, and has the ledger open the channel. Throws `refused`, and
+   * the errors of vendor, bank and ledger.
+   */
+  async open(options: OpeningOptions): Promise<ClientChannelShown> {
+    return this.begin(await this.draft(options))
+  }
+
+  /** Stores terms that fit the vendor's offer, and signs nothing. Throws `refused`, and what asking the vendor throws. */
+  async draft(options: OpeningOptions): Promise<Digest> {
+    const { home } = this
+    const vendor = await this.#parties.offer(options.vendor, { role: 'bank', name: home.own.bank })
+    const { name, url, publicKey } = vendor
+    const offered = checkOffer(vendor.channels, name, options)
+    if (vendor.bank !== home.own.bank)
+      throw new MupibError('refused', `${name} has its account at ${vendor.bank}, this wallet at ${home.own.bank}`)
+    const now = Date.now()
+    const drafted = {
+      network: home.network,
+      bank: home.members.current('bank', home.own.bank, now).fingerprint,
+      vendor: publicKey,
+      suite: options.suite,
+      unit: options.unit ?? offered.unit,
+      paymentsMax: options.payments ?? Math.min(defaultPayments, offered.paymentsMax),
+      openBy: now + Math.min(channelLimits.openWithinMs, Math.floor(options.expiresInMs / 2)),
+      expiry: now + options.expiresInMs,
+      windowMs: options.windowMs ?? offered.windowMs,
+    }
+    return (await draftChannel(this.store, drafted, home.key.publicKey, { name, url })).channel
+  }
+
+  /** Makes the first attempt to open a draft. Its errors say where the money is. */
+  async begin(channel: Digest): Promise<ClientChannelShown> {
+    const { terms, place } = this.#stored(channel)
+    try {
+      return await this.#goOn(channel, true)
+        .catch(naming(toHex(terms.client), this.home.name))
+        .catch(naming(toHex(terms.vendor), place.name))
+    } catch (error) {
+      const { code, message, hint, fields } = toMupibError(error)
+      if (!isOutcomeUnknown(code) && this.store.certified(channel)) throw this.#unserved(channel, error)
+      // the draft stays after the bank's refusal: a thief of its key may have passed the request on
+      if (!isOutcomeUnknown(code)) throw error
+      // the same command again would open a second channel
+      const what = this.#ending.aborted ? 'the opening was interrupted' : message
+      throw new MupibError(code, `${what}; if the bank has taken the money, it holds it for this channel`, {
+        ...fields,
+        hint: `${hint ? `${hint}; ` : ''}mupib channel open --channel ${channel}`,
+        cause: error,
+      })
+    }
+  }
+
+  /** Continues an interrupted opening. Says where the money is if the vendor refuses an open channel. */
+  resume(channel: Digest): Promise<ClientChannelShown> {
+    return this.#goOn(channel).catch(error => {
+      const { code } = toMupibError(error)
+      const isOpen = code !== 'already_settled' && this.store.certified(channel)?.status.state === 'open'
+      throw isOpen && !isOutcomeUnknown(code) ? this.#unserved(channel, error) : error
+    })
+  }
+
+  /** Replaces the vendor's own word, which may advise to open another channel. */
+  #unserved(channel: Digest, cause: unknown): MupibError {
+    const why = `${this.#stored(channel).place.name} does not serve the channel (${toMupibError(cause).code})`
+    return new MupibError('refused', `the bank holds the money, but ${why}`, {
+      hint: `mupib channel open --channel ${channel} tries again, and "close --alone" ends it`,
+      cause,
+    })
+  }
+
+  /**
+   * Continues opening a drafted channel, from wherever it was interrupted, since every step may be repeated. Throws
+   * `not_found`.
+   * @param isNew the vendor has never seen it, so the draft is deleted if it refuses
+   */
+  async #goOn(channel: Digest, isNew = false): Promise<ClientChannelShown> {
+    const { terms } = this.#stored(channel)
+    if (!this.store.certified(channel)) {
+      const signatures = await this.#offer(channel).catch(async (error: unknown) => {
+        if (isNew && unsigned.includes(toMupibError(error).code)) await this.store.drop(channel)
+        else if (hasLapsed(terms, this.home.genesis)) await this.#checkOpened(channel)
+        throw error
+      })
+      await this.learn(await this.ledger.open(channel, terms, signatures))
+    }
+    try {
+      await this.listening(channel)
+    } catch (error) {
+      // a vendor that did not hear about the opening in time has forgotten the terms
+      if (toMupibError(error).code !== 'not_found') throw error
+      await this.#offer(channel)
+      await this.listening(channel)
+    }
+    return this.shown(channel)
+  }
+
+  /** Throws `too_late` if the ledger has not opened a draft that has lapsed. Its vendor may never answer again. */
+  async #checkOpened(channel: Digest): Promise<void> {
+    const failure = await this.ask(channel).then(() => undefined, toMupibError)
+    if (failure && isUnopened(failure))
+      throw new MupibError('too_late', 'it is too late to open this channel', {
+        hint: 'any money that the bank took for it comes back; open a new one',
+      })
+  }
+
+  /** Offers the terms to the vendor, which signs the same terms again. */
+  async #offer(channel: Digest): Promise<{ readonly client: Uint8Array; readonly vendor: Uint8Array }> {
+    const { terms, place } = this.#stored(channel)
+    const client = signChannel(channel, 'client', this.home.key)
+    const offer = { terms: toHex(encodeTerms(terms)), client: toHex(client) }
+    const accepted = await this.#atVendor<{ vendor?: unknown }>(terms, place, 'POST', '/channels', offer)
+    const vendor = bytesOfHex(/^[0-9a-f]{128}$/.test(String(accepted.vendor)) ? String(accepted.vendor) : '')
+    if (!verifyChannel(channel, 'vendor', terms.vendor, vendor))
+      throw new MupibError('bad_signature', `what ${place.name} sent is not its signature on these terms`)
+    return { client, vendor }
+  }
+
+  /**
+   * Returns where the vendor listens. Shows the vendor the ledger's answer first, if it does not know that the
+   * channel is open. Throws `undecided`, `already_settled`, `unreachable`.
+   */
+  async listening(channel: Digest): Promise<Listening> {
+    const { terms, place } = this.#stored(channel)
+    const certified = this.store.certified(channel)
+    if (!certified) throw notOpenYet(channel)
+    let there = await this.#atVendor<VendorSays>(terms, place, 'GET', `/channels/${channel}`).catch(error => {
+      if (toMupibError(error).code !== 'not_found') throw error
+      throw new MupibError('not_found', `${place.name} does not know this channel any more`, {
+        hint: `offer it again: mupib channel open --channel ${channel}`,
+      })
+    })
+    if (there.state === 'offered') {
+      const answer = { answer: answerText(certified) }
+      there = await this.#atVendor<VendorSays>(terms, place, 'POST', `/channels/${channel}/opening`, answer)
+    }
+    if (there.state === 'settled') {
+      // the bank has the details, and a vendor that only claims this gains nothing
+      await this.ask(channel).catch(() => {})
+      throw new MupibError('already_settled', `${place.name} says that the channel is settled`, {
+        hint: 'mupib channel show',
+      })
+    }
+    const named: unknown[] = Array.isArray(there.multiaddrs) ? there.multiaddrs : []
+    const multiaddrs = named.filter(isTcpAddress).slice(0, channelLimits.addresses)
+    // positions in the client's file follow from it
+    const chunkBytes = Number(there.chunkBytes)
+    const isSize = Number.isInteger(chunkBytes) && chunkBytes >= 1 && chunkBytes <= channelLimits.contentBytes
+    const hasEnded = there.here?.phase === 'closed' || there.here?.phase === 'stopped'
+    const certificate = this.#parties.certificateOf(place)?.facts.fingerprint
+    const [index, word] = [Number(there.here?.held), String(there.here?.word)]
+    const held = Number.isSafeInteger(index) && isDigest(word) ? { index, word: bytesOfHex(word) } : undefined
+    return { multiaddrs, chunkBytes: isSize ? chunkBytes : undefined, hasEnded, certificate, held }
+  }
+
+  #atVendor<T>(
+    { vendor }: ChannelTerms,
+    { name, url }: VendorPlace,
+    method: 'GET' | 'POST',
+    path: string,
+    body?: unknown,
+  ): Promise<T> {
+    return this.#parties.vendor<T>({ name, url, publicKey: vendor }, method, path, body)
+  }
+
+  #stored(channel: Digest): StoredChannel & { readonly place: VendorPlace } {
+    const stored = this.store.channel(channel)
+    if (!stored) throw new MupibError('not_found', `this wallet has no channel ${channel}`)
+    return { ...stored, place: vendorPlace(stored) }
+  }
+
+  /** Asks for news, and throws `certificate_dead` if a vendor's certificate was revoked: a thief's till goes on serving. */
+  async checkVendor(certificate: Digest | undefined): Promise<void> {
+    await this.#news.refresh()
+    if (certificate !== undefined && this.home.members.isRevoked(certificate))
+      throw new MupibError('certificate_dead', 'the vendor was revoked', { hint: 'mupib channel close --alone' })
+  }
+
+  /** Asks for news about members. A bank that was removed or revoked goes on telling what it last heard. */
+  hearNews(): Promise<void> {
+    return this.#news.refresh()
+  }
+
+  /** Throws `not_found`. */
+  terms(channel: Digest): ChannelTerms {
+    return this.#stored(channel).terms
+  }
+
+  /** Stores what the ledger certified and returns it, unless something newer is known. */
+  learn({ status, answer }: CertifiedStatus): Promise<ChannelStatus> {
+    return this.#learning.run(async () => {
+      const known = this.store.certified(status.channel)?.status
+      // or a bank could take back the proof of what it owes
+      if (known && channelStage(known.state) > channelStage(status.state)) return known
+      await this.store.putCertified(status.channel, answer)
+      return status
+    })
+  }
+
+  /** Asks for a channel's status, at an auditor if the bank is away, and stores it. Throws `unreachable`, `undecided`. */
+  async ask(channel: Digest): Promise<ChannelStatus> {
+    return this.learn(await this.ledger.anyStatus(channel, this.terms(channel)))
+  }
+
+  /** Waits until the ledger has settled a channel, and has it settled if its bank was removed. Throws `stopped`, `unreachable`. */
+  async settled(channel: Digest): Promise<ChannelStatus> {
+    const terms = this.terms(channel)
+    const bank = this.ledger.bankOf(terms)
+    const backoff = createBackoff({ firstMs: 200, capMs: 5_000 })
+    let height = 0
+    for (;;) {
+      const status = await this.ask(channel)
+      if (status.state === 'settled') return status
+      await this.hearNews()
+      if (Date.now() > status.windowEnd && this.ledger.hasEnded(bank)) {
+        // it is too early if outages have extended the window
+        const certified = await this.ledger.close(channel, terms, { form: 'settle' }).catch(() => undefined)
+        if (certified) return this.learn(certified)
+      }
+      // older news are of other channels; the next may be in the same block
+      height = Math.max(height, decodeHeader(this.store.certified(channel)!.answer.header).height - 1)
+      // if the bank is away, an auditor is asked now and then
+      const idle = { height, isIdle: true }
+      const told = this.ledger.hasEnded(bank) ? idle : await this.ledger.news(bank, height).catch(() => idle)
+      height = told.height
+      if (told.isIdle) await backoff.pause(this.#ending)
+    }
+  }
+
+  /** Finds a channel by its name, or the only one that is not settled; drafts count only if none is open, and until they lapse. Throws `not_found`, `usage`. */
+  async named(given: string | undefined): Promise<Digest> {
+    if (given !== undefined) {
+      const found = (await this.store.channels()).filter(channel => channel.startsWith(given))
+      if (found.length === 1) return found[0]!
+      throw new MupibError(
+        'not_found',
+        `this wallet has ${found.length === 0 ? 'no' : 'more than one'} channel ${given}`,
+      )
+    }
+    const unsettled = await this.store.unsettled()
+    const opened = unsettled.filter(channel => this.store.certified(channel))
+    if (opened.length === 1) return opened[0]!
+    if (opened.length > 1)
+      throw new MupibError('usage', `which of ${opened.length} channels?`, { hint: 'mupib channel show lists them' })
+    if (unsettled.length === 0)
+      throw new MupibError('usage', 'no channel is open', { hint: 'mupib channel open --vendor NAME' })
+    const drafts = unsettled.filter(channel => !hasLapsed(this.terms(channel), this.home.genesis))
+    if (drafts.length === 1) return drafts[0]!
+    throw new MupibError('usage', 'no channel is known to be open', {
+      hint: 'mupib channel show asks about drafts; mupib channel open --vendor NAME begins another',
+    })
+  }
+
+  async shown(channel: Digest): Promise<ClientChannelShown> {
+    const { terms, place } = this.#stored(channel)
+    const { suite, unit, paymentsMax, expiry, windowMs } = terms
+    const status = this.store.certified(channel)?.status
+    const made = (await this.store.lastPayment(channel))?.index ?? 0
+    const state = status?.state ?? (hasLapsed(terms, this.home.genesis) ? 'lapsed' : 'draft')
+    return { channel, vendor: place.name, state, suite, unit, paymentsMax, made, expiry, windowMs, status }
+  }
+
+  /** Leaves out drafts that have expired. */
+  async list(): Promise<ClientChannelShown[]> {
+    const all = await Promise.all((await this.store.channels()).map(channel => this.shown(channel)))
+    return all.filter(({ status, expiry }) => status || expiry > Date.now())
+  }
+
+  /** Returns both parties' reputations at the bank. Throws `unreachable`, `no_account`. */
+  async reputations(channel: Digest): Promise<{ readonly client: Reputation; readonly vendor: Reputation }> {
+    const terms = this.terms(channel)
+    return {
+      client: await this.ledger.reputation(terms, terms.client),
+      vendor: await this.ledger.reputation(terms, terms.vendor),
+    }
+  }
+
+  async close(): Promise<void> {
+    await this.#news.close()
+    await this.store.close()
+  }
+}
+
+/** A vendor's reply about a channel. None of it can cost the client anything. */
+interface VendorSays {
+  readonly state?: unknown
+  readonly multiaddrs?: unknown
+  readonly chunkBytes?: unknown
+  readonly here?: { readonly phase?: unknown; readonly held?: unknown; readonly word?: unknown } | null
+}
+
+/**
+ * Nothing else from a vendor may reach libp2p. It takes quadratic time to decode a long peer id, which `/dnsaddr`
+ * could bring as well, and it would connect to any socket file.
+ */
+const isTcpAddress = (address: unknown): address is string =>
+  typeof address === 'string' && /^\/(ip[46]|dns[46]?)\/[\w.:-]{1,253}\/tcp\/\d{1,5}(\/p2p\/\w{1,64})?$/.test(address)
+
+function checkOffer(
+  offered: OfferedChannels | undefined,
+  name: string,
+  { suite, windowMs }: Pick<OpeningOptions, 'suite' | 'windowMs'>,
+): OfferedChannels {
+  if (!offered) throw new MupibError('refused', `${name} takes no channels`)
+  if (!offered.suites.includes(suite))
+    throw new MupibError('refused', `${name} takes no channel with ${suite} locks`, {
+      hint: `it takes: ${offered.suites.filter(other => other in lockSuites).join(', ')}`,
+    })
+  if (windowMs === undefined && offered.windowMs > channelLimits.windowUnaskedMs)
+    throw new MupibError('refused', `${name} wants ${offered.windowMs / 60_000} minutes to answer a close`, {
+      hint: '--window accepts that: your money may be locked for so long',
+    })
+  return offered
+}

@@ -1,0 +1,217 @@
+// The services that a wallet calls: its bank, its auditor, and vendors by name or address. Every request is signed
+// and every reply checked.
+
+import { bytesEqual, bytesOfHex } from '../../proto/bytes.ts'
+import type { Certificate } from '../../proto/certificates.ts'
+import { MupibError } from '../../proto/errors.ts'
+import { FieldReader } from '../../proto/field-reader.ts'
+import { limits } from '../../proto/limits.ts'
+import { isName } from '../../proto/records.ts'
+import { type SignedStatement, verifyStatement } from '../../proto/statements.ts'
+import { type CallLimits, type Peer, readPage, replyBytes, signedCall } from '../common/http/client.ts'
+import { CertificateChecks, certificateBytes } from '../common/http/identity.ts'
+import type { PartyName } from '../common/http/signed-http.ts'
+import type { MemberNews } from '../common/party/members/member-news.ts'
+import { identityOf } from '../common/party/party-home.ts'
+import { serviceNamed } from '../common/party/services.ts'
+import type { PaidVendor } from './entries.ts'
+import type { WalletHome } from './wallet.ts'
+
+/** A vendor and what it offers. */
+export interface KnownVendor extends PaidVendor {
+  readonly bank: string
+  readonly auditors: readonly string[]
+  /** In minor units, by item. */
+  readonly prices: ReadonlyMap<string, bigint>
+  /** The vendor's conditions for channels; undefined if it accepts none. */
+  readonly channels: OfferedChannels | undefined
+}
+
+/** A vendor's conditions for channels, as far as a client needs them. */
+export interface OfferedChannels {
+  readonly unit: bigint
+  readonly suites: readonly string[]
+  readonly paymentsMax: number
+  readonly windowMs: number
+  readonly chunkBytes: number | undefined
+}
+
+function readOfferedChannels(value: unknown): OfferedChannels | undefined {
+  if (value === undefined) return undefined
+  const fields = new FieldReader(value, "the vendor's channels", 'malformed')
+  const whole = (name: string): number => fields.integer(name, 1, Number.MAX_SAFE_INTEGER)
+  return {
+    unit: fields.amount('unit', limits.amount),
+    suites: fields.array('suites', 16).map(String),
+    paymentsMax: whole('paymentsMax'),
+    windowMs: whole('windowMs'),
+    chunkBytes: fields.has('chunkBytes') ? whole('chunkBytes') : undefined,
+  }
+}
+
+/**
+ * How long a wallet waits for a vendor, in milliseconds. If the vendor waits for a verdict, it answers after half a
+ * minute.
+ */
+const vendorMsMax = 45_000
+
+/**
+ * For how long a wallet relies on a vendor's offer, in milliseconds. If a price has changed since, the vendor refuses
+ * the payment, and its tokens are free again after the deadline.
+ */
+const offerMs = 10_000
+
+interface HeardOffer {
+  readonly vendor: KnownVendor
+  /** DER of the vendor's certificate. */
+  readonly certificate: Uint8Array
+  /** By the monotonic clock. */
+  readonly heardAt: number
+}
+
+/** Returns which vendor claims to be at an address. Throws `malformed`, and like `readPage`. */
+async function nameAt(url: string, signal: AbortSignal): Promise<string> {
+  const { name } = await readPage<{ name?: unknown }>(url, '/offer', { signal })
+  if (typeof name === 'string' && isName(name)) return name
+  throw new MupibError('malformed', `${url} names no vendor`)
+}
+
+export class Counterparties {
+  readonly #home: WalletHome
+  readonly #checks: CertificateChecks
+  readonly #news: MemberNews
+  readonly #ending: AbortSignal
+  /** By address. */
+  readonly #offers = new Map<string, HeardOffer>()
+
+  constructor(home: WalletHome, news: MemberNews, ending: AbortSignal) {
+    this.#home = home
+    this.#news = news
+    this.#checks = new CertificateChecks(home.roots, home.members)
+    this.#ending = ending
+  }
+
+  /** Calls a bank by name. An order or a return keeps its bank even if the wallet names another one since. */
+  bank<T>(name: string, method: 'GET' | 'POST', path: string, body?: unknown, limits?: CallLimits): Promise<T> {
+    return this.#ask(serviceNamed(this.#home.servicesFile, name, 'bank'), method, path, body, {
+      replyBytesMax: replyBytes.long,
+      ...limits,
+    })
+  }
+
+  /** Calls an auditor by name. A payment keeps its auditor even if the wallet chooses another for later ones. */
+  auditor<T>(name: string, method: 'GET' | 'POST', path: string, body?: unknown): Promise<T> {
+    return this.#ask(serviceNamed(this.#home.servicesFile, name, 'auditor'), method, path, body)
+  }
+
+  /** Calls a vendor with a known key. If it has moved, finds it by its name. */
+  vendor<T>({ name, url }: PaidVendor, method: 'GET' | 'POST', path: string, body?: unknown): Promise<T> {
+    const listed = this.#listed(name)
+    return this.#ask({ base: listed?.base ?? url, name, role: 'vendor' }, method, path, body, { limitMs: vendorMsMax })
+  }
+
+  /** Returns the certificate of a vendor's last reply, if it is still valid. */
+  certificateOf({ name }: Pick<PaidVendor, 'name'>): Certificate | undefined {
+    return this.#checks.lastOf('vendor', name, Date.now())
+  }
+
+  /**
+   * Returns a vendor with the key that signed a statement of its last reply. It may have got a new key since the wallet
+   * read its offer, and its certificate then names all earlier ones.
+   */
+  signerOf(signed: SignedStatement, vendor: PaidVendor): PaidVendor {
+    const present = this.certificateOf(vendor)
+    if (!present || bytesEqual(present.facts.publicKey, vendor.publicKey)) return vendor
+    const keys = [present.facts.publicKey, ...present.replacedKeys.map(bytesOfHex)]
+    return { ...vendor, publicKey: keys.find(key => verifyStatement(signed, key)) ?? vendor.publicKey }
+  }
+
+  #listed(name: string): Peer | undefined {
+    try {
+      return serviceNamed(this.#home.servicesFile, name, 'vendor')
+    } catch {
+      return undefined
+    }
+  }
+
+  async #ask<T>(peer: Peer, method: 'GET' | 'POST', path: string, body: unknown, limits: CallLimits = {}): Promise<T> {
+    const caller = { identity: identityOf(this.#home), checks: this.#checks, news: this.#news, signal: this.#ending }
+    return signedCall({ ...caller, ...limits }, peer, method, path, body)
+  }
+
+  /**
+   * Returns a vendor's offer, by its name in services.json, its address, or `name@address`, asking at most every few seconds. Throws
+   * `usage`, `unreachable`, `malformed`, `bad_certificate`, `wrong_role`, `bad_signature`.
+   * @param needed see `MemberNews.refresh`
+   */
+  async offer(vendor: string, needed?: PartyName): Promise<KnownVendor> {
+    const [, named, address] = /^(?:([^@/]+)@)?(https?:\/\/.*)$/.exec(vendor) ?? [vendor, vendor]
+    if (address !== undefined && !URL.canParse(address))
+      throw new MupibError('usage', `${address} is no address`, { hint: 'such as http://127.0.0.1:4300' })
+    const url = address ?? serviceNamed(this.#home.servicesFile, vendor, 'vendor').base
+    const known = this.#offers.get(url)
+    const isFresh = known && performance.now() - known.heardAt <= offerMs
+    const [heard] = await Promise.all([isFresh ? known : this.#askOffer(url, named), this.#news.refresh(needed)])
+    // after the news, which may revoke it
+    try {
+      this.#checks.check(heard.certificate, ['vendor'], Date.now())
+    } catch (error) {
+      if (!isFresh) throw error
+      // the vendor may have another one by now
+      this.forgetOffer(url)
+      return this.offer(vendor)
+    }
+    const { name } = heard.vendor
+    if (named !== undefined && named !== name)
+      throw new MupibError('bad_signature', `${url} is the vendor ${name}, not ${named}`)
+    if (address !== undefined) await this.#checkListed(name, address)
+    return heard.vendor
+  }
+
+  /** Throws `unreachable` before any tokens are pledged, if a payment would go to an address that the vendor has left. */
+  async #checkListed(name: string, address: string): Promise<void> {
+    const listed = this.#listed(name)
+    if (!listed || listed.base === address) return
+    this.forgetOffer(listed.base)
+    await this.offer(name).catch(cause => {
+      if (!['unreachable', 'timeout'].includes(cause.code)) throw cause
+      throw new MupibError('unreachable', `payments for ${name} go to ${listed.base}, where it does not answer`, {
+        hint: `correct or remove its address in ${this.#home.servicesFile}`,
+        cause,
+      })
+    })
+  }
+
+  /** Has the next purchase ask for the offer at this address again. */
+  forgetOffer(url: string): void {
+    this.#offers.delete(url)
+  }
+
+  /** Only a signed offer counts, since the wallet pays what it says. */
+  async #askOffer(url: string, named: string | undefined): Promise<HeardOffer> {
+    const heardAt = performance.now()
+    const signer = named ?? (await nameAt(url, this.#ending))
+    const peer = { base: url, name: signer, role: 'vendor' } as const
+    const offer = await this.#ask<Record<string, unknown>>(peer, 'GET', '/offer', undefined).catch(error => {
+      // asking changes nothing, so nothing is lost by believing this
+      throw error.cause instanceof MupibError && error.cause.code === 'certificate_dead' ? error.cause : error
+    })
+    const certificate = this.#checks.check(certificateBytes(String(offer.certificate)), ['vendor'], Date.now())
+    const { name, facts } = certificate
+    if (signer !== name) throw new MupibError('bad_signature', `${signer} shows the certificate of ${name}`)
+    if (bytesEqual(facts.publicKey, this.#home.key.publicKey))
+      throw new MupibError('bad_certificate', `${name} has the key of this wallet`)
+    const fields = new FieldReader(offer, `the offer of ${name}`, 'malformed')
+    // errors quote these
+    const bank = fields.text('bank')
+    if (!isName(bank)) fields.fail('bank', 'a name')
+    const auditors = fields.array('auditors', limits.members).map(String).filter(isName)
+    const listed = fields.object('prices')
+    const prices = new Map(listed.names().map(item => [item, listed.amount(item, limits.amount)]))
+    const channels = readOfferedChannels(offer.channels)
+    const vendor = { name, url, publicKey: facts.publicKey, bank, auditors, prices, channels }
+    const heard = { vendor, certificate: certificate.der, heardAt }
+    this.#offers.set(url, heard)
+    return heard
+  }
+}

@@ -1,0 +1,245 @@
+// The entries of a wallet's journal and its write-offs as JSON, in its store, in backups, and for commands.
+
+import { bytesOfHex, toHex } from '../../proto/bytes.ts'
+import type { Digest } from '../../proto/crypto/hash.ts'
+import type { ErrorCode } from '../../proto/errors.ts'
+import { FieldReader } from '../../proto/field-reader.ts'
+import { statementFromJson } from '../../proto/payment/authorization.ts'
+import type { Members } from '../../proto/payment/members.ts'
+import {
+  type GivenBack,
+  type PresentedPayment,
+  presentedFromJson,
+  presentedToJson,
+  returnFromJson,
+  returnToJson,
+} from '../../proto/payment/payment.ts'
+import { serialText } from '../../proto/payment/serial.ts'
+import { type Authorization, type Receipt, type SignedStatement, statementToJson } from '../../proto/statements.ts'
+import { isoTime } from '../../proto/time.ts'
+import type { TokenGroup } from '../../proto/token.ts'
+import type { LooseToken } from '../ledger/form.ts'
+import type { PaymentState } from './rules.ts'
+
+interface Heading {
+  /** Order in the wallet's journal, from 1. */
+  readonly number: number
+  /** Milliseconds since 1970. */
+  readonly time: number
+}
+
+/** Ordered tokens; `publication` is there once they have arrived. */
+export interface Withdrawal extends Heading {
+  readonly kind: 'withdrawal'
+  /** Name of the bank that it is for; earlier versions did not store that. */
+  readonly bank: string | undefined
+  /** 16 random bytes in hex. The bank accepts each order once. */
+  readonly order: string
+  readonly count: number
+  readonly publication: number | undefined
+}
+
+/** The payee, as it was when the wallet paid; with a receipt, the key is the one that signed it. */
+export interface PaidVendor {
+  readonly name: string
+  readonly url: string
+  readonly publicKey: Uint8Array
+}
+
+export interface PaymentEntry extends Heading {
+  readonly kind: 'payment'
+  readonly digest: Digest
+  readonly vendor: PaidVendor
+  readonly payment: PresentedPayment
+  readonly state: PaymentState
+  readonly authorization: SignedStatement<Authorization> | undefined
+  readonly receipt: SignedStatement<Receipt> | undefined
+}
+
+/** Tokens being returned to the bank; `refunded` is there once the ledger has decided. */
+export interface ReturnEntry extends Heading {
+  readonly kind: 'return'
+  readonly digest: Digest
+  readonly payment: GivenBack
+  readonly refunded: number | undefined
+}
+
+export type Entry = Withdrawal | PaymentEntry | ReturnEntry
+
+/** Returns whether something is still missing: tokens, an authorization, a receipt or a verdict. */
+export function isOpenEntry(entry: Entry): boolean {
+  switch (entry.kind) {
+    case 'withdrawal':
+      return entry.publication === undefined
+    case 'payment':
+      return entry.state === 'open' || entry.state === 'claim'
+    case 'return':
+      return entry.refunded === undefined
+  }
+}
+
+/** Returns whether a return is decided, and some of its tokens brought nothing. */
+export const isShortReturn = ({ refunded, payment }: ReturnEntry): boolean =>
+  refunded !== undefined && refunded < payment.tokens.length
+
+export function entryToJson(entry: Entry): Record<string, unknown> {
+  const { kind, number, time } = entry
+  const heading = { kind, number, time: isoTime(time) }
+  switch (entry.kind) {
+    case 'withdrawal':
+      return { ...heading, bank: entry.bank, order: entry.order, count: entry.count, publication: entry.publication }
+    case 'payment': {
+      const { digest, vendor, payment, state, authorization, receipt } = entry
+      return {
+        ...heading,
+        digest,
+        vendor: { ...vendor, publicKey: toHex(vendor.publicKey) },
+        payment: presentedToJson(payment),
+        state,
+        ...(authorization ? { authorization: statementToJson(authorization) } : {}),
+        ...(receipt ? { receipt: statementToJson(receipt) } : {}),
+      }
+    }
+    case 'return':
+      return { ...heading, digest: entry.digest, payment: returnToJson(entry.payment), refunded: entry.refunded }
+  }
+}
+
+/** Reads what `entryToJson` returned. Throws the given code. */
+export function entryFromJson(value: unknown, network: Digest, code: ErrorCode): Entry {
+  const fields = new FieldReader(value, 'entry', code)
+  const kind = fields.oneOf('kind', ['withdrawal', 'payment', 'return'])
+  const heading = {
+    number: fields.integer('number', 1, Number.MAX_SAFE_INTEGER),
+    time: Date.parse(fields.text('time')),
+  }
+  const count = (name: string): number | undefined =>
+    fields.has(name) ? fields.integer(name, 0, Number.MAX_SAFE_INTEGER) : undefined
+  switch (kind) {
+    case 'withdrawal': {
+      const order = fields.hex('order', 16)
+      const wanted = fields.integer('count', 1, Number.MAX_SAFE_INTEGER)
+      const bank = fields.has('bank') ? fields.text('bank') : undefined
+      return { kind, ...heading, bank, order, count: wanted, publication: count('publication') }
+    }
+    case 'payment': {
+      const vendor = fields.object('vendor')
+      return {
+        kind,
+        ...heading,
+        digest: fields.hex('digest', 32),
+        vendor: {
+          name: vendor.text('name'),
+          url: vendor.text('url'),
+          publicKey: bytesOfHex(vendor.hex('publicKey', 32)),
+        },
+        payment: presentedFromJson(fields.raw('payment'), network, 'entry', code),
+        state: fields.oneOf('state', ['open', 'delivered', 'declined', 'claim']),
+        authorization: fields.has('authorization')
+          ? statementFromJson('authorization', fields.raw('authorization'))
+          : undefined,
+        receipt: fields.has('receipt') ? statementFromJson('receipt', fields.raw('receipt')) : undefined,
+      }
+    }
+    case 'return': {
+      const payment = returnFromJson(fields.raw('payment'), 'entry')
+      return { kind, ...heading, digest: fields.hex('digest', 32), payment, refunded: count('refunded') }
+    }
+  }
+}
+
+/** Formats an entry for `user history` and `user pay`. */
+export function entryView(entry: Entry): Record<string, unknown> {
+  const { kind, number } = entry
+  const heading = { number, kind, time: isoTime(entry.time) }
+  switch (entry.kind) {
+    case 'withdrawal': {
+      const { order, count, publication } = entry
+      return { ...heading, state: publication === undefined ? 'open' : 'received', tokens: count, order, publication }
+    }
+    case 'payment': {
+      const { digest, payment, vendor, state, authorization, receipt } = entry
+      const { item, price, deadline } = payment.details
+      return {
+        ...heading,
+        state,
+        tokens: payment.tokens.length,
+        payment: digest,
+        vendor: vendor.name,
+        auditor: payment.auditor,
+        item,
+        price,
+        deadline: isoTime(deadline),
+        answer: authorization?.statement.answer,
+        reason: authorization?.statement.reason || undefined,
+        ...(authorization ? { authorization: statementToJson(authorization) } : {}),
+        ...(receipt ? { receipt: statementToJson(receipt) } : {}),
+      }
+    }
+    case 'return': {
+      const { digest, payment, refunded } = entry
+      const state = refunded === undefined ? 'open' : 'returned'
+      const reason = isShortReturn(entry) ? `the bank refunded only ${refunded}` : undefined
+      return { ...heading, state, tokens: payment.tokens.length, payment: digest, refunded, reason }
+    }
+  }
+}
+
+/** Shows an entry with the serials of its tokens, by which `token show` and `token proof` find what became of them. */
+export function historyView(entry: Entry, members: Members): Record<string, unknown> {
+  if (entry.kind === 'withdrawal') return entryView(entry)
+  const serials = entry.payment.tokens.map(({ group, index }) =>
+    serialText(members, group.bank, group.publication, index),
+  )
+  return { ...entryView(entry), serials }
+}
+
+/** Whose answer something rests on. */
+export interface BanksWord {
+  readonly bank: string
+  /** How many of the bank's certificates were known to be revoked before it was asked. */
+  readonly revoked: number
+}
+
+/** Tokens that ended on nothing but a bank's word (U9). */
+export interface WriteOff extends BanksWord {
+  readonly tokens: readonly LooseToken[]
+  /** If they belong in a return: its time, in milliseconds since 1970. */
+  readonly returnedAt?: number
+  /** If they were unchecked: the auditors in whose queues they may wait. */
+  readonly auditors?: readonly string[]
+}
+
+/** Leaves out the groups, which a store and a backup have anyway. */
+export const writeOffToJson = ({ tokens, ...rest }: WriteOff): Record<string, unknown> => ({
+  ...rest,
+  tokens: tokens.map(({ group: { bank, publication }, index, signature }) => ({
+    bank,
+    publication,
+    index,
+    signature: toHex(signature),
+  })),
+})
+
+/** Reads what `writeOffToJson` returned. Throws the given code. */
+export function writeOffFromJson(
+  value: unknown,
+  groupOf: (bank: Digest, publication: number) => TokenGroup | undefined,
+  code: ErrorCode,
+): WriteOff {
+  const most = Number.MAX_SAFE_INTEGER
+  const fields = new FieldReader(value, 'write-off', code)
+  const tokens = fields.array('tokens', most).map(each => {
+    const token = new FieldReader(each, 'write-off: token', code)
+    const group = groupOf(token.hex('bank', 32), token.integer('publication', 1, most))
+    return {
+      group: group ?? token.fail('publication', 'one that the wallet knows'),
+      index: token.integer('index', 0, 0xffff_ffff),
+      signature: bytesOfHex(token.hex('signature', 64)),
+    }
+  })
+  const state = fields.has('returnedAt')
+    ? { returnedAt: fields.integer('returnedAt', 0, most) }
+    : { auditors: fields.array('auditors', most).map(String) }
+  return { bank: fields.text('bank'), revoked: fields.integer('revoked', 0, most), tokens, ...state }
+}

@@ -1,0 +1,227 @@
+// A wallet in one file (mupib-wallet/1): key, certificate, tokens, and open entries. Whoever reads it can spend the
+// tokens, so only its owner may read it, and it can be encrypted: AES-256-GCM with a key derived from a passphrase by
+// scrypt (RFC 7914).
+
+import { createCipheriv, createDecipheriv, randomBytes, scryptSync } from 'node:crypto'
+import { bytesEqual, bytesOfHex, toHex } from '../../../proto/bytes.ts'
+import { type Certificate, parseCertificate } from '../../../proto/certificates.ts'
+import type { Digest } from '../../../proto/crypto/hash.ts'
+import { signingKeyFromSeed } from '../../../proto/crypto/keys.ts'
+import { MupibError } from '../../../proto/errors.ts'
+import { FieldReader } from '../../../proto/field-reader.ts'
+import { limits } from '../../../proto/limits.ts'
+import { groupFromJson, groupToJson } from '../../../proto/payment/payment.ts'
+import { isoTime } from '../../../proto/time.ts'
+import type { TokenGroup } from '../../../proto/token.ts'
+import { certificateBytes, certificateToText } from '../../common/http/identity.ts'
+import { toJson } from '../../common/runtime/output.ts'
+import type { WriteOp } from '../../common/storage/database.ts'
+import { type Entry, entryFromJson, entryToJson, type WriteOff, writeOffFromJson, writeOffToJson } from '../entries.ts'
+import { noTotals, type OwnToken, type TokenState, tokenName } from '../rules.ts'
+import type { WalletBook } from '../state.ts'
+import { anyIndex, type KeptGroup, type WalletStore } from '../store.ts'
+import type { Wallet, WalletSettings } from '../wallet.ts'
+
+const backupFormat = 'mupib-wallet/1'
+
+/** The contents of a backup. */
+export interface Backup {
+  readonly network: Digest
+  readonly name: string
+  readonly certificate: Certificate
+  readonly seed: Uint8Array
+  readonly settings: WalletSettings
+  /** Auditors besides that of the settings which have to be asked about the tokens. */
+  readonly formerAuditors: readonly string[]
+  /** Also of tokens that are gone, as long as a bank could hand them out again (U7). */
+  readonly groups: readonly KeptGroup[]
+  readonly tokens: readonly OwnToken[]
+  /** Open orders, payments and returns, and payments whose auditor has ended without an answer. */
+  readonly entries: readonly Entry[]
+  /** Without tokens that have expired. */
+  readonly writeOffs: readonly WriteOff[]
+}
+
+/** Cost of scrypt: about 0.1 s and 64 MiB. */
+const scrypt = { N: 2 ** 16, r: 8, p: 1 } as const
+const scryptOptions = { ...scrypt, maxmem: 256 * 1024 * 1024 }
+const keyBytes = 32
+const ivBytes = 12
+const saltBytes = 16
+
+/** Reads the book as it is at one moment. The wallet goes on meanwhile, and its memory is ahead of its store. */
+async function momentOf(book: WalletBook) {
+  for (;;) {
+    const { openEntries: open, auditorsToAsk, totals } = book
+    const tokens = [...book.tokens.values()]
+    await book.written()
+    const [stranded, kept] = [await book.strandedPayments(), await book.store.groups()]
+    const writeOffs = await book.store.writeOffs()
+    // the groups would name tokens that the backup lacks, and a restored wallet would never take those (U7)
+    if (book.totals.received !== totals.received) continue
+    const closed = stranded.filter(({ number }) => !open.some(entry => entry.number === number))
+    return { tokens, kept, writeOffs, entries: [...closed, ...open], formerAuditors: auditorsToAsk.slice(1) }
+  }
+}
+
+const nameOf = ({ bank, publication }: Pick<TokenGroup, 'bank' | 'publication'>): string => `${bank}-${publication}`
+
+/** Returns the text of a wallet's backup. */
+export async function backupText({ home, book }: Wallet, passphrase?: string): Promise<string> {
+  const { tokens: own, kept, writeOffs, entries, formerAuditors } = await momentOf(book)
+  const held = new Map(kept.map(({ group }) => [nameOf(group), [] as OwnToken[]]))
+  for (const token of own) held.get(nameOf(token.group))!.push(token)
+  const now = Date.now()
+  const groups = kept
+    .map(each => ({ ...each, tokens: held.get(nameOf(each.group))! }))
+    .filter(({ group, tokens }) => tokens.length > 0 || group.expiry > now)
+  // what was written off during the reading is still among the tokens
+  const names = new Set(own.map(tokenName))
+  const ended = writeOffs
+    .map(each => ({ ...each, tokens: each.tokens.filter(of => of.group.expiry > now && !names.has(tokenName(of))) }))
+    .filter(({ tokens }) => tokens.length > 0)
+  const content = {
+    format: backupFormat,
+    createdAt: isoTime(now),
+    network: home.network,
+    name: home.name,
+    certificate: certificateToText(home.certificate),
+    seed: toHex(home.seed),
+    settings: { ...home.own },
+    ...(formerAuditors.length > 0 && { formerAuditors }),
+    publications: groups.map(({ group, proof, ranges, tokens }) => ({
+      group: groupToJson(group),
+      proof,
+      ranges,
+      tokens: tokens.map(({ index, signature, state }) => ({ index, signature, ...state })),
+    })),
+    entries: entries.map(entryToJson),
+    ...(ended.length > 0 && { writeOffs: ended.map(writeOffToJson) }),
+  }
+  const text = toJson(content)
+  return `${passphrase === undefined ? text : encrypt(text, passphrase)}\n`
+}
+
+function encrypt(text: string, passphrase: string): string {
+  const salt = randomBytes(saltBytes)
+  const iv = randomBytes(ivBytes)
+  const cipher = createCipheriv('aes-256-gcm', scryptSync(passphrase, salt, keyBytes, scryptOptions), iv)
+  const content = Buffer.concat([cipher.update(text, 'utf8'), cipher.final()])
+  const parameters = { ...scrypt, salt: toHex(salt), iv: toHex(iv), tag: toHex(cipher.getAuthTag()) }
+  return toJson({ format: backupFormat, encrypted: { ...parameters, content: content.toString('base64') } })
+}
+
+/** Opens the `encrypted` part of a backup with the first passphrase that fits. Throws `bad_input`. */
+function decrypt(fields: FieldReader, passphrases: readonly string[]): unknown {
+  if (passphrases.length === 0)
+    throw new MupibError('bad_input', 'the backup is encrypted', { hint: 'name a file with --passphrase-file' })
+  for (const [name, value] of Object.entries(scrypt)) if (fields.raw(name) !== value) fields.fail(name, String(value))
+  const salt = bytesOfHex(fields.hex('salt', saltBytes))
+  const iv = bytesOfHex(fields.hex('iv', ivBytes))
+  const tag = bytesOfHex(fields.hex('tag', 16))
+  const content = Buffer.from(fields.text('content'), 'base64')
+  fields.end()
+  let cause: unknown
+  for (const passphrase of passphrases) {
+    const decipher = createDecipheriv('aes-256-gcm', scryptSync(passphrase, salt, keyBytes, scryptOptions), iv)
+    decipher.setAuthTag(tag)
+    try {
+      return JSON.parse(Buffer.concat([decipher.update(content), decipher.final()]).toString('utf8'))
+    } catch (error) {
+      cause = error
+    }
+  }
+  throw new MupibError('bad_input', 'the backup does not open: another passphrase, or a damaged file', { cause })
+}
+
+function readToken(value: unknown, group: TokenGroup): OwnToken {
+  const fields = new FieldReader(value, 'backup: token', 'bad_input')
+  const index = fields.integer('index', 0, 0xffff_ffff)
+  const signature = bytesOfHex(fields.hex('signature', 64))
+  const kind = fields.oneOf('kind', ['free', 'unchecked', 'pledged', 'returning'])
+  // whatever was free then may have been used since
+  const state: TokenState =
+    kind === 'pledged' || kind === 'returning' ? { kind, to: fields.hex('to', 32) } : { kind: 'unchecked' }
+  fields.end()
+  return { group, index, signature, state }
+}
+
+function readRanges(publication: FieldReader): KeptGroup['ranges'] {
+  const ranges = publication.array('ranges', Number.MAX_SAFE_INTEGER)
+  const isRange = (range: unknown): range is [number, number] =>
+    Array.isArray(range) && range.length === 2 && range.every(Number.isInteger)
+  return ranges.every(isRange) ? ranges : publication.fail('ranges', 'pairs of indices')
+}
+
+/** Returns the content of a backup, decrypted if it is encrypted. Throws `bad_input`. */
+export function decryptBackup(value: unknown, passphrases: readonly string[]): unknown {
+  const fields = new FieldReader(value, 'backup', 'bad_input')
+  if (fields.raw('format') !== backupFormat) fields.fail('format', `"${backupFormat}"`)
+  if (!fields.has('encrypted')) return value
+  const opened = decrypt(fields.object('encrypted'), passphrases)
+  fields.end()
+  return opened
+}
+
+/** Parses a backup. Throws `bad_input`, `bad_certificate`. */
+export function readBackup(value: unknown, passphrases: readonly string[] = []): Backup {
+  const fields = new FieldReader(decryptBackup(value, passphrases), 'backup', 'bad_input')
+  fields.raw('format')
+  const network = fields.hex('network', 32)
+  const groups: KeptGroup[] = []
+  const tokens = fields.array('publications', Number.MAX_SAFE_INTEGER).flatMap(publication => {
+    const part = new FieldReader(publication, 'backup: publication', 'bad_input')
+    const group = groupFromJson(part.raw('group'), 'backup')
+    groups.push({ group, proof: part.raw('proof'), ranges: part.has('ranges') ? readRanges(part) : anyIndex })
+    const rows = part.array('tokens', Number.MAX_SAFE_INTEGER).map(token => readToken(token, group))
+    part.end()
+    return rows
+  })
+  const byName = new Map(groups.map(({ group }) => [nameOf(group), group]))
+  const writeOffs = (fields.has('writeOffs') ? fields.array('writeOffs', Number.MAX_SAFE_INTEGER) : []).map(each =>
+    writeOffFromJson(each, (bank, publication) => byName.get(nameOf({ bank, publication })), 'bad_input'),
+  )
+  const settings = fields.object('settings')
+  // only for whoever looks into the file
+  fields.text('createdAt')
+  const backup: Backup = {
+    network,
+    name: fields.text('name'),
+    certificate: parseCertificate(certificateBytes(fields.text('certificate'))),
+    seed: bytesOfHex(fields.hex('seed', 32)),
+    settings: {
+      bank: settings.text('bank'),
+      auditor: settings.text('auditor'),
+    },
+    formerAuditors: fields.has('formerAuditors') ? fields.array('formerAuditors', limits.members).map(String) : [],
+    groups,
+    tokens,
+    writeOffs,
+    entries: fields.array('entries', Number.MAX_SAFE_INTEGER).map(entry => entryFromJson(entry, network, 'bad_input')),
+  }
+  settings.end()
+  fields.end()
+  // or the restore would succeed, and leave a wallet that never opens or counts wrongly
+  if (!bytesEqual(signingKeyFromSeed(backup.seed).publicKey, backup.certificate.facts.publicKey))
+    fields.fail('seed', 'the key of its certificate')
+  const all = [...tokens, ...writeOffs.flatMap(each => each.tokens)]
+  if (new Set(all.map(tokenName)).size < all.length) fields.fail('publications', 'a list with each token once')
+  return backup
+}
+
+/**
+ * Fills a new store from a backup. Free tokens become unchecked; open entries stay open. Writes everything or
+ * nothing.
+ */
+export async function fillStore(store: WalletStore, backup: Backup, now: number): Promise<void> {
+  const { groups, tokens, entries, writeOffs, settings, formerAuditors } = backup
+  const operations: WriteOp[] = [
+    ...groups.map(group => store.putGroup(group)),
+    ...tokens.map(token => store.putChange({ name: tokenName(token), token, state: token.state })),
+    ...entries.flatMap(entry => store.putEntry(entry)),
+    ...writeOffs.flatMap(writeOff => store.putWriteOff(writeOff)),
+    store.putTotals({ ...noTotals, received: tokens.length }),
+    store.putRestoration({ restoredAt: now, auditors: [settings.auditor, ...formerAuditors] }),
+  ]
+  await store.write(operations)
+}

@@ -1,0 +1,266 @@
+// What a wallet decides by itself, without clock, store or network.
+// U1 A token is in one state: free, unchecked (after a restore), pledged to a payment, or returning to the bank. Then
+//    it is gone.
+// U2 A payment takes free tokens that add up to exactly its price, none of which the vendor may refuse before the
+//    payment's deadline. Those that expire first go first.
+// U3 Pledged tokens become free again only by the auditor's signed `declined` or `not_queued`, and not before its date.
+//    A vendor's word frees none.
+// U4 A payment is spent if the auditor approved it or the vendor signed a delivery. Without the vendor's receipt it
+//    remains a claim against the vendor. If the approval was lost, or a thief's, and the auditor rejects the payment,
+//    the tokens arrive again.
+//    If the auditor has ended, nobody can use the payment any more, and its tokens go back to the bank. They
+//    never become free, not even after the checks of U6.
+// U5 Tokens on their way back to the bank never become free again. The bank's answer ends them. If the bank refuses
+//    a return because some were used, the others go back in a new one. Only those that the auditor has in a payment
+//    become unchecked instead. The store then counts as an old copy, unless only a former bank says so.
+// U6 A restored wallet, or one whose store is an old copy, pays with no token until auditor and bank have both said
+//    that they know of no use of it. Their answers count only once every payment signed before the restore has run
+//    out. The same holds for tokens that become free or arrive through something begun before it. Only the bank's
+//    word ends an unchecked token, and the user may return it whatever the auditor says.
+// U7 A token arrives once, and all tokens of a publication agree in what they share, whatever the bank sends.
+// U8 A wallet spends and returns only tokens of the bank that it names now. Those of a former one stay as they are.
+//    What is open with a former one is finished there.
+// U9 The bank's word may be a thief's. So after each revocation of one of its keys, it is asked again about the tokens
+//    that its word has ended (U4 to U6). Those that are not used arrive again: unchecked, or on their way back.
+
+import type { Digest } from '../../proto/crypto/hash.ts'
+import { assert, MupibError } from '../../proto/errors.ts'
+import { limits } from '../../proto/limits.ts'
+import { type AnswerName, isGivenUp, type Receipt } from '../../proto/statements.ts'
+import type { LooseToken } from '../ledger/form.ts'
+
+export type TokenState =
+  | { readonly kind: 'free' }
+  | { readonly kind: 'unchecked' }
+  | { readonly kind: 'pledged'; readonly to: Digest }
+  | { readonly kind: 'returning'; readonly to: Digest }
+
+/** A token in the wallet. */
+export interface OwnToken extends LooseToken {
+  readonly state: TokenState
+}
+
+/** Names a token within a wallet: bank, publication, index. */
+export type TokenName = string
+
+export const tokenName = ({ group, index }: LooseToken): TokenName => `${group.bank}-${group.publication}-${index}`
+
+/** Events that change the state of tokens. */
+export type WalletEvent =
+  | { readonly type: 'receive'; readonly tokens: readonly LooseToken[]; readonly as: 'free' | 'unchecked' }
+  | {
+      readonly type: 'free'
+      readonly to: Digest
+      readonly tokens: readonly LooseToken[]
+      readonly as: 'free' | 'unchecked'
+    }
+  | { readonly type: 'pledge' | 'spend'; readonly to: Digest; readonly tokens: readonly LooseToken[] }
+  | {
+      readonly type: 'return'
+      readonly to: Digest
+      readonly tokens: readonly LooseToken[]
+      /** The payment or earlier return that has the tokens; omitted if none has. */
+      readonly from?: Digest
+    }
+  | {
+      readonly type: 'returned'
+      readonly to: Digest
+      readonly tokens: readonly LooseToken[]
+      readonly refunded: number
+    }
+  | { readonly type: 'doubt'; readonly tokens: readonly LooseToken[]; readonly from?: Digest }
+  | { readonly type: 'check'; readonly free: readonly LooseToken[]; readonly used: readonly LooseToken[] }
+
+/** A token's next state; undefined if it is gone. */
+export interface TokenChange {
+  readonly name: TokenName
+  readonly token: LooseToken
+  readonly state: TokenState | undefined
+}
+
+/** Total numbers of tokens received and gone. One that arrives again (U4, U9) counts again. */
+export interface Totals {
+  readonly received: number
+  readonly spent: number
+  readonly returned: number
+  /** Returned without a refund, or found to be used after a restore. */
+  readonly lost: number
+}
+
+export const noTotals: Totals = { received: 0, spent: 0, returned: 0, lost: 0 }
+
+type Tokens = ReadonlyMap<TokenName, OwnToken>
+
+const isPledgedTo =
+  (payment: Digest) =>
+  (state: TokenState): boolean =>
+    state.kind === 'pledged' && state.to === payment
+
+/** Undefined stands for no payment and no return. */
+const belongsTo =
+  (owner: Digest | undefined) =>
+  (state: TokenState): boolean =>
+    ('to' in state ? state.to : undefined) === owner
+
+function changed(
+  tokens: Tokens,
+  which: readonly LooseToken[],
+  from: (state: TokenState) => boolean,
+  state: TokenState | undefined,
+): TokenChange[] {
+  return which.map(token => {
+    const name = tokenName(token)
+    const own = tokens.get(name)
+    assert(own && from(own.state), `token ${name} is not in the state that this begins with`)
+    return { name, token: own, state }
+  })
+}
+
+/** Returns what an event does to tokens (U1). If it cannot happen in their state, that is a bug. */
+export function changesOf(tokens: Tokens, event: WalletEvent): TokenChange[] {
+  switch (event.type) {
+    case 'receive':
+      return event.tokens.map(token => {
+        const name = tokenName(token)
+        assert(!tokens.has(name), `token ${name} is there already`)
+        return { name, token, state: { kind: event.as } }
+      })
+    case 'pledge':
+      return changed(tokens, event.tokens, ({ kind }) => kind === 'free', { kind: 'pledged', to: event.to })
+    case 'return':
+      return changed(tokens, event.tokens, belongsTo(event.from), { kind: 'returning', to: event.to })
+    case 'doubt':
+      return changed(tokens, event.tokens, belongsTo(event.from), { kind: 'unchecked' })
+    case 'spend':
+      return changed(tokens, event.tokens, isPledgedTo(event.to), undefined)
+    case 'free':
+      return changed(tokens, event.tokens, isPledgedTo(event.to), { kind: event.as })
+    case 'returned': {
+      const isReturning = (state: TokenState): boolean => state.kind === 'returning' && state.to === event.to
+      return changed(tokens, event.tokens, isReturning, undefined)
+    }
+    case 'check': {
+      const isUnchecked = ({ kind }: TokenState): boolean => kind === 'unchecked'
+      return [
+        ...changed(tokens, event.free, isUnchecked, { kind: 'free' }),
+        ...changed(tokens, event.used, isUnchecked, undefined),
+      ]
+    }
+  }
+}
+
+/** Returns the totals after an event. The wallet always holds received − spent − returned − lost. */
+export function totalsAfter(totals: Totals, event: WalletEvent): Totals {
+  switch (event.type) {
+    case 'receive':
+      return { ...totals, received: totals.received + event.tokens.length }
+    case 'spend':
+      return { ...totals, spent: totals.spent + event.tokens.length }
+    case 'returned': {
+      const lost = totals.lost + event.tokens.length - event.refunded
+      return { ...totals, returned: totals.returned + event.refunded, lost }
+    }
+    case 'check':
+      return { ...totals, lost: totals.lost + event.used.length }
+    default:
+      return totals
+  }
+}
+
+/** Sorts tokens that expire first to the front, and keeps those issued together adjacent. */
+export function byAge(a: OwnToken, b: OwnToken): number {
+  return a.group.payBy - b.group.payBy || a.group.publication - b.group.publication || a.index - b.index
+}
+
+/**
+ * Chooses tokens for a payment (U2). `value` is what a token is worth. Throws `bad_input` for a price that is 0 or
+ * not a multiple of the value, `too_many`, `insufficient_tokens`.
+ */
+export function chooseTokens(
+  tokens: Iterable<OwnToken>,
+  price: bigint,
+  value: bigint,
+  deadline: number,
+): readonly OwnToken[] {
+  if (price <= 0n || price % value !== 0n)
+    throw new MupibError('bad_input', `a price of ${price} cannot be paid with tokens worth ${value}`, {
+      hint: `a multiple of ${value}, more than 0`,
+      field: 'price',
+    })
+  const wanted = price / value
+  if (wanted > limits.paymentTokens)
+    throw new MupibError(
+      'too_many',
+      `${wanted} tokens in one payment where at most ${limits.paymentTokens} are taken`,
+      {
+        hint: 'pay in parts',
+      },
+    )
+  const count = Number(wanted)
+  const held = { free: 0, unchecked: 0, pledged: 0, returning: 0 }
+  let [fit, old] = [0, 0]
+  // the oldest that fit, in order: a wallet has many more, mostly in order already
+  const chosen: OwnToken[] = []
+  for (const token of tokens) {
+    const { state, group } = token
+    held[state.kind] += 1
+    if (state.kind === 'free' && group.payBy <= deadline) old += 1
+    if (state.kind !== 'free' || group.payBy <= deadline || group.value !== value) continue
+    fit += 1
+    let at = chosen.length
+    while (at > 0 && byAge(token, chosen[at - 1]!) < 0) at -= 1
+    if (at >= count) continue
+    chosen.splice(at, 0, token)
+    if (chosen.length > count) chosen.pop()
+  }
+  if (fit < count) throw shortOf(count, fit, { ...held, old })
+  if (new Set(chosen.map(({ group }) => group)).size > limits.blockGroups)
+    throw new MupibError(
+      'too_many',
+      `the oldest ${count} tokens come from more than ${limits.blockGroups} withdrawals`,
+      {
+        hint: 'pay in parts, or give some back first: mupib user return',
+      },
+    )
+  return chosen
+}
+
+function shortOf(
+  count: number,
+  fit: number,
+  { unchecked, pledged, returning, old }: Readonly<Record<'unchecked' | 'pledged' | 'returning' | 'old', number>>,
+): MupibError {
+  const others = [
+    [unchecked, 'of the restored wallet are not checked yet: mupib user recover'],
+    [pledged, 'are in open payments: mupib user recover'],
+    [returning, 'are on their way back to the bank: mupib user recover'],
+    [old, 'are too old to pay: mupib user return --all gets their money back until they expire'],
+  ] as const
+  const [held, why] = others.find(([tokens]) => tokens > 0) ?? []
+  return new MupibError('insufficient_tokens', `${count} tokens are needed and ${fit} are free`, {
+    hint: why ? `${held} tokens ${why}` : 'mupib user withdraw --count N gets more',
+    unchecked,
+    pledged,
+  })
+}
+
+/** What a wallet knows about a payment after an answer. */
+export interface Heard {
+  readonly answer: AnswerName | undefined
+  readonly outcome: Receipt['outcome'] | undefined
+}
+
+export type PaymentState = 'open' | 'delivered' | 'declined' | 'claim'
+
+/** Returns the state of a payment (U3, U4). */
+export function paymentState({ answer, outcome }: Heard): PaymentState {
+  if (outcome === 'delivered') return 'delivered'
+  if (answer === 'approved') return 'claim'
+  return answer && isGivenUp(answer) ? 'declined' : 'open'
+}
+
+/** Returns what that does to its tokens, if they were still pledged. */
+export function eventOf(state: PaymentState): 'spend' | 'free' | undefined {
+  if (state === 'open') return undefined
+  return state === 'declined' ? 'free' : 'spend'
+}

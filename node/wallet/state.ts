@@ -1,0 +1,237 @@
+// A wallet's tokens and open entries in memory, on top of its store. An event takes effect here at once, so that no
+// two payments use the same token, and resolves once it is on disk.
+
+import { bytesEqual } from '../../proto/bytes.ts'
+import type { Digest } from '../../proto/crypto/hash.ts'
+import { MupibError } from '../../proto/errors.ts'
+import type { WriteOp } from '../common/storage/database.ts'
+import type { LooseToken } from '../ledger/form.ts'
+import { type BanksWord, type Entry, isOpenEntry, type PaymentEntry, type Withdrawal } from './entries.ts'
+import {
+  changesOf,
+  type OwnToken,
+  type TokenName,
+  type TokenState,
+  type Totals,
+  tokenName,
+  totalsAfter,
+  type WalletEvent,
+} from './rules.ts'
+import type { Restoration, WalletStore } from './store.ts'
+import type { WalletHome } from './wallet.ts'
+
+/** Returns the name of the bank that issued some tokens, which are all of one. */
+export const issuerOf = ({ members, own }: WalletHome, [first]: readonly LooseToken[]): string =>
+  members.bankOf(first!.group.bank)?.name ?? own.bank
+
+export class WalletBook {
+  readonly store: WalletStore
+  /** Certificates under which the tokens were issued. */
+  readonly #issuers: Set<Digest>
+  readonly #home: WalletHome
+  readonly #tokens: Map<TokenName, OwnToken>
+  readonly #open: Map<number, Entry>
+  #totals: Totals
+  #lastNumber: number
+  #lastWrite = Promise.resolve()
+  #hasFailed = false
+  #restoration: Restoration | undefined
+  #lastAuditor: string | undefined
+
+  private constructor(
+    home: WalletHome,
+    store: WalletStore,
+    tokens: Map<TokenName, OwnToken>,
+    open: Map<number, Entry>,
+    lastNumber: number,
+  ) {
+    this.#home = home
+    this.#issuers = new Set([...tokens.values()].map(({ group }) => group.bank))
+    this.store = store
+    this.#tokens = tokens
+    this.#open = open
+    this.#totals = store.totals()
+    this.#lastNumber = lastNumber
+    this.#restoration = store.restoration()
+    this.#lastAuditor = store.lastAuditor()
+  }
+
+  static async open(home: WalletHome, store: WalletStore): Promise<WalletBook> {
+    const tokens = new Map((await store.tokens()).map(token => [tokenName(token), token]))
+    if ([...tokens.values()].some(({ group }) => !bytesEqual(group.holder, home.key.publicKey)))
+      throw new MupibError('bad_key', 'the store holds tokens of another key', { hint: `move ${home.store} away` })
+    const open = new Map((await store.openEntries()).map(entry => [entry.number, entry]))
+    let lastNumber = 0
+    for await (const { number } of store.newest(1)) lastNumber = number
+    return new WalletBook(home, store, tokens, open, lastNumber)
+  }
+
+  get tokens(): ReadonlyMap<TokenName, OwnToken> {
+    return this.#tokens
+  }
+
+  /** Returns the tokens of the wallet's present bank. No other bank would take them back, or know them (U8). */
+  get usable(): Iterable<OwnToken> {
+    const all = this.#tokens.values()
+    const { members, own } = this.#home
+    const others = [...this.#issuers].filter(issuer => members.bankOf(issuer)?.name !== own.bank)
+    return others.length === 0 ? all : [...all].filter(({ group }) => !others.includes(group.bank))
+  }
+
+  /** Returns a former bank that would still take some of the tokens back, if there is one (U8). */
+  formerBankWithMoney(): string | undefined {
+    const { members, own } = this.#home
+    return [...this.#tokens.values()]
+      .filter(({ group }) => group.expiry > Date.now())
+      .map(token => issuerOf(this.#home, [token]))
+      .find(bank => bank !== own.bank && !members.hasEnded('bank', bank))
+  }
+
+  /** Returns the name of the bank that an entry's tokens are from. */
+  bankOf(entry: Entry): string {
+    return entry.kind === 'withdrawal'
+      ? (entry.bank ?? this.#home.own.bank)
+      : issuerOf(this.#home, entry.payment.tokens)
+  }
+
+  /** What results from something that was begun at this time, before a restore, may have been used by the original wallet (U6). */
+  surenessOf(time: number): 'free' | 'unchecked' {
+    return this.#restoration !== undefined && time <= this.#restoration.restoredAt ? 'unchecked' : 'free'
+  }
+
+  get restoration(): Restoration | undefined {
+    return this.#restoration
+  }
+
+  /** The auditor that the wallet has left, until it has paid through the next. If this store is an old copy, its original may have paid there. */
+  get formerAuditor(): string | undefined {
+    return this.#lastAuditor === this.#home.own.auditor ? undefined : this.#lastAuditor
+  }
+
+  /** Returns the present auditor, and former ones in whose queues tokens may wait that are not checked yet. */
+  get auditorsToAsk(): string[] {
+    const isInDoubt =
+      this.openEntries.some(({ time }) => this.surenessOf(time) === 'unchecked') ||
+      [...this.#tokens.values()].some(({ state }) => state.kind === 'unchecked')
+    return [...new Set([this.#home.own.auditor, ...((isInDoubt && this.#restoration?.auditors) || [])])]
+  }
+
+  /** Treats the store as restored at a time, in milliseconds since 1970. Returns how many tokens became unchecked. */
+  async doubt(restoredAt: number): Promise<number> {
+    // of every bank, since the wallet may go back to a former one
+    const free = [...this.#tokens.values()].filter(({ state }) => state.kind === 'free')
+    this.#restoration = { restoredAt, auditors: this.auditorsToAsk.concat(this.formerAuditor ?? []) }
+    await this.apply({ type: 'doubt', tokens: free }, [this.store.putRestoration(this.#restoration)])
+    return free.length
+  }
+
+  /** Adds auditors to those that a restored wallet asks about unchecked tokens. The caller writes the result. */
+  alsoAsk(auditors: readonly string[]): WriteOp {
+    this.#restoration = { ...this.#restoration!, auditors: [...new Set([...this.auditorsToAsk, ...auditors])] }
+    return this.store.putRestoration(this.#restoration)
+  }
+
+  /** Names the keys that may answer for a bank. Call it before asking: one of them may be revoked meanwhile (U9). */
+  wordOf(bank: string): BanksWord {
+    return { bank, revoked: this.#home.members.revokedCount(bank) }
+  }
+
+  /** Returns the usable tokens in a state as a new array, including those that are too old to pay with. */
+  tokensIn(kind: TokenState['kind']): OwnToken[] {
+    return [...this.usable].filter(({ state }) => state.kind === kind)
+  }
+
+  /** Returns whether a token is in the state in which it was read. The wallet goes on while somebody is asked about it. */
+  isUnchanged(token: OwnToken): boolean {
+    return this.#tokens.get(tokenName(token))?.state.kind === token.state.kind
+  }
+
+  get totals(): Totals {
+    return this.#totals
+  }
+
+  /** Entries that are still open, oldest first. */
+  get openEntries(): readonly Entry[] {
+    return [...this.#open.values()].sort((a, b) => a.number - b.number)
+  }
+
+  /** Returns payments whose auditor has ended without a final answer, and may have used tokens that are still here (U4) or may come back (U9). */
+  async strandedPayments(): Promise<PaymentEntry[]> {
+    // their tokens show in memory before the entry is on disk
+    await this.written()
+    const matters = (token: LooseToken) => this.#tokens.has(tokenName(token)) || token.group.expiry > Date.now()
+    const found: PaymentEntry[] = []
+    for await (const entry of this.store.newest(Number.POSITIVE_INFINITY)) {
+      if (entry.kind !== 'payment' || entry.state !== 'declined') continue
+      const answer = entry.authorization?.statement.answer ?? 'pending'
+      if (answer === 'pending' && entry.payment.tokens.some(matters)) found.push(entry)
+    }
+    return found
+  }
+
+  nextNumber(): number {
+    this.#lastNumber += 1
+    return this.#lastNumber
+  }
+
+  /** Stores entries, together with what happens to their tokens, in one write. Throws `bad_input` and changes nothing if it could not read one again. */
+  note(
+    noted: Entry | readonly Entry[],
+    events: WalletEvent | readonly WalletEvent[] = [],
+    more: readonly WriteOp[] = [],
+  ): Promise<void> {
+    const entries = [noted].flat()
+    for (const entry of entries) if (!this.#open.has(entry.number)) this.store.checkEntry(entry)
+    for (const entry of entries)
+      if (isOpenEntry(entry)) this.#open.set(entry.number, entry)
+      else this.#open.delete(entry.number)
+    const operations = entries.flatMap(entry => this.store.putEntry(entry))
+    return this.#write([...operations, ...[events].flat().flatMap(event => this.#apply(event)), ...more])
+  }
+
+  /** Removes an order that was refused, or never sent. */
+  drop(entry: Withdrawal): Promise<void> {
+    this.#open.delete(entry.number)
+    return this.#write(this.store.dropOrder(entry))
+  }
+
+  /** Applies an event to tokens that belongs to no entry. */
+  apply(event: WalletEvent, more: readonly WriteOp[] = []): Promise<void> {
+    return this.#write([...this.#apply(event), ...more])
+  }
+
+  #apply(event: WalletEvent): WriteOp[] {
+    const changes = changesOf(this.#tokens, event)
+    if (event.type === 'receive') for (const { group } of event.tokens) this.#issuers.add(group.bank)
+    for (const { name, token, state } of changes) {
+      const { group, index, signature } = token
+      if (state) this.#tokens.set(name, { group, index, signature, state })
+      else this.#tokens.delete(name)
+    }
+    this.#totals = totalsAfter(this.#totals, event)
+    const operations = [...changes.map(change => this.store.putChange(change)), this.store.putTotals(this.#totals)]
+    if (this.#lastAuditor === undefined || (event.type === 'pledge' && this.formerAuditor)) {
+      this.#lastAuditor = this.#home.own.auditor
+      operations.push(this.store.putLastAuditor(this.#lastAuditor))
+    }
+    return operations
+  }
+
+  #write(operations: readonly WriteOp[]): Promise<void> {
+    this.#lastWrite = this.store.write(operations).catch(error => {
+      this.#hasFailed = true
+      throw error
+    })
+    return this.#lastWrite
+  }
+
+  /** A write has failed, so the disk may hold open entries that are finished here. */
+  get hasFailed(): boolean {
+    return this.#hasFailed
+  }
+
+  /** Resolves once all changes so far are on disk. They show in memory before that. */
+  written(): Promise<void> {
+    return this.#lastWrite
+  }
+}

@@ -1,0 +1,111 @@
+// Checks the tokens received from a bank against the wallet's order: the proof against genesis, the publication against
+// the proof, and every token against its hash there and the bank's key.
+
+import { bytesEqual, bytesOfHex, fromHex } from '../../proto/bytes.ts'
+import { MupibError } from '../../proto/errors.ts'
+import { FieldReader } from '../../proto/field-reader.ts'
+import { groupFromJson, groupToJson } from '../../proto/payment/payment.ts'
+import { parseProof, verifyProof } from '../../proto/proof.ts'
+import { decodeHashedRecord, digestOfRecordBytes, type Publication } from '../../proto/records.ts'
+import { groupDigest, type TokenGroup, TokenHasher, verifyToken } from '../../proto/token.ts'
+import type { LooseToken } from '../ledger/form.ts'
+import { tokenName } from './rules.ts'
+import type { WalletBook } from './state.ts'
+import type { KeptGroup } from './store.ts'
+import type { WalletHome } from './wallet.ts'
+
+/** Tokens from a withdrawal. */
+export interface Withdrawn {
+  readonly publication: number
+  readonly group: TokenGroup
+  readonly tokens: readonly LooseToken[]
+  readonly proof: unknown
+  /** When the publication became final, in milliseconds since 1970. */
+  readonly publishedAt: number
+}
+
+const fail = (why: string, fields = {}): never => {
+  throw new MupibError('refused', `the bank's tokens are not taken: ${why}`, fields)
+}
+
+/** Checks a bank's reply to an order of `count` tokens. Throws `malformed`, `bad_proof`, `refused`, `not_admitted`. */
+export function checkWithdrawn(
+  reply: Record<string, unknown>,
+  home: WalletHome,
+  count: number,
+  name = home.own.bank,
+): Withdrawn {
+  const { tokens: rows, proof } = reply
+  if (!Array.isArray(rows) || rows.length !== count) return fail(`not ${count} of them`)
+  const read = rows.map((row, i) => {
+    const fields = new FieldReader(row, `tokens[${i}]`, 'malformed')
+    return {
+      group: groupFromJson(fields.raw('group'), `tokens[${i}]`, 'malformed'),
+      index: fields.integer('index', 0, 0xffff_ffff),
+      signature: bytesOfHex(fields.hex('signature', 64)),
+    }
+  })
+  const { group } = read[0]!
+  const { published, publishedAt } = checkPublication(group, reply, home)
+  const bank = home.members.named('bank', name)
+  const { publicKey } = home.members.certificateOf('bank', name, group.bank)
+  if (group.value !== bank.tokenValue) fail(`each is worth ${group.value}, not ${bank.tokenValue}`)
+  if (!bytesEqual(group.holder, home.key.publicKey)) fail('they are of another holder')
+  const network = bytesOfHex(home.network)
+  const digest = groupDigest(network, group)
+  for (const token of read) {
+    if (!bytesEqual(groupDigest(network, token.group), digest)) fail('they do not share publication, value and times')
+    if (!verifyToken(digest, { ...token, group: 0 }, publicKey)) fail('one is not signed by the bank')
+  }
+  if (new Set(read.map(({ index }) => index)).size < count) fail('one comes twice')
+  // only the first and the last index are kept
+  if (read.some(({ index }, at) => index !== read[0]!.index + at)) fail('they are not in a row')
+  // V2: the ledger would reject them, and with them every payment and return that they are in
+  const hasher = new TokenHasher()
+  hasher.group(digest)
+  const isPublished =
+    (['value', 'issuedAt', 'payBy', 'expiry'] as const).every(term => group[term] === published[term]) &&
+    read.every(({ index, signature }) => hasher.isIn(published.hashes, index, signature))
+  if (!isPublished) fail('they are not what the bank has published')
+  return { publication: group.publication, group, proof, publishedAt, tokens: read.map(token => ({ ...token, group })) }
+}
+
+/** Returns the publication, and the time of its block. */
+function checkPublication(
+  group: TokenGroup,
+  { publication, proof, record: shown }: Record<string, unknown>,
+  { genesis }: WalletHome,
+): { published: Publication; publishedAt: number } {
+  const { record, time } = verifyProof(parseProof(JSON.stringify(proof ?? null)), genesis)
+  if (record.kind !== 'publication' || record.refusal !== undefined) fail('the proof is not of a publication')
+  if (record.signer !== group.bank || record.number !== group.publication || publication !== group.publication)
+    fail('the proof is of another publication')
+  if (typeof shown !== 'string') return fail('their publication is missing, as it is from a bank of an earlier version')
+  const bytes = fromHex(shown)
+  if (digestOfRecordBytes(bytes) !== record.record) fail('the proof is of another publication')
+  return { published: decodeHashedRecord(bytes, record.record).record as Publication, publishedAt: time }
+}
+
+/** Returns how many tokens of a publication have arrived. */
+export const arrivedOf = (kept: KeptGroup | undefined): number =>
+  kept?.ranges.reduce((sum, [first, last]) => sum + last - first + 1, 0) ?? 0
+
+/**
+ * Returns the tokens that are new, and what is kept of their publication once they are taken. A thief of the bank's key may
+ * have passed on a part of them before. Throws `refused`, with `repeated` if none is new, or if they would alter those that are there (U7).
+ */
+export function arrivalOf(
+  { group, tokens: all, proof }: Withdrawn,
+  book: WalletBook,
+): { readonly tokens: readonly LooseToken[]; readonly kept: KeptGroup } {
+  const [first, last] = [all[0]!.index, all.at(-1)!.index]
+  const known = book.store.group(group.bank, group.publication) ?? { group, proof, ranges: [] }
+  if (JSON.stringify(groupToJson(known.group)) !== JSON.stringify(groupToJson(group)))
+    fail('they differ from earlier tokens of their publication')
+  const parts = known.ranges.filter(([from, to]) => from <= last && first <= to)
+  const tokens = all.filter(({ index }) => !parts.some(([from, to]) => from <= index && index <= to))
+  if (tokens.length === 0 || tokens.some(token => book.tokens.has(tokenName(token))))
+    fail('they have come before', { repeated: true })
+  const joined = [Math.min(first, ...parts.flat()), Math.max(last, ...parts.flat())] as const
+  return { tokens, kept: { ...known, ranges: [...known.ranges.filter(range => !parts.includes(range)), joined] } }
+}

@@ -1,0 +1,110 @@
+// Merkle trees with the shape and domain separation of RFC 9162, section 2.1.
+import { bytesOfHex, concatBriefly, copyWords, toHex, wordsOf } from '../bytes.ts'
+import { assert, MupibError } from '../errors.ts'
+import { limits } from '../limits.ts'
+import { type Digest, sha256, sha256Of, zeroDigest } from './hash.ts'
+import { sha256Each } from './hash-lanes.ts'
+
+const leafPrefix = Uint8Array.of(0)
+
+/** Hashes a leaf's content. The prefix 0x00 keeps leaves and nodes apart. */
+export function leafHash(...content: readonly Uint8Array[]): Uint8Array {
+  return sha256Of(leafPrefix, ...content)
+}
+
+/** Returns the bytes that `leafHash` hashes. The next call may overwrite them. */
+export const leafBytes = (...content: readonly Uint8Array[]): Uint8Array => concatBriefly(leafPrefix, ...content)
+
+const nodeBuffer = new Uint8Array(65)
+const nodeWords = wordsOf(nodeBuffer)
+nodeBuffer[0] = 1
+
+export function nodeHash(left: Uint8Array, right: Uint8Array): Uint8Array {
+  nodeBuffer.set(left, 1)
+  nodeBuffer.set(right, 33)
+  return sha256(nodeBuffer)
+}
+
+const emptyRoot = bytesOfHex(zeroDigest)
+
+// Pairs level by level and passes an odd last node up unchanged; this gives the same tree as RFC 9162's recursive
+// split.
+function levelAbove(level: readonly Uint8Array[]): Uint8Array[] {
+  const above: Uint8Array[] = []
+  for (let i = 0; i + 1 < level.length; i += 2) above.push(nodeHash(level[i]!, level[i + 1]!))
+  if (level.length % 2 === 1) above.push(level[level.length - 1]!)
+  return above
+}
+
+/** Returns the root over the leaf hashes; 32 zero bytes if there are none. */
+export function merkleRoot(leaves: readonly Uint8Array[]): Uint8Array {
+  if (leaves.length === 0) return emptyRoot
+  let level = leaves
+  while (level.length > 1) level = levelAbove(level)
+  return level[0]!
+}
+
+/**
+ * Returns the same root for leaves that are not hashed yet, hashing each level as one batch.
+ * @param leafAt returns a leaf as `leafBytes` does
+ */
+export function merkleRootOfLeaves(count: number, leafAt: (index: number) => Uint8Array): Digest {
+  if (count === 0) return zeroDigest
+  // Each level overwrites the one below it.
+  const level = new Uint8Array(count * 32)
+  const words = wordsOf(level)
+  const nodeAt = (index: number): Uint8Array => {
+    copyWords(words, index * 64, 64, nodeWords, 1)
+    return nodeBuffer
+  }
+  sha256Each(count, leafAt, level)
+  for (let width = count; width > 1; width = Math.ceil(width / 2)) {
+    const pairs = Math.floor(width / 2)
+    sha256Each(pairs, nodeAt, level)
+    if (width % 2 === 1) copyWords(words, pairs * 64, 32, words, pairs * 32)
+  }
+  return toHex(level.subarray(0, 32))
+}
+
+/** Returns all levels of the tree, the leaf hashes first and the root last. */
+export function merkleLevels(leaves: readonly Uint8Array[]): readonly (readonly Uint8Array[])[] {
+  const levels = [leaves]
+  for (let level = leaves; level.length > 1; levels.push(level)) level = levelAbove(level)
+  return levels
+}
+
+/** Returns the siblings from a leaf to the root, lowest first. */
+export function pathInLevels(levels: readonly (readonly Uint8Array[])[], index: number): Uint8Array[] {
+  assert(index >= 0 && index < levels[0]!.length, 'a path to a leaf that is there')
+  const path: Uint8Array[] = []
+  for (let depth = 0; depth < levels.length - 1; depth++) {
+    const sibling = levels[depth]![(index >> depth) ^ 1]
+    if (sibling) path.push(sibling)
+  }
+  return path
+}
+
+/** Returns the siblings from a leaf to the root, lowest first. For several leaves of a tree see `merkleLevels`. */
+export const merklePath = (leaves: readonly Uint8Array[], index: number): Uint8Array[] =>
+  pathInLevels(merkleLevels(leaves), index)
+
+/**
+ * Computes the root from the leaf hash at `index` of `count` leaves and its path. This proves that the leaf is in the
+ * tree; index and count are proved only as far as they determine the path's shape. Throws `bad_proof` if the path has
+ * the wrong length.
+ */
+export function rootFromPath(leaf: Uint8Array, index: number, count: number, path: readonly Uint8Array[]): Uint8Array {
+  const isPlace = Number.isInteger(index) && Number.isInteger(count) && index >= 0 && index < count && count < 2 ** 31
+  if (!isPlace || path.length > limits.merkleDepth) throw new MupibError('bad_proof', 'no such place in the tree')
+  let hash = leaf
+  let used = 0
+  for (let at = index, width = count; width > 1; at >>= 1, width = Math.ceil(width / 2)) {
+    if ((at ^ 1) >= width) continue
+    const sibling = path[used++]
+    if (!sibling) throw new MupibError('bad_proof', 'the path is too short')
+    if (sibling.length !== 32) throw new MupibError('bad_proof', 'the path holds something else than digests')
+    hash = at % 2 === 0 ? nodeHash(hash, sibling) : nodeHash(sibling, hash)
+  }
+  if (used !== path.length) throw new MupibError('bad_proof', 'the path is too long')
+  return hash
+}

@@ -1,0 +1,66 @@
+// Evidence against the clients of channels, from what they signed and what the ledger certified (C12). Terms need no
+// signature here, because payments are signed over their digest, and the ledger opens no channel whose client did not
+// sign.
+
+import { short } from '../../node/common/runtime/output.ts'
+import { bytesEqual, toHex } from '../bytes.ts'
+import { verifyMisconduct } from '../channel/misconduct.ts'
+import { type ChannelTerms, channelDigest } from '../channel/terms.ts'
+import { fail, verifyProof } from '../proof.ts'
+import type { ClaimOf, VerifiedEvidence } from './claims.ts'
+import type { Guilty, Verifier } from './verifier.ts'
+
+/** Returns the client, with a name if there is a certificate for the key. */
+function clientOf({ certificates }: Verifier, { client }: ChannelTerms): Guilty {
+  const key = toHex(client)
+  const known = [...certificates.values()].find(
+    ({ role, facts }) => role === 'user' && bytesEqual(facts.publicKey, client),
+  )
+  return { name: known?.name ?? short(key), role: 'user', key }
+}
+
+function guiltOf(
+  verifier: Verifier,
+  { kind, terms }: ClaimOf<ChannelClaimKind>,
+  what: (channel: string) => string,
+): VerifiedEvidence {
+  if (terms.network !== verifier.network) fail('the channel is of another network')
+  const guilty = clientOf(verifier, terms)
+  const statement = `user ${guilty.name} ${what(short(channelDigest(terms)))}`
+  return { kind, guilty, charged: false, statement, payload: undefined }
+}
+
+type ChannelClaimKind = 'conflicting_payments' | 'bad_lock' | 'contested_close'
+
+/**
+ * Two signed payments with the same index and different content, or a payment whose lock does not open the one
+ * before.
+ */
+export function channelMisconduct(
+  verifier: Verifier,
+  claim: ClaimOf<'conflicting_payments' | 'bad_lock'>,
+): VerifiedEvidence {
+  const { kind, terms, first, second } = claim
+  const { index } = second
+  const verified = guiltOf(verifier, claim, channel =>
+    kind === 'conflicting_payments'
+      ? `signed two different payments ${index} of channel ${channel}`
+      : `signed payment ${index} of channel ${channel} with a lock that does not open the payment before it`,
+  )
+  return verifyMisconduct(terms, { kind, first, second })
+    ? verified
+    : fail(`the payments do not prove ${kind.replaceAll('_', ' ')}`)
+}
+
+/** The client claimed fewer payments than the vendor then proved. */
+export function contestedClose(verifier: Verifier, claim: ClaimOf<'contested_close'>): VerifiedEvidence {
+  const { channel } = verifyProof(claim.proof, verifier.genesis).record
+  if (channel?.channel !== channelDigest(claim.terms)) return fail('the proof is not about the channel of these terms')
+  const { contestedAt, index } = channel
+  if (contestedAt === undefined) return fail('nobody contested how the channel was closed')
+  return guiltOf(
+    verifier,
+    claim,
+    name => `closed channel ${name} at payment ${contestedAt}, and the vendor proved ${index} payments`,
+  )
+}

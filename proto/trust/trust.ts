@@ -1,0 +1,159 @@
+// A user's trust (eqs 3 to 5) and the block size that follows from it (eq. 7), in exact integers, so that all
+// machines agree. W0 is fixed in the formulas (docs/decisions/exact-trust.md). With r = (1 + W0)^(1/W0) and γ the
+// tokens charged so far, (W0 + 2)·T(γ) is
+//   neutral      W0 + 1 − γ           optimistic   W0 + 2 − r^γ           pessimistic   r^(W0 − γ)
+// and T is 0 if γ > W0. A block with β charged tokens changes γ to γ' = γ + β, and W
+//   to W if β = 0;   to 0 if γ' > W0 or W was 0;   else to ⌊x⌋, where x = W·T(γ')/T(γ) with rounding floor,
+//   and x = W0·T(γ')/T(0) with rounding carry.
+// A floor is exact once both ends of an interval around x have the same one; until then, more bits are used. This
+// ends, because whole powers of r are held exactly, and with other powers x is irrational. (Among the powers of r and
+// 1, those with irrational quotients are linearly independent over the rationals. A rational x of the optimistic
+// model satisfies W·r^γ' − x·r^γ = (W − x)(W0 + 2), which is not 0, so both powers would be rational.)
+import { assert } from '../errors.ts'
+import { limits } from '../limits.ts'
+import { roundings, type TrustTerms, trustModels } from '../records.ts'
+import { type Interval, powersOf } from './powers.ts'
+
+/** A user's trust after the verdicts so far. */
+export interface TrustState {
+  /** γ: tokens charged so far. */
+  readonly gamma: number
+  /** W, in tokens; 0 means blocked. */
+  readonly blockSize: number
+}
+
+/** One block of a history, for people. `trust` and `x` (W before rounding) are decimal strings. */
+export interface TrustStep {
+  readonly block: number
+  readonly beta: number
+  readonly gamma: number
+  readonly trust: string
+  readonly x: string
+  readonly blockSize: number
+}
+
+/** Returns the trust of a user without a decided block. */
+export function initialTrust({ w0 }: TrustTerms): TrustState {
+  assert(Number.isInteger(w0) && w0 >= 1 && w0 <= limits.blockTokens, 'W0 is a number of tokens that a block can hold')
+  return { gamma: 0, blockSize: w0 }
+}
+
+/** Returns the trust after one more block with this many charged tokens. */
+export function applyBlock(terms: TrustTerms, { gamma, blockSize }: TrustState, charged: number): TrustState {
+  assert(Number.isSafeInteger(charged) && charged >= 0, 'charged is a number of tokens')
+  return { gamma: gamma + charged, blockSize: nextBlockSize(terms, gamma, blockSize, charged) }
+}
+
+/** Returns T(γ) as a decimal with `digits` digits after the point (at least 1), rounded half up. */
+export function trustOf(terms: TrustTerms, gamma: number, digits = 6): string {
+  if (gamma > terms.w0) return decimal(0n, digits)
+  return rounded(digits, 1, bits => ({
+    numerator: scaledTrust(terms, gamma, bits),
+    denominator: whole(terms.w0 + 2, bits),
+  }))
+}
+
+/** Returns W before rounding, after a block with `charged` charged tokens, formatted like `trustOf`. */
+export function xOf(terms: TrustTerms, { gamma, blockSize }: TrustState, charged: number, digits = 6): string {
+  if (blockSize === 0 || gamma + charged > terms.w0) return decimal(0n, digits)
+  if (charged === 0)
+    return rounded(digits, blockSize, bits => ({ numerator: whole(1, bits), denominator: whole(1, bits) }))
+  return rounded(digits, factorOf(terms, blockSize), bits => ratioAt(terms, gamma, charged, bits))
+}
+
+/** Returns a new user's history, block by block; `charges` are the charged tokens of each. */
+export function explain(terms: TrustTerms, charges: readonly number[]): TrustStep[] {
+  let trustState = initialTrust(terms)
+  return charges.map((beta, at) => {
+    const x = xOf(terms, trustState, beta)
+    trustState = applyBlock(terms, trustState, beta)
+    return {
+      block: at + 1,
+      beta,
+      gamma: trustState.gamma,
+      trust: trustOf(terms, trustState.gamma),
+      x,
+      blockSize: trustState.blockSize,
+    }
+  })
+}
+
+/** Cached steps: simulations need the same ones millions of times. */
+const keptMax = 1 << 18
+const kept = new Map<number, number>()
+
+function nextBlockSize(terms: TrustTerms, gamma: number, blockSize: number, charged: number): number {
+  const { w0, model, rounding } = terms
+  if (charged === 0) return blockSize
+  if (blockSize === 0 || gamma + charged > w0) return 0
+  assert(blockSize <= w0, 'W never rises above W0')
+  // the digits of a number in base W0 + 1, after a first one that distinguishes the terms; below 2^53
+  const base = w0 + 1
+  const first = w0 * 6 + trustModels[model] * 2 + roundings[rounding]
+  const name = ((first * base + gamma) * base + charged) * base + blockSize
+  const known = kept.get(name)
+  if (known !== undefined) return known
+  const next = Number(exactFloor(BigInt(factorOf(terms, blockSize)), bits => ratioAt(terms, gamma, charged, bits)))
+  if (kept.size >= keptMax) kept.clear()
+  kept.set(name, next)
+  return next
+}
+
+/** A quotient whose parts are known within intervals. */
+interface Ratio {
+  readonly numerator: Interval
+  readonly denominator: Interval
+}
+
+/** Returns the factor of the ratio in eq. 7. */
+const factorOf = ({ w0, rounding }: TrustTerms, blockSize: number): number => (rounding === 'carry' ? w0 : blockSize)
+
+/** Returns T(γ')/T(γ), or T(γ')/T(0) with rounding carry. */
+function ratioAt(terms: TrustTerms, gamma: number, charged: number, bits: bigint): Ratio {
+  const numerator = scaledTrust(terms, gamma + charged, bits)
+  if (terms.rounding === 'carry') return { numerator, denominator: whole(terms.w0 + 1, bits) }
+  // r^-β may be rational although neither trust is
+  if (terms.model === 'pessimistic')
+    return { numerator: whole(1, bits), denominator: powersOf(terms.w0, bits)[charged]! }
+  return { numerator, denominator: scaledTrust(terms, gamma, bits) }
+}
+
+/** (W0 + 2)·T(γ), for γ up to W0: never below 1. */
+function scaledTrust({ w0, model }: TrustTerms, gamma: number, bits: bigint): Interval {
+  if (model === 'neutral') return whole(w0 + 1 - gamma, bits)
+  const powers = powersOf(w0, bits)
+  if (model === 'pessimistic') return powers[w0 - gamma]!
+  const { low, high } = powers[gamma]!
+  const top = BigInt(w0 + 2) << bits
+  return { low: top - high, high: top - low }
+}
+
+function whole(value: number, bits: bigint): Interval {
+  const scaled = BigInt(value) << bits
+  return { low: scaled, high: scaled }
+}
+
+/** Far more than any number of tokens needs. */
+const bitsMax = 1n << 16n
+
+/** Returns ⌊factor · ratio⌋ for a ratio that can be computed to any precision. */
+function exactFloor(factor: bigint, closely: (bits: bigint) => Ratio): bigint {
+  for (let bits = 64n; ; bits *= 2n) {
+    assert(bits <= bitsMax, 'an irrational value has a floor, and a rational one is held exactly')
+    const { numerator, denominator } = closely(bits)
+    const low = (factor * numerator.low) / denominator.high
+    const high = (factor * numerator.high) / denominator.low
+    if (low === high) return low
+  }
+}
+
+/** Returns factor · ratio as a decimal, rounded half up. */
+function rounded(digits: number, factor: number, closely: (bits: bigint) => Ratio): string {
+  const halves = exactFloor(2n * 10n ** BigInt(digits) * BigInt(factor), closely)
+  return decimal((halves + 1n) / 2n, digits)
+}
+
+function decimal(scaled: bigint, digits: number): string {
+  const text = scaled.toString().padStart(digits + 1, '0')
+  return `${text.slice(0, -digits)}.${text.slice(-digits)}`
+}

@@ -1,0 +1,198 @@
+// The network that benchmarks run on: real validator processes in a directory of its own, and this process as bank and auditor.
+
+import { rmSync } from 'node:fs'
+import * as path from 'node:path'
+import { connectLedger } from '../../../node/common/ledger-client/client.ts'
+import type { LedgerClient } from '../../../node/common/ledger-client/types.ts'
+import { unlessAborted } from '../../../node/common/runtime/interrupt.ts'
+import { readGenesis, readIdentity } from '../../../node/validator/config.ts'
+import { type Digest, zeroDigest } from '../../../proto/crypto/hash.ts'
+import type { Genesis } from '../../../proto/genesis.ts'
+import { signRecord } from '../../../proto/records.ts'
+import { genesisSigner } from '../../load/genesis-client.ts'
+import { killActor, restartActor } from '../../network/control.ts'
+import { localTokenValue } from '../../network/create.ts'
+import type { Actor } from '../../network/folders.ts'
+import { type Progress, type RunningNetwork, type UpOptions, upNetwork } from '../../network/network.ts'
+import { cpuCounter, peakMemoryBytes } from '../../network/process-table.ts'
+import { sum } from '../../shared/lists.ts'
+import { openScratch } from '../../shared/scratch.ts'
+import { assertAllValid } from './block-load.ts'
+import { prepareUsers, spreadBlocks } from './prepare.ts'
+
+export interface BenchNetwork {
+  readonly network: RunningNetwork
+  readonly genesis: Genesis
+  readonly auditor: LedgerClient
+  /** Starts a stretch of the clock and of the CPU counters; the function it returns ends it. */
+  measure(): () => Measured
+  /** Publishes tokens by their hashes: 32 bytes each, at most `limits.publicationTokens` in a batch. */
+  publish(batches: Iterable<Uint8Array>): Promise<void>
+  /** Signs blocks of at least so many users, and publishes their tokens. Returns the blocks in the order to submit them. */
+  prepare(usersMin: number, blocksPerUser: number, tokensPerBlock: number, progress: Progress): Promise<Uint8Array[]>
+  /** Does something while no validator runs. Afterwards they start anew, and know nothing but the prepared tokens. */
+  startOver(meanwhile: () => Promise<unknown>): Promise<void>
+  close(): Promise<void>
+}
+
+export interface Measured {
+  readonly seconds: number
+  /** CPU seconds by process: those of the network by name, and `client`, this process. */
+  readonly cpu: ReadonlyMap<string, number>
+  /** The most resident memory that each process of the network has had since its start, in bytes. */
+  readonly peakMemory: ReadonlyMap<string, number>
+}
+
+/** Starts a stretch of the clock and of all CPU counters; the function it returns ends it, or throws `stopped`. */
+export function measure(
+  processes: Iterable<readonly [string, { readonly run: { readonly pid: number } }]>,
+): () => Measured {
+  const pids = [...processes].map(([name, { run }]) => [name, run.pid] as const)
+  const counters = pids.map(([name, pid]) => [name, cpuCounter(name, pid)] as const)
+  const [ownBefore, start] = [process.cpuUsage(), performance.now()]
+  return () => {
+    const { user, system } = process.cpuUsage(ownBefore)
+    const cpu = new Map(counters.map(([name, used]) => [name, used()])).set('client', (user + system) / 1e6)
+    const seconds = (performance.now() - start) / 1000
+    return { seconds, cpu, peakMemory: new Map(pids.map(([name, pid]) => [name, peakMemoryBytes(pid)])) }
+  }
+}
+
+/** Returns the CPU seconds of all processes but this one. */
+export const networkCpu = ({ cpu }: Measured): number => sum(cpu.values()) - (cpu.get('client') ?? 0)
+
+const hourMs = 3_600_000
+
+async function connect(network: RunningNetwork, genesis: Genesis, actor: Actor): Promise<LedgerClient> {
+  const { seed } = readIdentity(actor.keyFile)
+  const client = await connectLedger({ genesis, seed, peersFile: network.files.peersFile })
+  await client.ready(genesis.validators.length)
+  return client
+}
+
+/** Publications in flight at a time: each is some hundred kilobytes. */
+const publicationsInFlight = 4
+
+/** A fresh network in a directory of its own; `close` ends its processes and removes it. */
+export async function openBenchNetwork(
+  validators: number,
+  progress: Progress,
+  signal: AbortSignal,
+  options: Pick<UpOptions, 'relay' | 'byzantine'> = {},
+): Promise<BenchNetwork> {
+  const scratch = await openScratch('bench')
+  const clients: LedgerClient[] = []
+  let network: RunningNetwork | undefined
+  const close = async (): Promise<void> => {
+    await Promise.all(clients.map(client => client.close()))
+    await network?.stop()
+    await scratch.remove()
+  }
+  try {
+    network = await upNetwork(
+      path.join(scratch.folder, 'net'),
+      { ...options, validators, clients: false },
+      progress,
+      signal,
+    )
+    const genesis = readGenesis(network.files.genesisFile)
+    const bank = await connect(network, genesis, network.files.bank)
+    clients.push(bank)
+    const auditor = await connect(network, genesis, network.files.auditor)
+    clients.push(auditor)
+    return { ...benchNetwork(network, genesis, bank, auditor, signal), close }
+  } catch (error) {
+    await close()
+    throw error
+  }
+}
+
+/** Runs work on a fresh network that is gone afterwards. */
+export async function onBenchNetwork<T>(
+  validators: number,
+  progress: Progress,
+  signal: AbortSignal,
+  work: (bench: BenchNetwork) => Promise<T>,
+): Promise<T> {
+  const bench = await openBenchNetwork(validators, progress, signal)
+  try {
+    return await work(bench)
+  } finally {
+    await bench.close()
+  }
+}
+
+function benchNetwork(
+  network: RunningNetwork,
+  genesis: Genesis,
+  bank: LedgerClient,
+  auditor: LedgerClient,
+  signal: AbortSignal,
+): Omit<BenchNetwork, 'close'> {
+  const signerOf = ({ name, keyFile }: Actor) => genesisSigner(network.files, name, keyFile)
+  const { key: bankKey, seed: bankSeed, heading } = signerOf(network.files.bank)
+  const { seed: auditorSeed, heading: ofAuditor } = signerOf(network.files.auditor)
+  const now = Date.now()
+  const terms = { value: localTokenValue, issuedAt: now, payBy: now + 24 * hourMs, expiry: now + 48 * hourMs }
+  const preparedHashes: Uint8Array[] = []
+  const processes = new Map(network.processes)
+  let published = 0
+  let previous: Digest = zeroDigest
+  const publish = async (batches: Iterable<Uint8Array>): Promise<void> => {
+    const inFlight = new Set<Promise<void>>()
+    for (const hashes of batches) {
+      signal.throwIfAborted()
+      const number = ++published
+      const record = signRecord({ kind: 'publication', ...heading, number, previous, ...terms, hashes }, bankKey)
+      previous = record.digest
+      const one = bank.submit(record).then(answer => {
+        assertAllValid(answer)
+        inFlight.delete(one)
+      })
+      inFlight.add(one)
+      if (inFlight.size >= publicationsInFlight) await unlessAborted(signal, Promise.race(inFlight))
+    }
+    await unlessAborted(signal, Promise.all(inFlight))
+  }
+  return {
+    network,
+    genesis,
+    auditor,
+    measure: () => measure(processes),
+    publish,
+    async startOver(meanwhile) {
+      const { validators } = network.files
+      await Promise.all(validators.map(actor => killActor(actor)))
+      for (const { folder } of validators) rmSync(path.join(folder, 'store'), { recursive: true })
+      await meanwhile()
+      await Promise.all(
+        validators.map(async actor => processes.set(actor.name, await restartActor(actor, undefined, signal))),
+      )
+      await Promise.all([bank, auditor].map(client => client.ready(validators.length)))
+      published = 0
+      previous = zeroDigest
+      await publish(preparedHashes)
+    },
+    async prepare(usersMin, blocksPerUser, tokensPerBlock, progress) {
+      const { users, blocks } = spreadBlocks(usersMin, blocksPerUser, tokensPerBlock)
+      const orders = Array.from({ length: users }, (_, at) => ({
+        heading: ofAuditor,
+        bankSeed,
+        auditorSeed,
+        group: { bank: heading.signer, publication: published + 1 + at, ...terms },
+        blocks,
+        tokensPerBlock,
+      }))
+      const step = Math.max(1, Math.floor(users / 4))
+      const onDone = (done: number): void => {
+        if (done % step === 0) progress(`signing tokens and blocks of users: ${done} of ${users}`)
+      }
+      const prepared = await prepareUsers(orders, onDone, signal)
+      preparedHashes.push(...prepared.map(({ hashes }) => hashes))
+      await publish(preparedHashes.slice(-users))
+      progress(`published ${prepared.length} batches of ${blocks * tokensPerBlock} tokens`)
+      // the users take turns
+      return Array.from({ length: blocks }, (_, at) => prepared.map(user => user.blocks[at]!)).flat()
+    },
+  }
+}

@@ -1,0 +1,75 @@
+// The adversaries of an experiment: what its file says of each, and the code of those that stand in files of their own.
+
+import { readFileSync } from 'node:fs'
+import * as path from 'node:path'
+import { build } from 'esbuild'
+import { root } from '../../../cli/built.js'
+import { MupibError } from '../../../proto/errors.ts'
+import { exportsName, urlName } from '../../network/byzantine/custom.ts'
+import { metaUrl } from '../../simulated/build.ts'
+import type { Manifest } from './manifest.ts'
+import { misbehaviourOf } from './misbehaviour.ts'
+
+/** Code by the name that the experiment has for it. */
+export type AdversaryCode = Readonly<Record<string, string>>
+
+const builtBy = '// An adversary, built by mupib experiment'
+
+/** Returns where a file is; `mupib/…` is this project. */
+const placeOf = (name: string, folder: string): string =>
+  name.startsWith('mupib/') ? path.join(root, name.slice('mupib/'.length)) : path.resolve(folder, name)
+
+/** Builds an adversary with what it imports. Throws `bad_input`. */
+async function codeOf(file: string): Promise<string> {
+  try {
+    const source = readFileSync(file, 'utf8')
+    // of an earlier run: the same run needs the same code
+    if (source.startsWith(builtBy)) return source
+    const { outputFiles } = await build({
+      entryPoints: [file],
+      write: false,
+      bundle: true,
+      platform: 'node',
+      target: 'node20',
+      format: 'iife',
+      globalName: exportsName,
+      define: { [metaUrl]: urlName },
+      banner: { js: builtBy },
+      logLevel: 'silent',
+      plugins: [
+        {
+          name: 'own-sources',
+          setup: ({ onResolve }) =>
+            onResolve({ filter: /^mupib\// }, ({ path: name }) => ({ path: placeOf(name, root) })),
+        },
+      ],
+    })
+    return outputFiles[0]!.text
+  } catch (error) {
+    throw new MupibError('bad_input', `the adversary in ${file} cannot be built: ${(error as Error).message}`, {
+      hint: 'see docs/adversaries.md',
+    })
+  }
+}
+
+/**
+ * The experiment with the code of all adversaries that stand in files, which it names as they lie beside its report. Files are looked for from
+ * the folder on. Throws `bad_input`.
+ */
+export async function withAdversaries(
+  manifest: Manifest,
+  folder: string,
+): Promise<{ readonly manifest: Manifest; readonly code: AdversaryCode }> {
+  const code: Record<string, string> = {}
+  const byzantine = { ...manifest.network.byzantine }
+  for (const [node, entry] of Object.entries(byzantine)) {
+    const { file } = misbehaviourOf(entry)
+    if (file === undefined || typeof entry === 'string') continue
+    const built = await codeOf(placeOf(file, folder))
+    const plain = `${path.parse(file).name}.js`
+    const name = (code[plain] ?? built) === built ? plain : `${node}-${plain}`
+    code[name] = built
+    byzantine[node] = Object.assign(structuredClone(entry), { file: name })
+  }
+  return { manifest: { ...manifest, network: { ...manifest.network, byzantine } }, code }
+}

@@ -1,0 +1,459 @@
+// What an experiment file says: network, load, faults in time, and what must hold. Both engines read this; which of them gives which fault
+// stands in docs/experiments.md. Times are in milliseconds here, and written with their unit in the file ("250ms", "5s", "2m").
+import * as z from 'zod'
+import { unitsMs } from '../../../cli/terminal/durations.ts'
+import { adversaryNames } from '../../../consensus/adversaries/index.ts'
+import { channelLimits } from '../../../node/common/channel/limits.ts'
+import { lockSuites } from '../../../proto/channel/terms.ts'
+import { limits } from '../../../proto/limits.ts'
+import { dishonestClients, dishonestVendors } from '../../load/dishonest/index.ts'
+
+const duration = z
+  .string()
+  .regex(/^\d+(\.\d+)?(ms|s|m|h)$/, 'a time with its unit, such as 250ms, 5s or 2m')
+  .transform(text => {
+    const [, count, unit] = /^([\d.]+)(\w+)$/.exec(text)!
+    return Math.round(Number(count) * unitsMs[unit!]!)
+  })
+  .describe('time')
+
+/** May be before or after: a clock's skew. */
+const signedDuration = z
+  .string()
+  .regex(/^[+-]?\d+(\.\d+)?(ms|s|m|h)$/, 'a time with sign and unit, such as +5s or -300ms')
+  .transform(text => {
+    const [, sign, count, unit] = /^([+-]?)([\d.]+)(\w+)$/.exec(text)!
+    return Math.round(Number(count) * unitsMs[unit!]!) * (sign === '-' ? -1 : 1)
+  })
+  .describe('signed time')
+
+const share = z.number().min(0).max(1)
+
+/** v1 … v31, bank, bank-2, auditor, auditor-2 …, vendor-1 …, till, client-1 …; `leader` is the leader of the moment, `validators` and `all` stand for many. */
+const target = z
+  .string()
+  .regex(/^(v\d+|bank(-2)?|auditor(-\d+)?|vendor-\d+|till|client-\d+|leader|validators|all)$/, 'a process, such as v1')
+const validator = z.string().regex(/^(v\d+|leader)$/, 'a validator, such as v1, or leader')
+const targets = z.union([target.transform(name => [name]), z.array(target).min(1)])
+const validators = z.union([validator.transform(name => [name]), z.array(validator).min(1)])
+
+/** Links between validators: all, all of one, or one pair. Both directions. */
+const links = z
+  .union([
+    z.literal('all'),
+    z.strictObject({ of: validators }),
+    z.strictObject({ between: z.tuple([validator, validator]) }),
+  ])
+  .default('all')
+
+const party = (names: RegExp, others: string) =>
+  z.strictObject({
+    member: z.string().regex(names, `bank, bank-2, auditor, auditor-2, or ${others}, such as vendor-1`),
+  })
+
+const storeLoss = z.strictObject({
+  nodes: targets,
+  rejoin: z.boolean().default(true),
+  /** An auditor recovers without asking this bank. */
+  without: z.enum(['bank', 'bank-2']).optional(),
+})
+
+/** For a fault that has no options. */
+const plain = z.strictObject({}).transform(() => ({}))
+
+/** What each sender can flood with. */
+export const floodsBy = {
+  auditor: ['records', 'forgeries', 'claims', 'garbage'],
+  user: ['requests'],
+  stranger: ['connections', 'identities', 'requests'],
+} as const
+
+/** A thief's block holds a payment before the auditor's does, an earlier one, one without its signature, or made-up tokens. */
+export const auditorTricks = ['ahead', 'again', 'unsigned', 'madeUp'] as const
+
+/** A thief books money or orders tokens as a bank's operator. Or it signs records: of tokens, of their return, of channels without escrow. */
+export const bankTricks = ['deposit', 'debit', 'issue', 'mint', 'refund', 'channel'] as const
+
+const thiefTricks = [...auditorTricks, ...bankTricks] as const
+export type Trick = (typeof thiefTricks)[number]
+
+/** A thief answers a request with an error, with the reply to an earlier one, with a made-up yes, or with a made-up no. */
+export const thiefLies = ['refuse', 'repeat', 'confirm', 'deny'] as const
+
+/** What is broken, by name; exactly one in each fault. */
+const actions = {
+  // network
+  delay: z.strictObject({ links, by: duration, jitter: duration.default(0) }),
+  throttle: z.strictObject({ links, kilobytesPerSecond: z.number().int().min(1) }),
+  /** More would be an outage, which has a fault of its own. */
+  loss: z.strictObject({ links, rate: z.number().min(0).max(0.9) }),
+  reset: z.strictObject({ links }),
+  halfOpen: z.strictObject({ links }),
+  flap: z.strictObject({ links, down: duration, up: duration }),
+  /** One direction only. */
+  cut: z.strictObject({ from: validators, to: validators }),
+  /** Groups of validators; whoever is in none of them is alone. */
+  partition: z.strictObject({ groups: z.array(z.array(validator)).min(1) }),
+  isolate: z.strictObject({ nodes: validators }),
+  /** Two sides that only these validators reach. */
+  bridge: z.strictObject({ via: validators, sides: z.tuple([z.array(validator), z.array(validator)]) }),
+  /** Cuts off whoever leads, looking so often who that is. In the file that is an `every` inside; the fault has one of its own. */
+  followLeader: z
+    .strictObject({ every: duration.default(500) })
+    .transform(({ every }): { readonly looksEvery: number } => ({ looksEvery: every })),
+  /** Each packet to or from these processes, HTTP or not, breaks its connection with this probability. `peers` limits it to packets to or from those. */
+  lostCalls: z.strictObject({ nodes: targets, peers: targets.optional(), rate: share }),
+  /** Each packet to or from these processes takes up to so much longer. */
+  slowCalls: z.strictObject({ nodes: targets, peers: targets.optional(), by: duration }),
+  // processes
+  kill: z.strictObject({ nodes: targets }),
+  /** At a write or a send, drawn from the seed. */
+  killAtBoundary: z.strictObject({ nodes: targets }),
+  pause: z.strictObject({ nodes: targets }),
+  /** Ended gracefully and started again: one after the other, or all at once. */
+  restart: z.strictObject({ nodes: targets, rolling: z.boolean().default(false) }),
+  slowCpu: z.strictObject({ nodes: targets, share: share.default(0.2) }),
+  littleHeap: z.strictObject({ nodes: targets, megabytes: z.number().int().min(16) }),
+  noDescriptors: z.strictObject({ nodes: targets, limit: z.number().int().min(16) }),
+  // disks
+  powerLoss: z.strictObject({ nodes: targets }),
+  tornTail: z.strictObject({ nodes: validators }),
+  flipBit: z.strictObject({
+    nodes: validators,
+    file: z.enum(['any', 'log', 'table', 'manifest', 'current']).default('any'),
+  }),
+  diskFull: z.strictObject({ nodes: targets }),
+  ioError: z.strictObject({ nodes: targets }),
+  /** Each write waits for up to so long, while the process goes on. */
+  slowDisk: z.strictObject({ nodes: targets, by: duration }),
+  oldSnapshot: storeLoss,
+  wipe: storeLoss,
+  /** Tills put away the transfers that they have got so far, and show them to nobody. */
+  hideTransfers: plain,
+  restartWallets: plain,
+  failWallets: plain,
+  oldWallet: plain,
+  /** Backups are made when it begins, and restored when it ends. */
+  restoreWallets: plain,
+  // clocks
+  clockSkew: z.strictObject({ nodes: targets, by: signedDuration }),
+  clockJump: z.strictObject({ nodes: targets, by: signedDuration }),
+  /** So much slower or faster than time: 0.01 gains 10 ms each second. */
+  clockDrift: z.strictObject({ nodes: targets, rate: z.number().min(-0.5).max(0.5) }),
+  // parties
+  flood: z.strictObject({
+    by: z.enum(['auditor', 'user', 'stranger']),
+    /** Left out, the first of `floodsBy`. */
+    what: z.enum([...new Set(Object.values(floodsBy).flat())]).optional(),
+    perSecond: z.number().int().min(1).default(200),
+    /** Claims are signed with this member's key, and spend its budget. */
+    signer: z.enum(['bank', 'auditor', 'probe-1']).optional(),
+  }),
+  revoke: party(
+    /^((bank|auditor)(-2)?|flooder|vendor-\d+|till|client-\d+|user-1)$/,
+    'a vendor, the till, a client or user-1',
+  ),
+  /** Another certificate for the same key, with which the member is started again. */
+  renew: party(/^((bank|auditor)(-2)?|vendor-\d+|till|client-\d+)$/, 'a vendor, the till or a client').extend({
+    /** It expires after this time. Left out, after a month. */
+    validFor: duration.optional(),
+  }),
+  /** The member is admitted with a new key, and started again with it. */
+  admit: party(/^((bank|auditor)(-2)?|vendor-\d+|user-1)$/, 'a vendor or user-1'),
+  /** A thief uses the key of a bank or an auditor. When the fault ends, the key is revoked and replaced. */
+  stealKey: z.strictObject({
+    member: z.enum(['bank', 'bank-2', 'auditor', 'auditor-2']),
+    /** The thief uses those that fit the member. */
+    tricks: z.array(z.enum(thiefTricks)).default([...thiefTricks]),
+    /** A vendor brings an auditor approvals and transfers that the thief has signed. */
+    accomplice: z.boolean().default(false),
+    /** The thief makes payments look approved, and a user takes them to an honest till after the revocation. */
+    bait: z.boolean().default(false),
+    /** The thief gets the calls to the member, and answers some of them itself. */
+    lies: z.array(z.enum(thiefLies)).default([]),
+    /** For how long it still gets them once the member runs with its new key. */
+    lingers: duration.optional(),
+  }),
+  /** The party names the other bank, and its own one again when the fault ends. */
+  changeBank: z.strictObject({
+    party: z.string().regex(/^(users|auditor(-\d+)?|vendor-\d+|till)$/, 'users, an auditor, a vendor or the till'),
+  }),
+  /** Honest users name the next auditor, and their own one again when the fault ends. */
+  changeAuditor: plain,
+  /** Honest users have no money at their banks until the fault ends. */
+  emptyAccounts: plain,
+  /** The authority ends a membership for good. Whoever names a removed bank then names the first. */
+  remove: z.strictObject({
+    member: z.enum(['bank-2', 'auditor-2', 'auditor-3', 'auditor-4']),
+    /** When auditors get a bank's last statement: at its removal, or after all faults. Left out, they never do. */
+    lastStatement: z.enum(['early', 'late']).optional(),
+  }),
+  /** An auditor that genesis does not know is admitted, gets an account, and starts for the first time. */
+  join: z.strictObject({ member: z.enum(['auditor-2', 'auditor-3', 'auditor-4']) }),
+} as const
+
+export type ActionName = keyof typeof actions
+export const actionNames = Object.keys(actions) as readonly ActionName[]
+
+type Actions = { readonly [Name in ActionName]: z.infer<(typeof actions)[Name]> }
+/** What a fault does. */
+export type Action = { readonly [Name in ActionName]: { readonly action: Name } & Actions[Name] }[ActionName]
+
+/** A fault of the fault phase. Times count from the beginning of that phase. */
+export type Fault = {
+  readonly at: number
+  /** How long it lasts; left out, it is over at once, or lasts until the phase ends. */
+  readonly lasts: number | undefined
+  /** Begins anew after so long, until the phase ends. */
+  readonly every: number | undefined
+} & Action
+
+const faultFields = { at: duration.default(0), for: duration.optional(), every: duration.optional() }
+
+const fault = z
+  .strictObject({
+    ...faultFields,
+    ...(Object.fromEntries(Object.entries(actions).map(([name, schema]) => [name, schema.optional()])) as {
+      [Name in ActionName]: z.ZodOptional<(typeof actions)[Name]>
+    }),
+  })
+  .transform((given, context): Fault => {
+    const named = actionNames.filter(name => given[name] !== undefined)
+    if (named.length !== 1)
+      context.addIssue({
+        code: 'custom',
+        message: `one of ${actionNames.join(', ')}; ${named.length === 0 ? 'none is named' : `not ${named.length}`}`,
+      })
+    const [name] = named
+    const { at, for: lasts, every } = given
+    return { at, lasts, every, action: name, ...given[name!] } as Fault
+  })
+
+const adversary = z.enum([...adversaryNames] as [string, ...string[]])
+const byzantine = z
+  .record(
+    z.string().regex(/^v\d+$/, 'a validator, such as v4'),
+    z.union([
+      adversary,
+      z
+        .object({
+          name: adversary.optional(),
+          /** Instead of a name: whose default export makes the adversary from what else stands here. */
+          file: z.string().min(1).optional(),
+          /** Behaves well until then; left out, it misbehaves from the start. */
+          from: duration.optional(),
+        })
+        .catchall(z.union([duration, z.string(), z.number(), z.boolean()])),
+    ]),
+  )
+  .default({})
+
+const network = z
+  .strictObject({
+    validators: z.number().int().min(1).max(limits.validators).default(4),
+    /** Everybody has an account at each of them, and names one as its own. */
+    banks: z.number().int().min(1).max(2).default(1),
+    auditors: z.number().int().min(1).max(4).default(1),
+    /** The view timeout. */
+    timeout: duration.default(1_000),
+    /** How every link is before any fault. */
+    delay: duration.default(0),
+    jitter: duration.default(0),
+    /** What every link carries before any fault; left out, as much as comes. */
+    kilobytesPerSecond: z.number().int().min(1).optional(),
+    /** In simulated runs, processors that all processes share; left out, computing takes no time there. */
+    processors: z.number().int().min(1).max(128).optional(),
+    /** How long tokens can be spent; they expire after twice that time, and the bank keeps the money after three times. Left out, weeks. */
+    tokenLife: duration.optional(),
+    /** How long a payment may run at most. Whoever has lost a store waits as long for what it may lack. */
+    paymentTime: duration.default(600_000),
+    /** What the records of one certificate may add to the ledger in a day (E8). Left out, 64 GB. */
+    bytesPerDay: z.number().int().min(1).max(limits.clientBytesPerDay).optional(),
+    /** Validators that are adversaries from the start, and what they do. */
+    byzantine,
+  })
+  .prefault({})
+
+const behaviours = <Name extends string>(dishonest: Readonly<Record<Name, unknown>>) =>
+  z.enum<readonly ('honest' | Name)[]>(['honest', ...(Object.keys(dishonest) as Name[])])
+
+/** Clients that pay one vendor, the till, by the piece. */
+const channels = z.strictObject({
+  /** Clients, each with one channel at a time. */
+  count: z.number().int().min(1).max(32).default(3),
+  /** More clients, honest ones, which keep the till busy with BLS locks. */
+  crowd: z.number().int().min(0).max(64).default(0),
+  /** Channels of each, one after the other. */
+  each: z.number().int().min(1).max(8).default(1),
+  /** Payments per second of each. */
+  rate: z.number().positive().max(100).default(10),
+  /** Payments of a channel, at most. */
+  payments: z.number().int().min(2).max(10_000).default(20),
+  /** Payments that a client may make before it has their units: what it risks. */
+  ahead: z.number().int().min(1).max(channelLimits.ahead).default(1),
+  /** Money of one payment, in minor units. */
+  unit: z.number().int().min(1).max(1_000_000).default(5),
+  suite: z.enum(Object.keys(lockSuites) as [keyof typeof lockSuites]).default('schnorr'),
+  /** How long the till may answer a close of the client. */
+  window: duration.default(2_000),
+  /** From agreeing on a channel to its expiry. */
+  lasts: duration.default(30_000),
+  client: behaviours(dishonestClients).default('honest'),
+  vendor: behaviours(dishonestVendors).default('honest'),
+})
+
+const load = z
+  .strictObject({
+    users: z.number().int().min(1).max(200).default(4),
+    vendors: z.number().int().min(1).max(16).default(2),
+    /** Payments per second, of all users together. */
+    rate: z.number().positive().max(2_000).default(10),
+    /** Tokens of a payment, at most. */
+    tokens: z.number().int().min(1).max(limits.paymentTokens).default(3),
+    /** How long the tokens last that users have at first; then they order more. Left out, as long as the run. */
+    stock: duration.optional(),
+    /** How long a payment may be presented: by default longer than a service takes to restart. */
+    deadline: duration.default(20_000),
+    /** W0 of the auditors. */
+    blockSize: z.number().int().min(1).max(1_024).default(20),
+    /** Share of the payments that cheat, by what they do. */
+    cheats: z
+      .strictObject({
+        doubleSpend: share.default(0),
+        altered: share.default(0),
+        forged: share.default(0),
+        /** The vendor presents it twice. */
+        doubleSelling: share.default(0),
+        /** The same tokens at two vendors, through two auditors, at once. */
+        twoVendors: share.default(0),
+      })
+      .prefault({}),
+    /** Forged tokens in a forged payment, at most; left out, one. Each names a publication of its own. */
+    forgeries: z
+      .number()
+      .int()
+      .min(1)
+      .max(limits.blockGroups - 1)
+      .optional(),
+    /** Share of the purchases after which the user gives a token back to the bank; a cheat gives back one that it has spent. */
+    returns: share.default(0),
+    /** Share of the honest payments that an auditor sees in flight and puts into its own blocks, although they name another one. */
+    thefts: share.default(0),
+    /** Share of the honest purchases at a vendor that signs a refusal, and presents the payment all the same. */
+    swindles: share.default(0),
+    /** Token blocks per second of clients that speak to the ledger directly, as witnesses of what it does; 0 for none. */
+    probes: z.number().min(0).max(100).default(4),
+    /** Left out, there are none. */
+    channels: channels.optional(),
+  })
+  .prefault({})
+
+export const invariantIds = [
+  'I1',
+  'I2',
+  'I3',
+  'I4',
+  'I5',
+  'I6',
+  'I7',
+  'I8',
+  'I9',
+  'I10',
+  'I11',
+  'I12',
+  'I13',
+  'L1',
+  'F1',
+] as const
+/** I1 to I13 as docs/experiments.md lists them; L1: the spends of every token are linearizable; F1: channels are fair. */
+export type InvariantId = (typeof invariantIds)[number]
+
+const expect = z
+  .strictObject({
+    /** Invariants that this experiment is made to break: it passes if the checker reports them. */
+    broken: z.array(z.enum(invariantIds)).default([]),
+    /** What rests on those, and may break with them or not. */
+    mayBreak: z.array(z.enum(invariantIds)).optional(),
+    /** At least so many tokens with this verdict. */
+    verdicts: z.partialRecord(z.enum(['11', '01', '10', '00']), z.number().int().min(0)).default({}),
+    /** Whether, in the fault phase, nothing is decided for longer than f dead leaders may cost: (f + 2) view timeouts and the redial cap. */
+    stalls: z.boolean().optional(),
+    /** Payments that were delivered, at least. */
+    delivered: z.number().int().min(0).optional(),
+    /** The next verdict after the faults, at most. */
+    recoversIn: duration.optional(),
+    /** Tokens decided in a second of the faults, as a share of those paid with in a second before them; at least. */
+    rateKept: share.optional(),
+    /** Of the channels together; each number is the least. */
+    channels: z
+      .strictObject({
+        /** By whose word they were settled. */
+        settled: z.partialRecord(z.enum(['joint', 'vendor', 'client', 'expiry']), z.number().int().min(1)).default({}),
+        /** A client closed at an earlier payment than the till proved. */
+        contested: z.number().int().min(1).optional(),
+        /** By the code with which somebody was refused. */
+        refused: z
+          .record(z.string().regex(/^[a-z_]+$/, 'a code, such as bad_proof'), z.number().int().min(1))
+          .default({}),
+        /** Units that arrived. */
+        served: z.number().int().min(1).optional(),
+        /** What the bank thinks of every client at the end, exactly. */
+        reputation: z.number().int().min(0).max(100).optional(),
+      })
+      .optional(),
+  })
+  .prefault({})
+
+/** The schema of an experiment file. */
+export const manifestSchema = z.strictObject({
+  name: z.string().regex(/^[a-z0-9][a-z0-9-]{0,62}$/, 'small letters, digits and dashes'),
+  title: z.string().min(1).max(120),
+  /** What is tried, and what is to be learnt from it. */
+  about: z.string().default(''),
+  network,
+  load,
+  phases: z
+    .strictObject({
+      warmUp: duration.default(2_000),
+      faults: duration.default(10_000),
+      settle: duration.default(3_000),
+      /** If given, every honest user has to buy once more at the end. Then, how long to watch whether the network is at rest. */
+      rest: duration.optional(),
+    })
+    .prefault({}),
+  faults: z.array(fault).default([]),
+  expect,
+})
+
+/** An experiment, checked and complete. */
+export type Manifest = z.infer<typeof manifestSchema>
+
+/** Returns the auditors that are no members until a fault has them join. */
+export const newcomersOf = ({ faults }: Manifest): string[] =>
+  faults.flatMap(fault => (fault.action === 'join' ? [fault.member] : []))
+
+/** Returns whether one of these faults changes or ends a party's certificate. */
+export const changesCertificate = (faults: readonly Fault[], party: string): boolean =>
+  faults.some(fault => 'member' in fault && fault.member === party)
+
+/** Returns whether a fault gives a party an old or an empty store. */
+export const isLossOf = (party: string, fault: Fault): boolean =>
+  (fault.action === 'oldSnapshot' || fault.action === 'wipe') && fault.nodes.includes(party)
+
+/** Returns when auditors get a removed bank's last statement, if they do. */
+export const lastStatementIn = ({ faults }: Manifest) =>
+  faults.flatMap(fault => (fault.action === 'remove' && fault.lastStatement) || []).at(0)
+
+/** Returns the banks that an auditor's recoveries do not ask. */
+export const banksLeftOut = ({ faults }: Manifest, auditor: string): string[] =>
+  faults.flatMap(fault => (isLossOf(auditor, fault) && 'without' in fault && fault.without) || [])
+
+/** Returns whether a fault lets a thief answer in a member's place. */
+export const isImpostorOf = (name: string, fault: Fault): boolean =>
+  fault.action === 'stealKey' && fault.member === name && fault.lies.length > 0
+
+/** Returns the banks at which a thief plays tricks. */
+export const defraudedBanks = ({ faults }: Manifest): string[] =>
+  ['bank', 'bank-2'].filter(bank =>
+    faults.some(fault => fault.action === 'stealKey' && fault.member === bank && fault.tricks.length > 0),
+  )

@@ -1,0 +1,31 @@
+// What many runs leave: their report as JSON and as a page, tables of runs and of series, and each chart as a picture of its own.
+import { mkdirSync } from 'node:fs'
+import * as path from 'node:path'
+import { writeAtomic } from '../../../node/common/runtime/files.ts'
+import { toJson } from '../../../node/common/runtime/output.ts'
+import type { Manifest } from '../file/manifest.ts'
+import type { RunResult } from '../measures.ts'
+import type { SeedsReport } from '../seeds.ts'
+import { runsPage } from './runs-page.ts'
+import type { SweepReport } from './sweep.ts'
+import { sweepCharts } from './sweep-picture.ts'
+import { runsCsv, seriesCsv } from './tables.ts'
+import { timeCharts } from './time-charts.ts'
+
+/** `manifests` has one for each value of a sweep, else one. `results` are those of the report's runs, in their order. */
+export function writeRuns(
+  folder: string,
+  manifests: readonly Manifest[],
+  report: SeedsReport | SweepReport,
+  results: readonly RunResult[],
+): void {
+  const isSweep = 'medians' in report
+  const charts = new Map([...(isSweep ? sweepCharts(report) : []), ...timeCharts(manifests, report, results)])
+  mkdirSync(path.join(folder, 'charts'))
+  for (const [chart, svg] of charts) writeAtomic(path.join(folder, 'charts', `${chart}.svg`), svg)
+  writeAtomic(path.join(folder, 'runs.csv'), runsCsv(report))
+  writeAtomic(path.join(folder, 'series.csv'), seriesCsv(report, results))
+  const name = isSweep ? 'sweep' : 'seeds'
+  writeAtomic(path.join(folder, `${name}.html`), runsPage(report, charts.values()))
+  writeAtomic(path.join(folder, `${name}.json`), `${toJson(report, 2)}\n`)
+}

@@ -1,0 +1,163 @@
+// Sweeps and seeds without running anything: trials in, results in, reports, tables, charts and a page out.
+import { describe, expect, it } from 'vitest'
+import { plausibleManifest, plausibleRun } from '../../testing/experiments.ts'
+import type { Manifest } from '../file/manifest.ts'
+import { findExperiment } from '../library.ts'
+import { type Measures, type RunResult, resultOf } from '../measures.ts'
+import { buildReport } from '../report/build.ts'
+import { seedsReport } from '../seeds.ts'
+import { seedsText, sweepText } from '../summary.ts'
+import { trialOf } from '../trial.ts'
+import { runsPage } from './runs-page.ts'
+import { readSweep, sweepReport, sweepTrials, valueFolder } from './sweep.ts'
+import { sweepCharts } from './sweep-picture.ts'
+import { runsCsv, seriesCsv } from './tables.ts'
+import { timeCharts } from './time-charts.ts'
+
+const plausible = buildReport(plausibleManifest, plausibleRun(), '')
+const measured = (change: Partial<Measures>): RunResult => ({
+  ...resultOf(plausible),
+  measures: {
+    outcome: 'pass',
+    reasons: [],
+    warnings: [],
+    load: { offered: 30, sent: 29, delivered: 25, declined: 4, unanswered: 0 },
+    tokensPerSecond: 100,
+    latencyP50: 20,
+    latencyP99: 90,
+    recoveryMs: 400,
+    recoveryBoundMs: 3_000,
+    traceHash: 'abc',
+    ...change,
+  },
+})
+
+const experiment = findExperiment('calm')
+
+function swept(parameter: string, measuresFor: (value: string, seed: number) => Partial<Measures>) {
+  const sweep = readSweep(parameter)
+  const trials = sweepTrials(experiment, [], sweep, 'simulated', [1, 2, 3])
+  const results = trials.map(({ value = '', seed }) => measured(measuresFor(value, seed)))
+  return sweepReport(experiment, sweep, trials, results, trialOf(experiment, [], 'simulated', 1).command)
+}
+
+describe('a sweep', () => {
+  const report = swept('validators=4,7,10', (value, seed) => ({
+    tokensPerSecond: 1_000 / Number(value) + seed,
+    ...(value === '10' && seed === 2 ? { outcome: 'fail', reasons: ['I1 <broken>'], recoveryMs: null } : {}),
+  }))
+
+  it('runs each value with each seed, takes medians, and fails if one run fails', () => {
+    expect(report.runs.map(({ value, seed }) => `${value}/${seed}`).join(' ')).toBe(
+      '4/1 4/2 4/3 7/1 7/2 7/3 10/1 10/2 10/3',
+    )
+    expect(report.medians.map(({ tokensPerSecond }) => tokensPerSecond)).toEqual([252, 1_000 / 7 + 2, 102])
+    expect(report).toMatchObject({ outcome: 'fail', parameter: 'network.validators', seeds: [1, 2, 3] })
+    expect(report.runs[4]!.command).toBe('mupib experiment run calm --set network.validators=7 --simulated --seed 2')
+    expect(report.command).toBe(
+      'mupib experiment run calm --simulated --seed 1 --seeds 3 --sweep network.validators=4,7,10',
+    )
+  })
+
+  it('is unknown if one run shows nothing', () => {
+    expect(swept('validators=4,7', value => (value === '7' ? { outcome: 'unknown' } : {})).outcome).toBe('unknown')
+    expect(swept('validators=4,7', () => ({})).outcome).toBe('pass')
+  })
+
+  it('is a table for others to read', () => {
+    const lines = runsCsv(report).trimEnd().split('\n')
+    expect(lines[0]).toBe(
+      'network.validators,seed,outcome,purchases_due,purchases_sent,purchases_delivered,purchases_declined,latency_p50_ms,latency_p99_ms,tokens_per_s,recovery_ms,recovery_bound_ms,trace_hash',
+    )
+    expect(lines[4]).toBe('7,1,pass,30,29,25,4,20,90,143.857,400,3000,abc')
+    expect(lines[8]).toBe('10,2,fail,30,29,25,4,20,90,102,,3000,abc')
+  })
+
+  it('is charts with a dot for each run, and a page that needs nothing else', () => {
+    const charts = [...sweepCharts(report).values()]
+    for (const chart of charts) {
+      expect(chart).toMatch(/^<svg xmlns="http:\/\/www\.w3\.org\/2000\/svg"/)
+      expect(chart).not.toMatch(/NaN|undefined/)
+    }
+    // nine runs each, recovery with eight; three medians in each line; one entry of the legend for each line
+    expect(charts.map(chart => chart.match(/<circle/g)!.length)).toEqual([13, 13, 13, 8 + 6 + 2])
+    const page = runsPage(report, charts)
+    expect(charts.filter(chart => !page.includes(chart))).toEqual([])
+    expect(page).toContain('I1 &lt;broken&gt;')
+    expect(page).not.toMatch(/<script|https?:\/\/(?!www\.w3\.org)|\ssrc=|url\(/)
+  })
+
+  it('draws each value for as long as it ran, and marks only what all values share', () => {
+    const sweep = readSweep('phases.warmUp=1s,10s')
+    const chartOf = (...changes: Partial<Manifest>[]): string => {
+      const trials = sweepTrials(experiment, [], sweep, 'simulated', [1])
+      const results = trials.map(() => measured({}))
+      const manifests = changes.map(change => ({ ...plausibleManifest, ...change }))
+      return timeCharts(manifests, sweepReport(experiment, sweep, trials, results, ''), results).get('tokens')!
+    }
+    const short = { phases: { warmUp: 1_000, faults: 2_000, settle: 1_000 }, faults: [] }
+    expect(chartOf(short, short)).not.toContain('>18</text>')
+    expect(chartOf(short, {})).toContain('>18</text>')
+    expect(chartOf({}, {})).toContain('kill v2')
+    expect(chartOf({}, short)).not.toContain('kill v2')
+    expect(chartOf({}, short)).toContain('v7: equivocating-voter')
+  })
+
+  it('keeps the runs of each value in a folder of their own', () => {
+    const values = ['-2s', '+2s', '0.5', 'a/b', 'a b', 'a%2Fb', '..']
+    expect(values.map(valueFolder)).toEqual(['-2s', '+2s', '0.5', 'a%2Fb', 'a%20b', 'a%252Fb', '%2E.'])
+  })
+
+  it('has axes for times and for words', () => {
+    const chartsOf = (...of: Parameters<typeof swept>) => sweepCharts(swept(...of))
+    expect(chartsOf('delay=0ms,10ms,0.1s', () => ({})).get('sweep-throughput')).toContain('network.delay (ms)')
+    const words = chartsOf('network.byzantine.v4=silent,twin,forger', () => ({
+      recoveryMs: null,
+      recoveryBoundMs: null,
+    }))
+    for (const word of ['silent', 'twin', 'forger']) expect(words.get('sweep-throughput')).toContain(`>${word}</text>`)
+    expect([...words.keys()]).toEqual(['sweep-throughput', 'sweep-latency-p50', 'sweep-latency-p99'])
+  })
+
+  it('says in short what did not pass, and how to repeat it', () => {
+    expect(sweepText(report, 'out')).toContain(`fail: I1 <broken>: ${report.runs[7]!.command}`)
+  })
+})
+
+describe('seeds', () => {
+  const trials = [5, 6, 7, 8].map(seed => trialOf(experiment, [], 'simulated', seed))
+
+  it('end with the lowest that fails', () => {
+    const failed = measured({ outcome: 'fail', reasons: ['I7 is broken'] })
+    const report = seedsReport(experiment, trials, [measured({}), measured({ outcome: 'unknown' }), failed])
+    expect(report).toMatchObject({
+      outcome: 'fail',
+      seeds: { first: 5, asked: 4, ran: 3 },
+      counts: { pass: 1, fail: 1, unknown: 1 },
+      firstFailure: { seed: 7, reasons: ['I7 is broken'], command: 'mupib experiment run calm --simulated --seed 7' },
+      command: 'mupib experiment run calm --simulated --seed 5 --seeds 4',
+    })
+    expect(seedsText(report)).toMatch(/seeds +5 to 7\n.*seed 7: I7 is broken\n.*\n\nFAIL$/s)
+  })
+
+  it('are charts over time in which every purchase counts, with what was broken marked', () => {
+    const results = [measured({}), measured({})]
+    const report = seedsReport(experiment, trials, results)
+    const [head, ...lines] = seriesCsv(report, results).trimEnd().split('\n')
+    const column = head!.split(',').indexOf('purchases_delivered')
+    const delivered = plausibleRun().history.filter(event => event.type === 'payment' && event.outcome === 'delivered')
+    const counted = lines.reduce((sum, line) => sum + Number(line.split(',')[column]), 0)
+    expect(counted).toBe(results.length * delivered.length)
+    const charts = timeCharts([plausibleManifest], report, results)
+    expect([...charts.keys()]).toEqual(['purchases', 'latency', 'tokens', 'verdicts', 'views'])
+    for (const chart of charts.values())
+      expect(['kill v2', 'v7: equivocating-voter', '>median<'].filter(text => !chart.includes(text))).toEqual([])
+    expect([...charts.values()].filter(chart => /NaN|undefined/.test(chart))).toEqual([])
+  })
+
+  it('pass if some pass and none fails, and are unknown if none shows anything', () => {
+    const unknown = measured({ outcome: 'unknown' })
+    expect(seedsReport(experiment, trials, [measured({}), unknown]).outcome).toBe('pass')
+    expect(seedsReport(experiment, trials, [unknown, unknown]).outcome).toBe('unknown')
+  })
+})
