@@ -4,11 +4,12 @@ import { inspect } from 'node:util'
 import { CommanderError, type Option } from 'commander'
 import { errorText, exitCodeOf, exitCodes } from '../node/common/runtime/errors.ts'
 import { outliveOutput } from '../node/common/runtime/interrupt.ts'
-import { defaultDir, printable } from '../node/common/runtime/output.ts'
 import { version } from '../node/common/runtime/version.ts'
 import { MupibError } from '../proto/errors.ts'
+import { printable } from '../proto/formatting.ts'
 import { refuseOldNetwork } from './shared/old-network.ts'
 import { addCompletionCommand } from './terminal/completion.ts'
+import { defaultDir } from './terminal/output.ts'
 import { Command } from './terminal/program.ts'
 
 interface Group {

@@ -1,9 +1,9 @@
 // Reads the JSON objects of files and requests. Every error names the field, and unknown fields are refused rather than
 // ignored.
 
-import { shortened } from '../node/common/runtime/output.ts'
 import { isHex } from './bytes.ts'
 import { type ErrorCode, MupibError } from './errors.ts'
+import { shortened } from './formatting.ts'
 
 /** Of a field's name in an error. Another party may have made it megabytes long. */
 const nameCharsMax = 256

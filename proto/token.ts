@@ -157,3 +157,10 @@ export function verifyPayload(payload: Digest, holder: Uint8Array, signature: Ui
 
 /** The information in every return to a bank, which has neither vendor nor item. */
 export const returnInformation: Digest = digestOf('information', new TextEncoder().encode('return'))
+
+/** A token before it is placed in a record. */
+export interface LooseToken {
+  readonly group: TokenGroup
+  readonly index: number
+  readonly signature: Uint8Array
+}

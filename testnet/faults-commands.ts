@@ -1,8 +1,8 @@
 // The commands that break the links of a running network by hand and mend them, and set its clocks wrong.
 import { InvalidArgumentError } from 'commander'
 import { signedMs, timeIn } from '../cli/terminal/durations.ts'
+import { pairs } from '../cli/terminal/output.ts'
 import type { Command } from '../cli/terminal/program.ts'
-import { pairs } from '../node/common/runtime/output.ts'
 import { MupibError } from '../proto/errors.ts'
 import { setClock } from './network/clock/clock.ts'
 import { actorNamed, type NetworkFiles, openNetwork } from './network/folders.ts'

@@ -1,8 +1,9 @@
 // The commands that look at a running network: what its processes say of themselves, and their logs.
 import { progressColumns, shown } from '../cli/node/status-text.ts'
+import { table } from '../cli/terminal/output.ts'
 import { type Command, wholeNumber } from '../cli/terminal/program.ts'
 import { interruptible } from '../node/common/runtime/interrupt.ts'
-import { printable, table } from '../node/common/runtime/output.ts'
+import { printable } from '../proto/formatting.ts'
 import { actorNamed, openNetwork } from './network/folders.ts'
 import { logLineJson, logLineText, readLogs } from './network/logs.ts'
 import { linksText } from './network/relay/rules.ts'

@@ -1,8 +1,9 @@
 // The commands `auditor books`, `auditor frozen` and `auditor wind-up`.
 
 import type { Ruling } from '../../node/auditor/recovery/frozen-transfers.ts'
-import { type Json, pairs, table } from '../../node/common/runtime/output.ts'
 import { MupibError } from '../../proto/errors.ts'
+import { type Json } from '../../proto/formatting.ts'
+import { pairs, table } from '../terminal/output.ts'
 import type { Command } from '../terminal/program.ts'
 import { withAuditor } from './lazy.ts'
 import type { Reconciled } from './reconcile.ts'

@@ -1,6 +1,7 @@
 // The commands `auditor …`. They call the running service, or do the work here if none is running.
 import { exitCodes } from '../../node/common/runtime/errors.ts'
-import { type Json, type Output, pairs, short, table } from '../../node/common/runtime/output.ts'
+import { type Json, short } from '../../proto/formatting.ts'
+import { type Output, pairs, table } from '../terminal/output.ts'
 import type { Command } from '../terminal/program.ts'
 import { addBooks, addFrozen, addWindUp } from './books-commands.ts'
 import { withAuditor } from './lazy.ts'

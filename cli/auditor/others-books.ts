@@ -11,12 +11,12 @@ import { identityOf, partyNames } from '../../node/common/party/party-home.ts'
 import { serviceNamed } from '../../node/common/party/services.ts'
 import { toMupibError } from '../../node/common/runtime/errors.ts'
 import { statOf } from '../../node/common/runtime/files.ts'
-import type { Output } from '../../node/common/runtime/output.ts'
 import { createMemoryDatabase } from '../../node/common/storage/memory-database.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { FieldReader } from '../../proto/field-reader.ts'
 import { limits } from '../../proto/limits.ts'
 import { withBank } from '../bank/lazy.ts'
+import type { Output } from '../terminal/output.ts'
 
 export type BookedTransfer = Readonly<Record<'payload' | 'payee' | 'amount', string>>
 

@@ -14,7 +14,7 @@ import {
   wholeAudit,
 } from '../../node/auditor/reports/audit.ts'
 import { Partitions } from '../../node/auditor/reports/partitions.ts'
-import type { Output } from '../../node/common/runtime/output.ts'
+import type { Output } from '../terminal/output.ts'
 import { withAuditor } from './lazy.ts'
 import {
   type BookedRedemption,

@@ -3,10 +3,10 @@
 import { openAuditorHome } from '../../node/auditor/home.ts'
 import { identityOf } from '../../node/common/party/party-home.ts'
 import type { PartyLog } from '../../node/common/party/party-log.ts'
-import type { Output } from '../../node/common/runtime/output.ts'
 import { shutDown } from '../../node/common/runtime/shut-down.ts'
 import { peerIdOf } from '../../proto/crypto/peer-id.ts'
 import { MupibError } from '../../proto/errors.ts'
+import type { Output } from '../terminal/output.ts'
 
 /** Runs the auditor until SIGINT or SIGTERM. Throws `already_running`, and why it could not start or continue. */
 export async function serveAuditor(output: Output, recover: boolean, without: readonly string[]): Promise<void> {

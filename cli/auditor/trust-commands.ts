@@ -1,8 +1,9 @@
 // The commands `auditor trust` and `auditor risk`: how far users are trusted, and what that costs.
 
 import { writeAtomic } from '../../node/common/runtime/files.ts'
-import { type Column, type Json, pairs, short, table, toJson } from '../../node/common/runtime/output.ts'
 import { MupibError } from '../../proto/errors.ts'
+import { type Json, short, toJson } from '../../proto/formatting.ts'
+import { type Column, pairs, table } from '../terminal/output.ts'
 import { newFile } from '../terminal/output-paths.ts'
 import type { Command } from '../terminal/program.ts'
 import { withAuditor } from './lazy.ts'

@@ -1,8 +1,8 @@
 // The commands `authority …`: certificates and membership.
 
 import { Option } from 'commander'
-import { type Output, pairs } from '../../node/common/runtime/output.ts'
 import { timeIn } from '../terminal/durations.ts'
+import { type Output, pairs } from '../terminal/output.ts'
 import { followLinks, outputFolder } from '../terminal/output-paths.ts'
 import type { Command } from '../terminal/program.ts'
 import type { AdmitOptions, Asking, IssueOptions, RenewOptions } from './authority.ts'

@@ -1,7 +1,7 @@
 // The authority's folder: its key and root certificate, and files with what it has signed.
 import { join } from 'node:path'
 import { statOf } from '../../node/common/runtime/files.ts'
-import { readGenesis, readIdentity } from '../../node/validator/config.ts'
+import { readGenesis, readIdentity } from '../../node/common/runtime/network-files.ts'
 import { bytesEqual } from '../../proto/bytes.ts'
 import { type Certificate, checkIssuer, parseCertificate } from '../../proto/certificates.ts'
 import type { Digest } from '../../proto/crypto/hash.ts'

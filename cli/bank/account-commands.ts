@@ -1,10 +1,11 @@
 // The commands `bank open|accounts|deposit|debit|statement|last-statement|books`: accounts and what moved on them.
 import { randomUUID } from 'node:crypto'
 import type { AccountJson, BooksJson, StatementOfJson, StatementRowJson } from '../../node/bank/api/json.ts'
-import { naming } from '../../node/bank/errors.ts'
+import { naming } from '../../node/common/runtime/errors.ts'
 import { underWay } from '../../node/common/runtime/interrupt.ts'
-import { type Column, pairs, short, table } from '../../node/common/runtime/output.ts'
+import { short } from '../../proto/formatting.ts'
 import { parseAmount } from '../../proto/money.ts'
+import { type Column, pairs, table } from '../terminal/output.ts'
 import type { Command } from '../terminal/program.ts'
 import { withBank, withBooks } from './lazy.ts'
 

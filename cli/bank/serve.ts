@@ -4,8 +4,8 @@ import { openBankHome } from '../../node/bank/home.ts'
 import { issuePolicyOf } from '../../node/bank/tokens/policy.ts'
 import { CertificateChecks } from '../../node/common/http/identity.ts'
 import { identityOf } from '../../node/common/party/party-home.ts'
-import type { Output } from '../../node/common/runtime/output.ts'
 import { peerIdOf } from '../../proto/crypto/peer-id.ts'
+import type { Output } from '../terminal/output.ts'
 
 /** See `BankOptions`. */
 export interface ServeOptions {

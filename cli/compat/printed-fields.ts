@@ -1,6 +1,6 @@
 // The JSON fields that commands of release 4c72fac printed, added to what they print today. Commands that pass on the
 // answer of a service get theirs from that service.
-import { type Json, plain } from '../../node/common/runtime/output.ts'
+import { type Json, plain } from '../../proto/formatting.ts'
 
 const isObject = (value: unknown): value is Json => typeof value === 'object' && value !== null
 

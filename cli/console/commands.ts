@@ -1,6 +1,6 @@
 // `console`: shows a network in the browser.
 import { aborted, interruptible } from '../../node/common/runtime/interrupt.ts'
-import { pairs } from '../../node/common/runtime/output.ts'
+import { pairs } from '../terminal/output.ts'
 import { type Command, wholeNumber } from '../terminal/program.ts'
 import type { WatchedValidator } from './watch.ts'
 

@@ -4,9 +4,9 @@ import { randomBytes, timingSafeEqual } from 'node:crypto'
 import Fastify, { type FastifyInstance, type FastifyReply, type FastifyRequest } from 'fastify'
 import { boundConnections, checkSource, httpServerOptions } from '../../node/common/http/http-server.ts'
 import { listen, requestError } from '../../node/common/http/server.ts'
-import { toJson } from '../../node/common/runtime/output.ts'
 import { sha256 } from '../../proto/crypto/hash.ts'
 import { MupibError } from '../../proto/errors.ts'
+import { toJson } from '../../proto/formatting.ts'
 
 /** The files of a page: one script, one style sheet. */
 export interface PageFiles {

@@ -1,6 +1,7 @@
 // The commands `evidence …`: proofs of misconduct as portable files.
 import { Option } from 'commander'
-import { pairs, short, table, toJson } from '../../node/common/runtime/output.ts'
+import { short, toJson } from '../../proto/formatting.ts'
+import { pairs, table } from '../terminal/output.ts'
 import { newFile } from '../terminal/output-paths.ts'
 import type { Command } from '../terminal/program.ts'
 import type { EvidenceItem } from './evidence.ts'

@@ -8,7 +8,7 @@ import { identityOf, type PartyHome } from '../../node/common/party/party-home.t
 import { serviceNamed } from '../../node/common/party/services.ts'
 import { toMupibError } from '../../node/common/runtime/errors.ts'
 import { genesisFileOf, statOf } from '../../node/common/runtime/files.ts'
-import { readGenesis } from '../../node/validator/config.ts'
+import { readGenesis } from '../../node/common/runtime/network-files.ts'
 import { faultsTolerated } from '../../proto/chain.ts'
 import type { Digest } from '../../proto/crypto/hash.ts'
 import { MupibError } from '../../proto/errors.ts'

@@ -2,11 +2,11 @@
 // machine.
 import { isIP } from 'node:net'
 import { parsePublicKey, readJson } from '../../node/common/runtime/files.ts'
-import { toJson } from '../../node/common/runtime/output.ts'
 import { toHex, Writer } from '../../proto/bytes.ts'
 import { type SigningKey, sign, signatureBytes, verify } from '../../proto/crypto/keys.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { FieldReader } from '../../proto/field-reader.ts'
+import { toJson } from '../../proto/formatting.ts'
 import { limits } from '../../proto/limits.ts'
 import { isName } from '../../proto/records.ts'
 

@@ -1,6 +1,6 @@
 // The command `migrate`.
 import { interruptible } from '../../node/common/runtime/interrupt.ts'
-import { pairs, table } from '../../node/common/runtime/output.ts'
+import { pairs, table } from '../terminal/output.ts'
 import { outputFolder } from '../terminal/output-paths.ts'
 import type { Command } from '../terminal/program.ts'
 import type { Migrated } from './migrate.ts'

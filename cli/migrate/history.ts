@@ -1,7 +1,7 @@
 // The old network's history, as files of JSON Lines that only their owner may read.
 import { appendFileSync, mkdirSync } from 'node:fs'
 import { join } from 'node:path'
-import { toJson } from '../../node/common/runtime/output.ts'
+import { toJson } from '../../proto/formatting.ts'
 
 export const historyFolder = 'history-4c72fac'
 

@@ -1,8 +1,9 @@
 // `node check`: verifies the whole store of a stopped validator offline.
 
+import { readGenesis } from '../../node/common/runtime/network-files.ts'
 import { checkStore, openLevelDatabase } from '../../node/common/storage/level-database.ts'
 import { verifyState } from '../../node/common/storage/verify-state.ts'
-import { readGenesis, readValidatorConfig } from '../../node/validator/config.ts'
+import { readValidatorConfig } from '../../node/validator/config.ts'
 import { ChainStore } from '../../node/validator/replica/chain-store.ts'
 import { Journal } from '../../node/validator/replica/journal.ts'
 import { bytesOfHex } from '../../proto/bytes.ts'

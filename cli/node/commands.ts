@@ -1,6 +1,6 @@
 // The commands `node …`: one validator.
 import { exitCodes } from '../../node/common/runtime/errors.ts'
-import { type Output, pairs } from '../../node/common/runtime/output.ts'
+import { type Output, pairs } from '../terminal/output.ts'
 import type { Command } from '../terminal/program.ts'
 import { statusText } from './status-text.ts'
 

@@ -1,14 +1,15 @@
 // `node rejoin`: the operator allows a store that may have lost votes to vote again, in views beyond all votes that
 // others hold of it.
 import { createInterface } from 'node:readline'
-import type { Output } from '../../node/common/runtime/output.ts'
+import { readGenesis, readIdentity } from '../../node/common/runtime/network-files.ts'
 import { openLevelDatabase } from '../../node/common/storage/level-database.ts'
-import { readGenesis, readIdentity, readValidatorConfig } from '../../node/validator/config.ts'
+import { readValidatorConfig } from '../../node/validator/config.ts'
 import { allowRejoin, isSuspended } from '../../node/validator/replica/journal.ts'
 import { bytesEqual, bytesOfHex } from '../../proto/bytes.ts'
 import { faultsTolerated } from '../../proto/chain.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { genesisHash } from '../../proto/genesis.ts'
+import type { Output } from '../terminal/output.ts'
 
 const explanation = (name: string, validators: number): string =>
   `This is for a store that was lost or is an old copy: it lacks votes that the key of ${name} has signed. With it, ${name} may vote

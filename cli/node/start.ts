@@ -1,8 +1,9 @@
 // `node start`: runs a validator as a separate process.
 import { setFlagsFromString } from 'node:v8'
+import { readGenesis } from '../../node/common/runtime/network-files.ts'
 import { removeRunFile, writeRunFile } from '../../node/common/runtime/run-file.ts'
 import { shutDown } from '../../node/common/runtime/shut-down.ts'
-import { readGenesis, readValidatorConfig } from '../../node/validator/config.ts'
+import { readValidatorConfig } from '../../node/validator/config.ts'
 import type { InjectedMachineFor } from '../../node/validator/replica/fault-injection.ts'
 import type { RunningValidator } from '../../node/validator/validator.ts'
 

@@ -1,5 +1,7 @@
 // How tables show what a process says of itself, which may be anything.
-import { type Column, type Json, printableLine, short, table, toJson } from '../../node/common/runtime/output.ts'
+
+import { type Json, printableLine, short, toJson } from '../../proto/formatting.ts'
+import { type Column, table } from '../terminal/output.ts'
 
 /** Returns the text of any value of JSON. */
 export const shown = (value: unknown): string =>

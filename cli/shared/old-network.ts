@@ -1,8 +1,8 @@
 // Recognizes a network of release 4c72fac, which only `migrate`, `verify` and `user restore` can read.
 import { join } from 'node:path'
 import { besideFile, readJson, statOf } from '../../node/common/runtime/files.ts'
-import type { Json } from '../../node/common/runtime/output.ts'
 import { MupibError } from '../../proto/errors.ts'
+import type { Json } from '../../proto/formatting.ts'
 import { quoted } from '../terminal/advice.ts'
 
 /** Returns no fields for a file that cannot be read, whose command says why, nor for a pipe, which can be read only once. */

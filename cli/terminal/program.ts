@@ -1,11 +1,12 @@
 // Helpers for defining commands: examples in the help, actions with their output, numbers as arguments.
 import { homedir } from 'node:os'
 import * as commander from 'commander'
-import { type CommonOptions, defaultDir, type Output, printable, toJson } from '../../node/common/runtime/output.ts'
 import { MupibError } from '../../proto/errors.ts'
+import { printable, toJson } from '../../proto/formatting.ts'
 import { printableJson } from '../../proto/json.ts'
 import { withFormerFields } from '../compat/printed-fields.ts'
 import { completeAdvice } from './advice.ts'
+import { type CommonOptions, defaultDir, type Output } from './output.ts'
 
 /** Expands `~`, which a shell leaves alone in quotes and in `--out=~/keys`. */
 const expandHome = (text: string): string => (/^~(\/|$)/.test(text) ? homedir() + text.slice(1) : text)

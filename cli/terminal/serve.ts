@@ -10,10 +10,10 @@ import { type ActorHome, checkUnexpired, type ServiceHome } from '../../node/com
 import type { PartyLog } from '../../node/common/party/party-log.ts'
 import { addMetrics } from '../../node/common/party/service-metrics.ts'
 import { addCopyRoute } from '../../node/common/party/store-copies.ts'
-import type { Output } from '../../node/common/runtime/output.ts'
 import { runOnce } from '../../node/common/runtime/run-file.ts'
 import { createLog, type Log } from '../../node/validator/monitoring/events.ts'
 import { MupibError } from '../../proto/errors.ts'
+import type { Output } from './output.ts'
 
 /** A party that is open, with its routes. */
 export interface OpenParty extends Service {

@@ -1,6 +1,8 @@
 // The commands `vendor …`: run a till, and look at its sales.
-import { pairs, short, table } from '../../node/common/runtime/output.ts'
+
 import type { SaleRow } from '../../node/till/json.ts'
+import { short } from '../../proto/formatting.ts'
+import { pairs, table } from '../terminal/output.ts'
 import { type Command, wholeNumber } from '../terminal/program.ts'
 
 interface VendorOptions {

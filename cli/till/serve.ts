@@ -4,13 +4,13 @@ import { join } from 'node:path'
 import { CertificateChecks } from '../../node/common/http/identity.ts'
 import { identityOf } from '../../node/common/party/party-home.ts'
 import { statOf } from '../../node/common/runtime/files.ts'
-import type { Output } from '../../node/common/runtime/output.ts'
 import { abandon, shutDown } from '../../node/common/runtime/shut-down.ts'
 import type { VendorChannels, VendorChannelsOptions } from '../../node/till/channels/channels.ts'
 import { openVendorHome, type VendorHome } from '../../node/till/home.ts'
 import type { TillOptions } from '../../node/till/till.ts'
 import { bytesEqual } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
+import type { Output } from '../terminal/output.ts'
 
 /**
  * Runs the till until SIGINT or SIGTERM. `step`, if given, decides in its channels. Throws `already_running`, and why

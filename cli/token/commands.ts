@@ -1,6 +1,7 @@
 // `token show` and `token proof`: one token's whole history, and the proof of its use.
 
-import { table, toJson } from '../../node/common/runtime/output.ts'
+import { toJson } from '../../proto/formatting.ts'
+import { table } from '../terminal/output.ts'
 import type { Command } from '../terminal/program.ts'
 import type { ProofOptions } from './proof.ts'
 import type { TokenHistory } from './show.ts'

@@ -2,7 +2,7 @@
 
 import { type CallLimits, readPage } from '../../node/common/http/client.ts'
 import { genesisFileOf } from '../../node/common/runtime/files.ts'
-import { readGenesis } from '../../node/validator/config.ts'
+import { readGenesis } from '../../node/common/runtime/network-files.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { genesisHash } from '../../proto/genesis.ts'
 import { Members } from '../../proto/payment/members.ts'

@@ -1,8 +1,8 @@
 // `trust table`: shows what a trust model makes of a history of invalid tokens (eqs 3 to 5 and 7), block by block.
 import { InvalidArgumentError, Option } from 'commander'
-import { table } from '../../node/common/runtime/output.ts'
 import { limits } from '../../proto/limits.ts'
 import { type Rounding, roundings, type TrustModel, type TrustTerms, trustModels } from '../../proto/records.ts'
+import { table } from '../terminal/output.ts'
 import { type Command, wholeNumber } from '../terminal/program.ts'
 
 interface TableOptions {

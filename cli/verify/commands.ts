@@ -1,7 +1,7 @@
 // `verify`: says what a file proves, from the genesis file alone.
 
-import { pairs } from '../../node/common/runtime/output.ts'
 import { isOldGenesisFile } from '../shared/old-network.ts'
+import { pairs } from '../terminal/output.ts'
 import type { Command } from '../terminal/program.ts'
 
 /** Adds `verify`. */

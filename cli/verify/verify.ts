@@ -2,7 +2,7 @@
 // such a file.
 
 import { parseJsonFile, readBytes } from '../../node/common/runtime/files.ts'
-import { readGenesis } from '../../node/validator/config.ts'
+import { readGenesis } from '../../node/common/runtime/network-files.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { evidenceChars, evidenceFormat } from '../../proto/evidence/evidence-file.ts'
 import { proofFormat } from '../../proto/proof.ts'

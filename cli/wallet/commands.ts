@@ -2,14 +2,15 @@
 
 import { exitCodeOf, exitCodes } from '../../node/common/runtime/errors.ts'
 import { underWay } from '../../node/common/runtime/interrupt.ts'
-import { type Output, pairs, printableLine, short, table } from '../../node/common/runtime/output.ts'
 import type { Entry } from '../../node/wallet/entries.ts'
 import type { LeftAtBank } from '../../node/wallet/orders.ts'
 import type { Purchase } from '../../node/wallet/payments.ts'
 import type { Outcome, Wallet, WalletSettings } from '../../node/wallet/wallet.ts'
+import { printableLine, short } from '../../proto/formatting.ts'
 import { limits } from '../../proto/limits.ts'
 import { parseAmount } from '../../proto/money.ts'
 import { timeIn } from '../terminal/durations.ts'
+import { type Output, pairs, table } from '../terminal/output.ts'
 import { newFile } from '../terminal/output-paths.ts'
 import { type Command, wholeNumber } from '../terminal/program.ts'
 

@@ -7,7 +7,7 @@ import { CertificateChecks } from '../common/http/identity.ts'
 import type { LedgerClient } from '../common/ledger-client/types.ts'
 import { connectMember } from '../common/party/connect-member.ts'
 import { blocksAfterLoss, MemberFollower } from '../common/party/members/member-follower.ts'
-import { MemberBook } from '../common/party/members/member-registry.ts'
+import { MemberRegistry } from '../common/party/members/member-registry.ts'
 import type { PartyLog } from '../common/party/party-log.ts'
 import { reachLedger } from '../common/party/reach-ledger.ts'
 import { abandon, shutDown } from '../common/runtime/shut-down.ts'
@@ -22,15 +22,15 @@ import { Channels } from './channels.ts'
 import { type AuditorHome, Context } from './context.ts'
 import { Accusations } from './evidence/accusations.ts'
 import { Findings } from './evidence/findings.ts'
-import { WindingUp } from './recovery/bank-wind-up.ts'
+import { BankWindUp } from './recovery/bank-wind-up.ts'
 import { DoubtedApprovals } from './recovery/doubted-approvals.ts'
 import { FrozenTransfers } from './recovery/frozen-transfers.ts'
 import { takeUpLost } from './recovery/recovery.ts'
 import { StoreCheck } from './recovery/store-check.ts'
 import { Outbox } from './settlement/outbox.ts'
-import { Settling } from './settlement/settlements.ts'
+import { Settlements } from './settlement/settlements.ts'
 import type { KeptBlockAnswer } from './store.ts'
-import { TrustBook } from './trust/trust-tracker.ts'
+import { TrustTracker } from './trust/trust-tracker.ts'
 
 export interface AuditorOptions {
   readonly home: AuditorHome
@@ -56,17 +56,17 @@ export class Auditor {
   readonly home: AuditorHome
   readonly context: Context
   readonly checks: CertificateChecks
-  readonly book: TrustBook
+  readonly book: TrustTracker
   readonly banks: BankExposure
   readonly outbox: Outbox
   readonly accusations: Accusations
   readonly queues: Queues
   readonly intake: Intake
   readonly channels: Channels
-  readonly members: MemberBook
+  readonly members: MemberRegistry
   readonly storeCheck: StoreCheck
   readonly frozen: FrozenTransfers
-  readonly windingUp: WindingUp
+  readonly windingUp: BankWindUp
   readonly client: LedgerClient
   readonly #parts: Parts
 
@@ -74,7 +74,7 @@ export class Auditor {
     this.#parts = parts
     this.storeCheck = new StoreCheck(parts.context, parts.checks)
     this.frozen = new FrozenTransfers(parts.context, parts.outbox, parts.settling, parts.doubted)
-    this.windingUp = new WindingUp(parts.context, parts.outbox, this.frozen)
+    this.windingUp = new BankWindUp(parts.context, parts.outbox, this.frozen)
     this.home = parts.context.home
     this.context = parts.context
     this.checks = parts.checks
@@ -101,7 +101,7 @@ export class Auditor {
     let client: LedgerClient | undefined
     let auditor: Auditor | undefined
     try {
-      const members = await MemberBook.open(home.members, opened)
+      const members = await MemberRegistry.open(home.members, opened)
       client = await connectMember(home, log, options.signal)
       await (reachMs === undefined ? client.ready() : reachLedger(client, reachMs))
       auditor = new Auditor(await openParts(context, client, members, recover))
@@ -151,7 +151,7 @@ export class Auditor {
   }
 
   /** Yields the books of one user's blocks, or of all. */
-  blockBooks(...which: Parameters<Settling['blockBooks']>): ReturnType<Settling['blockBooks']> {
+  blockBooks(...which: Parameters<Settlements['blockBooks']>): ReturnType<Settlements['blockBooks']> {
     return this.#parts.settling.blockBooks(...which)
   }
 
@@ -221,7 +221,7 @@ export class Auditor {
   }
 }
 
-async function openParts(context: Context, client: LedgerClient, members: MemberBook, recover: boolean) {
+async function openParts(context: Context, client: LedgerClient, members: MemberRegistry, recover: boolean) {
   const follower = await MemberFollower.open(client, members, context, recover ? blocksAfterLoss : 0)
   try {
     // transfers name it, and none could be taken back
@@ -236,14 +236,14 @@ async function openParts(context: Context, client: LedgerClient, members: Member
 async function openOnLedger(context: Context, client: LedgerClient) {
   const { home } = context
   const checks = new CertificateChecks(home.roots, home.members)
-  const book = await TrustBook.open(context, client)
+  const book = await TrustTracker.open(context, client)
   // it may be admitted later; but if its name is misspelt, the bank that was meant has no limit
   for (const bank of home.own.bankLimits.keys())
     if (!home.members.find('bank', bank)) context.log({ kind: 'limit_of_unknown_bank', bank })
   const banks = new BankExposure(home.own.bank, home.own.bankLimits, home.members)
   for await (const { bank, amount } of context.money.bankLosses()) banks.add(bank, amount)
   const outbox = await Outbox.open(context, checks, banks)
-  const settling = new Settling(context, outbox, banks, await context.money.vendorTotals())
+  const settling = new Settlements(context, outbox, banks, await context.money.vendorTotals())
   const authorizations = new Authorizations(context)
   const findings = new Findings(context)
   const queues = new Queues(context, { client, book, banks, settling, authorizations, findings })

@@ -15,7 +15,7 @@ import {
 import { type ChannelFile, checkTerms, type SignedOpening, signedFile } from '../common/channel/escrow/rules.ts'
 import { ChannelStore } from '../common/channel/escrow/store.ts'
 import type { LedgerClient } from '../common/ledger-client/types.ts'
-import { Turn } from '../common/runtime/mutex.ts'
+import { Mutex } from '../common/runtime/mutex.ts'
 import type { WriteOp } from '../common/storage/database.ts'
 import type { Context } from './context.ts'
 
@@ -32,7 +32,7 @@ export class Channels implements ChannelOwner {
       home,
       log,
       channels,
-      books: new Turn(),
+      books: new Mutex(),
       shares,
       stopOn: error => context.stopOn(error),
     }

@@ -4,17 +4,18 @@ import type { Certificate } from '../../proto/certificates.ts'
 import type { Digest } from '../../proto/crypto/hash.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { FieldReader } from '../../proto/field-reader.ts'
+import { type Json, plain } from '../../proto/formatting.ts'
 import { limits } from '../../proto/limits.ts'
 import { statementFromJson } from '../../proto/payment/authorization.ts'
+import { certificateBytes } from '../../proto/payment/certificate-text.ts'
 import { checkDigest, fieldsOfPayment, userPaymentFromJson } from '../../proto/payment/payment.ts'
 import { type StatementJson, statementToJson } from '../../proto/statements.ts'
 import { ownService, wholeStoreMs } from '../common/http/client.ts'
 import { withFormerNames } from '../common/http/compat.ts'
-import { certificateBytes } from '../common/http/identity.ts'
 import { identityOf, runningService } from '../common/party/party-home.ts'
 import { commandReachMs } from '../common/party/reach-ledger.ts'
 import { readJson } from '../common/runtime/files.ts'
-import { type Json, type Output, plain } from '../common/runtime/output.ts'
+import type { Invocation } from '../common/runtime/invocation.ts'
 import type { Auditor } from './auditor.ts'
 import type { SignedAuthorization } from './authorization/authorizations.ts'
 import type { Presented } from './authorization/payment-store.ts'
@@ -178,7 +179,10 @@ function remoteAuditor(home: AuditorHome, base: string): AuditorOperations {
 }
 
 /** Does something with the auditor in a directory. Throws what the operation throws. */
-export async function withAuditor<T>(output: Output, work: (operations: AuditorOperations) => Promise<T>): Promise<T> {
+export async function withAuditor<T>(
+  output: Invocation,
+  work: (operations: AuditorOperations) => Promise<T>,
+): Promise<T> {
   const running = runningService(output.dir, 'auditor')
   const home = openAuditorHome(output.dir)
   if (running) return work(remoteAuditor(home, running.http))

@@ -12,20 +12,20 @@ import type { GivenBack } from '../../proto/payment/payment.ts'
 import { serialText } from '../../proto/payment/serial.ts'
 import { createProof, type VerdictProof } from '../../proto/proof.ts'
 import type { SignedStatement, Transfer } from '../../proto/statements.ts'
+import type { LooseToken } from '../../proto/token.ts'
 import type { TokenVerdict } from '../../proto/verdict.ts'
 import type { ChannelBook, ChannelShown } from '../common/channel/escrow/book.ts'
 import type { InTurn } from '../common/http/rate-limit.ts'
 import type { LedgerClient } from '../common/ledger-client/types.ts'
 import { connectMember } from '../common/party/connect-member.ts'
 import { blocksAfterLoss, MemberFollower } from '../common/party/members/member-follower.ts'
-import { MemberBook } from '../common/party/members/member-registry.ts'
+import { MemberRegistry } from '../common/party/members/member-registry.ts'
 import type { PartyLog } from '../common/party/party-log.ts'
 import { commandReachMs, reachLedger } from '../common/party/reach-ledger.ts'
 import type { OwnSequence } from '../common/party/sequence.ts'
 import { abandon, shutDown } from '../common/runtime/shut-down.ts'
 import type { Database } from '../common/storage/database.ts'
 import { openLevelDatabase } from '../common/storage/level-database.ts'
-import type { LooseToken } from '../ledger/form.ts'
 import type { Redemption, Starts } from './accounts/account-store.ts'
 import type { AccountId } from './accounts/accounts.ts'
 import { type AccountWithBalance, Books, type CashBooked } from './accounts/books.ts'
@@ -44,7 +44,7 @@ import type { BankHome } from './home.ts'
 import { type RedeemedStretch, redeemEnded } from './recovery/ended-auditors.ts'
 import { beginStart, recoverIssued } from './recovery/recovery.ts'
 import { Expiry } from './tokens/expiry.ts'
-import { Issuing, tokensOf } from './tokens/issuer.ts'
+import { Issuer, tokensOf } from './tokens/issuer.ts'
 import type { SequenceKind } from './tokens/own-record-store.ts'
 import { type DecisionBooks, OwnRecords } from './tokens/own-records.ts'
 import { type IssuePolicy, openPolicy } from './tokens/policy.ts'
@@ -103,11 +103,11 @@ export interface IssueRequest {
 export class Bank extends Books {
   readonly home: BankHome
   readonly client: LedgerClient
-  readonly book: MemberBook
+  readonly book: MemberRegistry
   readonly refusals: Refusals
   readonly #context: Context
   readonly #records: OwnRecords
-  readonly #issuing: Issuing
+  readonly #issuing: Issuer
   readonly #publishing: Publishing
   readonly #returns: Returns
   readonly #redemptions: Redemptions
@@ -120,7 +120,7 @@ export class Bank extends Books {
 
   private constructor(
     context: Context,
-    { client, book, follower }: { client: LedgerClient; book: MemberBook; follower: MemberFollower },
+    { client, book, follower }: { client: LedgerClient; book: MemberRegistry; follower: MemberFollower },
     sequences: Readonly<Record<SequenceKind, OwnSequence>>,
     { policy, isForCommand = false }: BankOptions,
   ) {
@@ -155,7 +155,7 @@ export class Bank extends Books {
       },
     }
     this.#records = new OwnRecords(context, client, books, sequences)
-    this.#issuing = new Issuing(context, this.#records, policy ?? openPolicy, this.#value)
+    this.#issuing = new Issuer(context, this.#records, policy ?? openPolicy, this.#value)
     this.#publishing = new Publishing(context, this.#records)
     this.#returns = new Returns(context, this.#records)
     this.#redemptions = new Redemptions(context)
@@ -173,7 +173,7 @@ export class Bank extends Books {
     const database =
       options.database ?? (await openLevelDatabase(home.store, { genesisHash: bytesOfHex(home.network) }))
     const context = new Context(home, database, log, options.spending)
-    const book = await MemberBook.open(home.members, database)
+    const book = await MemberRegistry.open(home.members, database)
     let client: LedgerClient | undefined
     let follower: MemberFollower | undefined
     let bank: Bank | undefined
@@ -268,7 +268,7 @@ export class Bank extends Books {
 
   /**
    * Issues tokens without publishing them. Resolves with the publication's number once they are stored. Throws like
-   * `Issuing.issue`.
+   * `Issuer.issue`.
    */
   async issue(request: IssueRequest): Promise<{ publication: number; count: number; order: string }> {
     const order = { ...request, order: request.order ?? randomBytes(orderBytes).toString('hex') }

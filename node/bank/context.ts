@@ -11,7 +11,7 @@ import { ChannelStore } from '../common/channel/escrow/store.ts'
 import { LedgerShares } from '../common/party/ledger-shares.ts'
 import type { PartyLog } from '../common/party/party-log.ts'
 import { createSignatureCheck } from '../common/runtime/checked-signatures.ts'
-import { Turn } from '../common/runtime/mutex.ts'
+import { Mutex } from '../common/runtime/mutex.ts'
 import { withResolvers } from '../common/runtime/with-resolvers.ts'
 import type { Database, WriteOp } from '../common/storage/database.ts'
 import { AccountStore } from './accounts/account-store.ts'
@@ -43,9 +43,9 @@ export class Context {
    * Records get their numbers and are decided in these turns. A turn of `books` may run inside one, never the other
    * way round.
    */
-  readonly sequences = new Turn()
+  readonly sequences = new Mutex()
   /** Balances and the use of tokens change in these turns. */
-  readonly books = new Turn()
+  readonly books = new Mutex()
   readonly #failure = withResolvers<never>()
   /** Rejects if the bank cannot continue because a write failed. */
   readonly failed = this.#failure.promise

@@ -5,7 +5,7 @@ import type { SigningKey } from '../../proto/crypto/keys.ts'
 import { FieldReader } from '../../proto/field-reader.ts'
 import { limits } from '../../proto/limits.ts'
 import { type ActorHome, openActorHome } from '../common/party/party-home.ts'
-import { readIdentity } from '../validator/config.ts'
+import { readIdentity } from '../common/runtime/network-files.ts'
 import { defaultLifetime, type TokenLifetime } from './tokens/rules.ts'
 
 const tenYearsMs = 3_650 * 86_400_000

@@ -16,7 +16,14 @@ import {
   packedPayments,
   type SignedRecord,
 } from '../../proto/records.ts'
-import { groupBytes, type Payment, returnInformation, type TokenGroup, writeGroup } from '../../proto/token.ts'
+import {
+  groupBytes,
+  type LooseToken,
+  type Payment,
+  returnInformation,
+  type TokenGroup,
+  writeGroup,
+} from '../../proto/token.ts'
 import type { SendersFault } from '../common/runtime/faults.ts'
 
 function fail(code: SendersFault, field: string, message: string, hint: string): never {
@@ -133,13 +140,6 @@ const encodeGroup = (group: TokenGroup): Uint8Array => writeGroup(new Writer(gro
 /** Compares groups by their encoding, which is their order in a record. */
 export function compareGroups(a: TokenGroup, b: TokenGroup): number {
   return Buffer.compare(encodeGroup(a), encodeGroup(b))
-}
-
-/** A token before it is placed in a record. */
-export interface LooseToken {
-  readonly group: TokenGroup
-  readonly index: number
-  readonly signature: Uint8Array
 }
 
 /** A payment whose tokens have not been placed in a record. */

@@ -24,6 +24,7 @@ import {
 import { createTestChannel, type TestChannel } from '../../proto/testing/channel.ts'
 import {
   groupDigest,
+  type LooseToken,
   payloadDigest,
   returnInformation,
   signPayload,
@@ -38,7 +39,7 @@ import {
   type TransactionVerdict,
 } from '../../proto/verdict.ts'
 import { type BlockLimits, blockLimits, type Executed, executeBlock } from '../ledger/execute.ts'
-import { type LooseToken, layOutTokens } from '../ledger/form.ts'
+import { layOutTokens } from '../ledger/form.ts'
 import { initialState } from '../ledger/members.ts'
 import { getRow, nameRow, termsRow, type UserRow, userRow } from '../ledger/rows.ts'
 import type { StateReader } from '../ledger/state.ts'

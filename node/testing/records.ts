@@ -13,8 +13,16 @@ import {
   signRecord,
   type TokenBlock,
 } from '../../proto/records.ts'
-import { groupDigest, payloadDigest, signPayload, signToken, type TokenGroup, TokenHasher } from '../../proto/token.ts'
-import { type LooseToken, layOutTokens } from '../ledger/form.ts'
+import {
+  groupDigest,
+  type LooseToken,
+  payloadDigest,
+  signPayload,
+  signToken,
+  type TokenGroup,
+  TokenHasher,
+} from '../../proto/token.ts'
+import { layOutTokens } from '../ledger/form.ts'
 import { dayMs, keyOf, type TestNetwork, tokenValue } from './network.ts'
 
 type Heading = 'network' | 'signer' | 'number' | 'previous'

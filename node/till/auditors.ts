@@ -5,14 +5,14 @@ import type { Digest } from '../../proto/crypto/hash.ts'
 import { readAuthorization, statementFromJson } from '../../proto/payment/authorization.ts'
 import { userPaymentToJson } from '../../proto/payment/payment.ts'
 import { signStatement, statementToJson, verifyStatement } from '../../proto/statements.ts'
-import { answersIn, Together } from '../common/http/batcher.ts'
+import { answersIn, Batcher } from '../common/http/batcher.ts'
 import { type CallerIdentity, replyBytes, signedCall } from '../common/http/client.ts'
 import type { CertificateChecks } from '../common/http/identity.ts'
 import { identityOf, type PartyHome } from '../common/party/party-home.ts'
 import { serviceNamed } from '../common/party/services.ts'
 import { callsMax } from '../common/runtime/connections-max.ts'
 import { toMupibError } from '../common/runtime/errors.ts'
-import { SingleFlight, TurnOfEach } from '../common/runtime/mutex.ts'
+import { KeyedMutex, SingleFlight } from '../common/runtime/mutex.ts'
 import type { Sale, VendorStore } from './store.ts'
 
 /** An auditor's answer to a payment. Only the authorization in it is trusted. */
@@ -51,15 +51,15 @@ export class Auditors {
   /** By the auditor's name. Their calls end with its membership. */
   readonly #callers = new Map<string, { readonly caller: CallerIdentity; readonly removed: AbortController }>()
   /** Payments on their way to each auditor, by its name. */
-  readonly #presented = new Map<string, Together<unknown, Ruled>>()
+  readonly #presented = new Map<string, Batcher<unknown, Ruled>>()
   /** All users draw on the till's one share at an auditor, so each waits here, behind its own payments. */
-  readonly #largeOfUser = new TurnOfEach<string>()
-  readonly #smallOfUser = new TurnOfEach<string>(smallOfUserMax)
-  readonly #waitsOfUser = new TurnOfEach<string>(waitsOfUserMax)
+  readonly #largeOfUser = new KeyedMutex<string>()
+  readonly #smallOfUser = new KeyedMutex<string>(smallOfUserMax)
+  readonly #waitsOfUser = new KeyedMutex<string>(waitsOfUserMax)
   readonly #trustOfUser = new SingleFlight<string, { readonly blockSize?: unknown; readonly blocked?: unknown }>()
   /** Each call takes a connection for as long as its auditor likes. Waits leave half of them to presentations. */
-  readonly #calls: TurnOfEach<string>
-  readonly #waits: TurnOfEach<string>
+  readonly #calls: KeyedMutex<string>
+  readonly #waits: KeyedMutex<string>
 
   /** `count`: how many auditors the till accepts. */
   constructor(home: PartyHome, count: number, store: VendorStore, checks: CertificateChecks, signal: AbortSignal) {
@@ -68,8 +68,8 @@ export class Auditors {
     this.#checks = checks
     this.#ending = signal
     const most = callsMax(count)
-    this.#calls = new TurnOfEach(most)
-    this.#waits = new TurnOfEach(most >> 1)
+    this.#calls = new KeyedMutex(most)
+    this.#waits = new KeyedMutex(most >> 1)
   }
 
   /** Stops waiting for auditors that were removed. They get no verdict any more, and nobody would believe their reply. */
@@ -133,10 +133,10 @@ export class Auditors {
     return this.#smallOfUser.run(user, () => this.#togetherAt(auditor).add(body))
   }
 
-  #togetherAt(auditor: string): Together<unknown, Ruled> {
+  #togetherAt(auditor: string): Batcher<unknown, Ruled> {
     let presented = this.#presented.get(auditor)
     if (!presented) {
-      presented = new Together(payments => this.#presentAll(auditor, payments))
+      presented = new Batcher(payments => this.#presentAll(auditor, payments))
       this.#presented.set(auditor, presented)
     }
     return presented

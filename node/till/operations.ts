@@ -1,8 +1,8 @@
 // Does the work of a vendor's commands, at the running till or in this process on the vendor's store.
 
+import type { Json } from '../../proto/formatting.ts'
 import { ownService } from '../common/http/client.ts'
 import { identityOf, runningService } from '../common/party/party-home.ts'
-import type { Json } from '../common/runtime/output.ts'
 import { openVendorHome, salesPageMax, type VendorHome, vendorFolder } from './home.ts'
 import type { SaleRow } from './json.ts'
 import type { VendorStore } from './store.ts'

@@ -2,7 +2,7 @@
 // growing pauses while they fail. So a user costs a till and its auditor one request at a time, however many payments
 // the user sent.
 import { type Backoff, createBackoff } from '../common/runtime/backoff.ts'
-import { TurnOfEach } from '../common/runtime/mutex.ts'
+import { KeyedMutex } from '../common/runtime/mutex.ts'
 import { isOpen } from './rules.ts'
 import type { SaleStatus } from './store.ts'
 
@@ -12,7 +12,7 @@ type Asked = Pick<SaleStatus, 'state' | 'reason'>
 export const pauses = { firstMs: 200, capMs: 5_000 }
 
 export class Retries {
-  readonly #turns = new TurnOfEach<string>()
+  readonly #turns = new KeyedMutex<string>()
   /** Back-off of users whose last request failed. */
   readonly #backoffs = new Map<string, Backoff>()
   readonly #signal: AbortSignal

@@ -1,12 +1,9 @@
 // A validator's local settings: paths, addresses, log level. Whatever must be equal at all nodes is in genesis
 // instead.
 import * as path from 'node:path'
-import { type SigningKey, seedBytes, signingKeyFromSeed } from '../../proto/crypto/keys.ts'
-import { type ErrorCode, MupibError } from '../../proto/errors.ts'
-import { type Genesis, parseGenesis } from '../../proto/genesis.ts'
-import { limits } from '../../proto/limits.ts'
-import { decodeText } from '../../proto/text.ts'
-import { notJson, readAtMost, statPath } from '../common/runtime/read-file.ts'
+import { MupibError } from '../../proto/errors.ts'
+import { type Genesis } from '../../proto/genesis.ts'
+import { type Fields, fail, type Identity, parseJson, readTextFile } from '../common/runtime/network-files.ts'
 
 const logLevels = ['debug', 'info', 'warn', 'error', 'silent'] as const
 export type LogLevel = (typeof logLevels)[number]
@@ -22,46 +19,6 @@ export interface ValidatorConfig {
   /** Written when the node is ready, removed when it stops. */
   readonly runFile: string
   readonly logLevel: LogLevel
-}
-
-/** Largest config, key file or address book. */
-const settingsBytesMax = 4 * 1024 * 1024
-
-/**
- * Reads a text file. Throws `bad_config` (missing or unreadable), `permission`, `too_many_files`, and `code` if the file
- * is too large or not text.
- */
-function readTextFile(file: string, what: string, code: ErrorCode = 'bad_config', bytesMax = settingsBytesMax): string {
-  try {
-    return decodeText(readAtMost(file, bytesMax, code), file, code)
-  } catch (error) {
-    if (error instanceof MupibError) throw error
-    const reason = (error as NodeJS.ErrnoException).code
-    if (reason === 'EACCES' || reason === 'EPERM')
-      throw new MupibError('permission', `may not read ${what} ${file}`, { hint: 'check who owns the file' })
-    if (reason === 'EMFILE' || reason === 'ENFILE')
-      throw new MupibError('too_many_files', `cannot read ${what} ${file}: too many files are open`, {
-        hint: 'raise the limit (ulimit -n), or stop what holds so many',
-      })
-    throw new MupibError('bad_config', `cannot read ${what} ${file} (${reason ?? String(error)})`, {
-      hint: 'check the path',
-      cause: error,
-    })
-  }
-}
-
-function parseJson(text: string, file: string, code: ErrorCode = 'bad_config'): unknown {
-  try {
-    return JSON.parse(text)
-  } catch (error) {
-    throw notJson(error as Error, text, file, code)
-  }
-}
-
-type Fields = Record<string, unknown>
-
-function fail(file: string, field: string, wanted: string): never {
-  throw new MupibError('bad_config', `${file}: "${field}" must be ${wanted}`, { field })
 }
 
 const text = (file: string, fields: Fields, field: string): string => {
@@ -109,39 +66,6 @@ export function readValidatorConfig(file: string): ValidatorConfig {
   }
 }
 
-/** Reads and checks the genesis file. Throws `bad_genesis` or `bad_config`. */
-export function readGenesis(file: string): Genesis {
-  return parseGenesis(readTextFile(file, 'the genesis file', 'bad_genesis', limits.genesisChars))
-}
-
-/** A seed with its signing key. */
-export interface Identity {
-  readonly seed: Uint8Array
-  readonly key: SigningKey
-}
-
-/**
- * Reads a key file {"algorithm": "ed25519", "seed": hex, "publicKey": hex}. Whoever reads it can act as its owner, so
- * it is refused if other users may read it. Throws `permission`, `bad_config` if it is missing, and `bad_key` if it
- * is damaged.
- */
-export function readIdentity(file: string): Identity {
-  const text = readTextFile(file, 'the key file', 'bad_key')
-  if (process.platform !== 'win32' && (statPath(file).mode & 0o077) !== 0)
-    throw new MupibError('permission', `${file} can be read by others`, { hint: `chmod 600 ${file}` })
-  const fail = (wanted: string): never => {
-    throw new MupibError('bad_key', `${file}: ${wanted}`)
-  }
-  const { algorithm, seed, publicKey } = (parseJson(text, file, 'bad_key') ?? {}) as Fields
-  if (algorithm !== 'ed25519') return fail('algorithm must be "ed25519"')
-  if (typeof seed !== 'string' || !/^[0-9a-f]*$/.test(seed) || seed.length !== 2 * seedBytes)
-    return fail(`seed must be ${seedBytes} bytes in lower-case hex`)
-  const bytes = new Uint8Array(Buffer.from(seed, 'hex'))
-  const key = signingKeyFromSeed(bytes)
-  if (publicKey !== Buffer.from(key.publicKey).toString('hex')) fail('publicKey is not the public key of the seed')
-  return { seed: bytes, key }
-}
-
 /** Returns the index in genesis of the validator with this key. Throws `bad_config` if there is none. */
 export function ownIndex(genesis: Genesis, { key }: Identity, file: string): number {
   const self = genesis.validators.findIndex(({ publicKey }) => Buffer.compare(publicKey, key.publicKey) === 0)
@@ -150,18 +74,4 @@ export function ownIndex(genesis: Genesis, { key }: Identity, file: string): num
       hint: 'check that config and genesis belong together',
     })
   return self
-}
-
-/** Reads the address book. The caller ignores names that genesis does not know. */
-export function readPeers(file: string): ReadonlyMap<string, readonly string[]> {
-  const fields = parseJson(readTextFile(file, 'the peers file'), file)
-  const peers = new Map<string, readonly string[]>()
-  if (typeof fields !== 'object' || fields === null || Array.isArray(fields))
-    fail(file, '(all)', '{"NAME": ["/ip4/…/tcp/…"]}')
-  for (const [name, addresses] of Object.entries(fields)) {
-    if (!Array.isArray(addresses) || !addresses.every(address => typeof address === 'string'))
-      fail(file, name, 'a list of multiaddrs')
-    peers.set(name, addresses as string[])
-  }
-  return peers
 }

@@ -7,16 +7,10 @@ import { checkGenesisCertificates } from '../../proto/certificates.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Genesis } from '../../proto/genesis.ts'
 import { codeOf, isDamage } from '../common/runtime/faults.ts'
+import { type Identity, readGenesis, readIdentity } from '../common/runtime/network-files.ts'
 import { abandon, shutDown } from '../common/runtime/shut-down.ts'
 import { Clients } from './client-api/clients.ts'
-import {
-  type Identity,
-  ownIndex,
-  readGenesis,
-  readIdentity,
-  readValidatorConfig,
-  type ValidatorConfig,
-} from './config.ts'
+import { ownIndex, readValidatorConfig, type ValidatorConfig } from './config.ts'
 import { type Home, openHome } from './home.ts'
 import { MemberTable } from './member-table.ts'
 import { createLog, Events, eventOf, finalBlockEvent, type Log, linkEvent } from './monitoring/events.ts'

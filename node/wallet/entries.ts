@@ -17,8 +17,7 @@ import {
 import { serialText } from '../../proto/payment/serial.ts'
 import { type Authorization, type Receipt, type SignedStatement, statementToJson } from '../../proto/statements.ts'
 import { isoTime } from '../../proto/time.ts'
-import type { TokenGroup } from '../../proto/token.ts'
-import type { LooseToken } from '../ledger/form.ts'
+import type { LooseToken, TokenGroup } from '../../proto/token.ts'
 import type { PaymentState } from './rules.ts'
 
 interface Heading {

@@ -7,11 +7,11 @@ import { limits } from '../../proto/limits.ts'
 import { type CallLimits, silentMs } from '../common/http/client.ts'
 import type { MemberNews } from '../common/party/members/member-news.ts'
 import { toMupibError } from '../common/runtime/errors.ts'
-import { Turn } from '../common/runtime/mutex.ts'
+import { Mutex } from '../common/runtime/mutex.ts'
 import type { Counterparties } from './counterparties.ts'
 import type { Withdrawal } from './entries.ts'
 import { orderedAt, orderName } from './order-names.ts'
-import type { WalletBook } from './state.ts'
+import type { WalletState } from './state.ts'
 import type { WalletContext, WalletHome } from './wallet.ts'
 import { arrivalOf, arrivedOf, checkWithdrawn } from './withdrawn.ts'
 
@@ -58,12 +58,12 @@ function readOrders(reply: unknown): ListedOrder[] {
 
 export class Orders {
   readonly #home: WalletHome
-  readonly #book: WalletBook
+  readonly #book: WalletState
   readonly #parties: Counterparties
   readonly #news: MemberNews
   /** Withdrawals are stored one after the other, so that each is compared with all before it. */
-  readonly #receiving = new Turn()
-  readonly #finding = new Turn()
+  readonly #receiving = new Mutex()
+  readonly #finding = new Mutex()
 
   constructor({ home, book, parties, news }: WalletContext) {
     this.#home = home

@@ -22,7 +22,7 @@ import { eventually } from '../testing/waiting.ts'
 import { Counterparties } from './counterparties.ts'
 import type { Withdrawal } from './entries.ts'
 import { beginReturns } from './returns.ts'
-import { WalletBook } from './state.ts'
+import { WalletState } from './state.ts'
 import { WalletStore } from './store.ts'
 import type { Wallet } from './wallet.ts'
 
@@ -340,7 +340,7 @@ describe('a wallet whose folder is an old copy', () => {
 
   it('is not opened with another key, whose payments could not spend its tokens', async () => {
     const { home, book } = await oldCopy(async () => {})
-    const opening = WalletBook.open({ ...home, key: userKey('another') }, book.store)
+    const opening = WalletState.open({ ...home, key: userKey('another') }, book.store)
     await expect(opening).rejects.toMatchObject({ code: 'bad_key' })
   })
 

@@ -19,7 +19,7 @@ import { toMupibError } from '../common/runtime/errors.ts'
 import type { Counterparties, KnownVendor } from './counterparties.ts'
 import type { PaymentEntry } from './entries.ts'
 import { chooseTokens, eventOf, paymentState, type WalletEvent } from './rules.ts'
-import type { WalletBook } from './state.ts'
+import type { WalletState } from './state.ts'
 import type { WalletContext, WalletHome } from './wallet.ts'
 
 export interface Purchase {
@@ -42,7 +42,7 @@ interface VendorReply {
 
 export class Payments {
   readonly #home: WalletHome
-  readonly #book: WalletBook
+  readonly #book: WalletState
   readonly #parties: Counterparties
   readonly #news: MemberNews
 

@@ -1,10 +1,10 @@
 // Repeats open requests to a bank one after the other: together on a slow link, all would time out.
 
 import { toMupibError } from '../common/runtime/errors.ts'
-import { TurnOfEach } from '../common/runtime/mutex.ts'
+import { KeyedMutex } from '../common/runtime/mutex.ts'
 
-export class Repeats {
-  readonly #turns = new TurnOfEach<string>()
+export class Redelivery {
+  readonly #turns = new KeyedMutex<string>()
   readonly #lastTimeouts = new Map<string, unknown>()
 
   /** Sends after the earlier ones of its queue. Throws what `send` throws, and at once if one of those has timed out. */

@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { digestOfName } from '../../proto/testing/fixtures.ts'
-import type { LooseToken } from '../ledger/form.ts'
+import type { LooseToken } from '../../proto/token.ts'
 import {
   changesOf,
   chooseTokens,

@@ -27,7 +27,7 @@ import type { Digest } from '../../proto/crypto/hash.ts'
 import { assert, MupibError } from '../../proto/errors.ts'
 import { limits } from '../../proto/limits.ts'
 import { type AnswerName, isGivenUp, type Receipt } from '../../proto/statements.ts'
-import type { LooseToken } from '../ledger/form.ts'
+import type { LooseToken } from '../../proto/token.ts'
 
 export type TokenState =
   | { readonly kind: 'free' }

@@ -4,8 +4,8 @@
 import { bytesEqual } from '../../proto/bytes.ts'
 import type { Digest } from '../../proto/crypto/hash.ts'
 import { MupibError } from '../../proto/errors.ts'
+import type { LooseToken } from '../../proto/token.ts'
 import type { WriteOp } from '../common/storage/database.ts'
-import type { LooseToken } from '../ledger/form.ts'
 import { type BanksWord, type Entry, isOpenEntry, type PaymentEntry, type Withdrawal } from './entries.ts'
 import {
   changesOf,
@@ -24,7 +24,7 @@ import type { WalletHome } from './wallet.ts'
 export const issuerOf = ({ members, own }: WalletHome, [first]: readonly LooseToken[]): string =>
   members.bankOf(first!.group.bank)?.name ?? own.bank
 
-export class WalletBook {
+export class WalletState {
   readonly store: WalletStore
   /** Certificates under which the tokens were issued. */
   readonly #issuers: Set<Digest>
@@ -56,14 +56,14 @@ export class WalletBook {
     this.#lastAuditor = store.lastAuditor()
   }
 
-  static async open(home: WalletHome, store: WalletStore): Promise<WalletBook> {
+  static async open(home: WalletHome, store: WalletStore): Promise<WalletState> {
     const tokens = new Map((await store.tokens()).map(token => [tokenName(token), token]))
     if ([...tokens.values()].some(({ group }) => !bytesEqual(group.holder, home.key.publicKey)))
       throw new MupibError('bad_key', 'the store holds tokens of another key', { hint: `move ${home.store} away` })
     const open = new Map((await store.openEntries()).map(entry => [entry.number, entry]))
     let lastNumber = 0
     for await (const { number } of store.newest(1)) lastNumber = number
-    return new WalletBook(home, store, tokens, open, lastNumber)
+    return new WalletState(home, store, tokens, open, lastNumber)
   }
 
   get tokens(): ReadonlyMap<TokenName, OwnToken> {

@@ -8,7 +8,7 @@ import type { CallLimits } from '../common/http/client.ts'
 import { MemberNews } from '../common/party/members/member-news.ts'
 import { checkUnexpired, type PartyHome } from '../common/party/party-home.ts'
 import { toMupibError } from '../common/runtime/errors.ts'
-import { Turn } from '../common/runtime/mutex.ts'
+import { Mutex } from '../common/runtime/mutex.ts'
 import { passingCodes } from '../common/runtime/parts.ts'
 import { abandon, shutDown } from '../common/runtime/shut-down.ts'
 import type { Database } from '../common/storage/database.ts'
@@ -19,10 +19,10 @@ import { type LeftAtBank, Orders } from './orders.ts'
 import { Payments, type Purchase } from './payments.ts'
 import { checkBankServes, checkRestored, refuseOldCopy } from './recovery/restored.ts'
 import { reviewWriteOffs } from './recovery/write-offs.ts'
-import { Repeats } from './repeats.ts'
+import { Redelivery } from './repeats.ts'
 import { beginReturns, dropUsed, endPayment, finishReturn } from './returns.ts'
 import type { OwnToken } from './rules.ts'
-import { WalletBook } from './state.ts'
+import { WalletState } from './state.ts'
 import { type Restoration, WalletStore } from './store.ts'
 
 export interface WalletSettings {
@@ -43,7 +43,7 @@ export interface WalletOptions {
 /** What the parts of a wallet share. */
 export interface WalletContext {
   readonly home: WalletHome
-  readonly book: WalletBook
+  readonly book: WalletState
   readonly parties: Counterparties
   readonly news: MemberNews
 }
@@ -72,18 +72,18 @@ function unconfirmed(cause: unknown, hint: string): MupibError {
 
 export class Wallet {
   readonly home: WalletHome
-  readonly book: WalletBook
+  readonly book: WalletState
   readonly #context: WalletContext
   readonly #orders: Orders
   readonly #payments: Payments
-  readonly #repeats = new Repeats()
-  readonly #reviewing = new Turn()
+  readonly #repeats = new Redelivery()
+  readonly #reviewing = new Mutex()
   readonly #ending = new AbortController()
   #isCurrent: Promise<void> | undefined
   /** Entries in progress, by number; nothing else works on them meanwhile. */
   readonly #busy = new Map<number, Promise<Outcome>>()
 
-  private constructor(home: WalletHome, book: WalletBook, news: MemberNews) {
+  private constructor(home: WalletHome, book: WalletState, news: MemberNews) {
     this.home = home
     this.book = book
     // one for each call in progress
@@ -101,7 +101,7 @@ export class Wallet {
     try {
       const { bank, auditor } = home.own
       news = await MemberNews.open({ home, database: opened, bank, auditors: [auditor] })
-      return new Wallet(home, await WalletBook.open(home, store), news)
+      return new Wallet(home, await WalletState.open(home, store), news)
     } catch (error) {
       return abandon(error, news, store)
     }

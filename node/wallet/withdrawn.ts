@@ -7,10 +7,10 @@ import { FieldReader } from '../../proto/field-reader.ts'
 import { groupFromJson, groupToJson } from '../../proto/payment/payment.ts'
 import { parseProof, verifyProof } from '../../proto/proof.ts'
 import { decodeHashedRecord, digestOfRecordBytes, type Publication } from '../../proto/records.ts'
+import type { LooseToken } from '../../proto/token.ts'
 import { groupDigest, type TokenGroup, TokenHasher, verifyToken } from '../../proto/token.ts'
-import type { LooseToken } from '../ledger/form.ts'
 import { tokenName } from './rules.ts'
-import type { WalletBook } from './state.ts'
+import type { WalletState } from './state.ts'
 import type { KeptGroup } from './store.ts'
 import type { WalletHome } from './wallet.ts'
 
@@ -96,7 +96,7 @@ export const arrivedOf = (kept: KeptGroup | undefined): number =>
  */
 export function arrivalOf(
   { group, tokens: all, proof }: Withdrawn,
-  book: WalletBook,
+  book: WalletState,
 ): { readonly tokens: readonly LooseToken[]; readonly kept: KeptGroup } {
   const [first, last] = [all[0]!.index, all.at(-1)!.index]
   const known = book.store.group(group.bank, group.publication) ?? { group, proof, ranges: [] }

@@ -2,10 +2,10 @@
 // signature here, because payments are signed over their digest, and the ledger opens no channel whose client did not
 // sign.
 
-import { short } from '../../node/common/runtime/output.ts'
 import { bytesEqual, toHex } from '../bytes.ts'
 import { verifyMisconduct } from '../channel/misconduct.ts'
 import { type ChannelTerms, channelDigest } from '../channel/terms.ts'
+import { short } from '../formatting.ts'
 import { fail, verifyProof } from '../proof.ts'
 import type { ClaimOf, VerifiedEvidence } from './claims.ts'
 import type { Guilty, Verifier } from './verifier.ts'

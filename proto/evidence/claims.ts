@@ -1,6 +1,6 @@
 // Kinds of misconduct, as claims that anybody can check: the signed messages and certified verdicts on which each rests, and how they stand in a
 // file. Bytes are lower-case hex. docs/decisions/evidence.md says what each proves and what it cannot.
-import type { LooseToken } from '../../node/ledger/form.ts'
+
 import { toHex } from '../bytes.ts'
 import { decodePayment, encodePayment } from '../channel/payment.ts'
 import { decodeTerms, encodeTerms } from '../channel/terms.ts'
@@ -26,6 +26,7 @@ import {
   type StatementKind,
   statementToJson,
 } from '../statements.ts'
+import type { LooseToken } from '../token.ts'
 import type { Guilty } from './verifier.ts'
 
 /** How a part of a claim stands in a file. */

@@ -1,10 +1,10 @@
 // Evidence files: one JSON format for all kinds, parsed strictly. Certificates are base64 of their DER; claims.ts has the rest.
 
-import { certificateBytes } from '../../node/common/http/identity.ts'
 import { toBase64 } from '../bytes.ts'
 import { type Digest, sha256Hex } from '../crypto/hash.ts'
 import { parseStrictJson } from '../json.ts'
 import { limits } from '../limits.ts'
+import { certificateBytes } from '../payment/certificate-text.ts'
 import { proving } from '../proof.ts'
 import { type Claim, claimKinds, type Evidence, partsOf } from './claims.ts'
 

@@ -1,9 +1,9 @@
 // Finds payments and statements in replies of services and output of commands: a sale, a stored payment, a wallet's
 // entries, or the statement itself.
 
-import { certificateBytes } from '../../node/common/http/identity.ts'
 import type { Digest } from '../crypto/hash.ts'
 import { statementFromJson } from '../payment/authorization.ts'
+import { certificateBytes } from '../payment/certificate-text.ts'
 import { type PresentedPayment, presentedFromJson } from '../payment/payment.ts'
 import type { SignedStatement, Statement, StatementKind } from '../statements.ts'
 

@@ -1,8 +1,8 @@
 // Evidence against vendors and auditors, from what they signed about a payment.
 
-import { short } from '../../node/common/runtime/output.ts'
 import { bytesEqual, toHex } from '../bytes.ts'
 import type { Certificate } from '../certificates.ts'
+import { short } from '../formatting.ts'
 import type { HolderPayment } from '../payment/payment.ts'
 import { fail } from '../proof.ts'
 import { isGivenUp, isRepeat, type Presentation, type SignedStatement, storeLost } from '../statements.ts'

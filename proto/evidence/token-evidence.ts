@@ -1,10 +1,10 @@
 // Evidence against users and banks, from tokens and the ledger's decisions about them.
 
-import { short } from '../../node/common/runtime/output.ts'
-import type { LooseToken } from '../../node/ledger/form.ts'
 import type { Certificate } from '../certificates.ts'
+import { short } from '../formatting.ts'
 import { fail } from '../proof.ts'
 import { isoTime } from '../time.ts'
+import type { LooseToken } from '../token.ts'
 import { verifyPayload, verifyToken } from '../token.ts'
 import type { ClaimOf, VerifiedEvidence } from './claims.ts'
 import { certifiedToken, digestOf, guiltyOf, hashesOf, partyOf, serialOf, userOf, type Verifier } from './verifier.ts'

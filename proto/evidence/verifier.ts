@@ -1,17 +1,17 @@
 // Checks shared by all claims: certificates against genesis, statements against certificates, verdicts against the
 // validators' signatures, payments against the digest that names them.
 
-import { short } from '../../node/common/runtime/output.ts'
-import type { LooseToken } from '../../node/ledger/form.ts'
 import { bytesEqual, bytesOfHex, toHex } from '../bytes.ts'
 import { type Certificate, checkIssuer, parseCertificate } from '../certificates.ts'
 import type { Digest } from '../crypto/hash.ts'
+import { short } from '../formatting.ts'
 import { type Genesis, genesisHash } from '../genesis.ts'
 import { type HolderPayment, paymentDigest } from '../payment/payment.ts'
 import { serialText } from '../payment/serial.ts'
 import { fail, type Proved, proving, type VerdictProof, verifyProof } from '../proof.ts'
 import type { Role } from '../records.ts'
 import { type SignedStatement, type Statement, verifyStatement } from '../statements.ts'
+import type { LooseToken } from '../token.ts'
 import { groupDigest, TokenHasher, verifyPayload } from '../token.ts'
 import type { TokenVerdict, TransactionVerdict } from '../verdict.ts'
 

@@ -1,7 +1,6 @@
 // Reads what auditors and vendors signed about a payment. Checks signature, network and payment before anything in it
 // is used.
 
-import type { PartyHome } from '../../node/common/party/party-home.ts'
 import { bytesOfHex, isHex, toHex } from '../bytes.ts'
 import type { Certificate } from '../certificates.ts'
 import type { Digest } from '../crypto/hash.ts'
@@ -18,6 +17,13 @@ import {
   type StatementKind,
   verifyStatement,
 } from '../statements.ts'
+import type { Members } from './members.ts'
+
+/** A network, and who its members are. */
+interface KnownNetwork {
+  readonly network: Digest
+  readonly members: Members
+}
 
 /** Reads a statement from JSON without checking its signature. Throws `malformed`. */
 export function statementFromJson<K extends StatementKind>(
@@ -66,7 +72,7 @@ function checkSigned(
 export function readAuditorStatement<K extends 'authorization' | 'transfer'>(
   kind: K,
   value: unknown,
-  { members, network }: Pick<PartyHome, 'members' | 'network'>,
+  { members, network }: KnownNetwork,
   auditor: string,
   payload: Digest,
   toldBy: 'auditor' | 'another' = 'auditor',
@@ -85,7 +91,7 @@ export function readAuditorStatement<K extends 'authorization' | 'transfer'>(
 /** Reads an authorization: `readAuditorStatement`. */
 export const readAuthorization = (
   value: unknown,
-  home: Pick<PartyHome, 'members' | 'network'>,
+  home: KnownNetwork,
   auditor: string,
   payload: Digest,
   toldBy?: 'auditor' | 'another',

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
-import { toJson } from '../../node/common/runtime/output.ts'
-import type { LooseToken } from '../../node/ledger/form.ts'
 import { payWith, returnWith, userKey } from '../../node/testing/parties/homes.ts'
+import { toJson } from '../formatting.ts'
+import type { LooseToken } from '../token.ts'
 import { statementFromJson } from './authorization.ts'
 import { informationDigest } from './information.ts'
 import {

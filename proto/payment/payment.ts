@@ -1,7 +1,5 @@
 // Payments and tokens as JSON, for HTTP and files, and as the rules use them: each token with its whole group.
 
-import { certificateBytes } from '../../node/common/http/identity.ts'
-import type { LooseToken } from '../../node/ledger/form.ts'
 import { bytesOfHex, toBase64, toHex } from '../bytes.ts'
 import type { Digest } from '../crypto/hash.ts'
 import { type ErrorCode, MupibError } from '../errors.ts'
@@ -9,7 +7,9 @@ import { FieldReader } from '../field-reader.ts'
 import { limits } from '../limits.ts'
 import { isName } from '../records.ts'
 import { isoTime } from '../time.ts'
+import type { LooseToken } from '../token.ts'
 import { groupDigest, payloadDigest, returnInformation, type TokenGroup, TokenHasher, verifyPayload } from '../token.ts'
+import { certificateBytes } from './certificate-text.ts'
 import { informationDigest, informationLimits, type PaymentInformation } from './information.ts'
 
 /** A payment that a holder signed. */

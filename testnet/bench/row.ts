@@ -1,8 +1,8 @@
 // What a benchmark is asked for, and what it yields: rows that scripts compare, as a table, JSON and CSV.
 
+import { type Column, table } from '../../cli/terminal/output.ts'
 import { percentile, rounded } from '../../cli/terminal/statistics.ts'
 import { csv } from '../../node/common/runtime/csv.ts'
-import { type Column, table } from '../../node/common/runtime/output.ts'
 
 export interface BenchOptions {
   /** How long it measures; some do so more than once. */

@@ -2,7 +2,7 @@
 import type { FastifyInstance } from 'fastify'
 import * as z from 'zod'
 import type { Now } from '../../cli/console/api.ts'
-import { Turn } from '../../node/common/runtime/mutex.ts'
+import { Mutex } from '../../node/common/runtime/mutex.ts'
 import { shutDown } from '../../node/common/runtime/shut-down.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { addDelayTo } from '../faults-commands.ts'
@@ -34,7 +34,7 @@ export class Controls {
   readonly #network: NetworkFiles
   readonly #steps = new Steps()
   /** Two tabs may ask at once. */
-  readonly #turn = new Turn()
+  readonly #turn = new Mutex()
   #isChecking = false
 
   constructor(network: NetworkFiles) {

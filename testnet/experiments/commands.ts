@@ -1,13 +1,14 @@
 // The commands `experiment …`: what ships, one run, many seeds, a sweep, a run again. Exit code 0: pass, 1: fail, 4: nothing was shown.
 
 import * as path from 'node:path'
+import { type Output } from '../../cli/terminal/output.ts'
 import { outputFolder } from '../../cli/terminal/output-paths.ts'
 import { type Command, wholeNumber } from '../../cli/terminal/program.ts'
 import { exitCodes } from '../../node/common/runtime/errors.ts'
 import { writeAtomic } from '../../node/common/runtime/files.ts'
 import { interruptible } from '../../node/common/runtime/interrupt.ts'
-import { type Output, toJson } from '../../node/common/runtime/output.ts'
 import { MupibError } from '../../proto/errors.ts'
+import { toJson } from '../../proto/formatting.ts'
 import { limits } from '../../proto/limits.ts'
 import { allReport } from './all.ts'
 import { type Problem, parseManifest, problemText } from './file/parse.ts'

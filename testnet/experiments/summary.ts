@@ -1,7 +1,7 @@
 // What the experiment commands print for people.
 
+import { type Column, pairs, table } from '../../cli/terminal/output.ts'
 import { rounded } from '../../cli/terminal/statistics.ts'
-import { type Column, pairs, table } from '../../node/common/runtime/output.ts'
 import type { AllReport } from './all.ts'
 import type { Experiment } from './library.ts'
 import type { Measures, RunsReport } from './measures.ts'

@@ -4,8 +4,8 @@ import type { AccountJson } from '../../node/bank/api/json.ts'
 import { sealOrders } from '../../node/bank/recovery/sealed-orders.ts'
 import { signTokens, tokensOf } from '../../node/bank/tokens/issuer.ts'
 import { orderBytes } from '../../node/bank/tokens/rules.ts'
-import { Turn } from '../../node/common/runtime/mutex.ts'
-import { type LooseToken, layOutTokens } from '../../node/ledger/form.ts'
+import { Mutex } from '../../node/common/runtime/mutex.ts'
+import { layOutTokens } from '../../node/ledger/form.ts'
 import { toHex } from '../../proto/bytes.ts'
 import { type ChannelClaim, signClose } from '../../proto/channel/claims.ts'
 import { paywordAnchor, paywordStep } from '../../proto/channel/payword.ts'
@@ -14,6 +14,7 @@ import { randomSeed, type SigningKey, signingKeyFromSeed } from '../../proto/cry
 import { limits } from '../../proto/limits.ts'
 import { returnTo } from '../../proto/payment/payment.ts'
 import { type Publication, type SignedRecord, signRecord, unnumbered } from '../../proto/records.ts'
+import { type LooseToken } from '../../proto/token.ts'
 import type { bankTricks } from '../experiments/file/manifest.ts'
 import type { SeededRandom } from '../shared/random.ts'
 import { type Bystander, keyOf, savings } from './bystanders.ts'
@@ -74,7 +75,7 @@ async function publish(thief: BankThief, { publicKey: holder }: SigningKey): Pro
   const payBy = issuedAt + dayMs
   const terms = { ...heading, value: market.tokenValue, issuedAt, payBy, expiry: payBy + settlementMs }
   const shares = [{ holder, order: toHex(randomBytes(orderBytes)), start: 0, count: random.integer(1, 3) }]
-  const { hashes, signatures } = await signTokens({ sequences: new Turn() }, terms, shares, key)
+  const { hashes, signatures } = await signTokens({ sequences: new Mutex() }, terms, shares, key)
   const sealed = random.fraction() < 0.8 && { sealedOrders: sealOrders(shares, hashes, key) }
   const record = signRecord<Publication>({ kind: 'publication', ...terms, hashes, ...sealed }, key)
   await thief.submit(record)

@@ -2,7 +2,7 @@
 import * as fs from 'node:fs'
 import * as path from 'node:path'
 import * as authority from '../../cli/authority/authority.ts'
-import { readIdentity } from '../../node/validator/config.ts'
+import { readIdentity } from '../../node/common/runtime/network-files.ts'
 import { openWalletHome } from '../../node/wallet/home.ts'
 import { Wallet } from '../../node/wallet/wallet.ts'
 import { toHex } from '../../proto/bytes.ts'

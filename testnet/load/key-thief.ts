@@ -3,7 +3,7 @@
 import { connectLedger } from '../../node/common/ledger-client/client.ts'
 import { readCertificateFile } from '../../node/common/party/party-home.ts'
 import { unlessAborted } from '../../node/common/runtime/interrupt.ts'
-import { readGenesis, readIdentity } from '../../node/validator/config.ts'
+import { readGenesis, readIdentity } from '../../node/common/runtime/network-files.ts'
 import type { Digest } from '../../proto/crypto/hash.ts'
 import { signatureBytes } from '../../proto/crypto/keys.ts'
 import { type Genesis, genesisHash } from '../../proto/genesis.ts'

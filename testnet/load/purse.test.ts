@@ -1,7 +1,7 @@
 // Payments of a replay: each behaviour yields what the validators are to find.
 import { describe, expect, test } from 'vitest'
-import type { LooseToken } from '../../node/ledger/form.ts'
 import { randomSeed, signingKeyFromSeed } from '../../proto/crypto/keys.ts'
+import type { LooseToken } from '../../proto/token.ts'
 import { groupDigest, signToken, type TokenGroup, verifyPayload, verifyToken } from '../../proto/token.ts'
 import { Purse } from './purse.ts'
 

@@ -1,12 +1,12 @@
 // The tokens of a user who cheats. It signs payments that no wallet would sign: with tokens that were spent before (even
 // in a payment still in flight), altered tokens and forged ones.
 import { randomInt } from 'node:crypto'
-import type { LooseToken } from '../../node/ledger/form.ts'
 import { bytesOfHex } from '../../proto/bytes.ts'
 import type { Digest } from '../../proto/crypto/hash.ts'
 import type { SigningKey } from '../../proto/crypto/keys.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { type HolderPayment, type PaymentHeading, paymentDigest } from '../../proto/payment/payment.ts'
+import type { LooseToken } from '../../proto/token.ts'
 import { groupDigest, signPayload, signToken } from '../../proto/token.ts'
 import { tokensSpentAgain } from './trace/double-spend.ts'
 import type { Behaviour } from './trace/trace.ts'

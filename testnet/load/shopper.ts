@@ -2,7 +2,6 @@
 // waits only for timers and services, so it also runs in virtual time.
 import { setMaxListeners } from 'node:events'
 import { basename, dirname } from 'node:path'
-import type { LooseToken } from '../../node/ledger/form.ts'
 import type { Withdrawal } from '../../node/wallet/entries.ts'
 import type { WalletHome } from '../../node/wallet/wallet.ts'
 import { toHex } from '../../proto/bytes.ts'
@@ -10,6 +9,7 @@ import type { Digest } from '../../proto/crypto/hash.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { limits } from '../../proto/limits.ts'
 import { serialText } from '../../proto/payment/serial.ts'
+import type { LooseToken } from '../../proto/token.ts'
 import type { Purchase } from './trace/trace.ts'
 
 /** The outcome of a purchase. */

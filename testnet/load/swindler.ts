@@ -2,11 +2,12 @@
 // around its deadline, when the user asks the auditor to free the tokens (U3).
 import { setMaxListeners } from 'node:events'
 import type { FastifyInstance } from 'fastify'
-import { CertificateChecks, certificateToText } from '../../node/common/http/identity.ts'
+import { CertificateChecks } from '../../node/common/http/identity.ts'
 import { bodyLimits, createServer, listen } from '../../node/common/http/server.ts'
 import { identityOf } from '../../node/common/party/party-home.ts'
 import type { VendorHome } from '../../node/till/home.ts'
 import type { Digest } from '../../proto/crypto/hash.ts'
+import { certificateToText } from '../../proto/payment/certificate-text.ts'
 import { paymentDigest, type UserPayment, userPaymentFromJson } from '../../proto/payment/payment.ts'
 import { signStatement, statementToJson } from '../../proto/statements.ts'
 import { openAccounts } from '../network/accounts.ts'

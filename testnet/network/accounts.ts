@@ -2,9 +2,9 @@
 
 import { openBankHome } from '../../node/bank/home.ts'
 import { ownService } from '../../node/common/http/client.ts'
-import { certificateToText } from '../../node/common/http/identity.ts'
 import { identityOf, readCertificateFile } from '../../node/common/party/party-home.ts'
 import { serviceNamed } from '../../node/common/party/services.ts'
+import { certificateToText } from '../../proto/payment/certificate-text.ts'
 import type { Actor, NetworkFiles } from './folders.ts'
 
 /** What an auditor starts with, in minor units: it pays vendors before the bank pays it. */

@@ -1,8 +1,10 @@
 // Runs a search as its options say, and reports what it found.
+
+import { type Output, table } from '../../cli/terminal/output.ts'
 import { exitCodes } from '../../node/common/runtime/errors.ts'
 import { interruptible } from '../../node/common/runtime/interrupt.ts'
-import { type Output, printable, table } from '../../node/common/runtime/output.ts'
 import { MupibError } from '../../proto/errors.ts'
+import { printable } from '../../proto/formatting.ts'
 import { streamOnCores } from '../shared/worker-pool.ts'
 import { consensusBugs } from './consensus/bugs.ts'
 import type { Found, Hunted, HuntOrder } from './hunt.ts'

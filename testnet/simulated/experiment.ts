@@ -1,6 +1,6 @@
 // An experiment in a simulated world: the engine for real processes runs in it as it is, and so does everything that it starts.
 
-import { toJson } from '../../node/common/runtime/output.ts'
+import { toJson } from '../../proto/formatting.ts'
 import type { EngineOptions, EngineRun } from '../experiments/engine.ts'
 import type { Manifest } from '../experiments/file/manifest.ts'
 import { realEngine } from '../experiments/real/engine.ts'

@@ -194,7 +194,7 @@ export interface RunOptions {
 export type RunEnd = 'done' | 'time' | 'idle' | 'events'
 
 /** What an event may cause before the next one begins: promises alone, or also streams and other parts of Node that need a turn of its loop. */
-export type Settling = 'promises' | 'streams'
+export type Settlements = 'promises' | 'streams'
 
 // Three times as fast, but other code of the process gets no turn.
 const settle = {
@@ -213,7 +213,7 @@ export class Scheduler {
   /** The longest read of a store's scan. Most take far less, but some let a synced write or a request overtake them. */
   readMsMax = 4
   readonly #seed: number
-  readonly #settling: Settling
+  readonly #settling: Settlements
   readonly #queue = new EventQueue<Life | undefined>()
   readonly #parties = new Map<string, Party>()
   /** When each processor is free; undefined if computing takes no time. */
@@ -223,7 +223,7 @@ export class Scheduler {
   #events = 0
 
   /** @param processors that all processes share; left out, computing takes no time */
-  constructor(seed: number, settling: Settling = 'streams', processors?: number) {
+  constructor(seed: number, settling: Settlements = 'streams', processors?: number) {
     this.#seed = seed
     this.#settling = settling
     this.#processors = processors === undefined ? undefined : new Array<number>(processors).fill(0)

@@ -1,7 +1,7 @@
 // Wallet backups of 4c72fac.
 
-import type { Json } from '../../../node/common/runtime/output.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'
+import type { Json } from '../../../proto/formatting.ts'
 
 /**
  * Returns the content of a backup for the migrated network, with the same key, certificate, bank and auditor. It has

@@ -1,6 +1,5 @@
 // What each kind of evidence of 4c72fac consists of, and whom it convicts. That release called authorizations rulings.
 
-import { short } from '../../../node/common/runtime/output.ts'
 import { bytesEqual, toHex } from '../../../proto/bytes.ts'
 import type { Certificate } from '../../../proto/certificates.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'
@@ -17,6 +16,7 @@ import {
   userOf,
   type Verifier,
 } from '../../../proto/evidence/verifier.ts'
+import { short } from '../../../proto/formatting.ts'
 import type { JsonField } from '../../../proto/json.ts'
 import { groupFromJson } from '../../../proto/payment/payment.ts'
 import { fail } from '../../../proto/proof.ts'

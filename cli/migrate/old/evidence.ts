@@ -1,9 +1,9 @@
 // Evidence files of 4c72fac.
 
-import { certificateBytes } from '../../../node/common/http/identity.ts'
 import { createVerifier } from '../../../proto/evidence/verifier.ts'
 import { genesisHash } from '../../../proto/genesis.ts'
 import type { JsonField } from '../../../proto/json.ts'
+import { certificateBytes } from '../../../proto/payment/certificate-text.ts'
 import { fail, proving } from '../../../proto/proof.ts'
 import { readForm } from '../../../proto/verify/format.ts'
 import { claims, type Finding } from './claims.ts'

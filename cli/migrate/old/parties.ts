@@ -1,7 +1,7 @@
 // The stores of auditors, vendors and wallets of 4c72fac.
 
-import type { Json } from '../../../node/common/runtime/output.ts'
 import { bytesOfHex, Reader } from '../../../proto/bytes.ts'
+import type { Json } from '../../../proto/formatting.ts'
 import { isoTime } from '../../../proto/time.ts'
 import { jsonIn, type OldStore } from './store.ts'
 import { amountMax } from './verdict.ts'

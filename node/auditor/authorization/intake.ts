@@ -28,7 +28,7 @@ import type { Change, Context } from '../context.ts'
 import type { FindingKind, Findings } from '../evidence/findings.ts'
 import type { DoubtedApprovals } from '../recovery/doubted-approvals.ts'
 import { LostPayments } from '../recovery/lost-payments.ts'
-import type { Settling } from '../settlement/settlements.ts'
+import type { Settlements } from '../settlement/settlements.ts'
 import { transactionsOf } from '../store.ts'
 import type { Authorizations, SignedAuthorization } from './authorizations.ts'
 import { factsOf, staticRefusal } from './check.ts'
@@ -46,7 +46,7 @@ export interface IntakeParts {
   readonly queues: Queues
   readonly authorizations: Authorizations
   readonly findings: Findings
-  readonly settling: Settling
+  readonly settling: Settlements
   readonly doubted: DoubtedApprovals
 }
 

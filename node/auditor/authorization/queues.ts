@@ -13,14 +13,14 @@ import { clientSettings } from '../../common/ledger-client/settings.ts'
 import type { LedgerClient, VerifiedAnswer } from '../../common/ledger-client/types.ts'
 import { checkAgainstLedger } from '../../common/party/sequence.ts'
 import { toMupibError } from '../../common/runtime/errors.ts'
-import { TurnOfEach } from '../../common/runtime/mutex.ts'
+import { KeyedMutex } from '../../common/runtime/mutex.ts'
 import { timerMsUntil } from '../../common/runtime/timers.ts'
 import type { Change, Context } from '../context.ts'
 import type { Findings } from '../evidence/findings.ts'
 import { recoverBlock } from '../recovery/recovery.ts'
-import type { Settling } from '../settlement/settlements.ts'
+import type { Settlements } from '../settlement/settlements.ts'
 import type { LostBlock, TakenPayment } from '../store.ts'
-import type { TrustBook } from '../trust/trust-tracker.ts'
+import type { TrustTracker } from '../trust/trust-tracker.ts'
 import type { AuthorizationParts, Authorizations } from './authorizations.ts'
 import { type Debtor, mustWait } from './credit.ts'
 import { type BankExposure, noWorth } from './exposure.ts'
@@ -33,9 +33,9 @@ const checkedAtOnce = 256
 /** What queues need from the other parts. */
 export interface QueueParts {
   readonly client: LedgerClient
-  readonly book: TrustBook
+  readonly book: TrustTracker
   readonly banks: BankExposure
-  readonly settling: Settling
+  readonly settling: Settlements
   readonly authorizations: Authorizations
   readonly findings: Findings
 }
@@ -57,7 +57,7 @@ export class Queues {
   readonly #overtaken = new Map<string, User | undefined>()
   /** Users with a lost block that is taken up once their open block has its answer. */
   readonly #deferred = new Set<string>()
-  readonly #takingUp = new TurnOfEach<string>()
+  readonly #takingUp = new KeyedMutex<string>()
   /** Tokens of each queue that a flush would send, by user, oldest first; and their sum. */
   readonly #waiting = new Map<string, number>()
   #waitingTokens = 0

@@ -3,7 +3,7 @@
 
 import type { Digest } from '../../../proto/crypto/hash.ts'
 import { MupibError } from '../../../proto/errors.ts'
-import { Turn } from '../../common/runtime/mutex.ts'
+import { Mutex } from '../../common/runtime/mutex.ts'
 import type { Context } from '../context.ts'
 import type { Confirmed } from '../settlement/money-store.ts'
 import type { IsShown, Outbox } from '../settlement/outbox.ts'
@@ -19,12 +19,12 @@ const tally = (orders: readonly { readonly amount: bigint }[]) => ({
 
 export type WoundUp = Record<Fate | 'denied' | 'lost', ReturnType<typeof tally>>
 
-export class WindingUp {
+export class BankWindUp {
   readonly #context: Context
   readonly #outbox: Outbox
   readonly #frozen: FrozenTransfers
   /** Two at once would open the same transfer twice. */
-  readonly #turn = new Turn()
+  readonly #turn = new Mutex()
 
   constructor(context: Context, outbox: Outbox, frozen: FrozenTransfers) {
     this.#context = context

@@ -10,7 +10,7 @@ import { isoTime } from '../../../proto/time.ts'
 import type { Authorizations } from '../authorization/authorizations.ts'
 import type { Change, Context } from '../context.ts'
 import type { BlockOf, DoubtedApproval } from '../settlement/money-store.ts'
-import type { Settling } from '../settlement/settlements.ts'
+import type { Settlements } from '../settlement/settlements.ts'
 import type { Paid } from './paid-transfers.ts'
 
 /** A thief's vendor must not make the list too long to be sent. */
@@ -28,12 +28,12 @@ export const isBelated = ({ time }: { readonly time: number }, { details }: Pres
 
 export class DoubtedApprovals {
   readonly #context: Context
-  readonly #settling: Settling
+  readonly #settling: Settlements
   readonly #authorizations: Authorizations
   /** Payments without a ruling, including those that are being written. */
   readonly #awaiting = new Set<Digest>()
 
-  constructor(context: Context, settling: Settling, authorizations: Authorizations) {
+  constructor(context: Context, settling: Settlements, authorizations: Authorizations) {
     this.#context = context
     this.#settling = settling
     this.#authorizations = authorizations

@@ -11,7 +11,7 @@ import type { Context } from '../context.ts'
 import type { BlockOf, DoubtedApproval, Settlement } from '../settlement/money-store.ts'
 import type { Outbox } from '../settlement/outbox.ts'
 import { wholeShareOf } from '../settlement/rules.ts'
-import type { Settling } from '../settlement/settlements.ts'
+import type { Settlements } from '../settlement/settlements.ts'
 import { bookedOf, signedOf, transactionsOf } from '../store.ts'
 import type { DoubtedApprovals } from './doubted-approvals.ts'
 import { type LastPaid, lastPaid } from './last-statement.ts'
@@ -69,12 +69,12 @@ type Claim = Pick<
 export class FrozenTransfers {
   readonly #context: Context
   readonly #outbox: Outbox
-  readonly #settling: Settling
+  readonly #settling: Settlements
   readonly #doubted: DoubtedApprovals
   /** Orders made by `bookInstead`. A bank that refuses each and shows another must not keep the auditor busy forever. */
   readonly #rebooked = new WeakSet<Paid>()
 
-  constructor(context: Context, outbox: Outbox, settling: Settling, doubted: DoubtedApprovals) {
+  constructor(context: Context, outbox: Outbox, settling: Settlements, doubted: DoubtedApprovals) {
     this.#context = context
     this.#outbox = outbox
     this.#settling = settling

@@ -15,7 +15,7 @@ import type { KeptPayment, Presented } from '../authorization/payment-store.ts'
 import type { Queues } from '../authorization/queues.ts'
 import type { AuditorHome, Change, Context } from '../context.ts'
 import { wholeShareOf } from '../settlement/rules.ts'
-import type { Settling } from '../settlement/settlements.ts'
+import type { Settlements } from '../settlement/settlements.ts'
 import { signedOf } from '../store.ts'
 import { type DoubtedApprovals, isBelated } from './doubted-approvals.ts'
 import { hasLastStatement } from './last-statement.ts'
@@ -24,7 +24,7 @@ import { unaskedAbout } from './unasked-banks.ts'
 interface LostPaymentParts {
   readonly queues: Queues
   readonly authorizations: Authorizations
-  readonly settling: Settling
+  readonly settling: Settlements
   readonly doubted: DoubtedApprovals
 }
 

@@ -16,7 +16,7 @@ import { toMupibError } from '../../common/runtime/errors.ts'
 import type { AuthorizationParts, Authorizations } from '../authorization/authorizations.ts'
 import { pendingAnswer } from '../authorization/rules.ts'
 import type { AuditorHome, Change, Context } from '../context.ts'
-import type { Settling } from '../settlement/settlements.ts'
+import type { Settlements } from '../settlement/settlements.ts'
 import type { KeptOpenPayment, LostBlock, TakenPayment } from '../store.ts'
 import { isBelated } from './doubted-approvals.ts'
 import { banksWithLastStatement, lastTransfers } from './last-statement.ts'
@@ -25,7 +25,7 @@ import { paidTransfers, recallTransfers } from './paid-transfers.ts'
 import { bookRoundedUp, isRoundedUp } from './unasked-banks.ts'
 
 interface RulingParts {
-  readonly settling: Settling
+  readonly settling: Settlements
   readonly authorizations: Authorizations
 }
 

@@ -8,7 +8,7 @@ import { FieldReader } from '../../../proto/field-reader.ts'
 import { type CallerIdentity, type Peer, signedCall } from '../../common/http/client.ts'
 import { countTextMax } from '../../common/http/schemas.ts'
 import { clockSkewMsMax } from '../../common/http/signed-http.ts'
-import { TurnOfEach } from '../../common/runtime/mutex.ts'
+import { KeyedMutex } from '../../common/runtime/mutex.ts'
 import type { WriteOp } from '../../common/storage/database.ts'
 import type { Context } from '../context.ts'
 import type { Confirmed, TimeSpan } from '../settlement/money-store.ts'
@@ -40,12 +40,12 @@ const isTransfer = (order: Confirmed['order']): boolean => typeof order === 'str
 
 const fieldsOf = (reply: unknown): FieldReader => new FieldReader(reply, "the bank's reply", 'malformed')
 
-export class Repeats {
+export class Redelivery {
   readonly #context: Context
   readonly #caller: CallerIdentity
   readonly #orders: OpenOrders
   /** Replies take turns, or a start could be noticed between a reply and its write. */
-  readonly #replies = new TurnOfEach<string>()
+  readonly #replies = new KeyedMutex<string>()
   /** When each bank's history may be read again, by the monotonic clock. */
   readonly #restsUntil = new Map<string, number>()
 

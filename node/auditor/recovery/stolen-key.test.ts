@@ -13,7 +13,7 @@ import { signStatement, statementToJson, type Transfer } from '../../../proto/st
 import { keyOf } from '../../../proto/testing/fixtures.ts'
 import { CertificateChecks } from '../../common/http/identity.ts'
 import { createServer } from '../../common/http/server.ts'
-import { MemberBook } from '../../common/party/members/member-registry.ts'
+import { MemberRegistry } from '../../common/party/members/member-registry.ts'
 import { writeRunFile } from '../../common/runtime/run-file.ts'
 import { createMemoryDatabase } from '../../common/storage/memory-database.ts'
 import { auditBooks, reconcileBooks } from '../../testing/parties/audit.ts'
@@ -28,7 +28,7 @@ import type { AuditorHome } from '../context.ts'
 import { openAuditorHome } from '../home.ts'
 import { toldJson } from '../operations.ts'
 import { booksJson, trustFileJson } from '../reports/reports.ts'
-import { TrustBook } from '../trust/trust-tracker.ts'
+import { TrustTracker } from '../trust/trust-tracker.ts'
 import { paysVendor } from './lost-payments.ts'
 
 /** Starts a world that ends with the test. */
@@ -868,8 +868,8 @@ it('does not start with a certificate before the ledger has it, and its bank tak
 
   fs.writeFileSync(path.join(first.home.dir, 'certificate.pem'), certificateToPem(certificate))
   const home = openAuditorHome(first.home.dir)
-  const taken = vi.spyOn(MemberBook.prototype, 'take')
-  const pastMembers = vi.spyOn(TrustBook, 'open')
+  const taken = vi.spyOn(MemberRegistry.prototype, 'take')
+  const pastMembers = vi.spyOn(TrustTracker, 'open')
   onTestFinished(() => void vi.restoreAllMocks())
   const starting = world.auditorAt(home)
   for (const batches of [1, 2]) {

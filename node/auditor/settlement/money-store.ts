@@ -3,13 +3,13 @@
 
 import { bytesEqual, Reader, toHex, Writer } from '../../../proto/bytes.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'
+import { toJson } from '../../../proto/formatting.ts'
 import { limits } from '../../../proto/limits.ts'
 import { statementFromJson } from '../../../proto/payment/authorization.ts'
 import type { SignedStatement, StatementJson, Transfer } from '../../../proto/statements.ts'
 import { statementToJson } from '../../../proto/statements.ts'
 import { decodeJson, drop, listRows, numberAt, put, putNumber } from '../../common/party/rows.ts'
 import { actorKey, actorPrefixes, actorRange, numberOfKey, rangeAfter } from '../../common/party/store-keys.ts'
-import { toJson } from '../../common/runtime/output.ts'
 import type { Database, WriteOp } from '../../common/storage/database.ts'
 import type { VendorTotals } from './rules.ts'
 

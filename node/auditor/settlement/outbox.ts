@@ -19,7 +19,7 @@ import type { WriteOp } from '../../common/storage/database.ts'
 import type { BankExposure } from '../authorization/exposure.ts'
 import type { Change, Context } from '../context.ts'
 import { type Paid, paidTransfer, recallTransfers } from '../recovery/paid-transfers.ts'
-import { Repeats } from '../recovery/redelivery.ts'
+import { Redelivery } from '../recovery/redelivery.ts'
 import type { KeptBlockAnswer } from '../store.ts'
 import type { Confirmed, OpenRedemption, Settlement } from './money-store.ts'
 import type { Sender } from './settlements.ts'
@@ -49,7 +49,7 @@ export class Outbox implements Sender {
   readonly #closing = new AbortController()
   readonly #transfers: Workers<Settlement>
   readonly #redemptions: Workers<OpenRedemption>
-  readonly #repeats: Repeats
+  readonly #repeats: Redelivery
   /** How often orders were opened again. */
   #reopenings = 0
   /** Vendors whose last transfer failed for want of an account, as `payeeOf` names them. */
@@ -89,7 +89,7 @@ export class Outbox implements Sender {
       send: (bank, items, done) => this.#send(bank, this.#partsOf(items), part => this.#redeem(bank, part, done)),
       onFailure: failed('redemptions_failed'),
     })
-    this.#repeats = new Repeats(context, this.#caller, {
+    this.#repeats = new Redelivery(context, this.#caller, {
       countAt: bank => ({
         transfers: this.#transfers.of(bank).repeats.size,
         redemptions: this.#redemptions.of(bank).repeats.size,

@@ -68,7 +68,7 @@ const bookedAtOnce = 8
 /** What a ruling clears in a settlement. */
 const undoubted = { shownUnder: undefined, perhapsPaidAt: undefined }
 
-export class Settling {
+export class Settlements {
   readonly #context: Context
   readonly #sender: Sender
   readonly #banks: BankExposure

@@ -3,7 +3,7 @@ import { toHex } from '../../../proto/bytes.ts'
 import type { LedgerClient, VerifiedAnswer } from '../../common/ledger-client/types.ts'
 import { AuditorWorld } from '../../testing/parties/auditor.ts'
 import { openAuditorHome } from '../home.ts'
-import { TrustBook } from './trust-tracker.ts'
+import { TrustTracker } from './trust-tracker.ts'
 
 it('keeps only so many users in memory, however many keys another auditor invents', async () => {
   const world = await AuditorWorld.start()
@@ -26,7 +26,7 @@ it('keeps only so many users in memory, however many keys another auditor invent
   }
   // the proofs of their blocks are of no interest here
   trust.putStep = () => trust.putHeight(0)
-  const book = await TrustBook.open(auditor.context, client as unknown as LedgerClient)
+  const book = await TrustTracker.open(auditor.context, client as unknown as LedgerClient)
   await book.catchUp()
   const read = vi.spyOn(trust, 'trustState')
   expect(book.trustState(toHex(keyOf(7)))).toMatchObject({ sequence: 1, gamma: 1 })
@@ -48,7 +48,7 @@ it('gives no credit after a start while it does not know the W that follows from
   const home = openAuditorHome(world.home({ trust: { w0: 2 } }))
   const user = await world.user(3)
   // as if a block of another auditor came before its own, and the validators that it follows did not have that yet
-  const lagging = vi.spyOn(TrustBook.prototype, 'take').mockReturnValue({ operations: [] })
+  const lagging = vi.spyOn(TrustTracker.prototype, 'take').mockReturnValue({ operations: [] })
   onTestFinished(() => lagging.mockRestore())
   const before = await world.auditorAt(home)
   await before.authorization((await world.buy(before, user, user.tokens.slice(0, 2))).digest)

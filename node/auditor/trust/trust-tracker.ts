@@ -30,7 +30,7 @@ export interface TrustStepProof {
   readonly proof: VerdictProof
 }
 
-export class TrustBook {
+export class TrustTracker {
   readonly #context: Context
   readonly #client: LedgerClient
   readonly people: People
@@ -52,8 +52,8 @@ export class TrustBook {
     this.people = people
   }
 
-  static async open(context: Context, client: LedgerClient): Promise<TrustBook> {
-    return new TrustBook(context, client, await People.open(context.trust))
+  static async open(context: Context, client: LedgerClient): Promise<TrustTracker> {
+    return new TrustTracker(context, client, await People.open(context.trust))
   }
 
   /** Returns the auditor's terms for a user, as they were at the user's first payment. */

@@ -2,9 +2,9 @@
 
 import { bytesOfHex } from '../../../proto/bytes.ts'
 import { MupibError } from '../../../proto/errors.ts'
+import type { Json } from '../../../proto/formatting.ts'
 import type { Amount } from '../../../proto/money.ts'
-import { MemberBook } from '../../common/party/members/member-registry.ts'
-import type { Json } from '../../common/runtime/output.ts'
+import { MemberRegistry } from '../../common/party/members/member-registry.ts'
 import { openLevelDatabase } from '../../common/storage/level-database.ts'
 import { formerLists } from '../api/compat.ts'
 import { Context } from '../context.ts'
@@ -94,7 +94,7 @@ export async function withStore<T>(home: BankHome, work: (context: Context) => P
   const { store, network, members } = home
   const database = await openLevelDatabase(store, { genesisHash: bytesOfHex(network), createIfMissing: false })
   try {
-    await (await MemberBook.open(members, database)).close()
+    await (await MemberRegistry.open(members, database)).close()
     return await work(new Context(home, database, () => {}))
   } finally {
     await database.close()

@@ -1,8 +1,8 @@
 // The lists of all transfers and redemptions that release 4c72fac had in a bank's books.
 import { toHex } from '../../../proto/bytes.ts'
+import type { Json } from '../../../proto/formatting.ts'
 import { isDigest } from '../../../proto/payment/payment.ts'
 import { isoTime } from '../../../proto/time.ts'
-import type { Json } from '../../common/runtime/output.ts'
 import type { AccountStore } from '../accounts/account-store.ts'
 
 /** The lists grow with every payment. Larger books leave them out, since a part of one would pass for the whole. */

@@ -1,13 +1,12 @@
 // The bank's answers as JSON and CSV.
 
-import { join } from 'node:path'
 import { toHex } from '../../../proto/bytes.ts'
+import type { Json, Plain } from '../../../proto/formatting.ts'
 import { groupToJson } from '../../../proto/payment/payment.ts'
 import { proofToJson, type VerdictProof } from '../../../proto/proof.ts'
 import { isoTime } from '../../../proto/time.ts'
 import { withFormerNames } from '../../common/http/compat.ts'
 import { csv } from '../../common/runtime/csv.ts'
-import type { Json, Plain } from '../../common/runtime/output.ts'
 import type { AccountWithBalance } from '../accounts/books.ts'
 import type { BooksReport, PublicationSummary, StatementRow } from '../accounts/statements.ts'
 import type { Bank, HandedOut } from '../bank.ts'
@@ -67,9 +66,6 @@ export async function wholeStatement(
     pages.push(await page(after))
   return { account: pages.at(-1)!.account, rows: pages.flatMap(({ rows }) => rows) }
 }
-
-/** Returns where a folder has a bank's last statement (last-statement.ts). */
-export const lastStatementFile = (folder: string, bank: string): string => join(folder, `last-statement-${bank}.jsonl`)
 
 const csvColumns = ['entry', 'time', 'kind', 'reference', 'amount', 'balance']
 

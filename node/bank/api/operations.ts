@@ -2,14 +2,16 @@
 import { bytesOfHex, fromHex } from '../../../proto/bytes.ts'
 import { parseCertificate } from '../../../proto/certificates.ts'
 import { sha256Hex } from '../../../proto/crypto/hash.ts'
+import { type Json, plain } from '../../../proto/formatting.ts'
 import { parseAmount } from '../../../proto/money.ts'
+import { certificateBytes } from '../../../proto/payment/certificate-text.ts'
 import { returnFromJson } from '../../../proto/payment/payment.ts'
 import { isoTime } from '../../../proto/time.ts'
 import { ownService, wholeStoreMs } from '../../common/http/client.ts'
 import { withFormerNames } from '../../common/http/compat.ts'
-import { CertificateChecks, certificateBytes } from '../../common/http/identity.ts'
+import { CertificateChecks } from '../../common/http/identity.ts'
 import { identityOf, runningService } from '../../common/party/party-home.ts'
-import { type Json, type Output, plain } from '../../common/runtime/output.ts'
+import type { Invocation } from '../../common/runtime/invocation.ts'
 import { partyRoles } from '../accounts/account-store.ts'
 import type { Books, CashBooked } from '../accounts/books.ts'
 import type { Bank } from '../bank.ts'
@@ -124,7 +126,7 @@ function remoteBank(home: BankHome, base: string): BankOperations {
 
 /** Does something with the bank in a directory. Throws what the operation throws. */
 export async function withBank<T>(
-  output: Output,
+  output: Invocation,
   work: (operations: BankOperations) => Promise<T>,
   advice = '',
 ): Promise<T> {
@@ -144,7 +146,7 @@ export async function withBank<T>(
 
 /** Does the same with operations that need no ledger. `offline` does without it, and throws like `withStore`. */
 export async function withBooks<T>(
-  output: Output,
+  output: Invocation,
   { offline }: { readonly offline?: boolean },
   work: (operations: BooksOperations) => Promise<T>,
 ): Promise<T> {

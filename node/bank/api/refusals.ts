@@ -8,7 +8,7 @@ import { callerOf, requestError } from '../../common/http/server.ts'
 import { clockSkewMsMax } from '../../common/http/signed-http.ts'
 import { numberAt, putNumber } from '../../common/party/rows.ts'
 import { actorKey, actorPrefixes } from '../../common/party/store-keys.ts'
-import { TurnOfEach } from '../../common/runtime/mutex.ts'
+import { KeyedMutex } from '../../common/runtime/mutex.ts'
 import type { Database, WriteOp } from '../../common/storage/database.ts'
 
 type Write = (operations: readonly WriteOp[]) => Promise<void>
@@ -20,9 +20,9 @@ const wasClockWrong = (noted: number): boolean => noted > Date.now() + 2 * clock
 export class Refusals {
   readonly #database: Database
   readonly #write: Write
-  readonly #writing = new TurnOfEach<string>()
+  readonly #writing = new KeyedMutex<string>()
   /** Attempts at one booking take turns, or an earlier one could pass while a later one is being refused. */
-  readonly #attempts = new TurnOfEach<string>()
+  readonly #attempts = new KeyedMutex<string>()
 
   /** `write` has to sync. */
   constructor(database: Database, write: Write) {

@@ -26,7 +26,7 @@ import {
 } from '../../common/channel/escrow/rules.ts'
 import type { LedgerClient } from '../../common/ledger-client/types.ts'
 import { oldCopyHint } from '../../common/party/sequence.ts'
-import { TurnOfEach } from '../../common/runtime/mutex.ts'
+import { KeyedMutex } from '../../common/runtime/mutex.ts'
 import { Alarm } from '../../common/runtime/timers.ts'
 import type { WriteOp } from '../../common/storage/database.ts'
 import { type AccountId, escrowEvent, moveEvent, type Posted, settleEvent } from '../accounts/accounts.ts'
@@ -52,9 +52,9 @@ export class Channels implements ChannelOwner {
   readonly #holdsDoubted: boolean
   /** Channels about which the ledger is being asked, or is about to be. */
   readonly #asking = new Set<Digest>()
-  readonly #asks = new TurnOfEach<'due'>(askedAtOnce)
+  readonly #asks = new KeyedMutex<'due'>(askedAtOnce)
   /** An opening counts against its client's share only once it is submitted, so few may be past the check at once. */
-  readonly #openings = new TurnOfEach<AccountId>(32)
+  readonly #openings = new KeyedMutex<AccountId>(32)
   readonly #unsettled = new UnsettledChannels()
   readonly #alarm = new Alarm({
     next: () => this.#nextDue(),

@@ -7,11 +7,11 @@ import { MupibError } from '../../../proto/errors.ts'
 import { limits } from '../../../proto/limits.ts'
 import { createAmount } from '../../../proto/money.ts'
 import { type Publication, signRecord } from '../../../proto/records.ts'
+import type { LooseToken } from '../../../proto/token.ts'
 import { groupDigest, signToken, type TokenGroup, TokenHasher } from '../../../proto/token.ts'
 import type { Refusal } from '../../../proto/verdict.ts'
-import { SingleFlight, stoppedError, TurnOfEach } from '../../common/runtime/mutex.ts'
+import { KeyedMutex, SingleFlight, stoppedError } from '../../common/runtime/mutex.ts'
 import type { WriteOp } from '../../common/storage/database.ts'
-import type { LooseToken } from '../../ledger/form.ts'
 import { type AccountId, issueEvent, refundEvent } from '../accounts/accounts.ts'
 import type { Context } from '../context.ts'
 import { fundsError, noAccountError } from '../errors.ts'
@@ -27,7 +27,7 @@ const signedAtOnce = 256
 
 type Waiter = PaidOrder & { readonly resolve: () => void; readonly reject: (error: unknown) => void }
 
-export class Issuing {
+export class Issuer {
   readonly #context: Context
   readonly #records: OwnRecords
   readonly #policy: IssuePolicy
@@ -35,7 +35,7 @@ export class Issuing {
   readonly #value: bigint
   readonly #making = new SingleFlight<string, void>()
   /** A holder's orders take turns, so that others wait for at most one of them. */
-  readonly #turns = new TurnOfEach<AccountId>()
+  readonly #turns = new KeyedMutex<AccountId>()
   #orders: readonly Waiter[] = []
   #isIssuing = false
 

@@ -6,7 +6,7 @@ import { decodeRecord, signRecord } from '../../../proto/records.ts'
 import { keyOf } from '../../../proto/testing/fixtures.ts'
 import { connectLedger } from '../../common/ledger-client/client.ts'
 import { emptySequence } from '../../common/party/sequence.ts'
-import { Turn } from '../../common/runtime/mutex.ts'
+import { Mutex } from '../../common/runtime/mutex.ts'
 import type { WriteOp } from '../../common/storage/database.ts'
 import { createMemoryDatabase } from '../../common/storage/memory-database.ts'
 import { createTestNetwork, seedOfName } from '../../testing/client.ts'
@@ -33,7 +33,7 @@ async function openRecords() {
     },
   }
   const stopOn = ({ code }: MupibError) => stops.push(code)
-  const context = { records: store, sequences: new Turn(), write, log: () => {}, stopOn }
+  const context = { records: store, sequences: new Mutex(), write, log: () => {}, stopOn }
   const records = new OwnRecords(context, client, books, await store.sequences())
   const { network, genesis } = net.ledger
   const { certificate, tokenValue: value } = genesis.members.find(({ role }) => role === 'bank')!

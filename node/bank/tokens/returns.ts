@@ -7,10 +7,11 @@ import { MupibError } from '../../../proto/errors.ts'
 import { createAmount } from '../../../proto/money.ts'
 import { type GivenBack, paymentDigest, returnTo } from '../../../proto/payment/payment.ts'
 import { type Return, type SignedRecord, signRecord } from '../../../proto/records.ts'
+import { type LooseToken } from '../../../proto/token.ts'
 import { decodeTransactionVerdict, type TokenVerdict } from '../../../proto/verdict.ts'
-import { TurnOfEach } from '../../common/runtime/mutex.ts'
+import { KeyedMutex } from '../../common/runtime/mutex.ts'
 import type { WriteOp } from '../../common/storage/database.ts'
-import { type LooseToken, layOutTokens } from '../../ledger/form.ts'
+import { layOutTokens } from '../../ledger/form.ts'
 import { type AccountId, lostPriceEvent, refundEvent } from '../accounts/accounts.ts'
 import type { Context } from '../context.ts'
 import { noAccountError } from '../errors.ts'
@@ -47,9 +48,9 @@ export class Returns {
    * A holder's next return waits for the last one's verdict. By then its tokens are known to be used, and no holder
    * can fill the ledger's queue.
    */
-  readonly #turns = new TurnOfEach<AccountId>()
+  readonly #turns = new KeyedMutex<AccountId>()
   /** By payment. Repeats wait here, where they can leave; another return must stay, since its tokens may expire. */
-  readonly #attempts = new TurnOfEach<Digest>()
+  readonly #attempts = new KeyedMutex<Digest>()
   readonly #taking = new Set<SignedReturn>()
 
   constructor(context: Context, records: OwnRecords) {

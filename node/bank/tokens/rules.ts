@@ -12,8 +12,8 @@ import { publicKeyBytes } from '../../../proto/crypto/keys.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import { limits } from '../../../proto/limits.ts'
 import { type GivenBack, type HolderPayment, paymentDigest, returnTo } from '../../../proto/payment/payment.ts'
+import type { LooseToken } from '../../../proto/token.ts'
 import { groupDigest, type TokenGroup, TokenHasher, verifyPayload } from '../../../proto/token.ts'
-import type { LooseToken } from '../../ledger/form.ts'
 import { type TokenUse, unusableOf } from './token-use.ts'
 
 /** How long tokens live, in milliseconds since they were issued. */

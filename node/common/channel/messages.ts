@@ -128,3 +128,6 @@ export function decodeVendorMessage(bytes: Uint8Array): VendorMessage {
     return { type: 'refused', index, reason }
   })
 }
+
+/** Name of the protocol between client and vendor. */
+export const channelProtocol = 'channel'

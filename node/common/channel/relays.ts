@@ -20,7 +20,7 @@ import { serviceNamed } from '../party/services.ts'
 import { callsMax } from '../runtime/connections-max.ts'
 import { toMupibError } from '../runtime/errors.ts'
 import { firstAnswer } from '../runtime/first-answer.ts'
-import { TurnOfEach } from '../runtime/mutex.ts'
+import { KeyedMutex } from '../runtime/mutex.ts'
 import { channelLimits, windowPartMs } from './limits.ts'
 import type { CertifiedStatus } from './store.ts'
 
@@ -85,7 +85,7 @@ export class ChannelLedger {
   readonly #ending: AbortSignal
   readonly #news: MemberNews | undefined
   /** By the relay's name. Clients can make all their channels end at once, and each claim takes a connection. */
-  readonly #calls: TurnOfEach<string>
+  readonly #calls: KeyedMutex<string>
 
   /** `auditors` submit records like the bank does. Calls throw `stopped` once `ending` is aborted. */
   constructor(home: PartyHome, bank: string, auditors: readonly string[], ending: AbortSignal, news?: MemberNews) {
@@ -96,7 +96,7 @@ export class ChannelLedger {
     this.#checks = new CertificateChecks(home.roots, home.members)
     this.#keys = validatorKeys(home.genesis)
     this.#ending = ending
-    this.#calls = new TurnOfEach(callsMax(1 + auditors.length))
+    this.#calls = new KeyedMutex(callsMax(1 + auditors.length))
   }
 
   /** Returns the bank that holds a channel's money. The party may have moved to another one since. */

@@ -1,12 +1,12 @@
 import { expect, it } from 'vitest'
 import { MupibError } from '../../../proto/errors.ts'
 import { eventually } from '../../testing/waiting.ts'
-import { answerEach, answersIn, Together } from './batcher.ts'
+import { answerEach, answersIn, Batcher } from './batcher.ts'
 
 /** Collects what is sent. Each request is answered by calling its function. */
 function collecting() {
   const sent: { readonly items: readonly string[]; answer(): void }[] = []
-  const together = new Together<string, string>(
+  const together = new Batcher<string, string>(
     items =>
       new Promise(resolve => {
         sent.push({ items, answer: () => resolve(items.map(item => () => `${item}!`)) })
@@ -56,7 +56,7 @@ it('each payment has its own answer or error, and all fail if the request does',
   expect(() => answersIn({ answers: [] }, 1)).toThrow(/no answers/)
   expect(answersIn({ answers: [null] }, 1)[0]).toThrow(expect.objectContaining({ code: 'malformed' }))
   expect(() => answersIn(null, 1)).toThrow(/no answers/)
-  const failing = new Together<string, string>(() => Promise.reject(new MupibError('unreachable', 'nobody')))
+  const failing = new Batcher<string, string>(() => Promise.reject(new MupibError('unreachable', 'nobody')))
   const all = await Promise.allSettled([failing.add('a'), failing.add('b')])
   expect(all.map(({ status }) => status)).toEqual(['rejected', 'rejected'])
 })

@@ -18,7 +18,7 @@ const waitMs = 20
 /** Payments in one request. */
 const most = 16
 
-export class Together<T, R> {
+export class Batcher<T, R> {
   readonly #send: (items: readonly T[]) => Promise<readonly (() => R)[]>
   #waiting: Waiting<T, R>[] = []
   #underWay = 0

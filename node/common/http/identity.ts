@@ -1,10 +1,7 @@
-// Identity over HTTP: the own certificate with its key, and checks of everybody else's.
-import { fromBase64, toBase64 } from '../../../proto/bytes.ts'
 import { type Certificate, checkIssuer, parseCertificate } from '../../../proto/certificates.ts'
 import { type Digest, sha256Hex } from '../../../proto/crypto/hash.ts'
 import type { SigningKey } from '../../../proto/crypto/keys.ts'
 import { MupibError } from '../../../proto/errors.ts'
-import { limits } from '../../../proto/limits.ts'
 import { certificatesFor, type Members } from '../../../proto/payment/members.ts'
 import type { CertificateFacts, Role } from '../../../proto/records.ts'
 
@@ -111,21 +108,4 @@ export class CertificateChecks {
     this.#known.set(fingerprint, certificate)
     return certificate
   }
-}
-
-/** Encodes a certificate for headers and JSON: base64 of its DER. */
-export const certificateToText = (certificate: Certificate): string => toBase64(certificate.der)
-
-/** Decodes what `certificateToText` returned. Throws `bad_certificate`, `too_large`. */
-export function certificateBytes(text: string): Uint8Array {
-  if (text.length > 2 * limits.certificateBytes)
-    throw new MupibError('too_large', `a certificate of more than ${limits.certificateBytes} bytes`, {
-      field: 'certificate',
-    })
-  try {
-    if (text !== '') return fromBase64(text)
-  } catch {
-    // refused below
-  }
-  throw new MupibError('bad_certificate', 'a certificate is the base64 of its DER', { field: 'certificate' })
 }

@@ -8,7 +8,7 @@ import { MupibError } from '../../../proto/errors.ts'
 import type { Role } from '../../../proto/records.ts'
 import { parseBounded } from '../runtime/bounded-json.ts'
 import { connectionsMax } from '../runtime/connections-max.ts'
-import { TurnOfEach } from '../runtime/mutex.ts'
+import { KeyedMutex } from '../runtime/mutex.ts'
 import { refuseFormerRoute, refuseFormerSignature } from './compat.ts'
 import { BudgetQueue } from './fair-queue.ts'
 import type { CertificateChecks, Identity } from './identity.ts'
@@ -139,13 +139,13 @@ export class Admission {
   readonly #stopwatch = new Stopwatch()
   /** Units that each request has paid in advance and not used yet. */
   readonly #paid = new WeakMap<FastifyRequest, number>()
-  readonly #copies = new TurnOfEach<string>()
+  readonly #copies = new KeyedMutex<string>()
   /** Their senders have given them up. A recorded one must not be accepted after all, once there is enough money. */
   readonly #refusals = new RequestMemory({ callers: 4_096, ofCaller: 256 })
   /** A till can have 1,024 calls on their way, and they arrive in any order. */
   readonly #seen = new RequestMemory({ callers: 512, ofCaller: 2_048 })
   readonly #handlers = new WeakMap<FastifyRequest, Promise<unknown>>()
-  readonly #scans = new TurnOfEach<string>()
+  readonly #scans = new KeyedMutex<string>()
 
   /** `protect` keeps a connection open when others are closed for new ones. */
   constructor(

@@ -8,8 +8,9 @@ import type { Certificate } from '../../../proto/certificates.ts'
 import { type Digest, digestOf, sha256, sha256Hex } from '../../../proto/crypto/hash.ts'
 import { sign, verify } from '../../../proto/crypto/keys.ts'
 import { MupibError } from '../../../proto/errors.ts'
+import { certificateBytes, certificateToText } from '../../../proto/payment/certificate-text.ts'
 import { type Role, roles } from '../../../proto/records.ts'
-import { type CertificateChecks, certificateBytes, certificateToText, type Identity } from './identity.ts'
+import { type CertificateChecks, type Identity } from './identity.ts'
 import { codeOf, type SharedKey, sharedKey } from './shared-key.ts'
 
 const signedHeaders = {

@@ -1,5 +1,5 @@
 import { expect, it, onTestFinished, vi } from 'vitest'
-import * as config from '../../validator/config.ts'
+import * as config from '../runtime/network-files.ts'
 import { openAddressBook } from './address-book.ts'
 
 it('has addresses that were written just before it began to watch', () => {

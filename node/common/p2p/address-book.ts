@@ -3,7 +3,7 @@
 import * as fs from 'node:fs'
 import * as path from 'node:path'
 import { MupibError } from '../../../proto/errors.ts'
-import { readPeers } from '../../validator/config.ts'
+import { readPeers } from '../runtime/network-files.ts'
 
 export interface AddressBook {
   /** Returns a validator's addresses; none if the file has none. */

@@ -4,7 +4,7 @@
 
 import { type ErrorCode, errorCodes, MupibError } from '../../../proto/errors.ts'
 import { limits } from '../../../proto/limits.ts'
-import { TurnOfEach } from '../runtime/mutex.ts'
+import { KeyedMutex } from '../runtime/mutex.ts'
 import { FramedStream, isPeersFault } from './framed-stream.ts'
 import type { Host } from './host.ts'
 import { networkLimits } from './limits.ts'
@@ -84,9 +84,9 @@ export async function createRequests(options: RequestsOptions): Promise<Requests
   const { host } = options
   const protocol = host.protocol('fetch')
   const incoming = new Map<string, FramedStream>()
-  const ofAll = new TurnOfEach<'all'>(networkLimits.requestsTotal)
+  const ofAll = new KeyedMutex<'all'>(networkLimits.requestsTotal)
   // A stream's limit is not enough: a peer can replace its stream while the requests of the old one still run.
-  const ofPeer = new TurnOfEach<string>(networkLimits.requestsPerPeer)
+  const ofPeer = new KeyedMutex<string>(networkLimits.requestsPerPeer)
   const shares = new TimeShares()
 
   const compute = async (peerId: string, stream: FramedStream, request: Uint8Array): Promise<Uint8Array> => {

@@ -10,9 +10,9 @@ import { MupibError } from '../../../proto/errors.ts'
 import type { FieldReader } from '../../../proto/field-reader.ts'
 import { type Genesis, genesisHash } from '../../../proto/genesis.ts'
 import { Members } from '../../../proto/payment/members.ts'
-import { readGenesis, readIdentity } from '../../validator/config.ts'
 import type { Identity } from '../http/identity.ts'
 import { besideFile, readConfig, readText, statOf } from '../runtime/files.ts'
+import { readGenesis, readIdentity } from '../runtime/network-files.ts'
 import { type RunInfo, readRunFile } from '../runtime/run-file.ts'
 import { someOf } from './services.ts'
 
@@ -34,7 +34,7 @@ export interface PartyHome {
   /** Fingerprint of its own certificate. */
   readonly fingerprint: Digest
   readonly roots: readonly Certificate[]
-  /** Members in genesis at first; a `MemberBook` adds what the ledger has decided since. */
+  /** Members in genesis at first; a `MemberRegistry` adds what the ledger has decided since. */
   readonly members: Members
   /** Addresses of services by name (services.ts). */
   readonly servicesFile: string
@@ -203,3 +203,6 @@ export function readCertificateFile(file: string): Certificate {
     throw new MupibError('bad_certificate', `${file}: ${(cause as Error).message}`, { hint, cause })
   }
 }
+
+/** Returns where a folder has a bank's last statement (last-statement.ts). */
+export const lastStatementFile = (folder: string, bank: string): string => join(folder, `last-statement-${bank}.jsonl`)

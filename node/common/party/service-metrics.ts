@@ -1,7 +1,7 @@
 // Metrics of banks, auditors and tills, in addition to those of every program.
 import type { FastifyInstance } from 'fastify'
 import { Counter, Gauge, Histogram, Registry } from 'prom-client'
-import { measureProgram } from '../../validator/monitoring/metrics.ts'
+import { measureProgram } from '../http/program-metrics.ts'
 import { folderBytes } from '../runtime/files.ts'
 import type { ServiceHome } from './party-home.ts'
 

@@ -2,7 +2,7 @@
 // stay the same, and even a blocked user can sign new ones all day.
 
 import { MupibError } from '../../../proto/errors.ts'
-import type { LooseToken } from '../../ledger/form.ts'
+import type { LooseToken } from '../../../proto/token.ts'
 import { createLru } from '../runtime/lru.ts'
 
 const dayMs = 86_400_000

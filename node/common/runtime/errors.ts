@@ -1,7 +1,7 @@
 // Turns errors into exit codes and into text on stderr: one line for people, one JSON document for scripts.
 import { type ErrorCode, MupibError } from '../../../proto/errors.ts'
+import { printable, toJson } from '../../../proto/formatting.ts'
 import { printableJson } from '../../../proto/json.ts'
-import { printable, toJson } from './output.ts'
 import { passingCodes } from './parts.ts'
 
 /** Exit codes of every command; scripts rely on them. */
@@ -99,3 +99,15 @@ export function errorText(error: unknown, json: boolean): string {
   const text = `mupib: ${failure.message} [${failure.code}]${hint}`.replaceAll('\n', '\n  ')
   return `${printable(`${text}${stack}`)}\n`
 }
+
+/** Creates a handler that rethrows errors, with a name in place of a key that has no account. The bank knows no name for it. */
+export const naming =
+  (key: string, name: string) =>
+  (error: unknown): never => {
+    if (name === key || !(error instanceof MupibError) || error.code !== 'no_account' || !error.message.includes(key))
+      throw error
+    throw new MupibError('no_account', `${name} has no account at this bank`, {
+      ...error.fields,
+      hint: `mupib bank open ${name} (or the file of that party's certificate)`,
+    })
+  }

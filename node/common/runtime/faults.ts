@@ -1,6 +1,5 @@
 // Decides whose fault an error is. A sender's mistake costs the sender; a problem here must never cost a peer.
 import { type ErrorCode, MupibError } from '../../../proto/errors.ts'
-import { CorruptionError } from '../storage/errors.ts'
 
 const senders = [
   'malformed',
@@ -43,16 +42,3 @@ export const isOfTheMoment = (code: ErrorCode): boolean => ofTheMoment.has(code)
 
 /** Returns true if the node's own store cannot be trusted any more. The node must then stop and not answer from it. */
 export const isDamage = (code: ErrorCode): boolean => code === 'store_corrupt'
-
-/**
- * Reads something from the store. If that fails, the store is damaged, whoever sent the bytes once. Throws
- * CorruptionError.
- */
-export function ofStore<T>(what: string, read: () => T): T {
-  try {
-    return read()
-  } catch (error) {
-    if (!isSendersFault(codeOf(error))) throw error
-    throw new CorruptionError(`the store is damaged: ${what} cannot be read`, { cause: error })
-  }
-}

@@ -3,11 +3,12 @@ import * as os from 'node:os'
 import * as path from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { durationMs, ratePerSecond } from '../../../cli/terminal/durations.ts'
+import { table } from '../../../cli/terminal/output.ts'
 import { outputFile, outputFolder } from '../../../cli/terminal/output-paths.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import { FieldReader } from '../../../proto/field-reader.ts'
+import { toJson } from '../../../proto/formatting.ts'
 import { parseSerial } from '../../../proto/serial.ts'
-import { readIdentity } from '../../validator/config.ts'
 import { readCertificateFile } from '../party/party-home.ts'
 import { errorText, exitCodeOf, toMupibError } from './errors.ts'
 import {
@@ -20,7 +21,7 @@ import {
   writeKeyFile,
   writeOnce,
 } from './files.ts'
-import { table, toJson } from './output.ts'
+import { readIdentity } from './network-files.ts'
 
 let dir: string
 beforeEach(() => {

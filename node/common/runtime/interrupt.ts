@@ -5,7 +5,7 @@ import { isatty } from 'node:tty'
 import { MupibError } from '../../../proto/errors.ts'
 import { following } from './deadline.ts'
 import { errorText, isOutcomeUnknown, toMupibError } from './errors.ts'
-import type { Output } from './output.ts'
+import type { Invocation } from './invocation.ts'
 
 /** An event of our own on `process`, beside the signals. */
 const outputLost = 'mupib:outputLost'
@@ -73,7 +73,11 @@ export async function interruptible<T>(work: (signal: AbortSignal) => Promise<T>
  * process, gives the hint how to go on, if there is one by then. The process still ends at once: such work survives a
  * crash, and must not take a call that was cut off for a party's silence.
  */
-export async function underWay<T>(output: Output, hint: () => string | undefined, work: () => Promise<T>): Promise<T> {
+export async function underWay<T>(
+  output: Invocation,
+  hint: () => string | undefined,
+  work: () => Promise<T>,
+): Promise<T> {
   const release = (): void => {
     for (const name of signals) process.off(name, onSignal)
   }

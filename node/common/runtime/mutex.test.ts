@@ -1,9 +1,9 @@
 // Nobody has to wait for somebody else's work.
 import { expect, it } from 'vitest'
-import { TurnOfEach } from './mutex.ts'
+import { KeyedMutex } from './mutex.ts'
 
 it('runs so much of one caller at once, in order, and all that others bring', async () => {
-  const turns = new TurnOfEach<string>(2)
+  const turns = new KeyedMutex<string>(2)
   const begun: string[] = []
   const ends: (() => void)[] = []
   const begin = (caller: string, work: string): Promise<void> =>
@@ -32,7 +32,7 @@ it('runs so much of one caller at once, in order, and all that others bring', as
 })
 
 it('lets work leave while it waits, and gives its turn to the next', async () => {
-  const turns = new TurnOfEach<'all'>()
+  const turns = new KeyedMutex<'all'>()
   const leaving = new AbortController()
   const run = (name: string, signal?: AbortSignal) => turns.run('all', async () => name, signal).catch(String)
   const runs = [run('begun', leaving.signal), run('waiting', leaving.signal), run('next')]

@@ -3,7 +3,7 @@ import { MupibError } from '../../../proto/errors.ts'
 
 export const stoppedError = (): MupibError => new MupibError('stopped', 'the service stops')
 
-export class Turn {
+export class Mutex {
   #last: Promise<unknown> = Promise.resolve()
   #isClosed = false
 
@@ -57,7 +57,7 @@ function turnIn({ waiting }: KeyTurns, signal: AbortSignal | undefined): Promise
 /**
  * Runs a limited amount of work at once for each key, and the rest in order. So callers wait only for their own work.
  */
-export class TurnOfEach<K> {
+export class KeyedMutex<K> {
   readonly #most: number
   readonly #turns = new Map<K, KeyTurns>()
 

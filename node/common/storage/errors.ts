@@ -1,6 +1,7 @@
 // Storage errors with stable codes. Translates errors of LevelDB and the system.
 import { toHex } from '../../../proto/bytes.ts'
 import { MupibError } from '../../../proto/errors.ts'
+import { codeOf, isSendersFault } from '../runtime/faults.ts'
 
 const corruptHint =
   'Nothing was changed. A validator: move the store away, let it catch up, and run `mupib node rejoin --config FILE`. Anybody else: bring back the newest backup. See "A store is damaged" in docs/operators.md.'
@@ -93,4 +94,17 @@ export function toStoreError(
     hint: 'Look for disk errors in the system log. A service must be started again',
     ...fields,
   })
+}
+
+/**
+ * Reads something from the store. If that fails, the store is damaged, whoever sent the bytes once. Throws
+ * CorruptionError.
+ */
+export function ofStore<T>(what: string, read: () => T): T {
+  try {
+    return read()
+  } catch (error) {
+    if (!isSendersFault(codeOf(error))) throw error
+    throw new CorruptionError(`the store is damaged: ${what} cannot be read`, { cause: error })
+  }
 }

@@ -1,9 +1,9 @@
 // Audits an auditor that runs in the test's process. Pages are tiny, so that even short books have several.
 
 import { type Reconciled, reconcile } from '../../../cli/auditor/reconcile.ts'
+import type { Output } from '../../../cli/terminal/output.ts'
 import type { Auditor } from '../../auditor/auditor.ts'
 import { type Audit, type AuditRows, auditPage, wholeAudit } from '../../auditor/reports/audit.ts'
-import type { Output } from '../../common/runtime/output.ts'
 
 export async function auditBooks(auditor: Auditor, rowsMax = 2): Promise<Audit & AuditRows> {
   const pages: AuditRows[] = []

@@ -16,9 +16,9 @@ import {
   signStatement,
 } from '../../../proto/statements.ts'
 import { digestOfName, keyOf, testGenesis } from '../../../proto/testing/fixtures.ts'
-import { groupDigest, signPayload, signToken, TokenHasher } from '../../../proto/token.ts'
+import { groupDigest, type LooseToken, signPayload, signToken, TokenHasher } from '../../../proto/token.ts'
 import type { Identity } from '../../common/http/identity.ts'
-import { type LooseToken, layOutTokens } from '../../ledger/form.ts'
+import { layOutTokens } from '../../ledger/form.ts'
 import { TestLedger, type TestNetwork } from '../client.ts'
 import { decideBlock, identify } from './bank.ts'
 import { type PaymentParts, payWith, returnWith, userKey } from './homes.ts'

@@ -9,10 +9,10 @@ import { derToPem } from '../../../proto/crypto/pem.ts'
 import { informationDigest } from '../../../proto/payment/information.ts'
 import { type PresentedPayment, paymentDigest, returnTo } from '../../../proto/payment/payment.ts'
 import { keyOf } from '../../../proto/testing/fixtures.ts'
+import type { LooseToken } from '../../../proto/token.ts'
 import { signPayload } from '../../../proto/token.ts'
 import { UnpaidStorage } from '../../common/party/unpaid-storage.ts'
 import { writeKeyFile } from '../../common/runtime/files.ts'
-import type { LooseToken } from '../../ledger/form.ts'
 import { seedOfName, type TestNetwork } from '../client.ts'
 
 /** Writes the home of a bank or an auditor, with `more` in its config. Returns the folder. */

@@ -13,7 +13,7 @@ import { TimeShares } from '../../common/p2p/time-shares.ts'
 import type { PartyLog } from '../../common/party/party-log.ts'
 import { createBackoff } from '../../common/runtime/backoff.ts'
 import { toMupibError } from '../../common/runtime/errors.ts'
-import { TurnOfEach } from '../../common/runtime/mutex.ts'
+import { KeyedMutex } from '../../common/runtime/mutex.ts'
 
 export interface PursuitOptions {
   readonly ledger: ChannelLedger
@@ -60,7 +60,7 @@ export class ChannelPursuit {
   readonly #options: PursuitOptions
   readonly #running = new Map<string, Promise<void>>()
   /** Both by the bank's fingerprint. */
-  readonly #reports = new TurnOfEach<Digest>()
+  readonly #reports = new KeyedMutex<Digest>()
   readonly #reportTime = new TimeShares(1, (reportsAtOnce - 1) * reportsApartMs)
 
   constructor(options: PursuitOptions) {

@@ -20,7 +20,7 @@ import {
 import { Pace } from '../../common/channel/turns.ts'
 import type { Host } from '../../common/p2p/host.ts'
 import { onceAMinute, type PartyLog } from '../../common/party/party-log.ts'
-import { TurnOfEach } from '../../common/runtime/mutex.ts'
+import { KeyedMutex } from '../../common/runtime/mutex.ts'
 import { abandon, shutDown } from '../../common/runtime/shut-down.ts'
 import { timerMsUntil } from '../../common/runtime/timers.ts'
 import { withResolvers } from '../../common/runtime/with-resolvers.ts'
@@ -98,7 +98,7 @@ export class VendorChannels {
   readonly #ending = new AbortController()
   /** Channels that are not settled. */
   readonly #live = new Map<Digest, Live>()
-  readonly #offers = new TurnOfEach<Digest>()
+  readonly #offers = new KeyedMutex<Digest>()
   readonly #startedAt = Date.now()
   #listening: Promise<{ readonly host: Host; readonly vendor: ChannelVendor }> | undefined
   #watching: NodeJS.Timeout | undefined

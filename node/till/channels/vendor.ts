@@ -20,6 +20,7 @@ import type { ChannelState, ChannelStatus } from '../../../proto/verdict.ts'
 import { channelLimits } from '../../common/channel/limits.ts'
 import {
   type ClientMessage,
+  channelProtocol,
   decodeClientMessage,
   encodeMessage,
   type VendorMessage,
@@ -28,7 +29,6 @@ import type { ChannelStore, StoredChannel } from '../../common/channel/store.ts'
 import { Pace, Turns } from '../../common/channel/turns.ts'
 import { type Host, publicKeyFromPeerId } from '../../common/p2p/host.ts'
 import { createSessionServer, type Session as Link, type SessionServer } from '../../common/p2p/sessions.ts'
-import { channelProtocol } from '../../wallet/channels/client.ts'
 import {
   heldIndex,
   stepVendor,

@@ -15,8 +15,8 @@ import {
   verifyRecord,
 } from '../../../proto/records.ts'
 import { createSignatureCheck } from '../../common/runtime/checked-signatures.ts'
-import { ofStore } from '../../common/runtime/faults.ts'
 import type { WriteOp } from '../../common/storage/database.ts'
+import { ofStore } from '../../common/storage/errors.ts'
 import { pendingRecordKey } from '../../common/storage/keys.ts'
 import { checkForm } from '../../ledger/form.ts'
 import {

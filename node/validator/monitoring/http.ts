@@ -11,7 +11,7 @@ import {
 } from '../../common/http/http-server.ts'
 import { networkLimits } from '../../common/p2p/limits.ts'
 import { TimeShares } from '../../common/p2p/time-shares.ts'
-import { TurnOfEach } from '../../common/runtime/mutex.ts'
+import { KeyedMutex } from '../../common/runtime/mutex.ts'
 
 /** An event as sent on /events and written to the log. */
 export interface NodeEvent {
@@ -106,7 +106,7 @@ type Share = 'chain' | 'status' | 'metrics'
  * flooded.
  */
 class Pages {
-  readonly #turns = new TurnOfEach<Share>()
+  readonly #turns = new KeyedMutex<Share>()
   readonly #shares = new TimeShares()
 
   /** Runs a task in the turn of its share, unless the reader has gone by then. */

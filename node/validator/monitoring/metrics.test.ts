@@ -2,8 +2,9 @@
 import { execFileSync, spawnSync } from 'node:child_process'
 import { Registry } from 'prom-client'
 import { afterAll, expect, it } from 'vitest'
+import { measureProgram } from '../../common/http/program-metrics.ts'
 import type { Commit } from '../replica/executor.ts'
-import { Metrics, measureProgram } from './metrics.ts'
+import { Metrics } from './metrics.ts'
 
 let clockOffsetMs: number | undefined
 const metrics = new Metrics({

@@ -15,9 +15,8 @@ import {
   type SignedRecord,
 } from '../../../proto/records.ts'
 import { decodeRecordVerdict } from '../../../proto/verdict.ts'
-import { ofStore } from '../../common/runtime/faults.ts'
 import type { Database, WriteOp } from '../../common/storage/database.ts'
-import { CorruptionError } from '../../common/storage/errors.ts'
+import { CorruptionError, ofStore } from '../../common/storage/errors.ts'
 import {
   answerKey,
   blockKey,

@@ -16,8 +16,8 @@ import {
 } from '../../../proto/chain.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import { limits } from '../../../proto/limits.ts'
-import { ofStore } from '../../common/runtime/faults.ts'
 import type { Database, WriteOp } from '../../common/storage/database.ts'
+import { ofStore } from '../../common/storage/errors.ts'
 import { journalKey, metaKey, newestVotesKey, prefixes, rangeOf } from '../../common/storage/keys.ts'
 
 // Tags of journal keys. Votes and certificates take three each, one for each kind of vote.

@@ -12,7 +12,12 @@ import { MupibError } from '../../../proto/errors.ts'
 import type { LockKey, SecretSignature } from '../../../proto/locks/lock-suite.ts'
 import { lockSuite } from '../../../proto/locks/suites.ts'
 import { channelLimits } from '../../common/channel/limits.ts'
-import { type ClientMessage, decodeVendorMessage, encodeMessage } from '../../common/channel/messages.ts'
+import {
+  type ClientMessage,
+  channelProtocol,
+  decodeVendorMessage,
+  encodeMessage,
+} from '../../common/channel/messages.ts'
 import type { ChannelStore, StoredChannel } from '../../common/channel/store.ts'
 import { Turns } from '../../common/channel/turns.ts'
 import type { Host } from '../../common/p2p/host.ts'
@@ -85,9 +90,6 @@ export async function draftChannel(
   await store.create({ channel, terms, own: encodeOwn({ lockSeed, top, vendor }) })
   return { channel, terms }
 }
-
-/** Name of the protocol between client and vendor. */
-export const channelProtocol = 'channel'
 
 export interface ChannelClientOptions {
   readonly store: ChannelStore

@@ -15,7 +15,6 @@ import type { Digest } from '../../../proto/crypto/hash.ts'
 import { type ErrorCode, MupibError } from '../../../proto/errors.ts'
 import { isDigest } from '../../../proto/payment/payment.ts'
 import { type ChannelStatus, channelStage } from '../../../proto/verdict.ts'
-import { naming } from '../../bank/errors.ts'
 import { channelLimits, hasLapsed } from '../../common/channel/limits.ts'
 import { answerText, ChannelLedger, type Reputation } from '../../common/channel/relays.ts'
 import {
@@ -26,8 +25,8 @@ import {
 } from '../../common/channel/store.ts'
 import { MemberNews } from '../../common/party/members/member-news.ts'
 import { createBackoff } from '../../common/runtime/backoff.ts'
-import { isOutcomeUnknown, toMupibError } from '../../common/runtime/errors.ts'
-import { Turn } from '../../common/runtime/mutex.ts'
+import { isOutcomeUnknown, naming, toMupibError } from '../../common/runtime/errors.ts'
+import { Mutex } from '../../common/runtime/mutex.ts'
 import { abandon } from '../../common/runtime/shut-down.ts'
 import { Counterparties, type OfferedChannels } from '../counterparties.ts'
 import type { WalletHome } from '../wallet.ts'
@@ -94,7 +93,7 @@ export class WalletChannels {
   readonly #parties: Counterparties
   readonly #news: MemberNews
   readonly #ending: AbortSignal
-  readonly #learning = new Turn()
+  readonly #learning = new Mutex()
 
   private constructor(home: WalletHome, store: ChannelStore, news: MemberNews, ending: AbortSignal, step: ClientRule) {
     this.#news = news

@@ -9,16 +9,16 @@ import type { Digest } from '../../../proto/crypto/hash.ts'
 import { signingKeyFromSeed } from '../../../proto/crypto/keys.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import { FieldReader } from '../../../proto/field-reader.ts'
+import { toJson } from '../../../proto/formatting.ts'
 import { limits } from '../../../proto/limits.ts'
+import { certificateBytes, certificateToText } from '../../../proto/payment/certificate-text.ts'
 import { groupFromJson, groupToJson } from '../../../proto/payment/payment.ts'
 import { isoTime } from '../../../proto/time.ts'
 import type { TokenGroup } from '../../../proto/token.ts'
-import { certificateBytes, certificateToText } from '../../common/http/identity.ts'
-import { toJson } from '../../common/runtime/output.ts'
 import type { WriteOp } from '../../common/storage/database.ts'
 import { type Entry, entryFromJson, entryToJson, type WriteOff, writeOffFromJson, writeOffToJson } from '../entries.ts'
 import { noTotals, type OwnToken, type TokenState, tokenName } from '../rules.ts'
-import type { WalletBook } from '../state.ts'
+import type { WalletState } from '../state.ts'
 import { anyIndex, type KeptGroup, type WalletStore } from '../store.ts'
 import type { Wallet, WalletSettings } from '../wallet.ts'
 
@@ -50,7 +50,7 @@ const ivBytes = 12
 const saltBytes = 16
 
 /** Reads the book as it is at one moment. The wallet goes on meanwhile, and its memory is ahead of its store. */
-async function momentOf(book: WalletBook) {
+async function momentOf(book: WalletState) {
   for (;;) {
     const { openEntries: open, auditorsToAsk, totals } = book
     const tokens = [...book.tokens.values()]

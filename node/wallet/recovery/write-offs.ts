@@ -1,8 +1,8 @@
 // Asks the bank again about tokens that ended on its word, once one of its keys is revoked: a thief may have answered (U9).
 
 import { bytesEqual } from '../../../proto/bytes.ts'
+import type { LooseToken } from '../../../proto/token.ts'
 import { partsOf, sendParts } from '../../common/runtime/parts.ts'
-import type { LooseToken } from '../../ledger/form.ts'
 import type { BanksWord, PaymentEntry, WriteOff } from '../entries.ts'
 import { signReturn } from '../returns.ts'
 import { tokenName } from '../rules.ts'

@@ -3,7 +3,7 @@ import { execFile } from 'node:child_process'
 import * as fs from 'node:fs'
 import * as path from 'node:path'
 import { promisify } from 'node:util'
-import { TurnOfEach } from '../../../node/common/runtime/mutex.ts'
+import { KeyedMutex } from '../../../node/common/runtime/mutex.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import { holdsWithin } from '../../shared/waiting.ts'
 import type { Field } from './field.ts'
@@ -58,7 +58,7 @@ export class Disks {
   /** Those that were shut down, and not mounted again. */
   readonly #down = new Set<string>()
   /** Keeps a stalled disk from being unmounted. */
-  readonly #turns = new TurnOfEach<string>()
+  readonly #turns = new KeyedMutex<string>()
 
   constructor(folder: string, field: Field) {
     this.#folder = folder

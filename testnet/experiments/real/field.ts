@@ -6,7 +6,7 @@ import * as path from 'node:path'
 import { getJson } from '../../../node/common/http/exchange.ts'
 import { toMupibError } from '../../../node/common/runtime/errors.ts'
 import { readJson } from '../../../node/common/runtime/files.ts'
-import { TurnOfEach } from '../../../node/common/runtime/mutex.ts'
+import { KeyedMutex } from '../../../node/common/runtime/mutex.ts'
 import { readRunFile } from '../../../node/common/runtime/run-file.ts'
 import { type ErrorCode, MupibError } from '../../../proto/errors.ts'
 import { tillName } from '../../load/channels/parties.ts'
@@ -79,7 +79,7 @@ export class Field {
   /** Auditors that have yet to join. Until then nothing starts them. */
   readonly #newcomers: Set<string>
   /** A member gets one new certificate after the other: each must fit the key that it has then. */
-  readonly certifying = new TurnOfEach<string>()
+  readonly certifying = new KeyedMutex<string>()
   /** Looks at a process that died, before it is started again. */
   inspect: ((name: string) => Promise<void>) | undefined
   /** Hears of a process that has ended because it found its store to be old. */

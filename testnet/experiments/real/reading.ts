@@ -5,7 +5,7 @@ import type { FrozenTransfer } from '../../../node/auditor/recovery/frozen-trans
 import { openBankHome } from '../../../node/bank/home.ts'
 import { getJson } from '../../../node/common/http/exchange.ts'
 import { codeOf } from '../../../node/common/runtime/faults.ts'
-import { TurnOfEach } from '../../../node/common/runtime/mutex.ts'
+import { KeyedMutex } from '../../../node/common/runtime/mutex.ts'
 import { atMost } from '../../../node/common/runtime/timers.ts'
 import { pauses } from '../../../node/till/retries.ts'
 import { storeLost } from '../../../proto/statements.ts'
@@ -81,7 +81,7 @@ async function failedLastPurchases(run: RealRun): Promise<string[]> {
   if (users.length === 0 || tills.length === 0) return []
   const aheadMs = Math.max(...users.map(({ wallet }) => recoveryAheadMs(run, wallet.home.own.auditor)))
   if (aheadMs > 0) await pause(aheadMs, run.signal)
-  const turns = new TurnOfEach<Shopper>()
+  const turns = new KeyedMutex<Shopper>()
   const buying = Array.from({ length: Math.max(users.length, tills.length) }, (_, at) => {
     const user = users[at % users.length]!
     return turns.run(user, () => purchases.buyOnce(user, tills[at % tills.length]!))

@@ -2,9 +2,9 @@
 
 import * as path from 'node:path'
 import { quoted } from '../../../cli/terminal/advice.ts'
+import { pairs } from '../../../cli/terminal/output.ts'
 import { outputFile, writeOutput } from '../../../cli/terminal/output-paths.ts'
 import type { Command } from '../../../cli/terminal/program.ts'
-import { pairs } from '../../../node/common/runtime/output.ts'
 import { openNetwork } from '../../network/folders.ts'
 import { sum } from '../../shared/lists.ts'
 

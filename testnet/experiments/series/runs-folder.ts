@@ -2,7 +2,7 @@
 import { mkdirSync } from 'node:fs'
 import * as path from 'node:path'
 import { writeAtomic } from '../../../node/common/runtime/files.ts'
-import { toJson } from '../../../node/common/runtime/output.ts'
+import { toJson } from '../../../proto/formatting.ts'
 import type { Manifest } from '../file/manifest.ts'
 import type { RunResult } from '../measures.ts'
 import type { SeedsReport } from '../seeds.ts'

@@ -1,10 +1,10 @@
 // A till that cheats in its channels, as a process: the behaviours of the simulation around the till that everybody runs. What it claims it has carried
 // once; the till itself goes on with what is honest.
 
+import type { Output } from '../../../cli/terminal/output.ts'
 import { serveVendor } from '../../../cli/till/serve.ts'
 import { ChannelLedger } from '../../../node/common/channel/relays.ts'
 import { toMupibError } from '../../../node/common/runtime/errors.ts'
-import type { Output } from '../../../node/common/runtime/output.ts'
 import { stepVendor, type VendorContext } from '../../../node/till/channels/vendor-rules.ts'
 import { openVendorHome } from '../../../node/till/home.ts'
 import { createLog } from '../../../node/validator/monitoring/events.ts'

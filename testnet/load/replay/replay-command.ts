@@ -1,6 +1,7 @@
 // Replays purchases on a running network, or on one of its own that is gone afterwards.
+
+import type { Output } from '../../../cli/terminal/output.ts'
 import { unlessAborted } from '../../../node/common/runtime/interrupt.ts'
-import type { Output } from '../../../node/common/runtime/output.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import { openNetworkConsole } from '../../console/open.ts'
 import { localTokenValue, trustingOf } from '../../network/create.ts'

@@ -18,7 +18,7 @@ import type { ActorHome } from '../../party/party-home.ts'
 import type { PartyLog } from '../../party/party-log.ts'
 import { unlessAborted } from '../../runtime/interrupt.ts'
 import { createLru } from '../../runtime/lru.ts'
-import { stoppedError, type Turn } from '../../runtime/mutex.ts'
+import { type Mutex, stoppedError } from '../../runtime/mutex.ts'
 import { withResolvers } from '../../runtime/with-resolvers.ts'
 import type { WriteOp } from '../../storage/database.ts'
 import { ChannelNews, type ChannelNewsPage, type NewsRequest } from './news.ts'
@@ -34,7 +34,7 @@ export interface ChannelContext {
   readonly shares: LedgerShares
   readonly log: PartyLog
   /** Stored channels change in these turns. */
-  readonly books: Turn
+  readonly books: Mutex
   /** The owner cannot continue. */
   stopOn(error: unknown): void
 }

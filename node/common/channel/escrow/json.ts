@@ -4,11 +4,11 @@
 import { toHex } from '../../../../proto/bytes.ts'
 import { encodeTerms } from '../../../../proto/channel/terms.ts'
 import type { Digest } from '../../../../proto/crypto/hash.ts'
+import type { Json } from '../../../../proto/formatting.ts'
 import { createProof, proofToJson } from '../../../../proto/proof.ts'
 import { isoTime } from '../../../../proto/time.ts'
 import { type ChannelStatus, decodeRecordVerdict } from '../../../../proto/verdict.ts'
 import { encodeRecordAnswer, type RecordAnswer } from '../../../../proto/wire/client-messages.ts'
-import type { Json } from '../../runtime/output.ts'
 import type { ChannelShown } from './book.ts'
 import type { ChannelNewsPage } from './news.ts'
 

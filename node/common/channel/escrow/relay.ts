@@ -15,7 +15,7 @@ import {
 import type { LedgerClient, VerifiedAnswer } from '../../ledger-client/types.ts'
 import type { LedgerShares } from '../../party/ledger-shares.ts'
 import type { ActorHome } from '../../party/party-home.ts'
-import { TurnOfEach } from '../../runtime/mutex.ts'
+import { KeyedMutex } from '../../runtime/mutex.ts'
 import type { SignedOpening } from './rules.ts'
 
 /** Records of one caller in progress at once; others wait. */
@@ -41,7 +41,7 @@ export class ChannelRelay {
   readonly #home: Pick<ActorHome, 'network' | 'fingerprint' | 'key'>
   readonly #client: LedgerClient
   readonly #shares: LedgerShares
-  readonly #turns = new TurnOfEach<string>(callerRecordsMax)
+  readonly #turns = new KeyedMutex<string>(callerRecordsMax)
   /** By channel and form. */
   readonly #submitted = new Map<string, Submitted>()
 

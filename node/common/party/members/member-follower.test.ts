@@ -12,7 +12,7 @@ import { connectLedger } from '../../ledger-client/client.ts'
 import type { LedgerClient } from '../../ledger-client/types.ts'
 import { createMemoryDatabase, type MemoryDatabase } from '../../storage/memory-database.ts'
 import { MemberFollower } from './member-follower.ts'
-import { checkPage, MemberBook } from './member-registry.ts'
+import { checkPage, MemberRegistry } from './member-registry.ts'
 
 const user = digestOfName("a user's certificate")
 const other = digestOfName("another user's certificate")
@@ -37,9 +37,9 @@ afterEach(async () => {
 })
 
 /** Opens the members as a bank or an auditor knows them. */
-async function open(): Promise<{ readonly members: Members; readonly book: MemberBook; close(): Promise<void> }> {
+async function open(): Promise<{ readonly members: Members; readonly book: MemberRegistry; close(): Promise<void> }> {
   const members = new Members(net.genesis)
-  const book = await MemberBook.open(members, database)
+  const book = await MemberRegistry.open(members, database)
   const follower = await MemberFollower.open(client, book, {
     home: { role: 'bank', name: 'bank', fingerprint: net.genesis.members[0]!.certificate.fingerprint },
     log: ({ error }) => logged.push(String(error)),
@@ -79,7 +79,7 @@ function end(role: 'bank' | 'auditor', number = 1, previous = zeroDigest): Membe
 }
 
 it('reports how far it has come after a long absence', async () => {
-  const book = await MemberBook.open(new Members(net.genesis), database)
+  const book = await MemberRegistry.open(new Members(net.genesis), database)
   async function* follow() {
     for (let height = 6_000; height <= 30_000; height += 6_000) yield { height, answers: [] }
   }

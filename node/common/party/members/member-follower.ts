@@ -5,7 +5,7 @@ import type { Role } from '../../../../proto/records.ts'
 import type { LedgerClient } from '../../ledger-client/types.ts'
 import { decidedRecords } from '../decided-records.ts'
 import type { PartyLog } from '../party-log.ts'
-import { authorityKinds, type MemberBook } from './member-registry.ts'
+import { authorityKinds, type MemberRegistry } from './member-registry.ts'
 
 /**
  * How many blocks a party waits for before it continues without its store: what the lost store submitted last may still
@@ -25,12 +25,12 @@ interface Owner {
 
 export class MemberFollower {
   readonly #client: LedgerClient
-  readonly #book: MemberBook
+  readonly #book: MemberRegistry
   readonly #owner: Owner
   readonly #closing = new AbortController()
   #following: Promise<void> = Promise.resolve()
 
-  private constructor(client: LedgerClient, book: MemberBook, owner: Owner) {
+  private constructor(client: LedgerClient, book: MemberRegistry, owner: Owner) {
     this.#client = client
     this.#book = book
     this.#owner = owner
@@ -42,7 +42,7 @@ export class MemberFollower {
    * Close this before the client and the book. A later failure stops the owner, which must not go on
    * serving without hearing of revocations. Rejects with `stopped` if the client closes, and with the store's errors.
    */
-  static async open(client: LedgerClient, book: MemberBook, owner: Owner, more = 0): Promise<MemberFollower> {
+  static async open(client: LedgerClient, book: MemberRegistry, owner: Owner, more = 0): Promise<MemberFollower> {
     const follower = new MemberFollower(client, book, owner)
     await follower.#catchUp((await client.height()) + more)
     return follower

@@ -16,7 +16,7 @@ import type { Database } from '../../storage/database.ts'
 import { identityOf, type MemberRole, type PartyHome } from '../party-home.ts'
 import type { PartyLog } from '../party-log.ts'
 import { serviceNamed } from '../services.ts'
-import { authorityKinds, checkPage, MemberBook, pageMax } from './member-registry.ts'
+import { authorityKinds, checkPage, MemberRegistry, pageMax } from './member-registry.ts'
 
 /** How long a wallet waits for answers before it acts, in milliseconds. */
 const refreshLimitMs = 2_000
@@ -63,7 +63,7 @@ const otherLossRest = { factor: 20, msMost: 600_000 } as const
 
 export class MemberNews {
   readonly #options: NewsOptions
-  readonly #book: MemberBook
+  readonly #book: MemberRegistry
   readonly #sources: readonly Source[]
   readonly #closing = new AbortController()
   /** Accepts certificates that are not known here yet, because the records prove themselves. */
@@ -75,7 +75,7 @@ export class MemberNews {
   #refreshing: Promise<void> | undefined
   #refreshedAt = Number.NEGATIVE_INFINITY
 
-  private constructor(options: NewsOptions, book: MemberBook) {
+  private constructor(options: NewsOptions, book: MemberRegistry) {
     this.#options = options
     this.#book = book
     const auditors = options.auditors.map(name => ({ role: 'auditor', name }) as const)
@@ -90,7 +90,7 @@ export class MemberNews {
    */
   static async open(options: NewsOptions): Promise<MemberNews> {
     const { members } = options.home
-    const news = new MemberNews(options, await MemberBook.open(members, options.database))
+    const news = new MemberNews(options, await MemberRegistry.open(members, options.database))
     await news.read(() => news.#sources.map(({ role, name }) => members.named(role, name)))
     return news
   }

@@ -17,7 +17,7 @@ import {
   type SignedRecord,
 } from '../../../../proto/records.ts'
 import { decodeRecordAnswer, encodeRecordAnswer, type RecordAnswer } from '../../../../proto/wire/client-messages.ts'
-import { Turn } from '../../runtime/mutex.ts'
+import { Mutex } from '../../runtime/mutex.ts'
 import type { Database } from '../../storage/database.ts'
 import { numberAt, put, putNumber } from '../rows.ts'
 import { actorKey, actorPrefixes, actorRange } from '../store-keys.ts'
@@ -99,10 +99,10 @@ export function acceptedRecord(bytes: Uint8Array, answer: RecordAnswer, genesis:
   return record
 }
 
-export class MemberBook {
+export class MemberRegistry {
   readonly members: Members
   readonly #database: Database
-  readonly #turn = new Turn()
+  readonly #turn = new Mutex()
   readonly #listeners = new Set<() => void>()
   readonly #heads: Record<AuthorityKind, AuthorityHead> = {
     membership: { number: 0, digest: zeroDigest },
@@ -119,8 +119,8 @@ export class MemberBook {
   }
 
   /** Reads what is stored, and updates `members`. */
-  static async open(members: Members, database: Database): Promise<MemberBook> {
-    const book = new MemberBook(members, database)
+  static async open(members: Members, database: Database): Promise<MemberRegistry> {
+    const book = new MemberRegistry(members, database)
     book.#writtenHeight = numberAt(database, heightKey) ?? 0
     book.#height = book.#writtenHeight
     for await (const [, row] of database.iterate(actorRange(actorPrefixes.authorityRecord))) {

@@ -9,7 +9,7 @@ import { encodeRecordAnswer } from '../../../../proto/wire/client-messages.ts'
 import { anyHex, count, countText, hex, list, object, route } from '../../http/schemas.ts'
 import { atMost } from '../../runtime/timers.ts'
 import { withResolvers } from '../../runtime/with-resolvers.ts'
-import { authorityKinds, type MemberBook, pageMax } from './member-registry.ts'
+import { authorityKinds, type MemberRegistry, pageMax } from './member-registry.ts'
 
 /** How long a request waits for news, in milliseconds. */
 const waitMs = 30_000
@@ -44,7 +44,7 @@ interface Query {
  * Adds the routes; `book` must follow the ledger. `lossOf` returns since when the party may lack what an earlier store
  * held: an auditor's last recovery, or a bank's last start.
  */
-export function addMemberRoutes(server: FastifyInstance, book: MemberBook, lossOf: () => number): void {
+export function addMemberRoutes(server: FastifyInstance, book: MemberRegistry, lossOf: () => number): void {
   server.get<{ Params: { certificate: Digest } }>(
     '/dismissals/:certificate',
     { config: { access: 'anyone' }, schema: dismissalSchema },

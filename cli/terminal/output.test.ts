@@ -1,12 +1,12 @@
 // Text from other parties is shown, but never interpreted by the reader's terminal.
 import pino from 'pino'
 import { expect, it, onTestFinished, vi } from 'vitest'
-import { Command, outputOf } from '../../../cli/terminal/program.ts'
-import { MupibError } from '../../../proto/errors.ts'
-import { createLog } from '../../validator/monitoring/events.ts'
-import { errorIn } from '../http/client.ts'
-import { errorText } from './errors.ts'
+import { errorIn } from '../../node/common/http/client.ts'
+import { errorText } from '../../node/common/runtime/errors.ts'
+import { createLog } from '../../node/validator/monitoring/events.ts'
+import { MupibError } from '../../proto/errors.ts'
 import { pairs, table } from './output.ts'
+import { Command, outputOf } from './program.ts'
 
 const item = 'tea\u001b[2J\r\n\u202egnp'
 const shown = 'tea\\u{1b}[2J\\u{d}\\u{a}\\u{202e}gnp'

@@ -1,0 +1,76 @@
+// The Prometheus metrics that every program has.
+import * as prometheus from 'prom-client'
+import { version } from '../runtime/version.ts'
+
+/** A program's identity in its metrics, and what is read at each scrape. */
+export interface Measured {
+  readonly name: string
+  readonly role: string
+  /** What it is doing, in one word, as in its status. */
+  state(): string
+  storeBytes(): Promise<number>
+}
+
+/** Made once: they cannot be stopped, and would keep a timer and all the memory of each validator that has run here. */
+let ofProcess: prometheus.Metric[] | undefined
+
+function measureProcess(): prometheus.Metric[] {
+  const register = new prometheus.Registry()
+  prometheus.collectDefaultMetrics({ register })
+  // gauges with names of counters, which Prometheus' own checker refuses
+  for (const what of ['handles', 'requests', 'resources']) register.removeSingleMetric(`nodejs_active_${what}_total`)
+  return register.getMetricsAsArray().map(({ name }) => register.getSingleMetric(name)!)
+}
+
+/** Adds the metrics of every program: identity, state, store size, and the usual ones of a Node process. */
+export function measureProgram(registry: prometheus.Registry, { name, role, state, storeBytes }: Measured): void {
+  const registers = [registry]
+  ofProcess ??= measureProcess()
+  for (const metric of ofProcess) registry.registerMetric(metric)
+  new prometheus.Gauge({
+    name: 'mupib_info',
+    help: 'Always 1; its labels say what runs',
+    labelNames: ['name', 'role', 'version'],
+    registers,
+  }).set({ name, role, version }, 1)
+  new prometheus.Gauge({
+    name: 'mupib_state',
+    help: '1 for the state that the program is in',
+    labelNames: ['state'],
+    registers,
+    collect() {
+      this.reset()
+      this.set({ state: state() }, 1)
+    },
+  })
+  new prometheus.Gauge({
+    name: 'mupib_store_bytes',
+    help: 'Size of the store on disk, roughly',
+    registers,
+    async collect() {
+      this.set(await storeBytes())
+    },
+  })
+}
+
+/** Two of the process's metrics under the names that release 4c72fac gave them. */
+export function addFormerNames(registry: prometheus.Registry): void {
+  new prometheus.Gauge({
+    name: 'mupib_process_resident_bytes',
+    help: 'The same as process_resident_memory_bytes',
+    registers: [registry],
+    collect() {
+      this.set(process.memoryUsage.rss())
+    },
+  })
+  new prometheus.Counter({
+    name: 'mupib_process_cpu_seconds_total',
+    help: 'The same as process_cpu_seconds_total',
+    registers: [registry],
+    collect() {
+      const { user, system } = process.cpuUsage()
+      this.reset()
+      this.inc((user + system) / 1e6)
+    },
+  })
+}

@@ -1,0 +1,98 @@
+import { type SigningKey, seedBytes, signingKeyFromSeed } from '../../../proto/crypto/keys.ts'
+import { type ErrorCode, MupibError } from '../../../proto/errors.ts'
+import { type Genesis, parseGenesis } from '../../../proto/genesis.ts'
+import { limits } from '../../../proto/limits.ts'
+import { decodeText } from '../../../proto/text.ts'
+import { notJson, readAtMost, statPath } from './read-file.ts'
+
+/** Largest config, key file or address book. */
+const settingsBytesMax = 4 * 1024 * 1024
+
+/**
+ * Reads a text file. Throws `bad_config` (missing or unreadable), `permission`, `too_many_files`, and `code` if the file
+ * is too large or not text.
+ */
+export function readTextFile(
+  file: string,
+  what: string,
+  code: ErrorCode = 'bad_config',
+  bytesMax = settingsBytesMax,
+): string {
+  try {
+    return decodeText(readAtMost(file, bytesMax, code), file, code)
+  } catch (error) {
+    if (error instanceof MupibError) throw error
+    const reason = (error as NodeJS.ErrnoException).code
+    if (reason === 'EACCES' || reason === 'EPERM')
+      throw new MupibError('permission', `may not read ${what} ${file}`, { hint: 'check who owns the file' })
+    if (reason === 'EMFILE' || reason === 'ENFILE')
+      throw new MupibError('too_many_files', `cannot read ${what} ${file}: too many files are open`, {
+        hint: 'raise the limit (ulimit -n), or stop what holds so many',
+      })
+    throw new MupibError('bad_config', `cannot read ${what} ${file} (${reason ?? String(error)})`, {
+      hint: 'check the path',
+      cause: error,
+    })
+  }
+}
+
+export function parseJson(text: string, file: string, code: ErrorCode = 'bad_config'): unknown {
+  try {
+    return JSON.parse(text)
+  } catch (error) {
+    throw notJson(error as Error, text, file, code)
+  }
+}
+
+export type Fields = Record<string, unknown>
+
+export function fail(file: string, field: string, wanted: string): never {
+  throw new MupibError('bad_config', `${file}: "${field}" must be ${wanted}`, { field })
+}
+
+/** Reads and checks the genesis file. Throws `bad_genesis` or `bad_config`. */
+export function readGenesis(file: string): Genesis {
+  return parseGenesis(readTextFile(file, 'the genesis file', 'bad_genesis', limits.genesisChars))
+}
+
+/** A seed with its signing key. */
+export interface Identity {
+  readonly seed: Uint8Array
+  readonly key: SigningKey
+}
+
+/**
+ * Reads a key file {"algorithm": "ed25519", "seed": hex, "publicKey": hex}. Whoever reads it can act as its owner, so
+ * it is refused if other users may read it. Throws `permission`, `bad_config` if it is missing, and `bad_key` if it
+ * is damaged.
+ */
+export function readIdentity(file: string): Identity {
+  const text = readTextFile(file, 'the key file', 'bad_key')
+  if (process.platform !== 'win32' && (statPath(file).mode & 0o077) !== 0)
+    throw new MupibError('permission', `${file} can be read by others`, { hint: `chmod 600 ${file}` })
+  const fail = (wanted: string): never => {
+    throw new MupibError('bad_key', `${file}: ${wanted}`)
+  }
+  const { algorithm, seed, publicKey } = (parseJson(text, file, 'bad_key') ?? {}) as Fields
+  if (algorithm !== 'ed25519') return fail('algorithm must be "ed25519"')
+  if (typeof seed !== 'string' || !/^[0-9a-f]*$/.test(seed) || seed.length !== 2 * seedBytes)
+    return fail(`seed must be ${seedBytes} bytes in lower-case hex`)
+  const bytes = new Uint8Array(Buffer.from(seed, 'hex'))
+  const key = signingKeyFromSeed(bytes)
+  if (publicKey !== Buffer.from(key.publicKey).toString('hex')) fail('publicKey is not the public key of the seed')
+  return { seed: bytes, key }
+}
+
+/** Reads the address book. The caller ignores names that genesis does not know. */
+export function readPeers(file: string): ReadonlyMap<string, readonly string[]> {
+  const fields = parseJson(readTextFile(file, 'the peers file'), file)
+  const peers = new Map<string, readonly string[]>()
+  if (typeof fields !== 'object' || fields === null || Array.isArray(fields))
+    fail(file, '(all)', '{"NAME": ["/ip4/…/tcp/…"]}')
+  for (const [name, addresses] of Object.entries(fields)) {
+    if (!Array.isArray(addresses) || !addresses.every(address => typeof address === 'string'))
+      fail(file, name, 'a list of multiaddrs')
+    peers.set(name, addresses as string[])
+  }
+  return peers
+}
