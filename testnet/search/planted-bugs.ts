@@ -3,19 +3,21 @@
 import { auditorBugs } from './bugs/auditor.ts'
 import { bankBugs } from './bugs/bank.ts'
 import type { PlantedBug } from './bugs/change.ts'
-import { formerBugs } from './bugs/history.ts'
+import { commonBugs } from './bugs/common.ts'
 import { ledgerBugs } from './bugs/ledger.ts'
 import seeds from './bugs/seeds.json' with { type: 'json' }
-import { shopBugs } from './bugs/shops.ts'
+import { tillBugs } from './bugs/till.ts'
 import { validatorBugs } from './bugs/validator.ts'
+import { walletBugs } from './bugs/wallet.ts'
 
 export const plantedBugs: readonly PlantedBug[] = [
   ...ledgerBugs,
   ...validatorBugs,
   ...auditorBugs,
   ...bankBugs,
-  ...shopBugs,
-  ...formerBugs,
+  ...tillBugs,
+  ...walletBugs,
+  ...commonBugs,
 ]
 
 /** By name, a seed that has found the bug. After a change of the programs, it may take another timing of its schedule. */

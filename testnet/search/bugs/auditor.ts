@@ -1,11 +1,12 @@
 // Bugs in the auditor: queues, trust, restarts, and what it owes and is owed.
-import { bug, bugInDeath, bugInLoss, change, type PlantedBug } from './change.ts'
+import { bug, bugInDeath, bugInLoss, bugInLossOf, change, type PlantedBug } from './change.ts'
 
-const queues = 'node/auditor/authorization/queues.ts'
-const userQueue = 'node/auditor/authorization/user-queue.ts'
 const rules = 'node/auditor/authorization/rules.ts'
-const settling = 'node/auditor/settlement/settlements.ts'
+const userQueue = 'node/auditor/authorization/user-queue.ts'
+const queues = 'node/auditor/authorization/queues.ts'
+const settlements = 'node/auditor/settlement/settlements.ts'
 const outbox = 'node/auditor/settlement/outbox.ts'
+const storeCheck = 'node/auditor/recovery/store-check.ts'
 
 export const auditorBugs: readonly PlantedBug[] = [
   bug(
@@ -119,7 +120,7 @@ export const auditorBugs: readonly PlantedBug[] = [
     'transfer-not-kept',
     'an auditor that stops forgets what it has to pay',
     change(
-      settling,
+      settlements,
       '    operations.push(money.putOpenTransfer(number, payload))',
       '    if (!BUG) operations.push(money.putOpenTransfer(number, payload))',
     ),
@@ -127,13 +128,13 @@ export const auditorBugs: readonly PlantedBug[] = [
   bugInDeath(
     'redemption-not-kept',
     'an auditor that stops forgets what banks owe it',
-    change(settling, 'operations: [money.putOpenRedemption(', 'operations: BUG ? [] : [money.putOpenRedemption('),
+    change(settlements, 'operations: [money.putOpenRedemption(', 'operations: BUG ? [] : [money.putOpenRedemption('),
   ),
   bug(
     'invalid-token-redeemed',
     'the auditor asks banks to pay for tokens that no verdict consumed',
     change(
-      settling,
+      settlements,
       "({ use }) => use === 'consumed')\n    const due",
       "({ use }) => use === 'consumed' || BUG)\n    const due",
     ),
@@ -169,11 +170,86 @@ export const auditorBugs: readonly PlantedBug[] = [
   bugInLoss(
     'bank-asked-once',
     'an auditor that starts while its bank is away never finds out that its store is old',
-    change('node/auditor/recovery/store-check.ts', '&& !(await ask()))', '&& (BUG || !(await ask())))'),
+    change(storeCheck, '&& !(await ask()))', '&& (BUG || !(await ask())))'),
+    change(storeCheck, 'const isCovered = time', 'const isCovered = !(context.uncheckedUpTo > 0 && BUG) && time'),
+  ),
+  bugInLoss(
+    'old-auditor-starts',
+    'an auditor with an old store starts as if nothing had happened',
+    change('node/auditor/auditor.ts', ': this.storeCheck.run())', ': BUG || this.storeCheck.run())'),
+    change(storeCheck, 'if (!isCovered ||', 'if (BUG || !isCovered ||'),
+    change(queues, 'from < names.length; from', 'from < names.length && !BUG; from'),
+  ),
+  bugInLossOf(/^bank$/)(
+    'old-bank-not-told',
+    'an auditor does not repeat what a bank confirmed before it got an old store',
     change(
-      'node/auditor/recovery/store-check.ts',
-      'const isCovered = time',
-      'const isCovered = !(context.uncheckedUpTo > 0 && BUG) && time',
+      'node/auditor/recovery/redelivery.ts',
+      'if (known !== startedAt || isRobbed)',
+      'if ((known !== startedAt && !(known > 0 && BUG)) || isRobbed)',
     ),
+  ),
+  bug(
+    'full-queue-not-sent-first',
+    'a payment joins a queue that fills a record already',
+    change(rules, '|| !fitsRecord(state, open)', '|| (!fitsRecord(state, open) && !BUG)'),
+  ),
+  bug(
+    'unsigned-copy-counts',
+    'an auditor drops a queued payment that a thief has put into a block without its signature',
+    change(
+      'node/auditor/recovery/recovery.ts',
+      'new Set(counted.map(({ payload }) => payload))',
+      'new Set((isSigned.includes(false) && BUG ? transactions : counted).map(({ payload }) => payload))',
+    ),
+  ),
+  bug(
+    'thiefs-transfer-paid',
+    'an auditor pays after the revocation what a vendor had shown it under the stolen key',
+    change(outbox, 'members.isRevoked(shownUnder)', 'members.isRevoked(shownUnder) && !BUG'),
+  ),
+  bug(
+    'thiefs-bait-approved',
+    'a recovered auditor approves every payment for which a thief has transferred nothing',
+    change('node/auditor/recovery/lost-payments.ts', 'if (!isUnpaid) return', 'if (!isUnpaid || BUG) return'),
+  ),
+  bug(
+    'doubted-approval-dropped',
+    'an auditor that has lost key and store does not tell its operator whom it may owe',
+    change('node/auditor/recovery/lost-payments.ts', '...(isDoubted ?', '...(isDoubted && !BUG ?'),
+  ),
+  bug(
+    'former-bank-forgotten',
+    'an auditor that has lost its store pays again what a removed bank has paid',
+    change('node/auditor/recovery/unasked-banks.ts', 'banks.length > 0', 'banks.length > 0 && !BUG'),
+  ),
+  bug(
+    'silent-bank-passed-over',
+    'an auditor recovers without a former bank that is away, and misses what that has paid',
+    change(
+      'node/auditor/recovery/recovery.ts',
+      'const { code, message } =',
+      'if (bank !== home.own.bank && BUG) return []; const { code, message } =',
+    ),
+  ),
+  bug(
+    'transfer-stranded',
+    'a transfer that was open when its bank was removed is never paid',
+    change(outbox, "vendorName !== ''", "vendorName !== '' && !BUG"),
+  ),
+  bug(
+    'hidden-transfer-paid-again',
+    'a vendor hides a transfer from an auditor that has lost its store, and is paid again',
+    change(settlements, 'others.length > 0', 'others.length > 0 && !BUG'),
+  ),
+  bug(
+    'presumed-paid-for-good',
+    'after a lost store, what a removed bank has never paid stays booked as paid',
+    change(outbox, '{ from: endedAt }', '{ from: BUG ? Date.now() : endedAt }'),
+  ),
+  bug(
+    'rounded-share-forgotten',
+    'the books never get the smallest transfers of a bank that a recovery has left out',
+    change('node/auditor/recovery/unasked-banks.ts', 'upTo > 0', 'upTo > 0 && !BUG'),
   ),
 ]

@@ -1,8 +1,10 @@
 // Bugs in the bank: money that is paid, refunded or kept when it should not be.
-import { bug, bugInDeath, bugInLossOf, change, type PlantedBug } from './change.ts'
+import { bug, bugInDeath, bugInLoss, bugInLossOf, change, type PlantedBug } from './change.ts'
 
 const redemption = 'node/bank/tokens/redemption.ts'
-const issuing = 'node/bank/tokens/issuer.ts'
+const ownRecords = 'node/bank/tokens/own-records.ts'
+const transfers = 'node/bank/accounts/transfers.ts'
+const channels = 'node/bank/channels/channels.ts'
 
 export const bankBugs: readonly PlantedBug[] = [
   bug(
@@ -48,12 +50,12 @@ export const bankBugs: readonly PlantedBug[] = [
     'publication-not-persisted',
     'the bank submits a publication that is only in memory',
     change(
-      issuing,
+      'node/bank/tokens/issuer.ts',
       '    await this.#context.write([\n      store.putPublication',
       '    if (BUG) this.#records.submitNow(record)\n    await this.#context.write([\n      store.putPublication',
     ),
     change(
-      'node/bank/tokens/own-records.ts',
+      ownRecords,
       '  sequence(kind: SequenceKind)',
       '  submitNow(record) { this.#client.submit(record).catch(() => {}) }\n  sequence(kind: SequenceKind)',
     ),
@@ -62,7 +64,7 @@ export const bankBugs: readonly PlantedBug[] = [
     'order-filled-again',
     'an order that is repeated gets its tokens once more',
     change(
-      issuing,
+      'node/bank/tokens/issuer.ts',
       '    const known = this.#context.tokens.order(account, order.order)\n    if (known) {',
       '    const known = this.#context.tokens.order(account, order.order)\n    if (known && !BUG) {',
     ),
@@ -71,7 +73,7 @@ export const bankBugs: readonly PlantedBug[] = [
     'transfer-paid-again',
     'a transfer that is repeated is paid again',
     change(
-      'node/bank/accounts/transfers.ts',
+      transfers,
       "    case 'repeated':\n",
       `    case 'repeated':
       if (BUG) draft.post(transferEvent({ ...occasion, reference: \`\${payload} \${occasion.time}\` }, auditor, account))
@@ -83,12 +85,12 @@ export const bankBugs: readonly PlantedBug[] = [
     'the bank says that it has paid before that is on its disk',
     // the next booking still waits for the write, or the books would break without any crash
     change(
-      'node/bank/accounts/transfers.ts',
+      transfers,
       '  return context.books.run(async () => {',
       '  return new Promise((reply, fail) => context.books.run(async () => {',
     ),
     change(
-      'node/bank/accounts/transfers.ts',
+      transfers,
       '    await context.write(draft.operations)\n    return { results, balance: draft.balanceOf(own) }\n  })',
       `    const paid = { results, balance: draft.balanceOf(own) }
     if (draft.operations.length > 0 && BUG) reply(paid)
@@ -119,25 +121,17 @@ export const bankBugs: readonly PlantedBug[] = [
   bug(
     'channel-never-settled',
     'the bank asks for no settlement of a channel that nobody closed',
-    change('node/bank/channels/channels.ts', 'if (due >= now) break', 'if (due >= now || BUG) break'),
+    change(channels, 'if (due >= now) break', 'if (due >= now || BUG) break'),
   ),
   bugInLossOf(/^bank/)(
     'bank-goes-on-behind',
     'a bank goes on with an old store after the ledger has refused a number as used',
-    change(
-      'node/bank/tokens/own-records.ts',
-      "if (refusal === 'number_used')",
-      "if (refusal === 'number_used' && !BUG)",
-    ),
+    change(ownRecords, "if (refusal === 'number_used')", "if (refusal === 'number_used' && !BUG)"),
   ),
   bug(
     'former-key-charged',
     'a thief’s channel from a former or revoked key is charged to its owner',
-    change(
-      'node/bank/channels/channels.ts',
-      'if (!isOwed(this.#context, file) ||',
-      'if ((!isOwed(this.#context, file) && !BUG) ||',
-    ),
+    change(channels, 'if (!isOwed(this.#context, file) ||', 'if ((!isOwed(this.#context, file) && !BUG) ||'),
   ),
   bug(
     'heir-frozen',
@@ -152,7 +146,7 @@ export const bankBugs: readonly PlantedBug[] = [
   bug(
     'thiefs-deposit-escrowed',
     'a recovery pays a thief’s channel from the thief’s deposit',
-    change('node/bank/channels/channels.ts', '&& this.#holdsDoubted', '&& this.#holdsDoubted && !BUG'),
+    change(channels, '&& this.#holdsDoubted', '&& this.#holdsDoubted && !BUG'),
   ),
   bug(
     'made-up-channel-a-fault',
@@ -177,7 +171,7 @@ export const bankBugs: readonly PlantedBug[] = [
     'second-thief-unnoticed',
     'a bank that has just recovered takes any unknown channel for a lost store’s',
     change(
-      'node/bank/channels/channels.ts',
+      channels,
       'mayBeLost || tokens.isRecovering()',
       'mayBeLost || tokens.isRecovering() || (channels.isRecovered() && BUG)',
     ),
@@ -186,5 +180,49 @@ export const bankBugs: readonly PlantedBug[] = [
     'thiefs-order-charged',
     'a recovery charges whomever a thief has named in a publication',
     change('node/bank/recovery/lost-tokens.ts', 'publication <= upTo', 'publication <= upTo || BUG'),
+  ),
+  bugInLoss(
+    'lost-publications-not-recovered',
+    'a recovered bank redeems no tokens that only its lost store had issued',
+    change('node/bank/bank.ts', 'if (recover) await recoverIssued(', 'if (recover && !BUG) await recoverIssued('),
+  ),
+  bug(
+    'former-certificate-forgotten',
+    'a bank refuses transfers that an auditor signed under its former certificate',
+    change(
+      transfers,
+      'fingerprint === signer)',
+      "fingerprint === signer && !(by.role === 'auditor' && signer !== by.facts.fingerprint && BUG))",
+    ),
+  ),
+  bug(
+    'former-blocks-not-redeemed',
+    'a bank does not pay for blocks that an auditor signed under its former certificate',
+    change(
+      redemption,
+      'return signer === by.facts.fingerprint || member?.name === by.name ?',
+      'return signer === by.facts.fingerprint || (member?.name === by.name && !BUG) ?',
+    ),
+  ),
+  bug(
+    'answers-stored-with-gap',
+    'a bank that stops stores the answer to a record although it has none to the one before',
+    change(
+      ownRecords,
+      'if (this.#isOpen(kind, digest)) throw error',
+      'if (this.#isOpen(kind, digest) && !BUG) throw error',
+    ),
+    change(
+      ownRecords,
+      '    const { sequence } = decideInSequence(this.#sequences[kind], digest, false)',
+      `    if (this.#sequences[kind].open[0]?.digest !== digest && BUG)
+      await this.#books.decided(kind, number, kept, [this.#context.records.putAnswer(kind, number, kept)])
+    const { sequence } = decideInSequence(this.#sequences[kind], digest, false)`,
+    ),
+  ),
+  bugInLossOf(/^bank$/)(
+    'lost-order-paid-twice',
+    'a recovered bank has the tokens of an order under another name, and charges again when it is repeated',
+    change('node/bank/recovery/lost-tokens.ts', 'const order = stands ?', 'const order = stands || BUG ?'),
   ),
 ]

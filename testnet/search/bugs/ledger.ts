@@ -87,4 +87,27 @@ export const ledgerBugs: readonly PlantedBug[] = [
       "if (claim.form === 'settle') return time > status.windowEnd || BUG ? undefined : 'too_early'",
     ),
   ),
+  bug(
+    'checks-not-counted',
+    'blocks are limited by their tokens, however many signatures those make validators check',
+    change(
+      'node/ledger/signature-memo.ts',
+      'return this.#count > this.#most',
+      'return this.#count > this.#most && !BUG',
+    ),
+    change(
+      'node/ledger/signature-memo.ts',
+      'const cost = { checks',
+      'const cost = this.#checks > 64 && BUG ? { checks: 0, open: [] } : { checks',
+    ),
+  ),
+  bug(
+    'foreign-auditor-takes-payment',
+    'whichever auditor puts a payment into a block first uses up its tokens',
+    change(
+      verdicts,
+      'if (this.#isSignedUse(use, at))\n      return',
+      'if (this.#isSignedUse(use, at) || BUG)\n      return',
+    ),
+  ),
 ]

@@ -1,9 +1,9 @@
 // Bugs in validators: what they write and when, how they catch up, and what they hold.
-import { bug, bugInDeath, change, type PlantedBug } from './change.ts'
+import { bug, bugInDeath, bugInLoss, change, type PlantedBug } from './change.ts'
 
 const executor = 'node/validator/replica/executor.ts'
-const loop = 'node/validator/replica/consensus-loop.ts'
-const announcements = 'node/validator/sync/announcements.ts'
+const consensusLoop = 'node/validator/replica/consensus-loop.ts'
+const replica = 'node/validator/replica/replica.ts'
 
 export const validatorBugs: readonly PlantedBug[] = [
   bug(
@@ -31,7 +31,7 @@ export const validatorBugs: readonly PlantedBug[] = [
     'sent-before-written',
     'a validator sends votes before they are on disk',
     change(
-      loop,
+      consensusLoop,
       '      await written\n',
       '      await (written && commits.length === 0 && BUG ? Promise.race([written, new Promise(resolve => setTimeout(resolve))]) : written)\n',
     ),
@@ -40,7 +40,7 @@ export const validatorBugs: readonly PlantedBug[] = [
     'votes-written-later',
     'a vote is written with the next block instead of before it is sent',
     change(
-      loop,
+      consensusLoop,
       `        ;(effect.urgent ? operations : this.#later).push(...this.#ports.journal(effect.entries))
         urgent ||= effect.urgent`,
       `        const isUrgent = effect.urgent && !BUG
@@ -52,7 +52,7 @@ export const validatorBugs: readonly PlantedBug[] = [
     'commit-in-two-writes',
     'a final block is written in two batches',
     change(
-      loop,
+      consensusLoop,
       'const written = urgent ? this.#ports.write([...this.#later.splice(0), ...operations]) : undefined',
       `const half = Math.ceil(operations.length / 2)
     const written = !urgent
@@ -98,7 +98,7 @@ export const validatorBugs: readonly PlantedBug[] = [
     'nothing-announced',
     'nobody is told of records that stay undecided',
     change(
-      announcements,
+      'node/validator/sync/announcements.ts',
       'if (digests.length > 0) this.#ports.announce(digests, to)',
       'if (digests.length > 0 && !BUG) this.#ports.announce(digests, to)',
     ),
@@ -115,18 +115,14 @@ export const validatorBugs: readonly PlantedBug[] = [
   bug(
     'dead-records-never-refused',
     'records of a certificate that was revoked meanwhile are never answered',
-    change('node/validator/replica/replica.ts', 'admission.tellAfterDeaths()', 'if (!BUG) admission.tellAfterDeaths()'),
-    change(
-      'node/validator/replica/replica.ts',
-      '    this.admission.reconsider(',
-      '    if (!BUG) this.admission.reconsider(',
-    ),
+    change(replica, 'admission.tellAfterDeaths()', 'if (!BUG) admission.tellAfterDeaths()'),
+    change(replica, '    this.admission.reconsider(', '    if (!BUG) this.admission.reconsider('),
   ),
   bug(
     'fetched-blocks-not-told',
     'consensus waits for records that are decided in fetched blocks',
     change(
-      'node/validator/replica/replica.ts',
+      replica,
       "if (held.length > 0) this.#loop.push({ type: 'dropped', records: held })",
       "if (held.length > 0 && !BUG) this.#loop.push({ type: 'dropped', records: held })",
     ),
@@ -185,5 +181,69 @@ export const validatorBugs: readonly PlantedBug[] = [
     'pauses-uncapped',
     'the pauses between attempts go on doubling',
     change('node/common/runtime/backoff.ts', 'Math.min(capMs, ', 'Math.min(BUG ? Infinity : capMs, '),
+  ),
+  bug(
+    'sync-with-gap',
+    'a run of fetched blocks may leave out its first, if that was executed and is not final',
+    change(
+      'node/validator/sync/block-sync.ts',
+      'if (fresh[0]!.block.header.parent !== tip.digest)',
+      'if (fresh[0]!.block.header.parent !== tip.digest && !BUG)',
+    ),
+    change(
+      executor,
+      'assert(block.header.parent === this.#tip.block.digest, `',
+      'assert(block.header.parent === this.#tip.block.digest || BUG, `',
+    ),
+  ),
+  bug(
+    'constant-timeouts',
+    'view timeouts stay as they are, however slow the links',
+    change(
+      'consensus/pace.ts',
+      'if (pace.unfinished >= faults + 2) slowDown(core)',
+      'if (pace.unfinished >= faults + 2 && BUG) return\n  if (pace.unfinished >= faults + 2) slowDown(core)',
+    ),
+  ),
+  bug(
+    'fetch-within-two-seconds',
+    'whatever is fetched has to arrive within two seconds, however much it is',
+    change(
+      'node/validator/sync/fetcher.ts',
+      "if (pace.timeout === 'slow') pace.slowness",
+      "if (pace.timeout === 'slow' && !BUG) pace.slowness",
+    ),
+    change(
+      'node/validator/sync/block-sync.ts',
+      'let bytes = runBytesFirst',
+      'let bytes = this.#target > executor.tip.block.header.view + 8 && BUG ? runBytes : runBytesFirst',
+    ),
+  ),
+  bug(
+    'proposed-records-kept',
+    'records that only a proposal brought stay when it loses, beyond any quota',
+    change(
+      'node/validator/mempool/admission.ts',
+      '    this.#tellNotOwed(mempool.remove(lost))',
+      '    if (lost.length > 0 && BUG) return\n    this.#tellNotOwed(mempool.remove(lost))',
+    ),
+  ),
+  bug(
+    'announced-after-stop',
+    'a validator that stops goes on announcing records, and never ends',
+    change(
+      'node/validator/sync/announcements.ts',
+      'if (this.#timer || this.#isStopped || mempool.size === 0) return',
+      'if (this.#timer || mempool.size === 0 || (this.#isStopped && !BUG)) return',
+    ),
+  ),
+  bugInLoss(
+    'rejoins-again',
+    'the permission to rejoin stays in the store',
+    change(
+      replica,
+      'if (this.#options.home.restored.rejoin) this.#loop',
+      'if (this.#options.home.restored.rejoin && !BUG) this.#loop',
+    ),
   ),
 ]

@@ -1,0 +1,120 @@
+// Bugs in wallets, and in what they do in channels.
+import { bug, change, type PlantedBug } from './change.ts'
+
+const orders = 'node/wallet/orders.ts'
+const restored = 'node/wallet/recovery/restored.ts'
+
+export const walletBugs: readonly PlantedBug[] = [
+  bug(
+    'refunded-order-kept',
+    'a wallet keeps an order open for ever that the ledger has refused and the bank refunded',
+    change(orders, 'fields.refunded === true)', '(fields.refunded === true && !BUG))'),
+  ),
+  bug(
+    'thiefs-refund-believed',
+    'a wallet does not ask again about tokens that a thief has ended in the name of the bank',
+    change('node/wallet/recovery/write-offs.ts', '=> revoked > 0)', '=> revoked > 0 && !BUG)'),
+  ),
+  bug(
+    'thiefs-refusal-final',
+    'a wallet forgets a channel whose opening a thief has passed on and called refused',
+    change(
+      'node/wallet/channels/wallet-channels.ts',
+      '      if (!isOutcomeUnknown(code)) throw error\n',
+      "      if (BUG && ['insufficient_funds', 'no_account'].includes(code)) await this.store.drop(channel)\n      if (!isOutcomeUnknown(code)) throw error\n",
+    ),
+  ),
+  bug(
+    'wallet-gives-up',
+    'a wallet that has once failed to reach its auditor never pays again',
+    change(
+      'node/wallet/wallet.ts',
+      '      this.#isCurrent = undefined\n',
+      '      this.#isCurrent = undefined\n      if (BUG) this.pay = () => Promise.reject(error)\n',
+    ),
+  ),
+  bug(
+    'receipt-of-new-key-refused',
+    'a wallet takes no receipt from a vendor that has got a new key since its offer',
+    change(
+      'node/wallet/counterparties.ts',
+      'vendor.publicKey)) return vendor',
+      'vendor.publicKey) || BUG) return vendor',
+    ),
+  ),
+  bug(
+    'payment-sent-before-written',
+    'a wallet sends a payment while it is still writing it down',
+    change(
+      'node/wallet/payments.ts',
+      "await this.#book.note(entry, { type: 'pledge', to: digest, tokens })",
+      "const noted = this.#book.note(entry, { type: 'pledge', to: digest, tokens })\nawait (BUG ? void noted.catch(() => {}) : noted)",
+    ),
+    change(
+      'node/wallet/wallet.ts',
+      'const run = this.book\n      .written()',
+      'const run = (BUG ? Promise.resolve() : this.book.written())',
+    ),
+  ),
+  bug(
+    'tokens-freed-by-vendor',
+    'a wallet spends tokens again because the vendor refused the payment',
+    change(
+      'node/wallet/rules.ts',
+      'return answer && isGivenUp(answer) ?',
+      "return (answer && isGivenUp(answer)) || (outcome === 'refused' && BUG) ?",
+    ),
+    change(
+      'node/wallet/payments.ts',
+      "if (change === 'free') await",
+      "if (change === 'free' && (authorization || !BUG)) await",
+    ),
+  ),
+  bug(
+    'tokens-freed-while-pending',
+    'a wallet spends tokens again while their payment waits for its verdict',
+    change(
+      'node/wallet/rules.ts',
+      "  if (answer === 'approved') return 'claim'\n",
+      "  if (answer === 'approved') return 'claim'\n  if (answer === 'pending' && BUG) return 'declined'\n",
+    ),
+  ),
+  bug(
+    'restored-tokens-unchecked',
+    'a restored wallet spends tokens that wait in the queue of its auditor',
+    change(restored, "&& atAuditor[at] === 'unknown' &&", "&& (atAuditor[at] === 'unknown' || BUG) &&"),
+  ),
+  bug(
+    'later-orders-not-found',
+    'a restored wallet never gets the tokens that were ordered after its backup',
+    change(orders, 'if (time === undefined)', 'if (time === undefined || (!isReplayed && BUG))'),
+  ),
+  bug(
+    'order-follows-wallet',
+    'a wallet repeats an open order at the bank that it names now, and pays twice',
+    change(
+      orders,
+      'const bank = book.bankOf(entry)',
+      'const bank = book.bankOf(entry) !== home.own.bank && BUG ? home.own.bank : book.bankOf(entry)',
+    ),
+  ),
+  bug(
+    'old-wallet-pays',
+    'a wallet with an old store pays as if nothing had happened',
+    change(restored, '  const unchecked = await', '  if (BUG) return\n  const unchecked = await'),
+  ),
+  bug(
+    'old-wallet-misses-return',
+    'a wallet with an old store pays with tokens that were given back since',
+    change(restored, '&& !hasReturned)', '&& (!hasReturned || BUG))'),
+  ),
+  bug(
+    'renewed-tokens-stay-unchecked',
+    'a restored wallet cannot check tokens that its bank has issued under a later certificate',
+    change(
+      restored,
+      'serialText(members, group.bank,',
+      "serialText(party === 'auditor' && members.admittedCertificate(group.bank) && BUG ? { ofCertificate: () => undefined } : members, group.bank,",
+    ),
+  ),
+]
