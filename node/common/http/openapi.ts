@@ -3,6 +3,13 @@ import Fastify, { type FastifyInstance, type FastifySchema, type RouteOptions } 
 import type { Access } from './rate-limit.ts'
 import { number, object, route, text } from './schemas.ts'
 
+declare module 'fastify' {
+  interface FastifyContextConfig {
+    /** Describes a route whose handler checks its input itself. Other routes have a `schema`, which Fastify enforces. */
+    description?: object
+  }
+}
+
 /** Schemas by method and path ("GET /status"), for routes whose handlers check their input themselves. */
 export type RouteDescriptions = Readonly<Record<string, object>>
 
@@ -54,7 +61,7 @@ async function documentOf(title: string, routes: RouteOptions[], descriptions: R
   await described.register(swagger, {
     openapi: { openapi: '3.0.3', info: { title, version: '1', description }, components: { securitySchemes } },
   })
-  for (const { method, url, config, schema = descriptions[`${method} ${url}`] ?? {} } of routes) {
+  for (const { method, url, config, schema = config?.description ?? descriptions[`${method} ${url}`] ?? {} } of routes) {
     if (method === 'HEAD') continue
     described.route({ method, url, schema: operationOf(schema, config?.access ?? ['self']), handler: () => {} })
   }
