@@ -40,6 +40,7 @@ export function addSearchCommands(program: Command): void {
       'mupib search consensus --seeds 17 --trace',
       'mupib search consensus --twins --seeds 0-65535',
       'mupib search consensus --bug notarize-twice --shrink',
+      'mupib search consensus --list bugs',
     )
   addSearch(search, 'system', 'whole networks with bank, auditors, vendors and users: seconds for each')
     .option(
@@ -58,6 +59,7 @@ export function addSearchCommands(program: Command): void {
       'mupib search system --seeds 17 --trace | grep auditor',
       'mupib search system --seeds 17 --timings 20',
       'mupib search system --bugs duplicate-accepted',
+      'mupib search system --list seeds',
     )
 }
 
@@ -75,9 +77,19 @@ function addSearch(search: Command, of: Search['of'], description: string): Comm
     .option('--trace', 'of a single schedule: print what happens, line by line')
     .option('--bug <name>', 'plant a bug; the search succeeds if it is found')
     .option('--bugs [names...]', 'plant each known bug, or those named, and say which seed finds it')
+    .addOption(
+      new Option('--list <what>', 'run nothing; print the planted bugs, or which seeds draw what').choices([
+        'bugs',
+        'seeds',
+      ]),
+    )
     .option('--jobs <n>', 'processes', wholeNumber(1, 256), availableParallelism())
     .hook('preAction', command => checkOptions(command.opts(), name => command.getOptionValueSource(name) === 'cli'))
     .does(async (output, options: SearchOptions) => {
+      if (options.list) {
+        const { listBugs, listSeeds } = await import('./list.ts')
+        return options.list === 'bugs' ? listBugs(of, output) : listSeeds(of, output)
+      }
       // commander does not parse the default of --out
       if (options.shrink) outputFile(options.out!)
       const { runSearch } = await import('./run.ts')

@@ -7,7 +7,7 @@ import { clientLinksFrom } from './client-links.ts'
 import { isLossOfBank, isSlowRun } from './twists.ts'
 
 /** From this seed on, a schedule has one of the first four loads below. From `clientLinksFrom` on, some have the last. */
-const otherLoadsFrom = 3_000_000
+export const otherLoadsFrom = 3_000_000
 
 /** So seldom that each record has to get through without the help of a later one. */
 function sparse(random: Random, manifest: Manifest): Manifest {

@@ -18,6 +18,7 @@ test.for([
   ['consensus --scenario a.json --bug notarize-twice', '--bug does not apply with --scenario'],
   ['consensus --bugs --shrink', '--shrink does not apply with --bugs'],
   ['system --bugs --keep-going', '--keep-going does not apply with --bugs'],
+  ['system --list bugs --seeds 28', '--seeds does not apply with --list'],
   ['consensus --out a.json', '--out applies only with --shrink'],
   ['system --bugs --timings 3', '--timings does not apply with --bugs'],
   ['system --seeds 1 --timings 3 --trace', '--trace does not apply with --timings'],

@@ -10,6 +10,10 @@ const wishes: readonly Name[] = ['validators', 'adversary', 'byzantine']
 
 /** Modes of a search, each with the options that it has no use for. */
 const modes: readonly (readonly [Name, readonly Name[]])[] = [
+  [
+    'list',
+    [...wishes, 'twins', 'seeds', 'minutes', 'keepGoing', 'trace', 'bug', 'bugs', 'shrink', 'scenario', 'timings'],
+  ],
   ['scenario', [...wishes, 'twins', 'seeds', 'minutes', 'keepGoing', 'bug', 'bugs', 'shrink']],
   ['bugs', ['bug', 'keepGoing', 'shrink', 'trace', 'timings']],
   ['twins', wishes],

@@ -43,6 +43,7 @@ export interface SearchOptions extends Omit<Search, 'of'> {
   readonly shrink?: boolean
   readonly out?: string
   readonly scenario?: string
+  readonly list?: 'bugs' | 'seeds'
 }
 
 interface Context {

@@ -7,9 +7,9 @@ import { isSlowRun, once, withTwists } from './twists.ts'
 /** From this seed on, one party's disk is seconds slow, in place of all drawn faults. */
 export const slowDisksFrom = 7_500_000
 /** From this seed on, all disks are a little slow, on top of the drawn faults and twists. */
-const allDisksFrom = 8_000_000
+export const allDisksFrom = 8_000_000
 /** From this seed on, the writes of wallets fail, on top of the drawn faults. */
-const failingWalletsFrom = 8_250_000
+export const failingWalletsFrom = 8_250_000
 
 const faultsMs = 8_000
 

@@ -26,9 +26,9 @@ const twists = [
 ]
 
 /** From this seed on, every schedule has two twists. */
-const mixedFrom = 1_000_000
+export const mixedFrom = 1_000_000
 /** From this seed on, more faults are aimed at the moment of a twist, and thieves lay bait. */
-const meetingsFrom = 2_000_000
+export const meetingsFrom = 2_000_000
 
 /** Returns the seed's own twist, if it has one, and from `mixedFrom` on drawn ones up to two; in the order of the list. */
 function twistsOf(seed: number): typeof twists {
@@ -169,9 +169,9 @@ export function withKeyAndStoreLost(seed: number, plain: Manifest): Manifest {
 export const banksLeftFrom = 5_500_000
 
 /** From this seed on, the bank that was left is removed. */
-const banksRemovedFrom = 5_750_000
+export const banksRemovedFrom = 5_750_000
 /** From this one on, it is removed and leaves a last statement, or else is left out of the recovery. Tills may hide their transfers. */
-const banksUnaskedFrom = 5_900_000
+export const banksUnaskedFrom = 5_900_000
 
 /** An auditor moves to another bank, and then mostly loses its store, often with its key. The former bank is away or removed. */
 export function withBankLeft(seed: number, plain: Manifest): Manifest {
@@ -254,7 +254,7 @@ export function withBankTheft(seed: number, plain: Manifest): Manifest {
 /** From this seed on, schedules have `withImpostor` in place of the twists. */
 export const impostorsFrom = 9_000_000
 /** From this seed on, they have both. */
-const impostorsAndTwistsFrom = 9_500_000
+export const impostorsAndTwistsFrom = 9_500_000
 
 /** A thief answers in the place of the bank or the auditor. */
 export function withImpostor(seed: number, plain: Manifest): Manifest {
