@@ -1,4 +1,4 @@
-// Which engine gives which fault. docs/experiments.md has the same as a table, with what each of them makes of it.
+// Which engine gives which fault. docs/reference/experiment-files.md has the same as a table, with what each of them makes of it.
 import type { ActionName, Manifest } from './file/manifest.ts'
 
 export const engineNames = ['simulated', 'real'] as const

@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
 import { drawChart } from '../shared/chart.ts'
+import { runProgram } from '../shared/run-program.ts'
 import { figureCsv, figureNamed, runFigures } from './figure.ts'
 import { earlyFigure, figures } from './figures.ts'
 import { chartOf } from './picture.ts'
@@ -43,10 +44,19 @@ describe('runFigures', () => {
   })
 })
 
-test('the documentation shows every figure with every claim', () => {
-  const page = readFileSync(new URL('../../docs/simulations.md', import.meta.url), 'utf8')
-  for (const { figure, claims } of [...figures, earlyFigure]) {
+test('the documentation shows every figure', () => {
+  const page = readFileSync(new URL('../../docs/researching/simulations.md', import.meta.url), 'utf8')
+  for (const { figure } of [...figures, earlyFigure])
     expect(page).toContain(figure === 'early' ? '/early.svg' : `/figure-${figure}.svg`)
-    expect(claims.filter(({ text }) => !page.includes(text))).toEqual([])
-  }
+})
+
+test('the command prints every claim of every figure', async () => {
+  const printed = await Promise.all(
+    ['all', 'early'].map(which =>
+      runProgram(['simulate', 'figure', which, '--seeds', '2', '--slots', '3', '--no-json']),
+    ),
+  )
+  const text = printed.map(({ output }) => output).join('\n')
+  const claims = [...figures, earlyFigure].flatMap(({ claims }) => claims)
+  expect(claims.filter(claim => !text.includes(claim.text))).toEqual([])
 })

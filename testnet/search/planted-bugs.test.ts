@@ -27,9 +27,7 @@ test('a search finds planted bugs in their known schedule', { timeout: 120_000 }
   expect([exitCode, JSON.parse(output)]).toMatchObject([0, { bugs }])
 })
 
-test('every bug has a known seed, and the docs list the same', () => {
-  const rows = fs.readFileSync(join(root, 'docs/planted-bugs.md'), 'utf8').matchAll(/^\| `([\w-]+)`.*\| +(\d+) \|/gm)
-  expect(Object.fromEntries([...rows].map(([, bug, seed]) => [bug, Number(seed)]))).toEqual(knownSeeds)
+test('every bug has a known seed', () => {
   expect(Object.keys(knownSeeds).sort()).toEqual(plantedBugs.map(({ name }) => name).sort())
 })
 

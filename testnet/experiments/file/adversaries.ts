@@ -47,7 +47,7 @@ async function codeOf(file: string): Promise<string> {
     return outputFiles[0]!.text
   } catch (error) {
     throw new MupibError('bad_input', `the adversary in ${file} cannot be built: ${(error as Error).message}`, {
-      hint: 'see docs/adversaries.md',
+      hint: 'see docs/researching/adversaries.md',
     })
   }
 }

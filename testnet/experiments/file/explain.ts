@@ -69,7 +69,7 @@ function choose(issue: z.core.$ZodIssueInvalidUnion): Flaw[] {
 
 function keysHint(path: Path): string {
   const keys = keysAt(path)
-  return keys.length === 0 ? 'see docs/experiments.md' : `keys here: ${[...new Set(keys)].join(', ')}`
+  return keys.length === 0 ? 'see docs/reference/experiment-files.md' : `keys here: ${[...new Set(keys)].join(', ')}`
 }
 
 function missing(path: Path): Flaw {

@@ -1,5 +1,5 @@
 // What an experiment file says: network, load, faults in time, and what must hold. Both engines read this; which of them gives which fault
-// stands in docs/experiments.md. Times are in milliseconds here, and written with their unit in the file ("250ms", "5s", "2m").
+// stands in docs/reference/experiment-files.md. Times are in milliseconds here, and written with their unit in the file ("250ms", "5s", "2m").
 import * as z from 'zod'
 import { unitsMs } from '../../../cli/terminal/durations.ts'
 import { adversaryNames } from '../../../consensus/adversaries/index.ts'
@@ -365,7 +365,7 @@ export const invariantIds = [
   'L1',
   'F1',
 ] as const
-/** I1 to I13 as docs/experiments.md lists them; L1: the spends of every token are linearizable; F1: channels are fair. */
+/** I1 to I13 as docs/reference/experiment-files.md lists them; L1: the spends of every token are linearizable; F1: channels are fair. */
 export type InvariantId = (typeof invariantIds)[number]
 
 const expect = z

@@ -1,4 +1,4 @@
-// An adversary in a file of its own, for late-voter.yaml: votes come too late. docs/adversaries.md explains it line by line.
+// An adversary in a file of its own, for late-voter.yaml: votes come too late. docs/researching/adversaries.md explains it line by line.
 import { withDelays } from 'mupib/consensus/adversaries/delays.ts'
 import type { Wrap } from 'mupib/consensus/adversaries/wrap.ts'
 

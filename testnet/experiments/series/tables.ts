@@ -1,4 +1,4 @@
-// Many runs as CSV files for other programs: a line for each run, and one for each stretch of time of each run. docs/experiments.md
+// Many runs as CSV files for other programs: a line for each run, and one for each stretch of time of each run. docs/reference/experiment-files.md
 // describes the columns.
 import { csv } from '../../../node/common/runtime/csv.ts'
 import type { RunResult, RunsReport } from '../measures.ts'

@@ -21,7 +21,7 @@ export function customAdversary(code: string, options: AdversaryOptions): Wrap {
   const make: unknown = run(createRequire(import.meta.url), import.meta.url)
   if (typeof make !== 'function')
     throw new MupibError('bad_input', 'the file of an adversary has no function as its default export', {
-      hint: 'see docs/adversaries.md',
+      hint: 'see docs/researching/adversaries.md',
     })
   return make(options) as Wrap
 }
