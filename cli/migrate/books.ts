@@ -1,5 +1,5 @@
 // Carries a bank's money into a new store. Old tokens are worth nothing in the new network, so each unused one becomes
-// money again: its holder's if it is unexpired, the bank's if not.
+// money again: its holder's if it is unexpired, the bank's if not. Escrow that a dead bank still holds is paid out.
 
 import { AccountStore } from '../../node/bank/accounts/account-store.ts'
 import { type AccountId, type BookedEvent, type EntryKind, JournalDraft } from '../../node/bank/accounts/accounts.ts'
@@ -7,24 +7,49 @@ import { openLevelDatabase } from '../../node/common/storage/level-database.ts'
 import { bytesOfHex } from '../../proto/bytes.ts'
 import type { Digest } from '../../proto/crypto/hash.ts'
 import { assert, MupibError } from '../../proto/errors.ts'
-import type { Bank } from './survey.ts'
+import type { Bank, Survey } from './survey.ts'
 
-/** What a bank owes, in minor units: to account holders, to holders of tokens, and to itself for expired ones. */
-export type Totals = Readonly<Record<'accounts' | 'tokens' | 'expired' | 'total', bigint>>
+/** What a bank owes, in minor units: to account holders, to holders of tokens, for channels, and to itself for expired tokens. */
+export type Totals = Readonly<Record<'accounts' | 'tokens' | 'escrow' | 'expired' | 'total', bigint>>
+
+/** What the migration adds to accounts, by where the money was. */
+export type Credits = Readonly<Record<'tokens' | 'escrow', ReadonlyMap<AccountId, bigint>>>
 
 const sum = (amounts: Iterable<bigint>): bigint => [...amounts].reduce((all, amount) => all + amount, 0n)
 
-function totalsOf(keys: readonly AccountId[], balanceOf: (account: AccountId) => bigint | undefined): Totals {
+function totalsOf(
+  keys: readonly AccountId[],
+  balanceOf: (account: AccountId) => bigint | undefined,
+  escrow = 0n,
+): Totals {
   const [tokens, expired] = [balanceOf('tokens') ?? 0n, balanceOf('expired') ?? 0n]
   const accounts = sum(keys.map(key => balanceOf(key) ?? 0n))
-  return { accounts, tokens, expired, total: accounts + tokens + expired }
+  return { accounts, tokens, escrow, expired, total: accounts + tokens + escrow + expired }
 }
 
-export const oldTotals = ({ accounts, balances }: Bank): Totals =>
+export const oldTotals = ({ accounts, balances, escrows }: Bank): Totals =>
   totalsOf(
     accounts.map(({ key }) => key),
     account => balances.get(account),
+    sum([...escrows.keys()].map(channel => balances.get(`session/${channel}`)!)),
   )
+
+/** Returns who gets the escrow of a bank that was revoked or has ended. A live bank has none left by now. */
+export function escrowCredits({ party, accounts, balances, escrows }: Bank, survey: Survey): Map<AccountId, bigint> {
+  const credits = new Map<AccountId, bigint>()
+  for (const [digest, client] of escrows) {
+    const [held, channel] = [balances.get(`session/${digest}`)!, survey.channels.get(digest)]
+    // the ledger names no amount before it has settled a channel
+    const paid = channel?.paid ?? 0n
+    if (channel && paid > 0n) credits.set(channel.vendor, (credits.get(channel.vendor) ?? 0n) + paid)
+    if (held > paid) credits.set(client, (credits.get(client) ?? 0n) + held - paid)
+    if (channel?.state !== 'settled')
+      survey.warnings.push(
+        `${party.name} was revoked or has ended before channel ${digest} was settled: all ${held} go back to ${accounts.find(({ key }) => key === client)?.name}, and the vendor is not paid`,
+      )
+  }
+  return credits
+}
 
 /** Returns who gets the money that the bank holds for tokens. Throws `store_corrupt` unless that is all of it, to the unit. */
 export function tokenCredits(bank: Bank, now: number, warnings: string[]): Map<AccountId, bigint> {
@@ -38,9 +63,10 @@ export function tokenCredits(bank: Bank, now: number, warnings: string[]): Map<A
     for (const { holder, start, count } of shares)
       for (let index = start; index < start + count; index++) {
         if (isUsed(index)) continue
-        const auditor = bank.unredeemed.get(`${number}-${index}`)
+        const token = `${number}-${index}`
+        const auditor = bank.unredeemed.get(token)
         if (auditor) credit(auditors.get(auditor) ?? 'expired', value)
-        else credit(hasExpired ? 'expired' : holder, value)
+        else credit(hasExpired && !bank.unrefunded.has(token) ? 'expired' : holder, value)
       }
   }
   for (const auditor of new Set(bank.unredeemed.values()))
@@ -69,11 +95,7 @@ export function tokenCredits(bank: Bank, now: number, warnings: string[]): Map<A
  * The old deposits keep their references, so that an operator who repeats one books nothing. One more entry for each
  * account sums up all else that happened to it.
  */
-function openingEntries(
-  { accounts, balances, deposits }: Bank,
-  credits: ReadonlyMap<AccountId, bigint>,
-  time: number,
-): BookedEvent[] {
+function openingEntries({ accounts, balances, deposits }: Bank, credits: Credits, time: number): BookedEvent[] {
   const fromCash = (kind: EntryKind, reference: string, account: AccountId, amount: bigint): BookedEvent => ({
     kind,
     scope: account,
@@ -92,16 +114,23 @@ function openingEntries(
   return [
     ...deposits,
     ...moves.map(([account, amount]) => fromCash('move', 'all payments before the migration', account, amount)),
-    ...[...credits].map(([account, amount]) =>
+    ...[...credits.escrow].map(([account, amount]) => fromCash('move', 'escrow of the old network', account, amount)),
+    ...[...credits.tokens].map(([account, amount]) =>
       fromCash(account === 'expired' ? 'expire' : 'refund', 'tokens of the old network', account, amount),
     ),
   ]
 }
 
+/** Returns an account's old balance, what is added to it, and its new balance. */
+export function balanceSheet({ balances }: Bank, credits: Credits, key: AccountId) {
+  const [before, tokens, escrow] = [balances.get(key)!, credits.tokens.get(key) ?? 0n, credits.escrow.get(key) ?? 0n]
+  return { before, tokens, escrow, after: before + tokens + escrow }
+}
+
 /** Creates the bank's new store, and returns the totals that it reads back from there. */
 export async function writeBooks(
   bank: Bank,
-  credits: ReadonlyMap<AccountId, bigint>,
+  credits: Credits,
   store: string,
   { network, time }: { network: Digest; time: number },
 ): Promise<Totals> {
@@ -117,7 +146,7 @@ export async function writeBooks(
       assert(draft.post(event).outcome === 'booked', `the ${event.kind} "${event.reference}" can be booked`)
     await database.write(books.putJournal(draft), { sync: true })
     for (const { key, name } of bank.accounts)
-      assert(books.balanceOf(key) === bank.balances.get(key)! + (credits.get(key) ?? 0n), `${name} keeps its balance`)
+      assert(books.balanceOf(key) === balanceSheet(bank, credits, key).after, `${name} keeps its balance`)
     const after = totalsOf(
       (await books.accounts()).map(({ key }) => key),
       account => books.balanceOf(account),

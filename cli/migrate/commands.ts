@@ -13,7 +13,7 @@ function migratedText({ dir, history, banks, revoked, ended, warnings }: Migrate
   const totals = table(rows, [
     { head: 'bank', cell: row => row.name },
     { head: '', cell: row => row.when },
-    ...(['accounts', 'tokens', 'expired', 'total'] as const).map(head => ({
+    ...(['accounts', 'tokens', 'escrow', 'expired', 'total'] as const).map(head => ({
       head,
       cell: (row: (typeof rows)[number]) => row[head],
       right: true,

@@ -53,21 +53,27 @@ describe('a stopped network of 4c72fac', () => {
     expect(migrated.banks).toEqual([
       {
         name: 'bank',
-        before: { accounts: oldBooks.accounts.total, tokens: '143', expired: '7', total },
-        after: { accounts: String(BigInt(oldBooks.accounts.total) + 143n), tokens: '0', expired: '7', total },
+        before: { accounts: oldBooks.accounts.total, tokens: '143', escrow: '0', expired: '7', total },
+        after: {
+          accounts: String(BigInt(oldBooks.accounts.total) + 143n),
+          tokens: '0',
+          escrow: '0',
+          expired: '7',
+          total,
+        },
       },
       {
         name: 'bank-2',
-        before: { accounts: '88', tokens: '12', expired: '0', total: '100' },
-        after: { accounts: '100', tokens: '0', expired: '0', total: '100' },
+        before: { accounts: '88', tokens: '12', escrow: '0', expired: '0', total: '100' },
+        after: { accounts: '100', tokens: '0', escrow: '0', expired: '0', total: '100' },
       },
     ])
     expect(migrated).toMatchObject({ revoked: 2, ended: ['auditor-2'], charged: [{ name: 'mallory', gamma: 3 }] })
     expect(migrated.warnings).toEqual([
       expect.stringMatching(/^trust starts anew .* mallory \(γ = 3\)$/),
+      expect.stringMatching(/^auditor-2 owes vendor-2 \d .* not paid/),
+      expect.stringMatching(/^auditor-2 owes vendor-2 \d .* not paid/),
       expect.stringMatching(/^auditor-2 .* 1 queued payment/),
-      expect.stringMatching(/^auditor-2 .* owe vendor-2 4 /),
-      expect.stringMatching(/^auditor-2 .* owe vendor-2 \d /),
       expect.stringMatching(/^bank-2 keeps a key/),
       expect.stringMatching(/^auditor-2 can no longer redeem/),
     ])
@@ -277,14 +283,20 @@ describe('migrate refuses, changes nothing and leaves nothing', () => {
       /repeat the "mupib authority" command/,
     ],
     ["a bank's old store", replace('bank/store', 'files/early-bank-store'), 'store_behind', /publication 2 of bank/],
-    ["a bank's store that lacks a redemption", replace('bank/store', 'busy/bank/store'), 'refused', /5 unredeemed/],
+    [
+      "a bank's store that lacks a transfer",
+      replace('bank/store', 'busy/bank/store'),
+      'store_behind',
+      /^bank has confirmed a transfer/,
+    ],
     ['a bank without its store', remove('bank/store'), 'store_missing', /store of the bank bank/],
     ["an auditor's folder that was not gathered", remove('auditor'), 'store_missing', /folder of the auditor auditor/],
+    ['too few validators', remove('validators/v1', 'validators/v2'), 'store_missing', /2 validators, and 3 are needed/],
     [
-      'too few validators',
-      remove('validators/v1', 'validators/v2/store'),
+      'too few ledgers',
+      remove('validators/v1', 'validators/v2/store', 'validators/v3/store'),
       'store_missing',
-      /2 validators, and 3 are needed/,
+      /1 ledger.* 2 are needed\n.* v2 is skipped/,
     ],
     ['a folder without the authority', remove('authority'), 'bad_input', /authority's folder/],
     ['two folders of one bank', replace('bank-copy', 'busy/bank'), 'bad_input', /both hold the bank bank/],
@@ -334,10 +346,13 @@ describe('migrate refuses, changes nothing and leaves nothing', () => {
     expect((await refusal('stopped', reopenSales)).unfinished).toEqual([expect.stringMatching(/^vendor-2 has 1 sale/)])
   })
 
-  it('a network that runs', async () => {
+  it('a folder whose service may run on another host', async () => {
     const run = (old: string) =>
-      fs.writeFileSync(join(old, 'bank/run.json'), JSON.stringify({ pid: process.pid, http: '' }))
-    expect(await refusal('stopped', run)).toMatchObject({ code: 'already_running' })
+      fs.writeFileSync(join(old, 'bank/run.json'), JSON.stringify({ pid: 2 ** 31 - 1, http: '' }))
+    expect(await refusal('stopped', run)).toMatchObject({
+      code: 'already_running',
+      hint: expect.stringContaining('remove OLD/bank/run.json'),
+    })
   })
 
   it('when it is interrupted after writing the books', async () => {

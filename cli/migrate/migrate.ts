@@ -4,11 +4,10 @@ import { mkdirSync, realpathSync, rmSync } from 'node:fs'
 import { dirname, join, relative, resolve } from 'node:path'
 import { statOf } from '../../node/common/runtime/files.ts'
 import { makeWhole } from '../../node/common/runtime/own-folders.ts'
-import { readRunFile } from '../../node/common/runtime/run-file.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { genesisHash } from '../../proto/genesis.ts'
 import { checkFree, followLinks } from '../terminal/output-paths.ts'
-import { oldTotals, type Totals, tokenCredits, writeBooks } from './books.ts'
+import { balanceSheet, escrowCredits, oldTotals, type Totals, tokenCredits, writeBooks } from './books.ts'
 import { newGenesis, writeFolders } from './folders.ts'
 import { History, historyFolder } from './history.ts'
 import { leadsOutside, listFiles, type OldFolder, openOldFolder } from './old/folder.ts'
@@ -73,13 +72,11 @@ async function fill(
   const banks: Migrated['banks'][number][] = []
   for (const bank of survey.banks) {
     const { name, paths } = bank.party
-    const credits = tokenCredits(bank, time, survey.warnings)
+    const credits = { tokens: tokenCredits(bank, time, survey.warnings), escrow: escrowCredits(bank, survey) }
     const after = await writeBooks(bank, credits, join(draft, paths.store), { network: genesisHash(genesis), time })
     banks.push({ name, before: oldTotals(bank), after })
-    for (const { key, name: holder, role } of bank.accounts) {
-      const [before, tokens] = [bank.balances.get(key)!, credits.get(key) ?? 0n]
-      history.add('accounts', { bank: name, name: holder, role, key, before, tokens, after: before + tokens })
-    }
+    for (const { key, name: holder, role } of bank.accounts)
+      history.add('accounts', { bank: name, name: holder, role, key, ...balanceSheet(bank, credits, key) })
   }
   const charged = writeTrust(old, survey, history)
   history.flush()
@@ -125,13 +122,11 @@ function checkApart(old: OldFolder, dir: string): void {
     })
 }
 
-function checkStopped({ dir, parties }: OldFolder): void {
-  for (const { name, paths } of parties) {
-    const file = join(dir, paths.runFile!)
-    const running = readRunFile(file)
-    if (running)
-      throw new MupibError('already_running', `${name} is running (process ${running.pid})`, {
-        hint: `stop the network with the old release; if that process is something else, remove ${file}`,
+/** The old release removes run.json when it stops. The process id in it proves nothing: it may be of another host. */
+function checkStopped({ dir, files, parties }: OldFolder): void {
+  for (const { name, paths } of parties)
+    if (files.has(paths.runFile!))
+      throw new MupibError('already_running', `${name} is running, here or on another host, or has crashed`, {
+        hint: `stop it with the old release, and copy its folder again if it is a copy; if you are sure that it has not run since this folder was written, remove ${join(dir, paths.runFile!)}`,
       })
-  }
 }

@@ -4,9 +4,9 @@ import { basename, dirname, join } from 'node:path'
 import { MupibError } from '../../proto/errors.ts'
 import { quoted } from '../terminal/advice.ts'
 import type { History } from './history.ts'
-import type { OldFolder, OldParty } from './old/folder.ts'
-import { readAuditor, salesOf, walletEntries } from './old/parties.ts'
-import { hasStore, type OldStore, type Reading, readStore } from './old/store.ts'
+import { hasStore, type OldFolder, type OldParty } from './old/folder.ts'
+import { hasSettled, queuedPayments, salesOf, transfersOf, walletEntries } from './old/parties.ts'
+import { type OldStore, type Reading, readStore } from './old/store.ts'
 import type { Survey } from './survey.ts'
 
 interface Unfinished {
@@ -22,30 +22,57 @@ interface Inspection {
 
 const dirOption = ({ dir }: OldFolder, folder: string): string => `--dir ${quoted(join(dir, folder))}`
 
+const oldCopy = (what: string, role: string, auditor: string): MupibError =>
+  new MupibError('store_behind', `${what}: the ${role}'s store is an old copy`, {
+    hint: `bring back the newest copy of the ${role}'s folder; if there is none, end ${auditor} with the old release`,
+  })
+
+/**
+ * Returns how many transfers an auditor can still have carried out, and warns of those that nobody can. Throws
+ * `store_behind` if a bank's journal lacks a transfer that the bank has confirmed.
+ */
+async function openTransfers(survey: Survey, auditor: string, store: OldStore): Promise<number> {
+  let open = 0
+  for await (const { payment, vendor, bank, amount, isOpen } of transfersOf(store)) {
+    const books = survey.banks.find(({ party }) => party.name === bank)
+    // without the bank's books, only the auditor knows whether the vendor was paid
+    if (books ? books.transferred.has(payment) : !isOpen) continue
+    const dead = [auditor, bank].find(name => !survey.isAlive(name))
+    if (dead)
+      survey.warnings.push(
+        `${auditor} owes ${vendor} ${amount} for payment ${payment}, which is not paid: ${dead} was revoked or has ended`,
+      )
+    else if (isOpen) open += 1
+    else
+      throw oldCopy(`${bank} has confirmed a transfer for payment ${payment}, which its journal lacks`, 'bank', auditor)
+  }
+  return open
+}
+
 async function atAuditor(
   { old, survey }: Inspection,
   { name, folder }: OldParty,
   store: OldStore,
 ): Promise<Unfinished[]> {
-  const { queued, transfers } = await readAuditor(store)
+  const [queued, transfers] = [await queuedPayments(store), await openTransfers(survey, name, store)]
   if (!survey.isAlive(name)) {
     if (queued > 0)
       survey.warnings.push(
         `${name} was revoked or has ended with ${queued} queued payment(s): their holders are credited for the tokens`,
       )
-    for (const { payment, vendor, amount } of transfers)
-      survey.warnings.push(
-        `${name} was revoked or has ended, and may still owe ${vendor} ${amount} for payment ${payment}`,
-      )
     return []
   }
+  // a queued payment may be on the ledger before the auditor has settled it
+  for (const [payment, auditor] of queued > 0 ? [] : survey.payments)
+    if (auditor === name && !hasSettled(store, payment))
+      throw oldCopy(`the ledger has payment ${payment} of ${name}, which its store lacks`, 'auditor', name)
   const payable = survey.banks.filter(({ party }) => survey.isAlive(party.name))
   const counts = {
     'queued payment(s)': queued,
     'unredeemed token(s)': payable
       .flatMap(({ unredeemed }) => [...unredeemed.values()])
       .filter(auditor => auditor === name).length,
-    'untransferred payment(s)': transfers.length,
+    'untransferred payment(s)': transfers,
   }
   const command = `mupib auditor flush ${dirOption(old, folder)}`
   return Object.entries(counts).flatMap(([what, count]) =>
@@ -57,7 +84,13 @@ async function atVendor({ old, survey, history }: Inspection, party: OldParty, s
   let open = 0
   for await (const { isOpen, ...sale } of salesOf(store)) {
     history.add('sales', { vendor: party.name, ...sale })
-    if (isOpen && survey.isAlive(sale.auditor)) open += 1
+    if (!survey.isAlive(sale.auditor)) continue
+    if (isOpen) open += 1
+    // only a warning, or a dishonest vendor could block the migration with an invented sale
+    if (sale.state === 'delivered' && !survey.payments.has(String(sale.payment)))
+      survey.warnings.push(
+        `${party.name} has delivered for payment ${sale.payment} of ${sale.price}, which is in no block, so the store of ${sale.auditor} may be an old copy: the holder is credited for the tokens, and the vendor may be unpaid`,
+      )
   }
   if (open === 0 || survey.revocations.has(party.certificate!.facts.fingerprint)) return []
   const what = `${party.name} has ${open} sale(s) without the auditor's answer, which its till asks for as it starts`
@@ -71,7 +104,8 @@ async function atWallet({ history }: Inspection, { name, folder }: OldParty, sto
 }
 
 function inEscrow({ old, survey }: Inspection): Unfinished[] {
-  return survey.banks.flatMap(({ party, escrows, balances, accounts }) =>
+  const live = survey.banks.filter(({ party }) => survey.isAlive(party.name))
+  return live.flatMap(({ party, escrows, balances, accounts }) =>
     [...escrows].map(([session, client]) => {
       const wallet = old.parties.find(({ role, publicKey }) => role === 'user' && publicKey === client)
       const name = accounts.find(({ key }) => key === client)?.name
@@ -85,7 +119,10 @@ function inEscrow({ old, survey }: Inspection): Unfinished[] {
 
 const inspectors: Readonly<Record<string, typeof atAuditor>> = { auditor: atAuditor, vendor: atVendor, user: atWallet }
 
-/** Writes the history of sales and wallets. Throws `refused` while anything is queued, unredeemed, untransferred or in escrow. */
+/**
+ * Writes the history of sales and wallets. Throws `refused` while anything is queued, unredeemed, untransferred or in
+ * escrow, and `store_behind`.
+ */
 export async function checkFinished(reading: Reading, survey: Survey, history: History): Promise<void> {
   const { old } = reading
   const inspection = { old, survey, history }

@@ -132,8 +132,21 @@ export function openOldFolder(given: string): OldFolder {
   return { ...old, dir, files, parties, authority: dirname(authority) }
 }
 
-/** Returns the certificates that the authority's register holds, as PEM. */
-export const admittedCertificates = ({ dir, files, authority }: OldFolder): string[] =>
+/** Returns whether any service has a store. */
+export const hasRun = (old: OldFolder): boolean =>
+  old.parties.some(party => party.role !== 'user' && hasStore(old, party))
+
+export const hasStore = ({ files }: OldFolder, { paths }: OldParty): boolean => files.has(join(paths.store, 'CURRENT'))
+
+/** Returns the decided records in the authority's register, by names such as `revocation-2`. */
+export const registeredRecords = ({ files, authority }: OldFolder): string[] =>
   [...files.keys()]
-    .filter(file => dirname(file) === join(authority, 'records') && /^membership-\d+\.json$/.test(basename(file)))
-    .flatMap(file => (readJson(join(dir, file), 'bad_input') as { certificate?: string }).certificate ?? [])
+    .filter(file => dirname(file) === join(authority, 'records'))
+    .flatMap(file => /^((?:membership|revocation)-\d+)\.json$/.exec(basename(file))?.[1] ?? [])
+
+/** Returns the certificates that the authority's register holds, as PEM. */
+export const admittedCertificates = (old: OldFolder): string[] =>
+  registeredRecords(old)
+    .filter(name => name.startsWith('membership'))
+    .map(name => readJson(join(old.dir, old.authority, 'records', `${name}.json`), 'bad_input'))
+    .flatMap(record => (record as { certificate?: string }).certificate ?? [])

@@ -1,6 +1,6 @@
 // The stores of auditors, vendors and wallets of 4c72fac.
 
-import { bytesOfHex, Reader } from '../../../proto/bytes.ts'
+import { bytesOfHex, Reader, toHex } from '../../../proto/bytes.ts'
 import type { Json } from '../../../proto/formatting.ts'
 import { isoTime } from '../../../proto/time.ts'
 import { jsonIn, type OldStore } from './store.ts'
@@ -16,18 +16,29 @@ const prefixes = {
   walletEntry: 0x62,
 } as const
 
-/** Returns how many payments an auditor has queued, and what it has yet to transfer to vendors. */
-export async function readAuditor(store: OldStore) {
+export async function queuedPayments(store: OldStore): Promise<number> {
   let queued = 0
   for await (const _ of store.rows(prefixes.openPayment)) queued += 1
-  const transfers: { payment: string; vendor: string; amount: bigint }[] = []
-  for await (const [, payment] of store.rows(prefixes.openTransfer)) {
-    const { vendorName, transfer } = jsonIn(store.get(prefixes.settlement, payment)!)
-    // the signed order ends with its amount
-    const amount = new Reader(bytesOfHex(String((transfer as Json).content)).subarray(-8)).amount(amountMax)
-    transfers.push({ payment: new Reader(payment).digest(), vendor: String(vendorName), amount })
+  return queued
+}
+
+/** Returns whether an auditor has made a payment its vendor's due. */
+export const hasSettled = (store: OldStore, payment: string): boolean =>
+  store.get(prefixes.settlement, bytesOfHex(payment)) !== undefined
+
+/** Yields the transfers that an auditor has signed. One is open until the bank has said that it is paid. */
+export async function* transfersOf(store: OldStore) {
+  const open = new Set<string>()
+  for await (const [, payment] of store.rows(prefixes.openTransfer)) open.add(toHex(payment))
+  for await (const [key, row] of store.rows(prefixes.settlement)) {
+    const { vendorName, transfer } = jsonIn(row)
+    if (transfer === undefined) continue
+    const order = new Reader(bytesOfHex(String((transfer as Json).content)))
+    // kind, network, signer, payment and time
+    order.skip(1 + 32 + 32 + 32 + 8)
+    const [payment, bank, , amount] = [toHex(key), order.text(128), order.fixed(32), order.amount(amountMax)]
+    yield { payment, vendor: String(vendorName), bank, amount, isOpen: open.has(payment) }
   }
-  return { queued, transfers }
 }
 
 /** Yields a vendor's sales in order, each with what was signed about it. */

@@ -1,7 +1,13 @@
 // Proofs of 4c72fac. Merkle paths lead from a leaf to a block's outcome, and later headers from there to a finalization.
 import { bytesOfHex, toHex } from '../../../proto/bytes.ts'
-import { decodeHeader, decodeQuorumCertificate, headerDigest, verifyQuorumCertificate } from '../../../proto/chain.ts'
-import { digestOf } from '../../../proto/crypto/hash.ts'
+import {
+  decodeHeader,
+  decodeQuorumCertificate,
+  type Header,
+  headerDigest,
+  verifyQuorumCertificate,
+} from '../../../proto/chain.ts'
+import { type Digest, digestOf } from '../../../proto/crypto/hash.ts'
 import { rootFromPath } from '../../../proto/crypto/merkle.ts'
 import { validatorKeys } from '../../../proto/genesis.ts'
 import type { JsonField } from '../../../proto/json.ts'
@@ -38,8 +44,26 @@ export function readProof(field: JsonField) {
   }
 }
 
+export const outcomeOf = (verdictRoot: Digest, stateRoot: Digest): Digest =>
+  digestOf('outcome', bytesOfHex(verdictRoot), bytesOfHex(stateRoot))
+
+/** Returns the certificate in these bytes, if a quorum has finalized the header with it. Throws `bad_proof`. */
+export function finalizationOf(header: Header, bytes: Uint8Array, { genesis, network }: OldGenesis) {
+  const certificate = decodeQuorumCertificate(bytes)
+  if (
+    certificate.kind !== 'finalize' ||
+    certificate.digest !== headerDigest(header) ||
+    certificate.view !== header.view
+  )
+    fail('the certificate does not finalize this block')
+  if (!verifyQuorumCertificate(network, certificate, validatorKeys(genesis)))
+    fail('the certificate lacks valid signatures of a quorum')
+  return certificate
+}
+
 /** Checks that the first header is final with the proof's outcome. */
-function finalBlock(proof: Proof, { genesis, network }: OldGenesis) {
+function finalBlock(proof: Proof, old: OldGenesis) {
+  const { genesis, network } = old
   const headers = proof.headers.map(decodeHeader)
   const [first, last] = [headers[0]!, headers.at(-1)!]
   if (headers.some(header => header.network !== network)) fail('a header is of another network')
@@ -48,13 +72,9 @@ function finalBlock(proof: Proof, { genesis, network }: OldGenesis) {
     if (next.parent !== headerDigest(before) || next.height !== before.height + 1 || next.view <= before.view)
       fail(`descendant ${at} does not follow the header before it`)
   }
-  const certificate = decodeQuorumCertificate(proof.certificate)
-  if (certificate.kind !== 'finalize' || certificate.digest !== headerDigest(last) || certificate.view !== last.view)
-    fail('the certificate does not finalize this block')
-  const outcome = digestOf('outcome', bytesOfHex(proof.verdictRoot), bytesOfHex(proof.stateRoot))
-  if ((headers[1]?.parentOutcome ?? certificate.outcome) !== outcome) fail('the block has another certified outcome')
-  if (!verifyQuorumCertificate(network, certificate, validatorKeys(genesis)))
-    fail('the certificate lacks valid signatures of a quorum')
+  const certificate = finalizationOf(last, proof.certificate, old)
+  if ((headers[1]?.parentOutcome ?? certificate.outcome) !== outcomeOf(proof.verdictRoot, proof.stateRoot))
+    fail('the block has another certified outcome')
   const validators = certificate.signatures.map(({ signer }) => genesis.validators[signer]!.name)
   return { height: first.height, time: first.time, block: headerDigest(first), validators }
 }

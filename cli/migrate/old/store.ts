@@ -25,8 +25,6 @@ export interface Reading {
 export const numberIn = (bytes: Uint8Array): number => new Reader(bytes).u64()
 export const jsonIn = (row: Uint8Array): Json => JSON.parse(Buffer.from(row).toString('utf8'))
 
-export const hasStore = ({ files }: OldFolder, { paths }: OldParty): boolean => files.has(join(paths.store, 'CURRENT'))
-
 const storeOn = (database: Database, signal: AbortSignal): OldStore => ({
   get: (prefix, key) => database.get(Uint8Array.of(prefix, ...key)),
   async *rows(prefix) {
@@ -56,12 +54,10 @@ export async function readStore<T>(
     const database = await openLevelDatabase(copy, options)
     return await read(storeOn(database, signal)).finally(() => database.close())
   } catch (cause) {
-    if (!(cause instanceof MupibError) || !cause.code.startsWith('store_')) throw cause
+    // `store_behind` is a finding of the reader, perhaps about another party's store
+    if (!(cause instanceof MupibError) || !cause.code.startsWith('store_') || cause.code === 'store_behind') throw cause
     throw new MupibError(cause.code, `${party.role} ${party.name}: ${cause.message.replaceAll(copy, original)}`, {
-      hint:
-        party.role === 'validator'
-          ? "move that store away: the other validators' will do"
-          : 'bring back the newest copy of that folder',
+      hint: 'bring back the newest copy of that folder',
       cause,
     })
   } finally {
