@@ -1,0 +1,15 @@
+// The pages of the manual that are generated from the code.
+import { fileURLToPath } from 'node:url'
+import { createProgram } from '../../cli/main.ts'
+import { commandsPage } from './commands-page.ts'
+import { settingsPage } from './settings-page.ts'
+
+const referenceFile = (name: string): string => fileURLToPath(new URL(`../../docs/reference/${name}`, import.meta.url))
+
+/** Returns what each generated page should hold, by its file. */
+export async function generatedPages(): Promise<ReadonlyMap<string, string>> {
+  return new Map([
+    [referenceFile('commands.md'), commandsPage(await createProgram('all'))],
+    [referenceFile('settings.md'), settingsPage()],
+  ])
+}
