@@ -30,11 +30,8 @@ function visibleChildren(command: Command): Command[] {
   return command.commands.filter(child => visible.includes(child))
 }
 
-/** Returns the commands at or below this one that can be run. */
-function runnable(command: Command): Command[] {
-  const children = visibleChildren(command)
-  return children.length === 0 ? [command] : children.flatMap(runnable)
-}
+const descendants = (command: Command): Command[] =>
+  visibleChildren(command).flatMap(child => [child, ...descendants(child)])
 
 function operandText(operand: Argument): string {
   const name = operand.variadic ? `${operand.name()}...` : operand.name()
@@ -43,8 +40,10 @@ function operandText(operand: Argument): string {
 
 /** Returns a description with its choices and its default. */
 function meaningOf(parameter: Argument | Option, shownDefault = parameter.defaultValueDescription): string {
-  const { description, argChoices, defaultValue } = parameter
-  const fallback = shownDefault ?? String(defaultValue ?? '')
+  const { argChoices, defaultValue } = parameter
+  // If the description states the default in words, those replace the bare value.
+  const [, description = parameter.description, inWords] = /^(.*) \(default: (.*)\)$/.exec(parameter.description) ?? []
+  const fallback = inWords ?? shownDefault ?? String(defaultValue ?? '')
   const notes = [
     'mandatory' in parameter && parameter.mandatory && fallback === '' ? 'required' : '',
     argChoices?.map(code).join(', ') ?? '',
@@ -78,7 +77,8 @@ function commandItem(command: Command, described: Map<string, string>): string {
 
 function groupBlocks(group: Command): string[] {
   const described = new Map<string, string>()
-  const items = runnable(group).map(command => commandItem(command, described))
+  const below = descendants(group)
+  const items = (below.length === 0 ? [group] : below).map(command => commandItem(command, described))
   return [`## ${group.name()}`, items.join('\n')]
 }
 
