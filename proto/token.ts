@@ -4,7 +4,6 @@ import { bytesEqual, bytesOfHex, type Reader, Writer } from './bytes.ts'
 import { type Digest, digestOf, domainPrefix, hashParts, sha256, sha256Hex } from './crypto/hash.ts'
 import { type SigningKey, sign, signatureBytes, verify } from './crypto/keys.ts'
 import { limits } from './limits.ts'
-import type { PackedPayments } from './packed-payments.ts'
 
 /** What all tokens of one publication and one holder share. Times in milliseconds since 1970, value in minor units. */
 export interface TokenGroup {
@@ -116,7 +115,7 @@ export class TokenHasher {
   }
 
   /** Returns the bytes that are hashed for a token in a record. The next call overwrites them. */
-  bytesToHash(payments: PackedPayments, token: number): Uint8Array {
+  bytesToHash(payments: { copyToken(token: number, to: DataView, at: number): void }, token: number): Uint8Array {
     payments.copyToken(token, this.#view, this.#at + 32)
     return this.#buffer
   }

@@ -10,6 +10,7 @@ import { type FirstUse, type Reason, reasons, type Use, type Verdict } from '../
 import type { OpenPublication } from './publications.ts'
 import { decidedPaymentBytes, segmentTokens } from './rows.ts'
 import type { RecordChecks } from './signature-memo.ts'
+import { type PaymentHashes } from './signature-memo.ts'
 
 /** The tokens of a token block or return, with what is needed to judge them. */
 export interface Presented {
@@ -86,15 +87,6 @@ export interface JudgedPayment {
   readonly count: number
   /** True if all its tokens are consumed. */
   whole: boolean
-}
-
-/** Hashes of a record's payments, which are the same in every state. Do not modify. */
-export interface PaymentHashes {
-  readonly groups: readonly Uint8Array[]
-  /** Of every token, 32 bytes each. */
-  readonly tokens: DataView
-  /** Digest and holder's signature of each payment, as stored by `putDecision`. */
-  readonly signed: Uint8Array
 }
 
 /** Exists only while its record is executed. */

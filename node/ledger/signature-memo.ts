@@ -2,7 +2,6 @@
 // tokens takes a second each time. The cost of a block is counted whether or not this node remembers the results,
 // because all nodes must agree on it (E2).
 import type { LedgerRecord } from '../../proto/records.ts'
-import type { PaymentHashes } from './judgement.ts'
 
 export class SignatureMemo {
   readonly #results = new Map<number | string, boolean>()
@@ -109,4 +108,13 @@ export class ExpectedChecks {
     this.#open = []
     return cost
   }
+}
+
+/** Hashes of a record's payments, which are the same in every state. Do not modify. */
+export interface PaymentHashes {
+  readonly groups: readonly Uint8Array[]
+  /** Of every token, 32 bytes each. */
+  readonly tokens: DataView
+  /** Digest and holder's signature of each payment, as stored by `putDecision`. */
+  readonly signed: Uint8Array
 }

@@ -3,7 +3,7 @@
 
 import { peerIdOf } from '../../proto/crypto/peer-id.ts'
 import type { Genesis } from '../../proto/genesis.ts'
-import type { PeerRole } from '../common/p2p/host.ts'
+import type { PeerRole } from '../common/p2p/places.ts'
 import { listMembers } from '../ledger/queries.ts'
 import type { StateReader } from '../ledger/state.ts'
 

@@ -5,7 +5,6 @@
 import { bytesEqual, concatBytes, Writer } from '../bytes.ts'
 import { domainPrefix, hashParts, sha256Latin1 } from '../crypto/hash.ts'
 import { limits } from '../limits.ts'
-import type { ChannelTerms } from './terms.ts'
 
 /** Length of a value of the chain and of an anchor. */
 export const paywordBytes = 32
@@ -38,7 +37,7 @@ export const anchorCount = (paymentsMax: number): number => Math.floor(paymentsM
  * to `paymentsMax`.
  */
 export function checkClaim(
-  terms: Pick<ChannelTerms, 'nonce' | 'paymentsMax' | 'anchors'>,
+  terms: { readonly nonce: Uint8Array; readonly paymentsMax: number; readonly anchors: readonly Uint8Array[] },
   index: number,
   value: Uint8Array,
 ): boolean {

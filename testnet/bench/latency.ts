@@ -8,7 +8,8 @@ import { decodeRecord } from '../../proto/records.ts'
 import type { Progress } from '../network/network.ts'
 import { pause, whenPassed } from '../shared/waiting.ts'
 import { onBenchNetwork } from './load/bench-network.ts'
-import { assertAllValid, BlockLoad } from './load/block-load.ts'
+import { BlockLoad } from './load/block-load.ts'
+import { assertAllValid } from './load/bench-network.ts'
 import { type BenchOptions, type BenchRow, latencyRows } from './row.ts'
 
 /** So many are prepared: one at a time, an idle network decides fewer. */

@@ -7,7 +7,8 @@ import { outputFile } from '../../cli/terminal/output-paths.ts'
 import { type Command, wholeNumber } from '../../cli/terminal/program.ts'
 import { adversaryNames } from '../../consensus/adversaries/index.ts'
 import { checkOptions } from './options.ts'
-import type { SearchOptions, SeedRange } from './run.ts'
+import type { SeedRange } from './run.ts'
+import type { SearchOptions } from './options.ts'
 import type { Search } from './seeds.ts'
 
 function parseSeeds(text: string): SeedRange {

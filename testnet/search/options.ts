@@ -1,7 +1,7 @@
 // Which options of a search go together. One that is silently ignored makes a pass claim more than was tried.
 import { faultsTolerated } from '../../proto/chain.ts'
 import { MupibError } from '../../proto/errors.ts'
-import type { SearchOptions } from './run.ts'
+import { type Search } from './seeds.ts'
 
 type Name = keyof SearchOptions
 
@@ -65,4 +65,19 @@ function checkAdversaries({ validators = [validatorsDrawnMin], adversary, byzant
     )
   if (adversary !== undefined && (byzantine ?? faultsTolerated(fewest)) === 0)
     refuse(`none of ${fewest} validators would be ${adversary}`, 'set --byzantine to 1 or more')
+}
+
+export interface SearchOptions extends Omit<Search, 'of'> {
+  readonly seeds?: SeedRange
+  readonly timings?: number
+  readonly minutes?: number
+  readonly keepGoing?: boolean
+  readonly trace?: boolean
+  /** True for all. */
+  readonly bugs?: true | readonly string[]
+  readonly tries?: number
+  readonly jobs: number
+  readonly shrink?: boolean
+  readonly out?: string
+  readonly scenario?: string
 }

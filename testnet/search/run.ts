@@ -24,26 +24,11 @@ import {
   type Sum,
   shrinkTo,
 } from './seeds.ts'
+import { type SearchOptions } from './options.ts'
 
 export interface SeedRange {
   readonly from: number
   readonly to: number
-}
-
-export interface SearchOptions extends Omit<Search, 'of'> {
-  readonly seeds?: SeedRange
-  readonly timings?: number
-  readonly minutes?: number
-  readonly keepGoing?: boolean
-  readonly trace?: boolean
-  /** True for all. */
-  readonly bugs?: true | readonly string[]
-  readonly tries?: number
-  readonly jobs: number
-  readonly shrink?: boolean
-  readonly out?: string
-  readonly scenario?: string
-  readonly list?: 'bugs' | 'seeds'
 }
 
 interface Context {

@@ -4,7 +4,8 @@ import type { MessageStream } from '@libp2p/interface'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { admit, createTestHost, startHost } from '../../testing/p2p.ts'
 import { until } from '../../testing/waiting.ts'
-import type { Host, PeerRole } from './host.ts'
+import type { Host } from './host.ts'
+import type { PeerRole } from './places.ts'
 import { networkLimits } from './limits.ts'
 
 interface Layers {

@@ -21,9 +21,7 @@ import { networkLimits } from './limits.ts'
 import { noiseCrypto, onlyEd25519 } from './noise-crypto.ts'
 import { Places } from './places.ts'
 import { createPeerScore, type PeerScore } from './score.ts'
-
-/** `user` and `vendor` are the two ends of a channel; they are peers only of each other. */
-export type PeerRole = 'validator' | 'bank' | 'auditor' | 'authority' | 'user' | 'vendor'
+import { type PeerRole } from './places.ts'
 
 /** An event for the network's log; `kind` is stable. */
 export interface NetworkEvent {

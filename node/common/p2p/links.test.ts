@@ -16,7 +16,8 @@ import {
 } from '../../testing/p2p.ts'
 import { until } from '../../testing/waiting.ts'
 import { encodeFrames } from './frames.ts'
-import type { Host, PeerRole } from './host.ts'
+import type { Host } from './host.ts'
+import type { PeerRole } from './places.ts'
 import { createLinks, type Links, type LinksOptions } from './links.ts'
 import { createRedialer } from './redial.ts'
 

@@ -1,17 +1,25 @@
 // Limits how many clients a host has, so that they cannot use up its file descriptors.
-import type { Host, PeerRole } from './host.ts'
 import { networkLimits } from './limits.ts'
+
+/** `user` and `vendor` are the two ends of a channel; they are peers only of each other. */
+export type PeerRole = 'validator' | 'bank' | 'auditor' | 'authority' | 'user' | 'vendor'
+
+/** What the places need of their host. */
+interface Peers {
+  roleOf(peerId: string): PeerRole | undefined
+  dropPeer(peerId: string, reason: string): void
+}
 
 /** These always get in: the network needs its validators, and the authority revokes whoever takes the places. */
 const isClient = (role: PeerRole | undefined): boolean => role !== 'validator' && role !== 'authority'
 
 export class Places {
-  readonly #host: Pick<Host, 'roleOf' | 'dropPeer'>
+  readonly #host: Peers
   readonly #most: number
   readonly #taken = new Set<string>()
   #sweptAt = Number.NEGATIVE_INFINITY
 
-  constructor(host: Pick<Host, 'roleOf' | 'dropPeer'>, most: number) {
+  constructor(host: Peers, most: number) {
     this.#host = host
     this.#most = most
   }

@@ -12,7 +12,8 @@ import {
 } from '../../testing/p2p.ts'
 import { until } from '../../testing/waiting.ts'
 import { FramedStream } from './framed-stream.ts'
-import type { Host, PeerRole } from './host.ts'
+import type { Host } from './host.ts'
+import type { PeerRole } from './places.ts'
 import { networkLimits } from './limits.ts'
 import { createRequests, type Requests } from './requests.ts'
 

@@ -11,7 +11,7 @@ import {
   type TestHost,
 } from '../../testing/p2p.ts'
 import { eventually, until } from '../../testing/waiting.ts'
-import type { PeerRole } from './host.ts'
+import type { PeerRole } from './places.ts'
 import { networkLimits } from './limits.ts'
 import { createSessionServer, openSession, type Session, type SessionHandlers, type SessionServer } from './sessions.ts'
 

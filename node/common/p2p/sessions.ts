@@ -2,7 +2,8 @@
 // channels use the same kind of stream to pay vendors.
 
 import { FramedStream, isPeersFault, type StreamEnd } from './framed-stream.ts'
-import type { Host, PeerRole } from './host.ts'
+import type { Host } from './host.ts'
+import type { PeerRole } from './places.ts'
 import { networkLimits } from './limits.ts'
 import { createOutgoing } from './outgoing.ts'
 import { createRedialer } from './redial.ts'

@@ -9,8 +9,7 @@ import type { RecordAnswer } from '../../../proto/wire/client-messages.ts'
 import { blockCost, recordCost } from '../../ledger/cost.ts'
 import { Budget } from '../http/shares.ts'
 import type { Database } from '../storage/database.ts'
-import { decodeJson, encodeJson, put } from './rows.ts'
-import { actorKey, actorPrefixes } from './store-keys.ts'
+import { codec, table } from './table.ts'
 
 const dayMs = 86_400_000
 
@@ -24,10 +23,10 @@ const unsavedPart = 1 / 1_024
 /** Prices every record like the dearest kind, which leaves room for the verdicts of usual payments. */
 const estimateOf = (recordBytes: number): number => recordCost('publication', recordBytes, leafBytes)
 
-const spentKey = actorKey(actorPrefixes.ledgerSpent)
-
 /** Bytes that customers had in use at a time, in milliseconds since 1970. */
 type Spent = Record<'common' | 'claims', ReturnType<Budget['summary']>> & { readonly time: number }
+
+const ledgerSpent = table(0x92, [], codec.json<Spent>())
 
 export class LedgerShares {
   readonly #database: Database
@@ -46,9 +45,9 @@ export class LedgerShares {
     this.#claims = new Budget(claimsPart * perSecond, dayMs)
     this.#blockBytes = blockCost(validators.length)
     this.#unsavedMax = unsavedPart * limits.clientBytesPerDay
-    const row = database.get(spentKey)
-    if (!row) return
-    const { common, claims, time } = decodeJson<Spent>(row)
+    const spent = ledgerSpent.get(database, [])
+    if (!spent) return
+    const { common, claims, time } = spent
     const left = Math.exp(-Math.max(0, Date.now() - time) / dayMs)
     for (const [customer, bytes] of common) this.#common.charge(customer, left * bytes)
     for (const [customer, bytes] of claims) this.#claims.charge(customer, left * bytes)
@@ -109,6 +108,6 @@ export class LedgerShares {
     this.#unsaved = 0
     const spent: Spent = { common: this.#common.summary(), claims: this.#claims.summary(), time: Date.now() }
     // if the store fails, so does the write of the record
-    this.#database.write([put(spentKey, encodeJson(spent))], { sync: false }).catch(() => {})
+    this.#database.write([ledgerSpent.put([], spent)], { sync: false }).catch(() => {})
   }
 }

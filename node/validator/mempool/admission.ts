@@ -27,7 +27,8 @@ import {
 } from '../replica/chain-store.ts'
 import type { Executor } from '../replica/executor.ts'
 import { FairQueue } from './fair-queue.ts'
-import type { Held, Mempool, RecordSequence } from './mempool.ts'
+import type { Mempool, RecordSequence } from './mempool.ts'
+import type { Held } from './selection.ts'
 
 /** `held`: new; `known`: already held; `decided`: already decided. */
 export type Taken = 'held' | 'known' | 'decided'

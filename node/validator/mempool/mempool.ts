@@ -4,28 +4,12 @@ import type { Digest } from '../../../proto/crypto/hash.ts'
 import { limits } from '../../../proto/limits.ts'
 import { channelChecks, type SequenceHead, type SignedRecord } from '../../../proto/records.ts'
 import { type ChainView, type ProposalLimits, Selection, weightOf } from './selection.ts'
+import { type Held } from './selection.ts'
 
 /** The sequence of a record. */
 export interface RecordSequence {
   readonly name: string
   readonly head: SequenceHead
-}
-
-/** A pending record with its sequence. */
-export interface Held {
-  readonly signed: SignedRecord
-  readonly sequence: string
-  /** What it counts toward the tokens of a proposal. */
-  readonly weight: number
-  /** Signature checks that a block is expected to need for it. */
-  readonly checks: number
-  /** Not work yet, because its signatures are being checked ahead of the vote. */
-  readonly isWithheld: boolean
-  /**
-   * True if only a proposal brought it. It counts toward that block, not toward its client's quota, and leaves with
-   * the block.
-   */
-  readonly isProposedOnly: boolean
 }
 
 type Changing<T> = { -readonly [K in keyof T]: T[K] }

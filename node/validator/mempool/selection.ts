@@ -11,7 +11,6 @@ import {
 } from '../../../proto/records.ts'
 import type { BlockLimits } from '../../ledger/execute.ts'
 import { segmentTokens } from '../../ledger/rows.ts'
-import type { Held } from './mempool.ts'
 
 /** What choosing needs to know about the parent's state and the unfinalized blocks below. */
 export interface ChainView {
@@ -193,4 +192,21 @@ export class Selection {
     chosen.sort((a, b) => recordKinds[a.signed.record.kind] - recordKinds[b.signed.record.kind])
     return chosen.map(held => held.signed.digest)
   }
+}
+
+/** A pending record with its sequence. */
+export interface Held {
+  readonly signed: SignedRecord
+  readonly sequence: string
+  /** What it counts toward the tokens of a proposal. */
+  readonly weight: number
+  /** Signature checks that a block is expected to need for it. */
+  readonly checks: number
+  /** Not work yet, because its signatures are being checked ahead of the vote. */
+  readonly isWithheld: boolean
+  /**
+   * True if only a proposal brought it. It counts toward that block, not toward its client's quota, and leaves with
+   * the block.
+   */
+  readonly isProposedOnly: boolean
 }

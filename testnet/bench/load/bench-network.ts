@@ -17,8 +17,9 @@ import { type Progress, type RunningNetwork, type UpOptions, upNetwork } from '.
 import { cpuCounter, peakMemoryBytes } from '../../network/process-table.ts'
 import { sum } from '../../shared/lists.ts'
 import { openScratch } from '../../shared/scratch.ts'
-import { assertAllValid } from './block-load.ts'
 import { prepareUsers, spreadBlocks } from './prepare.ts'
+import type { VerifiedAnswer } from '../../../node/common/ledger-client/types.ts'
+import { assert } from '../../../proto/errors.ts'
 
 export interface BenchNetwork {
   readonly network: RunningNetwork
@@ -195,4 +196,11 @@ function benchNetwork(
       return Array.from({ length: blocks }, (_, at) => prepared.map(user => user.blocks[at]!)).flat()
     },
   }
+}
+
+/** Checks that a record was decided and every token of it found valid. */
+export function assertAllValid(answer: VerifiedAnswer): void {
+  assert(answer.verdict.refusal === undefined, `a benchmark's record was refused: ${answer.verdict.refusal}`)
+  for (const { tokens } of answer.transactions)
+    for (const { verdict, reason } of tokens) assert(verdict === '11', `a benchmark's token got ${verdict}, ${reason}`)
 }

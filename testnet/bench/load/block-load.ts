@@ -8,13 +8,7 @@ import { decodeRecord } from '../../../proto/records.ts'
 import type { Progress } from '../../network/network.ts'
 import { pause } from '../../shared/waiting.ts'
 import type { BenchNetwork } from './bench-network.ts'
-
-/** Checks that a record was decided and every token of it found valid. */
-export function assertAllValid(answer: VerifiedAnswer): void {
-  assert(answer.verdict.refusal === undefined, `a benchmark's record was refused: ${answer.verdict.refusal}`)
-  for (const { tokens } of answer.transactions)
-    for (const { verdict, reason } of tokens) assert(verdict === '11', `a benchmark's token got ${verdict}, ${reason}`)
-}
+import { assertAllValid } from './bench-network.ts'
 
 /** Tokens of a block that loads the ledger. */
 export const tokensPerBlock = 100

@@ -41,6 +41,7 @@ import { Observer } from './observer.ts'
 import { readPromises } from './promises.ts'
 import { finishReading, settle } from './reading.ts'
 import { Recorder } from './recorder.ts'
+import { type RealRun } from './real-run.ts'
 
 /** A call counts as unanswered after so many view timeouts: more than three dead leaders in a row and a pause between two dials take. */
 const callTimeouts = 6
@@ -56,14 +57,6 @@ type Cleanup = () => Promise<void>
 interface RealOptions extends EngineOptions {
   /** Where the network lives until the run ends. */
   readonly scratch: string
-}
-
-/** Everything that a run is made of once it stands. */
-export interface RealRun extends FaultContext {
-  readonly network: RunningNetwork
-  readonly observer: Observer
-  readonly probes: Probes
-  readonly adversaries: readonly string[]
 }
 
 /** What is done in the fault phase; it resolves when the phase is over, and every fault has ended. */

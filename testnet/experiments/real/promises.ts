@@ -16,7 +16,7 @@ import { tillName } from '../../load/channels/parties.ts'
 import { unlessBug } from '../../load/shopper.ts'
 import { liedAboutIn } from '../checkers/inquiry.ts'
 import { unitsOf } from './channel-load.ts'
-import type { RealRun } from './engine.ts'
+import type { RealRun } from './real-run.ts'
 
 /** Reads a store; undefined if there is none, or its disk fails. */
 async function reading<T>(

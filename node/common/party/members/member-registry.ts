@@ -19,8 +19,7 @@ import {
 import { decodeRecordAnswer, encodeRecordAnswer, type RecordAnswer } from '../../../../proto/wire/client-messages.ts'
 import { Mutex } from '../../runtime/mutex.ts'
 import type { Database } from '../../storage/database.ts'
-import { numberAt, put, putNumber } from '../rows.ts'
-import { actorKey, actorPrefixes, actorRange } from '../store-keys.ts'
+import { type Column, codec, column, table } from '../table.ts'
 
 /** Sequences of the authority. */
 export const authorityKinds = ['membership', 'revocation'] as const
@@ -51,9 +50,15 @@ export const pageMax = 1_024
 /** Records in a page from here: some 30 kB of revocations. A wallet waits two seconds for one, also on a slow link. */
 const pageRecords = 64
 
-const rowKey = (kind: AuthorityKind, number: number): Uint8Array =>
-  actorKey(actorPrefixes.authorityRecord, Uint8Array.of(recordKinds[kind]), number)
-const heightKey = actorKey(actorPrefixes.authorityHeight)
+const kindColumn: Column<AuthorityKind> = {
+  encode: kind => Uint8Array.of(recordKinds[kind]),
+  decode: ([byte]) => [byte === recordKinds.revocation ? 'revocation' : 'membership', 1],
+}
+
+/** By kind and number: a record of the authority, and the ledger's answer to it. */
+const authorityRecords = table(0x70, [kindColumn, column.number], { encode: encodeRow, decode: decodeRow })
+/** The height up to which a follower of the ledger knows all of those records. */
+const authorityHeight = table(0x71, [], codec.number)
 
 function encodeRow({ bytes, answer }: DecidedRecord): Uint8Array {
   const certified = answer ? encodeRecordAnswer(answer) : new Uint8Array(0)
@@ -120,14 +125,14 @@ export class MemberRegistry {
 
   /** Reads what is stored, and updates `members`. */
   static async open(members: Members, database: Database): Promise<MemberRegistry> {
-    const book = new MemberRegistry(members, database)
-    book.#writtenHeight = numberAt(database, heightKey) ?? 0
-    book.#height = book.#writtenHeight
-    for await (const [, row] of database.iterate(actorRange(actorPrefixes.authorityRecord))) {
-      const { bytes, answer } = decodeRow(row)
-      book.#apply(readRecord(bytes), answer)
+    const registry = new MemberRegistry(members, database)
+    registry.#writtenHeight = authorityHeight.get(database, []) ?? 0
+    registry.#height = registry.#writtenHeight
+    for await (const { value } of authorityRecords.scan(database)) {
+      const { bytes, answer } = value
+      registry.#apply(readRecord(bytes), answer)
     }
-    return book
+    return registry
   }
 
   #apply({ record, digest }: SignedRecord<Membership | Revocation>, answer: RecordAnswer | undefined): void {
@@ -155,9 +160,9 @@ export class MemberRegistry {
         .sort((a, b) => a.signed.record.number - b.signed.record.number)
       if (fresh.length > 0 || height - this.#writtenHeight >= heightStep) {
         const rows = fresh.map(({ signed: { record, bytes }, answer }) =>
-          put(rowKey(record.kind, record.number), encodeRow({ bytes, answer })),
+          authorityRecords.put([record.kind, record.number], { bytes, answer }),
         )
-        await this.#database.write([...rows, putNumber(heightKey, height)], { sync: fresh.length > 0 })
+        await this.#database.write([...rows, authorityHeight.put([], height)], { sync: fresh.length > 0 })
         this.#writtenHeight = height
       }
       this.#height = height
@@ -179,8 +184,8 @@ export class MemberRegistry {
   after(kind: AuthorityKind, number: number): AuthorityPage | undefined {
     const last = Math.min(this.#heads[kind].number, number + pageRecords)
     if (last <= number) return undefined
-    const rows = Array.from({ length: last - number }, (_, i) => this.#database.get(rowKey(kind, number + 1 + i))!)
-    return { records: rows.map(row => decodeRow(row).bytes), answer: decodeRow(rows.at(-1)!).answer! }
+    const rows = Array.from({ length: last - number }, (_, i) => authorityRecords.get(this.#database, [kind, number + 1 + i])!)
+    return { records: rows.map(({ bytes }) => bytes), answer: rows.at(-1)!.answer! }
   }
 
   /** Returns the record that has revoked the key of a member's certificate, or else the one that has ended the member. */
@@ -190,7 +195,7 @@ export class MemberRegistry {
     const revocation = this.members.revocationOf(certificate)
     const number = revocation ?? this.#ends.get(member.name)
     if (number === undefined) return undefined
-    return decodeRow(this.#database.get(rowKey(revocation ? 'revocation' : 'membership', number))!)
+    return authorityRecords.get(this.#database, [revocation ? 'revocation' : 'membership', number])!
   }
 
   /** Resolves once nothing is being written any more. */
