@@ -7,9 +7,8 @@ import { unlessAborted } from '../../node/common/runtime/interrupt.ts'
 import { decodeRecord } from '../../proto/records.ts'
 import type { Progress } from '../network/network.ts'
 import { pause, whenPassed } from '../shared/waiting.ts'
-import { onBenchNetwork } from './load/bench-network.ts'
+import { assertAllValid, onBenchNetwork } from './load/bench-network.ts'
 import { BlockLoad } from './load/block-load.ts'
-import { assertAllValid } from './load/bench-network.ts'
 import { type BenchOptions, type BenchRow, latencyRows } from './row.ts'
 
 /** So many are prepared: one at a time, an idle network decides fewer. */

@@ -6,9 +6,8 @@ import { timeIn } from '../../cli/terminal/durations.ts'
 import { outputFile } from '../../cli/terminal/output-paths.ts'
 import { type Command, wholeNumber } from '../../cli/terminal/program.ts'
 import { adversaryNames } from '../../consensus/adversaries/index.ts'
+import type { SearchOptions, SeedRange } from './options.ts'
 import { checkOptions } from './options.ts'
-import type { SeedRange } from './run.ts'
-import type { SearchOptions } from './options.ts'
 import type { Search } from './seeds.ts'
 
 function parseSeeds(text: string): SeedRange {

@@ -3,6 +3,26 @@ import { faultsTolerated } from '../../proto/chain.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { type Search } from './seeds.ts'
 
+export interface SeedRange {
+  readonly from: number
+  readonly to: number
+}
+
+export interface SearchOptions extends Omit<Search, 'of'> {
+  readonly seeds?: SeedRange
+  readonly timings?: number
+  readonly minutes?: number
+  readonly keepGoing?: boolean
+  readonly trace?: boolean
+  /** True for all. */
+  readonly bugs?: true | readonly string[]
+  readonly tries?: number
+  readonly jobs: number
+  readonly shrink?: boolean
+  readonly out?: string
+  readonly scenario?: string
+}
+
 type Name = keyof SearchOptions
 
 /** What shapes the schedule that a seed draws. */
@@ -65,19 +85,4 @@ function checkAdversaries({ validators = [validatorsDrawnMin], adversary, byzant
     )
   if (adversary !== undefined && (byzantine ?? faultsTolerated(fewest)) === 0)
     refuse(`none of ${fewest} validators would be ${adversary}`, 'set --byzantine to 1 or more')
-}
-
-export interface SearchOptions extends Omit<Search, 'of'> {
-  readonly seeds?: SeedRange
-  readonly timings?: number
-  readonly minutes?: number
-  readonly keepGoing?: boolean
-  readonly trace?: boolean
-  /** True for all. */
-  readonly bugs?: true | readonly string[]
-  readonly tries?: number
-  readonly jobs: number
-  readonly shrink?: boolean
-  readonly out?: string
-  readonly scenario?: string
 }

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
+import type { SearchOptions } from './options.ts'
 import { huntsOf, ordersOf } from './orders.ts'
 import { knownSeeds } from './planted-bugs.ts'
-import type { SearchOptions } from './options.ts'
 import type { Search } from './seeds.ts'
 
 /** Returns the seeds of a search that is ended after 20,000. */

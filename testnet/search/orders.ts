@@ -1,7 +1,7 @@
 // Which seeds a search runs, and in what order. An order is made only when a core is free, so it can go by what was found.
 import type { HuntOrder } from './hunt.ts'
-import { knownSeeds } from './planted-bugs.ts'
 import type { SearchOptions } from './options.ts'
+import { knownSeeds } from './planted-bugs.ts'
 import type { Order, Search } from './seeds.ts'
 import { retimed } from './timings.ts'
 

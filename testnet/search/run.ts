@@ -8,7 +8,7 @@ import { printable } from '../../proto/formatting.ts'
 import { streamOnCores } from '../shared/worker-pool.ts'
 import { consensusBugs } from './consensus/bugs.ts'
 import type { Found, Hunted, HuntOrder } from './hunt.ts'
-import { isSingle } from './options.ts'
+import { isSingle, type SearchOptions } from './options.ts'
 import { huntsOf, ordersOf } from './orders.ts'
 import { plantedBugs } from './planted-bugs.ts'
 import {
@@ -24,12 +24,6 @@ import {
   type Sum,
   shrinkTo,
 } from './seeds.ts'
-import { type SearchOptions } from './options.ts'
-
-export interface SeedRange {
-  readonly from: number
-  readonly to: number
-}
 
 interface Context {
   readonly search: Search

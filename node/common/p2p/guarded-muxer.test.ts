@@ -5,8 +5,8 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { admit, createTestHost, startHost } from '../../testing/p2p.ts'
 import { until } from '../../testing/waiting.ts'
 import type { Host } from './host.ts'
-import type { PeerRole } from './places.ts'
 import { networkLimits } from './limits.ts'
+import type { PeerRole } from './places.ts'
 
 interface Layers {
   readonly maConn: { readonly socket: Socket }

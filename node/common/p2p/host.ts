@@ -19,9 +19,8 @@ import { admitSocket, guardSocket, Strangers } from './guarded-sockets.ts'
 import { withJoinedWrites } from './joined-writes.ts'
 import { networkLimits } from './limits.ts'
 import { noiseCrypto, onlyEd25519 } from './noise-crypto.ts'
-import { Places } from './places.ts'
+import { type PeerRole, Places } from './places.ts'
 import { createPeerScore, type PeerScore } from './score.ts'
-import { type PeerRole } from './places.ts'
 
 /** An event for the network's log; `kind` is stable. */
 export interface NetworkEvent {

@@ -17,8 +17,8 @@ import {
 import { until } from '../../testing/waiting.ts'
 import { encodeFrames } from './frames.ts'
 import type { Host } from './host.ts'
-import type { PeerRole } from './places.ts'
 import { createLinks, type Links, type LinksOptions } from './links.ts'
+import type { PeerRole } from './places.ts'
 import { createRedialer } from './redial.ts'
 
 interface Node extends TestHost {

@@ -13,8 +13,8 @@ import {
 import { until } from '../../testing/waiting.ts'
 import { FramedStream } from './framed-stream.ts'
 import type { Host } from './host.ts'
-import type { PeerRole } from './places.ts'
 import { networkLimits } from './limits.ts'
+import type { PeerRole } from './places.ts'
 import { createRequests, type Requests } from './requests.ts'
 
 type Answer = (peerId: string, request: Uint8Array) => Promise<Uint8Array>

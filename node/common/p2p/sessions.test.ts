@@ -11,8 +11,8 @@ import {
   type TestHost,
 } from '../../testing/p2p.ts'
 import { eventually, until } from '../../testing/waiting.ts'
-import type { PeerRole } from './places.ts'
 import { networkLimits } from './limits.ts'
+import type { PeerRole } from './places.ts'
 import { createSessionServer, openSession, type Session, type SessionHandlers, type SessionServer } from './sessions.ts'
 
 const roles = admit({ 1: 'validator', 2: 'bank', 3: 'auditor', 4: 'authority', 5: 'validator' })

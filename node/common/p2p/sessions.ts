@@ -3,9 +3,9 @@
 
 import { FramedStream, isPeersFault, type StreamEnd } from './framed-stream.ts'
 import type { Host } from './host.ts'
-import type { PeerRole } from './places.ts'
 import { networkLimits } from './limits.ts'
 import { createOutgoing } from './outgoing.ts'
+import type { PeerRole } from './places.ts'
 import { createRedialer } from './redial.ts'
 
 type ClientRole = Exclude<PeerRole, 'validator' | 'user' | 'vendor'>

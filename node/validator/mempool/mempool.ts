@@ -3,8 +3,7 @@
 import type { Digest } from '../../../proto/crypto/hash.ts'
 import { limits } from '../../../proto/limits.ts'
 import { channelChecks, type SequenceHead, type SignedRecord } from '../../../proto/records.ts'
-import { type ChainView, type ProposalLimits, Selection, weightOf } from './selection.ts'
-import { type Held } from './selection.ts'
+import { type ChainView, type Held, type ProposalLimits, Selection, weightOf } from './selection.ts'
 
 /** The sequence of a record. */
 export interface RecordSequence {

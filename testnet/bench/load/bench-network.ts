@@ -3,10 +3,11 @@
 import { rmSync } from 'node:fs'
 import * as path from 'node:path'
 import { connectLedger } from '../../../node/common/ledger-client/client.ts'
-import type { LedgerClient } from '../../../node/common/ledger-client/types.ts'
+import type { LedgerClient, VerifiedAnswer } from '../../../node/common/ledger-client/types.ts'
 import { unlessAborted } from '../../../node/common/runtime/interrupt.ts'
 import { readGenesis, readIdentity } from '../../../node/common/runtime/network-files.ts'
 import { type Digest, zeroDigest } from '../../../proto/crypto/hash.ts'
+import { assert } from '../../../proto/errors.ts'
 import type { Genesis } from '../../../proto/genesis.ts'
 import { signRecord } from '../../../proto/records.ts'
 import { genesisSigner } from '../../load/genesis-client.ts'
@@ -18,8 +19,6 @@ import { cpuCounter, peakMemoryBytes } from '../../network/process-table.ts'
 import { sum } from '../../shared/lists.ts'
 import { openScratch } from '../../shared/scratch.ts'
 import { prepareUsers, spreadBlocks } from './prepare.ts'
-import type { VerifiedAnswer } from '../../../node/common/ledger-client/types.ts'
-import { assert } from '../../../proto/errors.ts'
 
 export interface BenchNetwork {
   readonly network: RunningNetwork

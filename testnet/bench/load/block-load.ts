@@ -3,7 +3,7 @@
 import type { LedgerClient, VerifiedAnswer } from '../../../node/common/ledger-client/types.ts'
 import { unlessAborted } from '../../../node/common/runtime/interrupt.ts'
 import { atMost } from '../../../node/common/runtime/timers.ts'
-import { assert, MupibError } from '../../../proto/errors.ts'
+import { MupibError } from '../../../proto/errors.ts'
 import { decodeRecord } from '../../../proto/records.ts'
 import type { Progress } from '../../network/network.ts'
 import { pause } from '../../shared/waiting.ts'

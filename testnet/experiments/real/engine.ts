@@ -31,7 +31,6 @@ import type { Seen } from '../history.ts'
 import { flushAll } from './books.ts'
 import { addChannelParties, startChannels } from './channel-load.ts'
 import { Disks, disksMissing } from './disks.ts'
-import type { FaultContext } from './faults/fault.ts'
 import { isOfLinks, runFaults, targetsOf } from './faults/index.ts'
 import { LinkBook } from './faults/link-book.ts'
 import { takeSnapshot } from './faults/stores.ts'
@@ -40,8 +39,8 @@ import { bringBack, finishCertifying, finishStoreChecks } from './healing.ts'
 import { Observer } from './observer.ts'
 import { readPromises } from './promises.ts'
 import { finishReading, settle } from './reading.ts'
-import { Recorder } from './recorder.ts'
 import { type RealRun } from './real-run.ts'
+import { Recorder } from './recorder.ts'
 
 /** A call counts as unanswered after so many view timeouts: more than three dead leaders in a row and a pause between two dials take. */
 const callTimeouts = 6

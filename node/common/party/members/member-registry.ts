@@ -184,7 +184,10 @@ export class MemberRegistry {
   after(kind: AuthorityKind, number: number): AuthorityPage | undefined {
     const last = Math.min(this.#heads[kind].number, number + pageRecords)
     if (last <= number) return undefined
-    const rows = Array.from({ length: last - number }, (_, i) => authorityRecords.get(this.#database, [kind, number + 1 + i])!)
+    const rows = Array.from(
+      { length: last - number },
+      (_, i) => authorityRecords.get(this.#database, [kind, number + 1 + i])!,
+    )
     return { records: rows.map(({ bytes }) => bytes), answer: rows.at(-1)!.answer! }
   }
 
