@@ -11,6 +11,8 @@ const filesOf = (folder: string): string[] =>
 
 const sources = folders.flatMap(filesOf).filter(file => /\.tsx?$/.test(file) && !file.includes('generated'))
 
+const pages = ['README.md', 'CONTRIBUTING.md', ...filesOf('docs').filter(file => file.endsWith('.md'))]
+
 /** The sources outside the simulated machine, whose clock and chance are of its own. */
 const onRealMachines = sources.filter(file => !file.startsWith('testnet/simulated'))
 
@@ -32,11 +34,24 @@ describe('the tree', () => {
     expect(bare).toEqual([])
   })
 
-  it('lists every file of node/ in docs/architecture.md', () => {
-    const page = fs.readFileSync('docs/architecture.md', 'utf8')
-    const listed = [...page.matchAll(/^\| `([\w/-]+\.ts)` /gm)].map(([, file]) => `node/${file}`)
-    const product = sources.filter(file => /^node\/(?!.*(testing\/|\.(test|bench|fixture)\.ts$))/.test(file))
-    expect(listed.sort()).toEqual(product.sort())
+  it('has no folder with more than 25 source files', () => {
+    const homes = sources.filter(file => !/\.(test|bench|fixture)\.ts$/.test(file)).map(file => path.dirname(file))
+    expect([...new Set(homes)].filter(home => homes.filter(other => other === home).length > 25)).toEqual([])
+  })
+
+  it('has every file that a page links to or names', () => {
+    const missing = pages.flatMap(page => {
+      const text = fs.readFileSync(page, 'utf8')
+      const linked = [...text.matchAll(/\]\(([\w./-]+)(?:#[\w-]*)?\)/g)].map(([, to]) => path.join(path.dirname(page), to!))
+      const named = text.match(/(?<=`)(?:proto|consensus|node|cli|testnet)\/[a-z\d./-]+(?=`)/g) ?? []
+      return [...linked, ...named].filter(file => !fs.existsSync(file)).map(file => `${page}: ${file}`)
+    })
+    expect(missing).toEqual([])
+  })
+
+  it('has every page that the code names', () => {
+    const named = sources.flatMap(file => fs.readFileSync(file, 'utf8').match(/\bdocs\/[\w/-]+\.md/g) ?? [])
+    expect(named.filter(page => !fs.existsSync(page))).toEqual([])
   })
 
   it('leaves nothing undone in the code', () => {
@@ -92,7 +107,6 @@ describe('the groups of commands', () => {
 describe('the labels of rules', () => {
   // A rule is defined at the head of a source file, in a list of the protocol or in the table of invariants.
   const definition = /^(?:\/\/ (?![ILF]\d)|- \*\*|\| (?=[ILF]\d))([A-Z]{1,2}\d{1,2})(?:\*\*)? /gm
-  const pages = ['README.md', 'CONTRIBUTING.md', ...filesOf('docs').filter(file => file.endsWith('.md'))]
   const texts = [...sources, ...pages].map(file => ({ file, text: fs.readFileSync(file, 'utf8') }))
   const defining = texts.filter(({ file }) => !file.endsWith('.test.ts'))
   const defined = defining.flatMap(({ text }) => [...text.matchAll(definition)].map(([, label]) => label!))

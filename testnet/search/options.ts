@@ -21,6 +21,7 @@ export interface SearchOptions extends Omit<Search, 'of'> {
   readonly shrink?: boolean
   readonly out?: string
   readonly scenario?: string
+  readonly list?: 'bugs' | 'seeds'
 }
 
 type Name = keyof SearchOptions

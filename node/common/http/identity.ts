@@ -1,3 +1,4 @@
+// Identity over HTTP: the own certificate with its key, and checks of everybody else's.
 import { type Certificate, checkIssuer, parseCertificate } from '../../../proto/certificates.ts'
 import { type Digest, sha256Hex } from '../../../proto/crypto/hash.ts'
 import type { SigningKey } from '../../../proto/crypto/keys.ts'

@@ -1,3 +1,4 @@
+// Reads the files that every participant of a network has: genesis, its own key, and the address book.
 import { type SigningKey, seedBytes, signingKeyFromSeed } from '../../../proto/crypto/keys.ts'
 import { type ErrorCode, MupibError } from '../../../proto/errors.ts'
 import { type Genesis, parseGenesis } from '../../../proto/genesis.ts'
