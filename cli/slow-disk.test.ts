@@ -75,14 +75,14 @@ it('a bank forgets a return that the ledger has refused', async () => {
 it('a wallet frees the tokens that it has checked', async () => {
   const { context } = await world.auditor(20)
   await wallet.withdraw(1)
-  await wallet.book.doubt(1)
+  await wallet.state.treatAsRestored(1)
   vi.spyOn(context.salesWindow, 'end').mockReturnValue(0)
-  await new Stall(wallet.book.store).holdsUp(wallet.checkRestored())
+  await new Stall(wallet.state.store).holdsUp(wallet.checkRestored())
   expect(wallet.balance()).toMatchObject({ tokens: 1, unchecked: 0 })
 })
 
 it('a wallet’s backup has the tokens that are still being written', async () => {
-  const stall = new Stall(wallet.book.store, () => wallet.book.tokens.size)
+  const stall = new Stall(wallet.state.store, () => wallet.state.tokens.size)
   const withdrawn = wallet.withdraw(1)
   await stall.reached()
   const during = JSON.parse(await stall.holdsUp(backupText(wallet)))

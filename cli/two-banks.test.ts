@@ -87,7 +87,7 @@ describe('a wallet that names another bank (U8)', () => {
   it('finishes an open order at the former one, and keeps those tokens apart', async () => {
     await world.scriptedAuditor()
     let wallet = await world.wallet('alice')
-    vi.spyOn(wallet.book.store, 'putGroup').mockImplementation(() => {
+    vi.spyOn(wallet.state.store, 'putGroup').mockImplementation(() => {
       throw new Error('killed')
     })
     await expect(wallet.withdraw(6)).rejects.toThrow('killed')

@@ -270,7 +270,7 @@ const vendorTable = (rows: readonly VendorChannelJson[]): string =>
     [
       { head: 'channel', cell: row => short(row.channel) },
       { head: 'client', cell: row => short(row.client) },
-      // the till takes no more, and the ledger has not heard of it yet
+      // `ending`: the till takes no more payments, but the channel is still open on the ledger.
       { head: 'state', cell: row => (row.state === 'open' && row.here.phase !== 'open' ? 'ending' : row.state) },
       { head: 'held', cell: row => `${row.here.held} of ${row.paymentsMax}`, right: true },
       { head: 'served', cell: row => row.here.served, right: true },

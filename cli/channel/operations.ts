@@ -89,8 +89,8 @@ export interface CloseOptions {
 }
 
 /**
- * Ends a channel, with the vendor or alone, and has the claim submitted. Repeating it returns what the ledger says by
- * then.
+ * Ends a channel, with the vendor or alone, and submits the claim. Idempotent: a further call returns the channel's
+ * present status on the ledger.
  */
 export function closeChannel(whose: Whose, given: string | undefined, options: CloseOptions): Promise<ChannelStatus> {
   return withChannels(whose, async (channels, interrupted) => {
@@ -116,7 +116,7 @@ async function closed(
 ): Promise<ChannelStatus> {
   const before = channels.store.certified(channel)?.status
   if (before?.state === 'settled') return before
-  // after a claim, a draft could still be opened but never be paid from
+  // Do not sign a claim for a draft: the ledger could still open the channel, but the client could never pay from it.
   if (!before) {
     const status = await channels.ask(channel).catch(error => {
       if (!isUnopened(error)) throw error
@@ -151,7 +151,7 @@ async function claimOf(
   }
 }
 
-/** Asks for the status of channels for a few seconds. Tells `onGap` if what is known of one may be old. */
+/** Updates the status of channels, waiting a few seconds at most. Calls `onGap` if some of them got no answer. */
 async function update(
   channels: WalletChannels,
   which: readonly Digest[],
@@ -161,11 +161,12 @@ async function update(
   let unasked = open.length
   const ask = async (channel: Digest): Promise<void> => {
     const failure = await channels.ask(channel).then(() => undefined, toMupibError)
-    // these are answers, about a draft
+    // "Not opened" is an answer too: the channel is still a draft.
     if (!failure || isUnopened(failure)) unasked -= 1
   }
   if (open.length > 0) await atMost(silentMs, channels.hearNews())
-  // all at once: a silent relay costs each of them seconds, and a draft all the time there is
+  // Ask about all channels at once. A silent bank or auditor delays each by seconds, and a draft can take the whole
+  // time limit.
   await atMost(silentMs, Promise.all(open.map(ask)))
   if (unasked > 0) onGap(`no bank or auditor has answered for ${unasked} of the channels, whose state may have changed`)
 }
@@ -222,11 +223,11 @@ export async function vendorChannels(
   given?: string,
 ): Promise<readonly VendorChannelJson[]> {
   if (given !== undefined && isDigest(given)) return [await askVendor(dir, vendor, 'GET', `/channels/${given}`)]
-  const told = await askVendor<{ readonly channels: readonly VendorChannelJson[] }>(dir, vendor, 'GET', '/channels', {
+  const reply = await askVendor<{ readonly channels: readonly VendorChannelJson[] }>(dir, vendor, 'GET', '/channels', {
     limitMs: wholeStoreMs,
   })
-  if (given === undefined) return told.channels
-  const found = told.channels.filter(({ channel }) => channel.startsWith(given))
+  if (given === undefined) return reply.channels
+  const found = reply.channels.filter(({ channel }) => channel.startsWith(given))
   if (found.length === 1) return found
   throw new MupibError('not_found', `${vendor} has ${found.length === 0 ? 'no' : 'more than one'} channel ${given}`)
 }

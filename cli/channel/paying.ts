@@ -60,7 +60,10 @@ export interface Paid extends Progress {
 
 /** How long to wait at the end for units already paid for, in milliseconds, unless the vendor has been silent that long. */
 const lastUnitsMs = 5_000
-/** A rate makes up for a delay of this much, but not for an outage: nobody wants to pay for that time. */
+/**
+ * A run with a rate catches up on delays of up to this many milliseconds. It does not catch up after an outage, because
+ * the user does not want to pay for that time.
+ */
 const catchUpMs = 1_000
 
 /** How long a vendor may take to agree to a close, or to serve the next unit before that, in milliseconds. */
@@ -83,10 +86,11 @@ export async function payIn(
   // aborts if the channel is settled or expires, its vendor is revoked, or what is delivered cannot be written
   const over = new AbortController()
   const { made, state } = await channels.shown(channel)
-  // an old copy does not know that it has closed, and a later payment would convict it
+  // An old copy of the store does not know that the client has closed the channel. A payment after that close would
+  // prove the client guilty of cheating.
   if (state !== 'open' && !channels.store.progress(channel)?.claim)
     throw new MupibError('refused', `the channel is ${state}`, { hint: 'mupib channel show' })
-  const earlier = { made, kept: channels.store.progress(channel)?.count ?? 0 }
+  const earlier = { made, served: channels.store.progress(channel)?.count ?? 0 }
   const file = out === undefined ? undefined : await openUnits(out, chunkBytes, earlier, error => over.abort(error))
   let onUnit = (): void => {}
   const connection = await ChannelConnection.open(channels, channel, multiaddrs, {
@@ -96,7 +100,7 @@ export async function payIn(
     onSettled: error => over.abort(error),
   })
   const { client } = connection
-  // of an interrupted run as well
+  // This includes units that an earlier, interrupted run has paid for.
   const isServed = (): boolean => client.served === client.made
   const terms = channels.terms(channel)
   const { expiryMarginMs } = channelLimits
@@ -104,7 +108,7 @@ export async function payIn(
   const ticking = setInterval(() => {
     onProgress(run.progress())
     channels.checkVendor(certificate).catch(error => over.abort(error))
-    // an awaited unit may never come, and no later payment is refused before it
+    // The rules report expiry only at the next payment, which may wait for ever for an earlier unit. So check it here.
     if (isExpired({ terms, expiryMarginMs }, Date.now())) over.abort(new MupibError('refused', 'not paid: expired'))
   }, 1_000)
   try {
@@ -170,10 +174,11 @@ export async function closeWithoutVendor(
   const { store, home, step } = channels
   const client = await ChannelClient.load({ store, channel, key: home.key, now: Date.now, step })
   try {
-    // no vendor can object to a wallet that is offline, or has a wrong clock or an expired certificate
+    // Make sure that this wallet can reach others. If it is offline, or has a wrong clock or an expired certificate,
+    // the vendor's silence means nothing.
     await channels.ask(channel)
     const there = await atMost(silentMs, channels.listening(channel)).catch(() => undefined)
-    // nor if it was cut off
+    // The vendor's silence also means nothing if the user interrupted the request.
     signal.throwIfAborted()
     if (there?.held) await client.hear(there.held)
     return await client.closeAlone()
@@ -183,7 +188,7 @@ export async function closeWithoutVendor(
 }
 
 class Run {
-  /** Payments that it is to make. */
+  /** How many payments the run is to make. */
   readonly total: number
   readonly #client: ChannelClient
   readonly #terms: { readonly unit: bigint; readonly paymentsMax: number }
@@ -216,7 +221,7 @@ class Run {
   async pay(signal: AbortSignal): Promise<void> {
     const { seconds, ahead } = this.#options
     const over = seconds === undefined ? signal : deadline(seconds * 1000, signal)
-    // once it is over, units already paid for get some more time
+    // After the run has ended, units that are already paid for get some more time to arrive.
     const impatient = aborted(over).then(async () => {
       const { isCurrent, activeAt } = this.#client
       if (isCurrent && performance.now() - activeAt < lastUnitsMs) await pause(lastUnitsMs, undefined, { ref: false })
@@ -238,7 +243,7 @@ class Run {
         const dueAt = Math.max(this.#nextAt, performance.now() - catchUpMs)
         this.#nextAt = dueAt + 1000 / rate
         const dueMs = dueAt - performance.now()
-        // a longer timer would fire at once
+        // Node fires a timer of more than 2^31 − 1 ms at once.
         if (dueMs > 0) await pause(Math.min(dueMs, 2 ** 31 - 1), undefined, { signal: over }).catch(() => {})
         if (over.aborted) return
       }
@@ -287,14 +292,14 @@ interface UnitFile {
 
 /**
  * Opens a file for the pieces that a vendor sells, each at its position, so a repeated piece does no harm. A file that
- * is not empty must be that of an earlier run: it has the pieces that were `kept`, none beyond those `made`, and agrees
+ * is not empty must be that of an earlier run: it has the pieces that were `served`, none beyond those `made`, and agrees
  * with those in between, which come again. `onFailure` is called as soon as a piece cannot be written, and `close`
  * throws that error. Throws `usage`, `permission`.
  */
 async function openUnits(
   out: string,
   chunkBytes: number | undefined,
-  { made, kept }: { readonly made: number; readonly kept: number },
+  { made, served }: { readonly made: number; readonly served: number },
   onFailure: (error: unknown) => void,
 ): Promise<UnitFile> {
   if (chunkBytes === undefined) throw new MupibError('usage', 'this vendor sells no file', { hint: 'leave out --out' })
@@ -305,7 +310,7 @@ async function openUnits(
   if (found && !found.isFile() && !found.isCharacterDevice()) throw unfit(noFile)
   const size = found?.isFile() ? found.size : 0
   if (size > made * chunkBytes) throw unfit(otherFile)
-  if (size > 0 && size < kept * chunkBytes)
+  if (size > 0 && size < served * chunkBytes)
     throw unfit(`${otherFile}, or lacks some that were bought without it and do not come again`)
   const file = await open(out, constants.O_RDWR | constants.O_CREAT)
   if (isatty(file.fd)) return abandon(unfit(noFile), file)
@@ -317,10 +322,10 @@ async function openUnits(
       const position = (index - 1) * chunkBytes
       if (position < size) {
         const { buffer } = await file.read(new Uint8Array(content.length), 0, content.length, position)
-        // a power loss can leave zeros
+        // Zeros are no mismatch, because a power loss can leave them in the file.
         if (buffer.some((byte, at) => byte !== 0 && byte !== content[at])) throw unfit(otherFile)
       }
-      // a disk that is nearly full takes a part, and reports its error only with the rest
+      // A nearly full disk writes a part, and reports its error only when the rest is written.
       for (let at = 0; at < content.length; )
         at += (await file.write(content, at, content.length - at, position + at)).bytesWritten
     }

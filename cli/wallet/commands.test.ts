@@ -244,7 +244,7 @@ it('pay and return say how it went, also by their exit codes', async () => {
   const { till } = await world.till('kiosk', { prices: { tea: '1' } })
   const wallet = await world.wallet('alice', 5)
   await wallet.withdraw(5)
-  const spent = wallet.book.tokensIn('free').slice(2, 3)
+  const spent = wallet.state.tokensIn('free').slice(2, 3)
   await wallet.close()
   const whose = ['--dir', wallet.home.dir, '--user', 'alice']
   const user = async (...args: string[]) => {

@@ -3,9 +3,11 @@
 import { exitCodeOf, exitCodes } from '../../node/common/runtime/errors.ts'
 import { underWay } from '../../node/common/runtime/interrupt.ts'
 import type { Entry } from '../../node/wallet/entries.ts'
-import type { LeftAtBank } from '../../node/wallet/orders.ts'
+import type { Outcome } from '../../node/wallet/entry-runner.ts'
+import type { WalletSettings } from '../../node/wallet/home.ts'
 import type { Purchase } from '../../node/wallet/payments.ts'
-import type { Outcome, Wallet, WalletSettings } from '../../node/wallet/wallet.ts'
+import type { LeftAtBank } from '../../node/wallet/recovery/missing-orders.ts'
+import type { Wallet } from '../../node/wallet/wallet.ts'
 import { printableLine, short } from '../../proto/formatting.ts'
 import { limits } from '../../proto/limits.ts'
 import { parseAmount } from '../../proto/money.ts'
@@ -31,9 +33,9 @@ const withWallet = async (
   work: (wallet: Wallet) => Promise<void>,
 ): Promise<void> =>
   (await operationsModule()).withWallet(output.dir, user, async wallet => {
-    const { book } = wallet
+    const { state } = wallet
     const hint = () =>
-      book.openEntries.length > 0 || book.hasFailed ? 'mupib user recover finishes what is open' : undefined
+      state.openEntries.length > 0 || state.hasFailed ? 'mupib user recover finishes what is open' : undefined
     try {
       await underWay(output, hint, () => work(wallet))
     } finally {
@@ -45,7 +47,10 @@ const withWallet = async (
     }
   })
 
-/** Never throws, because work that is done must not seem to have failed. */
+/**
+ * Returns a bank whose key was revoked and that `recover` has to ask again. Never throws, because the command's work is
+ * done and must not seem to have failed.
+ */
 const robbedBankOf = (wallet: Wallet): Promise<string | undefined> =>
   import('../../node/wallet/recovery/write-offs.ts')
     .then(({ bankToAskAgain }) => bankToAskAgain(wallet))
@@ -192,20 +197,20 @@ const outcomeTable = (rows: readonly Record<string, unknown>[], ifEmpty = 'nothi
     ifEmpty,
   )
 
-/** The tokens of a claim are spent. */
+/** Returns whether an open entry holds money. A claim does not, because its tokens are spent. */
 const holdsMoney = (open: Entry): boolean => open.kind !== 'payment' || open.state === 'open'
 
 /** Says where money is left in a wallet that has returned all that it could; empty if none is. */
 async function moneyLeftIn(wallet: Wallet): Promise<string> {
-  const { book } = wallet
-  if (book.openEntries.some(holdsMoney) || book.tokensIn('unchecked').length > 0)
+  const { state } = wallet
+  if (state.openEntries.some(holdsMoney) || state.tokensIn('unchecked').length > 0)
     return '\nmoney is left in what is open or unchecked: mupib user recover'
   if (await robbedBankOf(wallet)) return '\nmoney may be left in what a revoked key has confirmed: mupib user recover'
   return moneyAtFormerBank(wallet)
 }
 
-function moneyAtFormerBank({ book }: Wallet): string {
-  const other = book.formerBankWithMoney()
+function moneyAtFormerBank({ state }: Wallet): string {
+  const other = state.formerBankWithMoney()
   return other ? `\nmoney is left in tokens of ${other}: name that bank in config.json, and repeat this` : ''
 }
 
@@ -230,7 +235,7 @@ function addReturn(user: Command): void {
           ? wallet.returnUnchecked()
           : wallet.returnTokens(options.count, options.anyway))
         const rows = await Promise.all(outcomes.map(outcomeJson))
-        // whoever empties a wallet before its key is revoked must not take this for done
+        // A user who empties the wallet before its key is revoked must learn if money is left in it.
         const note = options.all ? await moneyLeftIn(wallet) : options.unchecked ? moneyAtFormerBank(wallet) : ''
         output.result({ returns: rows, balance: wallet.balance() }, () => outcomeTable(rows, 'no token is free') + note)
         const problem = outcomes.find(outcome => outcome.problem)?.problem

@@ -16,11 +16,12 @@ import {
   settingsFor,
   takenError,
   uncertifiedKey,
+  type WalletSettings,
   writeHome,
 } from '../../node/wallet/home.ts'
 import { backupText, decryptBackup, fillStore, readBackup } from '../../node/wallet/recovery/backup.ts'
 import { WalletStore } from '../../node/wallet/store.ts'
-import { Wallet, type WalletSettings } from '../../node/wallet/wallet.ts'
+import { Wallet } from '../../node/wallet/wallet.ts'
 import { bytesOfHex, toHex } from '../../proto/bytes.ts'
 import { checkIssuer, parseCertificate } from '../../proto/certificates.ts'
 import { randomSeed } from '../../proto/crypto/keys.ts'
@@ -33,11 +34,11 @@ import { quoted } from '../terminal/advice.ts'
 import { passphrasesToTry, readPassphrase } from './passphrase.ts'
 
 /**
- * Pause between attempts to open a store that another command is using, in milliseconds, since nothing says when it
- * is done.
+ * Pause between attempts to open a store that another command is using, in milliseconds. Nothing signals when that
+ * command is done, so the wallet polls.
  */
 const retryMs = 50
-/** Longer than any other command takes for one payment, in milliseconds. */
+/** How long to wait for the store, in milliseconds. This is longer than any command needs for one payment. */
 const patienceMs = 300_000
 
 /** Opens a wallet once earlier commands on it are done. Throws `store_locked` if one takes too long. */
@@ -72,8 +73,9 @@ export async function withWallet(
 const certificateDays = 365
 
 /**
- * Creates a wallet in `users/NAME` of a network. If the network's authority is at hand, it issues the certificate;
- * otherwise the result says what to ask for. Until it has a certificate, this can be repeated. Throws `usage`, `bad_input`, `bad_genesis`.
+ * Creates a wallet in `users/NAME` of a network. If the authority's key is in the network's folder, this also issues
+ * the certificate; otherwise the result says what to ask the authority for. Idempotent until the wallet has a
+ * certificate. Throws `usage`, `bad_input`, `bad_genesis`.
  */
 export async function createWallet(
   network: string,
@@ -125,7 +127,10 @@ export async function createWallet(
   return { ...created, certificate }
 }
 
-/** Throws `name_taken` if the authority at hand knows the name with another key, which a new one would replace for good. */
+/**
+ * Throws `name_taken` if the authority's folder is here and has this name with another key. A new certificate would
+ * replace that user's key permanently.
+ */
 async function checkNameFree(network: string, name: string, key: Uint8Array | undefined): Promise<void> {
   const folder = join(network, 'authority')
   if (!statOf(join(folder, 'key.json'))) return
@@ -155,7 +160,7 @@ export async function backUp(
   const passphrase = passphraseFile === undefined ? undefined : readPassphrase(passphraseFile)
   if (!writeOnce(file, await backupText(wallet, passphrase), 0o600))
     throw new MupibError('bad_input', `${file} is there already`, { hint: 'name another file' })
-  const { tokens, openEntries } = wallet.book
+  const { tokens, openEntries } = wallet.state
   return { file, tokens: tokens.size, open: openEntries.length, encrypted: passphraseFile !== undefined }
 }
 
@@ -186,7 +191,7 @@ export async function restoreWallet(
     genesis.roots.map(({ der }) => parseCertificate(der)),
   )
   checkVacant(folder)
-  // genesis alone does not tell, because a wallet on its own machine may have it in its folder
+  // A genesis.json alone does not make a folder a network's: a wallet on its own machine may keep one in its folder.
   if (statOf(join(folder, 'genesis.json')) && ['users', 'validators'].some(part => statOf(join(folder, part))))
     throw new MupibError('bad_input', `${folder} holds a network`, { hint: 'name a new folder with --dir' })
   // the store comes first, so that a folder with a config is a complete wallet
@@ -198,7 +203,7 @@ export async function restoreWallet(
     await fillStore(store, backup, Date.now()).finally(() => store.close())
     writeHome({ folder, genesisFile, seed, certificate, settings })
   } catch (error) {
-    // or the next attempt would find the folder taken
+    // Remove the store, because the next attempt would otherwise find the folder taken.
     rmSync(storeFolder, { recursive: true, force: true })
     throw error
   }

@@ -72,7 +72,7 @@ function misdirect({ given, presentation }: Sale, { home }: Till, auditor: Audit
 it('has its payment presented there again while the till still waits for the first', async () => {
   const { kiosk, wallet } = await setUp()
   const { network, key, certificate } = wallet.home
-  const tokens = wallet.book.tokensIn('free')
+  const tokens = wallet.state.tokensIn('free')
   const take = (auditor: string, at: number) => {
     const payment = payWith(network, key, [tokens[at]!], { vendor: 'kiosk', auditor })
     return kiosk.till.take({ certificate: certificate.der, payment })
@@ -185,20 +185,20 @@ it('pays there while the first is away, and then has no more questions for that'
   await wallet.close()
   world.address('auditor', nowhere)
   expect((await payAndClose(await atSecond(), kiosk.till)).state).toBe('delivered')
-  expect((await atSecond()).book.formerAuditor).toBeUndefined()
+  expect((await atSecond()).state.formerAuditor).toBeUndefined()
 })
 
 it('forgets the first auditor once all its tokens are checked, whatever is open since', async () => {
   const { kiosk, wallet } = await setUp({ paymentMs: 1_500, driftMs: 1 })
-  await wallet.book.doubt(1)
+  await wallet.state.treatAsRestored(1)
   await wallet.close()
   const moved = await atSecond()
-  expect(moved.book.auditorsToAsk).toEqual(['auditor-2', 'auditor'])
+  expect(moved.state.auditorsToAsk).toEqual(['auditor-2', 'auditor'])
   // new auditors are unsure at first
   await eventually(() => moved.checkRestored(), 10_000)
   vi.spyOn(kiosk.till, 'take').mockRejectedValueOnce(new Error('out of order'))
   expect((await moved.pay({ ...newspaper(1n), deadlineMs: 300 })).entry.state).toBe('open')
-  expect(moved.book.auditorsToAsk).toEqual(['auditor-2'])
+  expect(moved.state.auditorsToAsk).toEqual(['auditor-2'])
 })
 
 it('after a restore, frees no tokens of a payment whose auditor has ended, but gives them back', async () => {

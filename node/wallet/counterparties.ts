@@ -16,7 +16,7 @@ import type { MemberNews } from '../common/party/members/member-news.ts'
 import { identityOf } from '../common/party/party-home.ts'
 import { serviceNamed } from '../common/party/services.ts'
 import type { PaidVendor } from './entries.ts'
-import type { WalletHome } from './wallet.ts'
+import type { WalletHome } from './home.ts'
 
 /** A vendor and what it offers. */
 export interface KnownVendor extends PaidVendor {
@@ -92,7 +92,7 @@ export class Counterparties {
     this.#ending = ending
   }
 
-  /** Calls a bank by name. An order or a return keeps its bank even if the wallet names another one since. */
+  /** Calls a bank by name. An order or a return stays with its bank even if the wallet has chosen another one since. */
   bank<T>(name: string, method: 'GET' | 'POST', path: string, body?: unknown, limits?: CallLimits): Promise<T> {
     return this.#ask(serviceNamed(this.#home.servicesFile, name, 'bank'), method, path, body, {
       replyBytesMax: replyBytes.long,
@@ -105,7 +105,9 @@ export class Counterparties {
     return this.#ask(serviceNamed(this.#home.servicesFile, name, 'auditor'), method, path, body)
   }
 
-  /** Calls a vendor with a known key. If it has moved, finds it by its name. */
+  /**
+   * Calls a vendor at its address in services.json or, if it is not listed there, at the address where it was found.
+   */
   vendor<T>({ name, url }: PaidVendor, method: 'GET' | 'POST', path: string, body?: unknown): Promise<T> {
     const listed = this.#listed(name)
     return this.#ask({ base: listed?.base ?? url, name, role: 'vendor' }, method, path, body, { limitMs: vendorMsMax })
@@ -117,8 +119,8 @@ export class Counterparties {
   }
 
   /**
-   * Returns a vendor with the key that signed a statement of its last reply. It may have got a new key since the wallet
-   * read its offer, and its certificate then names all earlier ones.
+   * Returns the vendor with the key that signed a statement in its last reply. The vendor may have changed its key
+   * since the wallet read its offer; its new certificate then lists all its earlier keys.
    */
   signerOf(signed: SignedStatement, vendor: PaidVendor): PaidVendor {
     const present = this.certificateOf(vendor)
@@ -153,12 +155,12 @@ export class Counterparties {
     const known = this.#offers.get(url)
     const isFresh = known && performance.now() - known.heardAt <= offerMs
     const [heard] = await Promise.all([isFresh ? known : this.#askOffer(url, named), this.#news.refresh(needed)])
-    // after the news, which may revoke it
+    // Check the certificate only now, because the news may have revoked it.
     try {
       this.#checks.check(heard.certificate, ['vendor'], Date.now())
     } catch (error) {
       if (!isFresh) throw error
-      // the vendor may have another one by now
+      // The cached offer has a certificate that is no longer valid. The vendor may have a new one, so ask again.
       this.forgetOffer(url)
       return this.offer(vendor)
     }
@@ -183,18 +185,19 @@ export class Counterparties {
     })
   }
 
-  /** Has the next purchase ask for the offer at this address again. */
+  /** Makes the next purchase ask for the offer at this address again. */
   forgetOffer(url: string): void {
     this.#offers.delete(url)
   }
 
-  /** Only a signed offer counts, since the wallet pays what it says. */
+  /** Asks for an offer with a signed reply, because the wallet pays the prices in it. */
   async #askOffer(url: string, named: string | undefined): Promise<HeardOffer> {
     const heardAt = performance.now()
     const signer = named ?? (await nameAt(url, this.#ending))
     const peer = { base: url, name: signer, role: 'vendor' } as const
     const offer = await this.#ask<Record<string, unknown>>(peer, 'GET', '/offer', undefined).catch(error => {
-      // asking changes nothing, so nothing is lost by believing this
+      // Report an unverified `certificate_dead` as it is. Believing it costs nothing, because this request changes
+      // nothing.
       throw error.cause instanceof MupibError && error.cause.code === 'certificate_dead' ? error.cause : error
     })
     const certificate = this.#checks.check(certificateBytes(String(offer.certificate)), ['vendor'], Date.now())
@@ -203,7 +206,7 @@ export class Counterparties {
     if (bytesEqual(facts.publicKey, this.#home.key.publicKey))
       throw new MupibError('bad_certificate', `${name} has the key of this wallet`)
     const fields = new FieldReader(offer, `the offer of ${name}`, 'malformed')
-    // errors quote these
+    // Error messages quote the names of bank and auditors, so only valid names are accepted.
     const bank = fields.text('bank')
     if (!isName(bank)) fields.fail('bank', 'a name')
     const auditors = fields.array('auditors', limits.members).map(String).filter(isName)

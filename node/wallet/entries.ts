@@ -1,4 +1,4 @@
-// The entries of a wallet's journal and its write-offs as JSON, in its store, in backups, and for commands.
+// The entries of a wallet's journal and its write-offs, with their JSON forms for the store, backups and commands.
 
 import { bytesOfHex, toHex } from '../../proto/bytes.ts'
 import type { Digest } from '../../proto/crypto/hash.ts'
@@ -30,15 +30,15 @@ interface Heading {
 /** Ordered tokens; `publication` is there once they have arrived. */
 export interface Withdrawal extends Heading {
   readonly kind: 'withdrawal'
-  /** Name of the bank that it is for; earlier versions did not store that. */
+  /** Name of the bank that gets the order. Entries of earlier versions lack it. */
   readonly bank: string | undefined
-  /** 16 random bytes in hex. The bank accepts each order once. */
+  /** The order's name, 16 bytes in hex (order-names.ts). The bank fills each name once. */
   readonly order: string
   readonly count: number
   readonly publication: number | undefined
 }
 
-/** The payee, as it was when the wallet paid; with a receipt, the key is the one that signed it. */
+/** The vendor as it was when the wallet paid. Once there is a receipt, the key is the one that signed the receipt. */
 export interface PaidVendor {
   readonly name: string
   readonly url: string
@@ -77,7 +77,7 @@ export function isOpenEntry(entry: Entry): boolean {
   }
 }
 
-/** Returns whether a return is decided, and some of its tokens brought nothing. */
+/** Returns whether the bank has decided a return, and has refunded fewer tokens than it holds. */
 export const isShortReturn = ({ refunded, payment }: ReturnEntry): boolean =>
   refunded !== undefined && refunded < payment.tokens.length
 
@@ -193,23 +193,23 @@ export function historyView(entry: Entry, members: Members): Record<string, unkn
   return { ...entryView(entry), serials }
 }
 
-/** Whose answer something rests on. */
-export interface BanksWord {
+/** The period between two revocations of a bank's keys. An answer from an earlier epoch may be a thief's (U9). */
+export interface KeyEpoch {
   readonly bank: string
   /** How many of the bank's certificates were known to be revoked before it was asked. */
   readonly revoked: number
 }
 
-/** Tokens that ended on nothing but a bank's word (U9). */
-export interface WriteOff extends BanksWord {
+/** Tokens that the wallet removed only because a bank called them used or refunded, without proof (U9). */
+export interface WriteOff extends KeyEpoch {
   readonly tokens: readonly LooseToken[]
-  /** If they belong in a return: its time, in milliseconds since 1970. */
+  /** Set if the tokens were being returned: the time of that return, in milliseconds since 1970. */
   readonly returnedAt?: number
-  /** If they were unchecked: the auditors in whose queues they may wait. */
+  /** Set if the tokens were unchecked: the auditors whose queues may hold them. */
   readonly auditors?: readonly string[]
 }
 
-/** Leaves out the groups, which a store and a backup have anyway. */
+/** Names each token's group instead of including it, because stores and backups hold the groups separately. */
 export const writeOffToJson = ({ tokens, ...rest }: WriteOff): Record<string, unknown> => ({
   ...rest,
   tokens: tokens.map(({ group: { bank, publication }, index, signature }) => ({

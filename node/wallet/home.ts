@@ -6,11 +6,19 @@ import { type Certificate, certificateToPem, checkIssuer, parseCertificate } fro
 import { MupibError } from '../../proto/errors.ts'
 import { toJson } from '../../proto/formatting.ts'
 import type { Members } from '../../proto/payment/members.ts'
-import { openPartyHome, partyConfigFile, readCertificateFile } from '../common/party/party-home.ts'
+import { openPartyHome, type PartyHome, partyConfigFile, readCertificateFile } from '../common/party/party-home.ts'
 import { besideFile, createKeyFile, readConfig, statOf, writeAtomic } from '../common/runtime/files.ts'
 import { makeFolder } from '../common/runtime/folders.ts'
 import { readGenesis, readIdentity } from '../common/runtime/network-files.ts'
-import type { WalletHome, WalletSettings } from './wallet.ts'
+
+export interface WalletSettings {
+  /** Name of the bank that issues its tokens. */
+  readonly bank: string
+  /** Name of the auditor that handles its payments. */
+  readonly auditor: string
+}
+
+export type WalletHome = PartyHome & { readonly own: WalletSettings }
 
 /** Finds a wallet's config: `dir` is the wallet's folder, or a network's with the user's name. Throws `bad_config`. */
 const walletConfigFile = (dir: string, user: string | undefined): string =>
@@ -66,7 +74,7 @@ export function uncertifiedKey(folder: string): Uint8Array | undefined {
   return isWaiting ? readIdentity(join(folder, 'key.json')).key.publicKey : undefined
 }
 
-/** Writes a wallet's folder, which `checkVacant` has passed. */
+/** Writes a wallet's folder. Call `checkVacant` first. */
 export function writeHome({ folder, genesisFile, seed, certificate, settings }: NewHome): void {
   makeFolder(folder)
   const genesis = relative(resolve(folder), resolve(genesisFile))
@@ -74,12 +82,15 @@ export function writeHome({ folder, genesisFile, seed, certificate, settings }: 
   const services = join(dirname(genesis), 'services.json')
   createKeyFile(join(folder, 'key.json'), seed, () => {
     if (certificate) writeAtomic(join(folder, 'certificate.pem'), certificateToPem(certificate))
-    // written last, so that a folder with a config is complete
+    // The config is written last, so that a folder with a config is complete.
     writeAtomic(join(folder, 'config.json'), `${toJson({ ...files, services, ...settings }, 2)}\n`)
   })
 }
 
-/** Returns the settings of a new wallet. Bank and auditor default to the first that has not ended. Throws `usage`, `certificate_dead`, `bad_genesis`. */
+/**
+ * Returns the settings of a new wallet. Bank and auditor default to the first that has not been removed. Throws
+ * `usage`, `certificate_dead`, `bad_genesis`.
+ */
 export function settingsFor(members: Members, chosen: Partial<WalletSettings>): WalletSettings {
   const nameOf = (role: 'bank' | 'auditor'): string => {
     const known = members.all(role)
@@ -120,4 +131,15 @@ export function renewHome(dir: string, user: string | undefined, file: string): 
     })
   writeAtomic(place, certificateToPem(renewed))
   return renewed
+}
+
+/**
+ * Throws `certificate_dead` if the wallet's bank was removed. A wallet that is restored from an old backup may still
+ * name such a bank.
+ */
+export function checkBankServes({ members, own }: WalletHome): void {
+  if (members.hasEnded('bank', own.bank))
+    throw new MupibError('certificate_dead', `${own.bank} was removed, and nobody takes its tokens any more`, {
+      hint: 'name your present bank in config.json, and run mupib user recover',
+    })
 }

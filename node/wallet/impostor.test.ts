@@ -11,7 +11,8 @@ import { toMupibError } from '../common/runtime/errors.ts'
 import { openAccount } from '../testing/parties/bank.ts'
 import { PartyWorld } from '../testing/parties/party-world.ts'
 import { Counterparties } from './counterparties.ts'
-import type { Outcome, Wallet } from './wallet.ts'
+import type { Outcome } from './entry-runner.ts'
+import type { Wallet } from './wallet.ts'
 
 const firstSeed = Number(process.env.IMPOSTOR_SEED ?? 1)
 const users = Number(process.env.IMPOSTOR_USERS ?? 12)
@@ -79,7 +80,7 @@ async function liveThrough(wallet: Wallet, random: Random): Promise<number> {
     withdraw,
     recover,
     // as if a restore were long enough ago for its checks
-    () => wallet.book.doubt(1).then(recover),
+    () => wallet.state.treatAsRestored(1).then(recover),
     () => wallet.returnTokens(random.between(1, 4)),
     () => wallet.returnUnchecked(),
     async () => [await wallet.pay({ vendor: 'kiosk', item: 'tea', price: 1n })],
@@ -90,7 +91,7 @@ async function liveThrough(wallet: Wallet, random: Random): Promise<number> {
       .catch(error => [{ problem: toMupibError(error) }])
     for (const { problem } of ended) if (problem?.code === 'bug') throw problem
   }
-  return wallet.book.totals.spent
+  return wallet.state.totals.spent
 }
 
 it('no user loses anything to a thief who answers for the bank', async () => {

@@ -1,5 +1,5 @@
-// Names of a wallet's orders: time (6) ‖ chance (4) ‖ code under the wallet's key (6), in hex. An old copy of the wallet
-// can tell from the name alone that an order is its own, and not one that the bank's operator placed or made up.
+// The name of an order, in hex: time (6 bytes) ‖ random (4) ‖ authentication code under the wallet's key (6). From the
+// name alone, an old copy of the wallet can tell its own orders from those that the bank's operator placed or made up.
 import { randomBytes } from 'node:crypto'
 import { digestOf } from '../../proto/crypto/hash.ts'
 

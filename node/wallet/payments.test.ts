@@ -63,7 +63,7 @@ it('a wallet sends no payment, order or return that is not on its disk', async (
   for (const [route, call] of Object.entries(calls)) {
     const wallet = await world.wallet(route, 2)
     await wallet.withdraw(1)
-    vi.spyOn(wallet.book.store, 'write').mockRejectedValue(new MupibError('disk_full', 'no space'))
+    vi.spyOn(wallet.state.store, 'write').mockRejectedValue(new MupibError('disk_full', 'no space'))
     for (const spy of asked) spy.mockClear()
     await expect(call(wallet)).rejects.toMatchObject({ code: 'disk_full' })
     expect(asked.flatMap(({ mock }) => mock.calls.map(([, , path]) => path.split('?')[0]))).not.toContain(`/${route}`)
@@ -74,7 +74,7 @@ it('nor does a recovery send what another call is still writing', async () => {
   const { world } = await setUp(20)
   const wallet = await world.wallet('alice', 2)
   let recovering: Promise<unknown> | undefined
-  vi.spyOn(wallet.book.store, 'write').mockImplementation(async () => {
+  vi.spyOn(wallet.state.store, 'write').mockImplementation(async () => {
     recovering ??= wallet.recover().catch(() => {})
     await atMost(300, recovering)
     throw new MupibError('disk_full', 'no space')
@@ -293,7 +293,7 @@ describe('killed anywhere', () => {
       const wallet = await world.wallet(user, 0, {}, kept(purse))
       await eventually(async () => {
         await wallet.recover()
-        expect(wallet.book.openEntries, where).toEqual([])
+        expect(wallet.state.openEntries, where).toEqual([])
       }, 10_000)
       if (tokensOf(wallet) === 3) expect((await wallet.pay(newspaper(name, 3n))).entry.state, where).toBe('delivered')
       expect(wallet.balance(), where).toMatchObject({ tokens: 0, pledged: 0, totals: { received: 3, spent: 3 } })
@@ -319,7 +319,11 @@ describe('a wallet whose folder is an old copy', () => {
 
   it('does not pay with tokens that were given back since, also if older ones were pledged then', async () => {
     const old = await oldCopy(async wallet => {
-      await wallet.book.apply({ type: 'pledge', to: 'ab'.repeat(32), tokens: wallet.book.tokensIn('free').slice(0, 1) })
+      await wallet.state.apply({
+        type: 'pledge',
+        to: 'ab'.repeat(32),
+        tokens: wallet.state.tokensIn('free').slice(0, 1),
+      })
       await wallet.returnTokens(1)
     })
     await expect(old.pay(newspaper('kiosk', 3n))).rejects.toMatchObject({ code: 'store_behind' })
@@ -339,8 +343,8 @@ describe('a wallet whose folder is an old copy', () => {
   })
 
   it('is not opened with another key, whose payments could not spend its tokens', async () => {
-    const { home, book } = await oldCopy(async () => {})
-    const opening = WalletState.open({ ...home, key: userKey('another') }, book.store)
+    const { home, state } = await oldCopy(async () => {})
+    const opening = WalletState.open({ ...home, key: userKey('another') }, state.store)
     await expect(opening).rejects.toMatchObject({ code: 'bad_key' })
   })
 
@@ -358,8 +362,8 @@ describe('a wallet whose folder is an old copy', () => {
 
   it('doubts them also if it was restored once before', async () => {
     const old = await oldCopy(wallet => wallet.withdraw(10))
-    await old.book.doubt(2)
-    await old.book.apply({ type: 'check', free: old.book.tokensIn('unchecked'), used: [] })
+    await old.state.treatAsRestored(2)
+    await old.state.apply({ type: 'check', free: old.state.tokensIn('unchecked'), used: [] })
     await old.recover()
     expect(old.balance()).toMatchObject({ tokens: 0, unchecked: 20 })
   })
@@ -406,7 +410,7 @@ describe('a wallet whose folder is an old copy', () => {
     const old = await oldCopy(wallet => wallet.returnTokens(3))
     const auditor = await worlds[0]!.scriptedAuditor()
     auditor.tokenState = () => lie
-    await old.book.doubt(2)
+    await old.state.treatAsRestored(2)
     await old.checkRestored()
     await old.returnUnchecked()
     expect(worlds[0]!.moneyOf(old)).toBe(20n)
@@ -416,7 +420,7 @@ describe('a wallet whose folder is an old copy', () => {
     const old = await oldCopy(async () => {})
     const auditor = await worlds[0]!.scriptedAuditor()
     auditor.tokenState = () => 'unsure'
-    await old.book.doubt(2)
+    await old.state.treatAsRestored(2)
     await expect(old.checkRestored()).rejects.toMatchObject({ code: 'too_early' })
     expect(old.balance()).toMatchObject({ tokens: 0, unchecked: 10 })
   })
@@ -425,8 +429,10 @@ describe('a wallet whose folder is an old copy', () => {
     const old = await oldCopy(async () => {})
     const auditor = await worlds[0]!.scriptedAuditor()
     auditor.tokenState = () => 'unknown'
-    await old.book.doubt(2)
-    vi.spyOn(old.book, 'strandedPayments').mockImplementationOnce(() => old.book.doubt(Date.now()).then(() => []))
+    await old.state.treatAsRestored(2)
+    vi.spyOn(old.state, 'strandedPayments').mockImplementationOnce(() =>
+      old.state.treatAsRestored(Date.now()).then(() => []),
+    )
     await expect(old.checkRestored()).rejects.toMatchObject({ code: 'too_early' })
     expect(old.balance()).toMatchObject({ tokens: 0, unchecked: 10 })
   })
@@ -445,11 +451,11 @@ describe('a wallet whose folder is an old copy', () => {
   it('asks its bank again once an open order has brought tokens', async () => {
     let order: Withdrawal
     const old = await oldCopy(async wallet => {
-      await wallet.book.apply({ type: 'pledge', to: 'ab'.repeat(32), tokens: wallet.book.tokensIn('free') })
+      await wallet.state.apply({ type: 'pledge', to: 'ab'.repeat(32), tokens: wallet.state.tokensIn('free') })
       order = await wallet.withdraw(10)
       await wallet.returnTokens()
     })
-    await old.book.note({ ...order!, number: old.book.nextNumber(), publication: undefined })
+    await old.state.record({ ...order!, number: old.state.nextNumber(), publication: undefined })
     await expect(old.pay(newspaper('kiosk', 11n))).rejects.toMatchObject({ code: 'insufficient_tokens' })
     await old.recover()
     await expect(old.pay(newspaper('kiosk', 11n))).rejects.toMatchObject({ code: 'store_behind' })

@@ -1,7 +1,6 @@
 // A wallet's payments: signs them, sends them to the vendor, and follows what vendor and auditor sign about them.
 import { randomBytes } from 'node:crypto'
 import { setTimeout as pause } from 'node:timers/promises'
-import { bytesEqual } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { checkReceipt, readAuthorization, statementFromJson } from '../../proto/payment/authorization.ts'
 import { informationDigest, type PaymentInformation } from '../../proto/payment/information.ts'
@@ -11,16 +10,16 @@ import {
   presentedToJson,
   userPaymentToJson,
 } from '../../proto/payment/payment.ts'
-import { isGivenUp } from '../../proto/statements.ts'
 import { isoTime } from '../../proto/time.ts'
 import { signPayload } from '../../proto/token.ts'
 import type { MemberNews } from '../common/party/members/member-news.ts'
 import { toMupibError } from '../common/runtime/errors.ts'
+import type { WalletContext } from './context.ts'
 import type { Counterparties, KnownVendor } from './counterparties.ts'
 import type { PaymentEntry } from './entries.ts'
+import type { WalletHome } from './home.ts'
 import { chooseTokens, eventOf, paymentState, type WalletEvent } from './rules.ts'
 import type { WalletState } from './state.ts'
-import type { WalletContext, WalletHome } from './wallet.ts'
 
 export interface Purchase {
   /** A vendor's name in services.json, its address, or `name@address`. */
@@ -35,20 +34,20 @@ export interface Purchase {
 const defaultDeadlineMs = 120_000
 
 /** A vendor's answer. Only the statements in it are trusted. */
-interface VendorReply {
+export interface VendorReply {
   readonly authorization?: unknown
   readonly receipt?: unknown
 }
 
 export class Payments {
   readonly #home: WalletHome
-  readonly #book: WalletState
+  readonly #state: WalletState
   readonly #parties: Counterparties
   readonly #news: MemberNews
 
-  constructor({ home, book, parties, news }: WalletContext) {
+  constructor({ home, state, parties, news }: WalletContext) {
     this.#home = home
-    this.#book = book
+    this.#state = state
     this.#parties = parties
     this.#news = news
   }
@@ -58,7 +57,7 @@ export class Payments {
     const { auditor, details, time } = this.#agree(purchase, vendor)
     const { network, key, members, own } = this.#home
     const { tokenValue } = members.named('bank', own.bank)
-    const chosen = chooseTokens(this.#book.usable, details.price, tokenValue, details.deadline)
+    const chosen = chooseTokens(this.#state.usable, details.price, tokenValue, details.deadline)
     const tokens = chosen.map(({ group, index, signature }) => ({ group, index, signature }))
     const information = informationDigest(network, details)
     const digest = paymentDigest(network, { auditor, time, information, tokens })
@@ -74,7 +73,7 @@ export class Payments {
     const { name, url, publicKey } = vendor
     const entry: PaymentEntry = {
       kind: 'payment',
-      number: this.#book.nextNumber(),
+      number: this.#state.nextNumber(),
       time,
       digest,
       vendor: { name, url, publicKey },
@@ -83,7 +82,7 @@ export class Payments {
       authorization: undefined,
       receipt: undefined,
     }
-    await this.#book.note(entry, { type: 'pledge', to: digest, tokens })
+    await this.#state.record(entry, { type: 'pledge', to: digest, tokens })
     return entry
   }
 
@@ -114,8 +113,8 @@ export class Payments {
   }
 
   /**
-   * Sends the payment, always with the same bytes, while the auditor may still accept it. Afterwards asks what
-   * happened to it.
+   * Sends the payment to the vendor, with the same bytes at every attempt. After the payment's deadline, only asks the
+   * vendor what became of it.
    */
   async askVendor(entry: PaymentEntry, wait: boolean): Promise<PaymentEntry> {
     const { vendor, payment, digest } = entry
@@ -125,27 +124,27 @@ export class Payments {
       Date.now() <= payment.details.deadline
         ? await this.#parties.vendor<VendorReply>(vendor, 'POST', `/payments${query}`, body)
         : await this.#parties.vendor<VendorReply>(vendor, 'GET', `/payments/${digest}${query}`)
-    return this.#hear(entry, reply, 'another')
+    return this.#applyReply(entry, reply, 'another')
   }
 
-  /** Updates a payment from what somebody says about it, using only statements that are valid. */
-  async #hear(
+  /** Verifies the authorization and the receipt in a reply, and stores what they mean for the payment (U3, U4). */
+  async #applyReply(
     entry: PaymentEntry,
     { authorization: said, receipt: shown }: VendorReply,
-    toldBy: 'auditor' | 'another' = 'auditor',
+    source: 'auditor' | 'another' = 'auditor',
   ): Promise<PaymentEntry> {
     const { network } = this.#home
     const { digest, payment } = entry
     const { item } = payment.details
-    // a final authorization is not replaced
+    // A final authorization is never replaced.
     const isLast = entry.authorization !== undefined && entry.authorization.statement.answer !== 'pending'
-    const heard =
+    const verified =
       isLast || said === undefined
         ? undefined
         : await this.#news
-            .read(() => readAuthorization(said, this.#home, payment.auditor, digest, toldBy))
+            .read(() => readAuthorization(said, this.#home, payment.auditor, digest, source))
             .catch((error: unknown) => {
-              // the vendor's receipt holds whatever has become of the auditor
+              // A vendor's receipt is valid even if the auditor's certificate is dead, so continue if there is one.
               if (shown === undefined || toMupibError(error).code !== 'certificate_dead') throw error
               return undefined
             })
@@ -153,35 +152,21 @@ export class Payments {
     const vendor = given ? this.#parties.signerOf(given, entry.vendor) : entry.vendor
     if (given) checkReceipt(given, network, vendor, digest, item)
     const receipt = given ?? entry.receipt
-    const authorization = heard ?? entry.authorization
+    const authorization = verified ?? entry.authorization
     const next = paymentState({ answer: authorization?.statement.answer, outcome: receipt?.statement.outcome })
     const wasOpen = entry.state === 'open'
-    const state = wasOpen || next === 'delivered' ? next : entry.state
+    const reached = wasOpen || next === 'delivered' ? next : entry.state
     if (authorization === entry.authorization && receipt === entry.receipt) return entry
-    const change = wasOpen ? eventOf(state) : undefined
-    if (change === 'free') await this.#outlast(authorization!.statement.time)
-    const told: PaymentEntry = { ...entry, vendor, authorization, receipt, state }
-    await this.#book.note(told, change && this.#eventFor(entry, change))
-    return told
-  }
-
-  /**
-   * Waits until the date of a rejection has passed. An auditor that dated it after a later use of the tokens could put
-   * the payment into a block after all, and the rejection would prove nothing (U3). Throws `too_early` if that is far off.
-   */
-  async #outlast(time: number): Promise<void> {
-    const aheadMs = time - Date.now()
-    if (aheadMs > this.#home.genesis.timing.driftMs)
-      throw new MupibError('too_early', `the auditor has dated its rejection ${isoTime(time)}`, {
-        hint: 'check this clock; mupib user recover frees the tokens after that time',
-      })
-    // a timer may fire a millisecond early, or the clock be set back
-    if (aheadMs > 0) await pause(aheadMs).then(() => this.#outlast(time))
+    const change = wasOpen ? eventOf(reached) : undefined
+    if (change === 'free') await waitForRejection(this.#home, authorization!.statement.time)
+    const updated: PaymentEntry = { ...entry, vendor, authorization, receipt, state: reached }
+    await this.#state.record(updated, change && this.#eventFor(entry, change))
+    return updated
   }
 
   #eventFor(entry: PaymentEntry, type: 'spend' | 'free'): WalletEvent {
     const about = { to: entry.digest, tokens: entry.payment.tokens }
-    return type === 'spend' ? { type, ...about } : { type, ...about, as: this.#book.surenessOf(entry.time) }
+    return type === 'spend' ? { type, ...about } : { type, ...about, as: this.#state.freeOrUnchecked(entry.time) }
   }
 
   /**
@@ -192,36 +177,23 @@ export class Payments {
     const { digest, payment } = entry
     const { auditor } = payment
     const inquiry = presentedToJson(payment)
-    const told = await this.#hear(entry, await this.#parties.auditor(auditor, 'POST', '/inquiries', inquiry))
-    if (told.authorization?.statement.answer !== 'pending') return told
-    return this.#hear(told, await this.#parties.auditor(auditor, 'GET', `/payments/${digest}?wait=1`))
+    const updated = await this.#applyReply(entry, await this.#parties.auditor(auditor, 'POST', '/inquiries', inquiry))
+    if (updated.authorization?.statement.answer !== 'pending') return updated
+    return this.#applyReply(updated, await this.#parties.auditor(auditor, 'GET', `/payments/${digest}?wait=1`))
   }
+}
 
-  /**
-   * Takes back the tokens of a claim if its auditor has lost the approval or never given it, and rejects the payment (U4).
-   * An inquiry would have an auditor with an old store deny a sale that may have been delivered. So one is made only if a
-   * thief may have signed the approval, and the vendor says that it has delivered nothing.
-   */
-  async regain(entry: PaymentEntry, isUnsold: boolean): Promise<PaymentEntry> {
-    const { digest, payment } = entry
-    const approval = entry.authorization?.statement
-    const mayBeForged = approval !== undefined && this.#home.members.isRevoked(approval.signer)
-    const isInBlock = approval?.block !== 0 && !mayBeForged
-    if (isInBlock || !bytesEqual(payment.holder, this.#home.key.publicKey)) return entry
-    const reply: VendorReply =
-      mayBeForged && isUnsold
-        ? await this.#parties.auditor(payment.auditor, 'POST', '/inquiries', presentedToJson(payment))
-        : await this.#parties.auditor(payment.auditor, 'GET', `/payments/${digest}`)
-    const authorization = await this.#news.read(() =>
-      readAuthorization(reply.authorization, this.#home, payment.auditor, digest),
-    )
-    const { answer, block, time } = authorization.statement
-    if (!isGivenUp(answer) || block !== 0) return entry
-    await this.#outlast(time)
-    // a backup leaves out publications that have expired
-    const tokens = payment.tokens.filter(({ group }) => this.#book.store.group(group.bank, group.publication))
-    const declined: PaymentEntry = { ...entry, authorization, state: 'declined' }
-    await this.#book.note(declined, { type: 'receive', tokens, as: this.#book.surenessOf(entry.time) })
-    return declined
-  }
+/**
+ * Waits until the time in an auditor's rejection has passed (U3). If the wallet spent the tokens again before that
+ * time, the auditor could still put the first payment into a block, and the rejection would not prove it guilty. Throws
+ * `too_early` if the time is further ahead than clocks may differ.
+ */
+export async function waitForRejection(home: WalletHome, time: number): Promise<void> {
+  const aheadMs = time - Date.now()
+  if (aheadMs > home.genesis.timing.driftMs)
+    throw new MupibError('too_early', `the auditor has dated its rejection ${isoTime(time)}`, {
+      hint: 'check this clock; mupib user recover frees the tokens after that time',
+    })
+  // Check again afterwards: a timer may fire a millisecond early, or the clock may be set back.
+  if (aheadMs > 0) await pause(aheadMs).then(() => waitForRejection(home, time))
 }

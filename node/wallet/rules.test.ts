@@ -32,7 +32,7 @@ function issue(publication: number, count: number): LooseToken[] {
   return Array.from({ length: count }, (_, index) => ({ group, index, signature: new Uint8Array(64) }))
 }
 
-/** A wallet in memory that does what the book does, without a store. */
+/** A wallet in memory that does what `WalletState` does, without a store. */
 class Memory {
   readonly tokens = new Map<TokenName, OwnToken>()
   readonly taken = new Map<string, readonly LooseToken[]>()

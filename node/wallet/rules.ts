@@ -3,25 +3,27 @@
 //    it is gone.
 // U2 A payment takes free tokens that add up to exactly its price, none of which the vendor may refuse before the
 //    payment's deadline. Those that expire first go first.
-// U3 Pledged tokens become free again only by the auditor's signed `declined` or `not_queued`, and not before its date.
-//    A vendor's word frees none.
+// U3 Pledged tokens become free again only when the auditor signs `declined` or `not_queued`, and not before the time
+//    in that statement. Nothing that a vendor says frees them.
 // U4 A payment is spent if the auditor approved it or the vendor signed a delivery. Without the vendor's receipt it
-//    remains a claim against the vendor. If the approval was lost, or a thief's, and the auditor rejects the payment,
-//    the tokens arrive again.
-//    If the auditor has ended, nobody can use the payment any more, and its tokens go back to the bank. They
+//    remains a claim against the vendor. If the auditor has lost the approval or a thief has forged it, and the auditor
+//    then rejects the payment, the tokens come back to the wallet.
+//    If the auditor was removed, nobody can present the payment any more, and its tokens go back to the bank. They
 //    never become free, not even after the checks of U6.
-// U5 Tokens on their way back to the bank never become free again. The bank's answer ends them. If the bank refuses
+// U5 Tokens on their way back to the bank never become free again. The bank's answer removes them. If it refuses
 //    a return because some were used, the others go back in a new one. Only those that the auditor has in a payment
 //    become unchecked instead. The store then counts as an old copy, unless only a former bank says so.
 // U6 A restored wallet, or one whose store is an old copy, pays with no token until auditor and bank have both said
-//    that they know of no use of it. Their answers count only once every payment signed before the restore has run
-//    out. The same holds for tokens that become free or arrive through something begun before it. Only the bank's
-//    word ends an unchecked token, and the user may return it whatever the auditor says.
+//    that they know of no use of it. Their answers count only once every payment signed before the restore is past
+//    its deadline. The same holds for tokens that become free or arrive through a payment or order begun before the
+//    restore. Only the bank's answer writes off an unchecked token, and the user may return it whatever the auditor
+//    says.
 // U7 A token arrives once, and all tokens of a publication agree in what they share, whatever the bank sends.
-// U8 A wallet spends and returns only tokens of the bank that it names now. Those of a former one stay as they are.
-//    What is open with a former one is finished there.
-// U9 The bank's word may be a thief's. So after each revocation of one of its keys, it is asked again about the tokens
-//    that its word has ended (U4 to U6). Those that are not used arrive again: unchecked, or on their way back.
+// U8 A wallet spends and returns only tokens of the bank that it names now. Tokens of a former bank stay as they are.
+//    Orders and returns that are open with a former bank are finished there.
+// U9 A thief of the bank's key can answer in its name. So after each revocation of one of its keys, the wallet asks the
+//    bank again about the tokens that it wrote off on the bank's word (U4 to U6). Those that are not used come back,
+//    either unchecked or in a return.
 
 import type { Digest } from '../../proto/crypto/hash.ts'
 import { assert, MupibError } from '../../proto/errors.ts'
@@ -78,7 +80,7 @@ export interface TokenChange {
   readonly state: TokenState | undefined
 }
 
-/** Total numbers of tokens received and gone. One that arrives again (U4, U9) counts again. */
+/** Total numbers of tokens received and gone. A token that comes back (U4, U9) counts as received again. */
 export interface Totals {
   readonly received: number
   readonly spent: number
@@ -96,7 +98,7 @@ const isPledgedTo =
   (state: TokenState): boolean =>
     state.kind === 'pledged' && state.to === payment
 
-/** Undefined stands for no payment and no return. */
+/** Tests whether a token is in this payment or return or, for undefined, in none. */
 const belongsTo =
   (owner: Digest | undefined) =>
   (state: TokenState): boolean =>
@@ -199,7 +201,8 @@ export function chooseTokens(
   const count = Number(wanted)
   const held = { free: 0, unchecked: 0, pledged: 0, returning: 0 }
   let [fit, old] = [0, 0]
-  // the oldest that fit, in order: a wallet has many more, mostly in order already
+  // Holds the oldest usable tokens so far, sorted. Inserting is cheap, because a wallet's many tokens are mostly in
+  // order.
   const chosen: OwnToken[] = []
   for (const token of tokens) {
     const { state, group } = token
@@ -259,7 +262,7 @@ export function paymentState({ answer, outcome }: Heard): PaymentState {
   return answer && isGivenUp(answer) ? 'declined' : 'open'
 }
 
-/** Returns what that does to its tokens, if they were still pledged. */
+/** Returns what happens to the pledged tokens of a payment that reaches this state. */
 export function eventOf(state: PaymentState): 'spend' | 'free' | undefined {
   if (state === 'open') return undefined
   return state === 'declined' ? 'free' : 'spend'

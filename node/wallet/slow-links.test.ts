@@ -28,7 +28,7 @@ it('repeats open orders one at a time, and waits only once for a bank that is si
   expect(calls).toHaveBeenCalledOnce()
   const tokensBefore: number[] = []
   calls.mockImplementation(function (this: Counterparties, ...call) {
-    tokensBefore.push(wallet.book.tokens.size)
+    tokensBefore.push(wallet.state.tokens.size)
     return bank.apply(this, call)
   })
   await wallet.recover()

@@ -1,12 +1,13 @@
-// A wallet's tokens and open entries in memory, on top of its store. An event takes effect here at once, so that no
-// two payments use the same token, and resolves once it is on disk.
+// A wallet's tokens and open entries in memory, on top of its store. A change takes effect in memory at once, so that
+// no two payments use the same token. Its promise resolves once it is on disk.
 
 import { bytesEqual } from '../../proto/bytes.ts'
 import type { Digest } from '../../proto/crypto/hash.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { LooseToken } from '../../proto/token.ts'
 import type { WriteOp } from '../common/storage/database.ts'
-import { type BanksWord, type Entry, isOpenEntry, type PaymentEntry, type Withdrawal } from './entries.ts'
+import { type Entry, isOpenEntry, type KeyEpoch, type PaymentEntry, type Withdrawal } from './entries.ts'
+import type { WalletHome } from './home.ts'
 import {
   changesOf,
   type OwnToken,
@@ -18,9 +19,8 @@ import {
   type WalletEvent,
 } from './rules.ts'
 import type { Restoration, WalletStore } from './store.ts'
-import type { WalletHome } from './wallet.ts'
 
-/** Returns the name of the bank that issued some tokens, which are all of one. */
+/** Returns the name of the bank that issued these tokens. They must all be from one bank. */
 export const issuerOf = ({ members, own }: WalletHome, [first]: readonly LooseToken[]): string =>
   members.bankOf(first!.group.bank)?.name ?? own.bank
 
@@ -70,7 +70,7 @@ export class WalletState {
     return this.#tokens
   }
 
-  /** Returns the tokens of the wallet's present bank. No other bank would take them back, or know them (U8). */
+  /** Returns the tokens of the wallet's present bank, which neither knows nor refunds those of other banks (U8). */
   get usable(): Iterable<OwnToken> {
     const all = this.#tokens.values()
     const { members, own } = this.#home
@@ -78,7 +78,7 @@ export class WalletState {
     return others.length === 0 ? all : [...all].filter(({ group }) => !others.includes(group.bank))
   }
 
-  /** Returns a former bank that would still take some of the tokens back, if there is one (U8). */
+  /** Returns a former bank that would still refund some of the wallet's tokens, if there is one (U8). */
   formerBankWithMoney(): string | undefined {
     const { members, own } = this.#home
     return [...this.#tokens.values()]
@@ -94,8 +94,11 @@ export class WalletState {
       : issuerOf(this.#home, entry.payment.tokens)
   }
 
-  /** What results from something that was begun at this time, before a restore, may have been used by the original wallet (U6). */
-  surenessOf(time: number): 'free' | 'unchecked' {
+  /**
+   * Returns the state for tokens that come from an order or payment begun at this time. If that was before the last
+   * restore, the original wallet may have used them since, so they are unchecked (U6).
+   */
+  freeOrUnchecked(time: number): 'free' | 'unchecked' {
     return this.#restoration !== undefined && time <= this.#restoration.restoredAt ? 'unchecked' : 'free'
   }
 
@@ -103,22 +106,25 @@ export class WalletState {
     return this.#restoration
   }
 
-  /** The auditor that the wallet has left, until it has paid through the next. If this store is an old copy, its original may have paid there. */
+  /**
+   * The wallet's previous auditor, until the first payment through the present one. If this store is an old copy, the
+   * original wallet may have made further payments through the previous auditor.
+   */
   get formerAuditor(): string | undefined {
     return this.#lastAuditor === this.#home.own.auditor ? undefined : this.#lastAuditor
   }
 
-  /** Returns the present auditor, and former ones in whose queues tokens may wait that are not checked yet. */
+  /** Returns the present auditor, followed by former ones whose queues may hold tokens that are still unchecked. */
   get auditorsToAsk(): string[] {
     const isInDoubt =
-      this.openEntries.some(({ time }) => this.surenessOf(time) === 'unchecked') ||
+      this.openEntries.some(({ time }) => this.freeOrUnchecked(time) === 'unchecked') ||
       [...this.#tokens.values()].some(({ state }) => state.kind === 'unchecked')
     return [...new Set([this.#home.own.auditor, ...((isInDoubt && this.#restoration?.auditors) || [])])]
   }
 
   /** Treats the store as restored at a time, in milliseconds since 1970. Returns how many tokens became unchecked. */
-  async doubt(restoredAt: number): Promise<number> {
-    // of every bank, since the wallet may go back to a former one
+  async treatAsRestored(restoredAt: number): Promise<number> {
+    // This includes tokens of former banks, because the wallet may return to one of them.
     const free = [...this.#tokens.values()].filter(({ state }) => state.kind === 'free')
     this.#restoration = { restoredAt, auditors: this.auditorsToAsk.concat(this.formerAuditor ?? []) }
     await this.apply({ type: 'doubt', tokens: free }, [this.store.putRestoration(this.#restoration)])
@@ -131,8 +137,11 @@ export class WalletState {
     return this.store.putRestoration(this.#restoration)
   }
 
-  /** Names the keys that may answer for a bank. Call it before asking: one of them may be revoked meanwhile (U9). */
-  wordOf(bank: string): BanksWord {
+  /**
+   * Returns a bank's present key epoch. Call this before asking the bank: if a key is revoked during the request, the
+   * answer must count as given before the revocation (U9).
+   */
+  keyEpochOf(bank: string): KeyEpoch {
     return { bank, revoked: this.#home.members.revokedCount(bank) }
   }
 
@@ -141,7 +150,10 @@ export class WalletState {
     return [...this.usable].filter(({ state }) => state.kind === kind)
   }
 
-  /** Returns whether a token is in the state in which it was read. The wallet goes on while somebody is asked about it. */
+  /**
+   * Returns whether a token is still in the state in which the caller read it. Other calls can change it while the
+   * caller waits for an answer.
+   */
   isUnchanged(token: OwnToken): boolean {
     return this.#tokens.get(tokenName(token))?.state.kind === token.state.kind
   }
@@ -155,9 +167,12 @@ export class WalletState {
     return [...this.#open.values()].sort((a, b) => a.number - b.number)
   }
 
-  /** Returns payments whose auditor has ended without a final answer, and may have used tokens that are still here (U4) or may come back (U9). */
+  /**
+   * Returns the payments whose auditor was removed before it gave a final answer. That auditor may have used their
+   * tokens, so a payment is listed while one of them is in the wallet (U4) or could come back to it (U9).
+   */
   async strandedPayments(): Promise<PaymentEntry[]> {
-    // their tokens show in memory before the entry is on disk
+    // The tokens of such a payment change in memory before its entry is on disk, so wait for the write.
     await this.written()
     const matters = (token: LooseToken) => this.#tokens.has(tokenName(token)) || token.group.expiry > Date.now()
     const found: PaymentEntry[] = []
@@ -174,13 +189,16 @@ export class WalletState {
     return this.#lastNumber
   }
 
-  /** Stores entries, together with what happens to their tokens, in one write. Throws `bad_input` and changes nothing if it could not read one again. */
-  note(
-    noted: Entry | readonly Entry[],
+  /**
+   * Stores entries, and what happens to their tokens, in one write. Throws `bad_input` and changes nothing if the store
+   * could not read one of them back.
+   */
+  record(
+    recorded: Entry | readonly Entry[],
     events: WalletEvent | readonly WalletEvent[] = [],
     more: readonly WriteOp[] = [],
   ): Promise<void> {
-    const entries = [noted].flat()
+    const entries = [recorded].flat()
     for (const entry of entries) if (!this.#open.has(entry.number)) this.store.checkEntry(entry)
     for (const entry of entries)
       if (isOpenEntry(entry)) this.#open.set(entry.number, entry)
@@ -195,7 +213,7 @@ export class WalletState {
     return this.#write(this.store.dropOrder(entry))
   }
 
-  /** Applies an event to tokens that belongs to no entry. */
+  /** Applies and stores an event that belongs to no entry. */
   apply(event: WalletEvent, more: readonly WriteOp[] = []): Promise<void> {
     return this.#write([...this.#apply(event), ...more])
   }
@@ -225,7 +243,7 @@ export class WalletState {
     return this.#lastWrite
   }
 
-  /** A write has failed, so the disk may hold open entries that are finished here. */
+  /** True after a failed write. An entry that is finished in memory may then still be open on disk. */
   get hasFailed(): boolean {
     return this.#hasFailed
   }

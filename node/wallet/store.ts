@@ -1,71 +1,107 @@
 // A wallet's store: its tokens, the proofs of their publications, and a journal of its actions. Every change is one
 // synced write.
 
-import { Reader, toHex, Writer } from '../../proto/bytes.ts'
+import { Reader, Writer } from '../../proto/bytes.ts'
 import { type Digest, zeroDigest } from '../../proto/crypto/hash.ts'
 import { signatureBytes } from '../../proto/crypto/keys.ts'
 import { groupFromJson, groupToJson } from '../../proto/payment/payment.ts'
-import type { TokenGroup } from '../../proto/token.ts'
-import { decodeJson, drop, encodeJson, listRows, put } from '../common/party/rows.ts'
-import { actorKey, actorPrefixes, actorRange, numberOfKey } from '../common/party/store-keys.ts'
+import type { LooseToken, TokenGroup } from '../../proto/token.ts'
+import { type Codec, codec, column, table } from '../common/party/table.ts'
 import type { Database, WriteOp } from '../common/storage/database.ts'
 import {
-  type BanksWord,
   type Entry,
   entryFromJson,
   entryToJson,
   isOpenEntry,
+  type KeyEpoch,
   type Withdrawal,
   type WriteOff,
   writeOffFromJson,
   writeOffToJson,
 } from './entries.ts'
-import { noTotals, type OwnToken, type TokenChange, type TokenState, type Totals } from './rules.ts'
+import { noTotals, type OwnToken, type TokenChange, type Totals } from './rules.ts'
 
 /** When a wallet was restored, in milliseconds since 1970. */
 export interface Restoration {
   readonly restoredAt: number
-  /** Those through which the original wallet may have paid. Earlier versions did not keep them. */
+  /** The auditors through which the original wallet may have paid. Stores of earlier versions lack this. */
   readonly auditors?: readonly string[]
 }
 
-/** What the wallet's tokens of one publication share. It stays when they are gone. */
-export interface KeptGroup {
+/** What the wallet's tokens of one publication share. It stays in the store after the tokens are gone (U7). */
+export interface StoredGroup {
   readonly group: TokenGroup
-  /** That the publication is final, as received from the bank. */
+  /** The proof that the publication is final, as received from the bank. */
   readonly proof: unknown
   /** First and last index of the tokens of each withdrawal. */
   readonly ranges: readonly (readonly [first: number, last: number])[]
 }
 
-function writeOffKey({ bank, revoked, tokens: [first] }: WriteOff): Uint8Array {
-  const place = first ? [first.group.bank, first.group.publication, first.index] : []
-  return actorKey(actorPrefixes.writeOff, Buffer.from(`${bank}\0`), revoked, ...place)
-}
+/** Earlier versions stored no ranges. For their groups, every index counts as received. */
+export const anyIndex: StoredGroup['ranges'] = [[0, 0xffff_ffff]]
 
-/** Stands for the ranges of an earlier version, which did not keep them. */
-export const anyIndex: KeptGroup['ranges'] = [[0, 0xffff_ffff]]
-
-function decodeGroup(row: Uint8Array): KeptGroup {
-  const { group, proof, ranges = anyIndex } = decodeJson(row)
-  return { group: groupFromJson(group, 'group', 'store_corrupt'), proof, ranges: ranges as KeptGroup['ranges'] }
-}
+const groupCodec = codec.json<StoredGroup, { group: unknown; proof: unknown; ranges?: StoredGroup['ranges'] }>({
+  to: ({ group, proof, ranges }) => ({ group: groupToJson(group), proof, ranges }),
+  from: ({ group, proof, ranges = anyIndex }) => ({
+    group: groupFromJson(group, 'group', 'store_corrupt'),
+    proof,
+    ranges,
+  }),
+})
 
 const stateKinds = ['free', 'unchecked', 'pledged', 'returning'] as const
 
-function encodeToken(signature: Uint8Array, state: TokenState): Uint8Array {
-  return new Writer(signatureBytes + 33)
-    .fixed(signature, signatureBytes)
-    .u8(stateKinds.indexOf(state.kind))
-    .digest('to' in state ? state.to : zeroDigest)
-    .finish()
+const tokenCodec: Codec<Pick<OwnToken, 'signature' | 'state'>> = {
+  encode: ({ signature, state }) =>
+    new Writer(signatureBytes + 33)
+      .fixed(signature, signatureBytes)
+      .u8(stateKinds.indexOf(state.kind))
+      .digest('to' in state ? state.to : zeroDigest)
+      .finish(),
+  decode(row) {
+    const reader = new Reader(row)
+    const signature = Uint8Array.from(reader.fixed(signatureBytes))
+    const kind = stateKinds[reader.u8()]!
+    const to = reader.digest()
+    return { signature, state: kind === 'pledged' || kind === 'returning' ? { kind, to } : { kind } }
+  },
 }
 
-function decodeState(reader: Reader): TokenState {
-  const kind = stateKinds[reader.u8()]!
-  const to = reader.digest()
-  return kind === 'pledged' || kind === 'returning' ? { kind, to } : { kind }
+/** The certificate under which a bank has issued tokens. */
+const issuer = column.hex(32)
+
+/** The store also holds the tables of common/party/members, from 0x70. */
+const tables = {
+  /** Issuer, publication, index → a token that the wallet holds, and its state. */
+  tokens: table(0x60, [issuer, column.number, column.number], tokenCodec),
+  /** Issuer, publication → what the wallet's tokens of a publication share, with the publication's proof. */
+  groups: table(0x61, [issuer, column.number], groupCodec),
+  /** Number → a withdrawal, payment or return, as `entryToJson` writes it. */
+  entries: table(0x62, [column.number], codec.json<unknown>()),
+  /** The numbers of the entries that are still open. */
+  openEntries: table(0x63, [column.number], codec.flag),
+  /** How many tokens have arrived and gone. */
+  totals: table(0x64, [], codec.json<Totals>()),
+  /** When the wallet was restored, and which auditors it has to ask. */
+  restoration: table(0x65, [], codec.json<Restoration>()),
+  /** The names of the orders that the bank has refused. */
+  refusedOrders: table(0x66, [column.hex(16)], codec.flag),
+  /**
+   * Name of a bank, number of its revoked certificates at the time, and the first token's issuer, publication and index
+   * → tokens that were written off on the bank's word, as `writeOffToJson` writes them.
+   */
+  writeOffs: table(
+    0x67,
+    [column.terminatedText, column.number, issuer, column.number, column.number],
+    codec.json<unknown>(),
+  ),
+  /** The auditor that the wallet named at its last payment, or when it got its first tokens. */
+  lastAuditor: table(0x68, [], codec.json<{ name: string }>()),
 }
+
+const tokenKey = ({ group, index }: LooseToken) => [group.bank, group.publication, index] as const
+
+const writeOffKey = ({ bank, revoked, tokens }: WriteOff) => [bank, revoked, ...tokenKey(tokens[0]!)] as const
 
 export class WalletStore {
   readonly #database: Database
@@ -85,89 +121,35 @@ export class WalletStore {
   }
 
   putChange({ token, state }: TokenChange): WriteOp {
-    const key = actorKey(actorPrefixes.walletToken, token.group.bank, token.group.publication, token.index)
-    return state ? put(key, encodeToken(token.signature, state)) : drop(key)
+    const key = tokenKey(token)
+    return state ? tables.tokens.put(key, { signature: token.signature, state }) : tables.tokens.delete(key)
   }
 
-  putGroup({ group, proof, ranges }: KeptGroup): WriteOp {
-    const key = actorKey(actorPrefixes.walletGroup, group.bank, group.publication)
-    return put(key, encodeJson({ group: groupToJson(group), proof, ranges }))
-  }
-
-  /** Throws `bad_input` for an entry that could not be read again: the wallet would never open. */
-  checkEntry(entry: Entry): void {
-    entryFromJson(decodeJson(encodeJson(entryToJson(entry))), this.#network, 'bad_input')
-  }
-
-  putEntry(entry: Entry): WriteOp[] {
-    const open = actorKey(actorPrefixes.openWalletEntry, entry.number)
-    return [
-      put(actorKey(actorPrefixes.walletEntry, entry.number), encodeJson(entryToJson(entry))),
-      isOpenEntry(entry) ? put(open) : drop(open),
-    ]
-  }
-
-  /** Deletes an order that the bank refused, except for its name. */
-  dropOrder({ number, order }: Withdrawal): WriteOp[] {
-    return [
-      put(actorKey(actorPrefixes.refusedOrder, order)),
-      drop(actorKey(actorPrefixes.walletEntry, number)),
-      drop(actorKey(actorPrefixes.openWalletEntry, number)),
-    ]
-  }
-
-  wasRefused(order: string): boolean {
-    return this.#database.has(actorKey(actorPrefixes.refusedOrder, order))
-  }
-
-  /** Stores nothing if there are no tokens. */
-  putWriteOff(writeOff: WriteOff): WriteOp[] {
-    return writeOff.tokens.length === 0 ? [] : [put(writeOffKey(writeOff), encodeJson(writeOffToJson(writeOff)))]
-  }
-
-  dropWriteOff(writeOff: WriteOff): WriteOp {
-    return drop(writeOffKey(writeOff))
-  }
-
-  /** Returns all write-offs, or those of a bank from before so many revocations. */
-  writeOffs(before?: BanksWord, limit = Number.POSITIVE_INFINITY): Promise<WriteOff[]> {
-    const range = before
-      ? { gte: writeOffKey({ ...before, revoked: 0, tokens: [] }), lt: writeOffKey({ ...before, tokens: [] }) }
-      : actorRange(actorPrefixes.writeOff)
+  async tokens(): Promise<OwnToken[]> {
     const groupOf = this.#groupReader()
-    return listRows(this.#database, { ...range, limit }, (_, row) =>
-      writeOffFromJson(decodeJson(row), groupOf, 'store_corrupt'),
-    )
+    const tokens: OwnToken[] = []
+    for await (const { key, value } of tables.tokens.scan(this.#database)) {
+      const [bank, publication, index] = key
+      tokens.push({ group: groupOf(bank, publication), index, signature: value.signature, state: value.state })
+    }
+    return tokens
   }
 
-  putTotals(totals: Totals): WriteOp {
-    return put(actorKey(actorPrefixes.walletTotals), encodeJson(totals))
+  putGroup(stored: StoredGroup): WriteOp {
+    return tables.groups.put([stored.group.bank, stored.group.publication], stored)
   }
 
-  putRestoration(restoration: Restoration): WriteOp {
-    return put(actorKey(actorPrefixes.restoration), encodeJson(restoration))
+  /** Returns undefined unless tokens of the publication have arrived. */
+  group(bank: Digest, publication: number): StoredGroup | undefined {
+    return tables.groups.get(this.#database, [bank, publication])
   }
 
-  restoration(): Restoration | undefined {
-    const row = this.#database.get(actorKey(actorPrefixes.restoration))
-    return row && decodeJson<Restoration>(row)
+  /** Returns the group of every publication from which tokens have ever arrived. */
+  async groups(): Promise<StoredGroup[]> {
+    return (await tables.groups.list(this.#database)).map(({ value }) => value)
   }
 
-  putLastAuditor(name: string): WriteOp {
-    return put(actorKey(actorPrefixes.lastAuditor), encodeJson({ name }))
-  }
-
-  lastAuditor(): string | undefined {
-    const row = this.#database.get(actorKey(actorPrefixes.lastAuditor))
-    return row && decodeJson<{ name: string }>(row).name
-  }
-
-  totals(): Totals {
-    const row = this.#database.get(actorKey(actorPrefixes.walletTotals))
-    return row ? decodeJson<Totals>(row) : noTotals
-  }
-
-  /** Reads each group once, and only on demand: the store keeps those of every withdrawal. */
+  /** Returns a function that reads each group once, on demand. The store has a group for every past withdrawal. */
   #groupReader(): (bank: Digest, publication: number) => TokenGroup {
     const groups = new Map<string, TokenGroup>()
     return (bank, publication) => {
@@ -177,42 +159,89 @@ export class WalletStore {
     }
   }
 
-  async tokens(): Promise<OwnToken[]> {
-    const groupOf = this.#groupReader()
-    const tokens: OwnToken[] = []
-    for await (const [key, row] of this.#database.iterate(actorRange(actorPrefixes.walletToken))) {
-      const reader = new Reader(row)
-      const signature = Uint8Array.from(reader.fixed(signatureBytes))
-      const group = groupOf(toHex(key.subarray(1, 33)), numberOfKey(key.subarray(0, -8)))
-      tokens.push({ group, index: numberOfKey(key), signature, state: decodeState(reader) })
-    }
-    return tokens
+  /** Throws `bad_input` for an entry that could not be read back, and would keep the wallet from opening again. */
+  checkEntry(entry: Entry): void {
+    entryFromJson(JSON.parse(JSON.stringify(entryToJson(entry))), this.#network, 'bad_input')
   }
 
-  /** Returns undefined unless tokens of the publication have arrived. */
-  group(bank: Digest, publication: number): KeptGroup | undefined {
-    const row = this.#database.get(actorKey(actorPrefixes.walletGroup, bank, publication))
-    return row && decodeGroup(row)
-  }
-
-  /** Returns what is kept of every publication from which tokens have arrived. */
-  groups(): Promise<KeptGroup[]> {
-    return listRows(this.#database, actorRange(actorPrefixes.walletGroup), (_, row) => decodeGroup(row))
+  putEntry(entry: Entry): WriteOp[] {
+    const key = [entry.number] as const
+    return [
+      tables.entries.put(key, entryToJson(entry)),
+      isOpenEntry(entry) ? tables.openEntries.put(key, true) : tables.openEntries.delete(key),
+    ]
   }
 
   entry(number: number): Entry | undefined {
-    const row = this.#database.get(actorKey(actorPrefixes.walletEntry, number))
-    return row && entryFromJson(decodeJson(row), this.#network, 'store_corrupt')
+    const json = tables.entries.get(this.#database, [number])
+    return json === undefined ? undefined : entryFromJson(json, this.#network, 'store_corrupt')
   }
 
-  openEntries(): Promise<Entry[]> {
-    return listRows(this.#database, actorRange(actorPrefixes.openWalletEntry), key => this.entry(numberOfKey(key))!)
+  async openEntries(): Promise<Entry[]> {
+    const entries: Entry[] = []
+    for await (const { key } of tables.openEntries.scan(this.#database)) entries.push(this.entry(key[0])!)
+    return entries
   }
 
   /** Yields the newest entries, newest first. */
   async *newest(limit: number): AsyncIterable<Entry> {
-    const range = actorRange(actorPrefixes.walletEntry)
-    for await (const [, row] of this.#database.iterate({ ...range, reverse: true, limit }))
-      yield entryFromJson(decodeJson(row), this.#network, 'store_corrupt')
+    for await (const { value } of tables.entries.scan(this.#database, { reverse: true, limit }))
+      yield entryFromJson(value, this.#network, 'store_corrupt')
+  }
+
+  /** Deletes an order that the bank has refused, and remembers only its name. */
+  dropOrder({ number, order }: Withdrawal): WriteOp[] {
+    return [
+      tables.refusedOrders.put([order], true),
+      tables.entries.delete([number]),
+      tables.openEntries.delete([number]),
+    ]
+  }
+
+  wasRefused(order: string): boolean {
+    return tables.refusedOrders.has(this.#database, [order])
+  }
+
+  /** Stores nothing if there are no tokens. */
+  putWriteOff(writeOff: WriteOff): WriteOp[] {
+    return writeOff.tokens.length === 0 ? [] : [tables.writeOffs.put(writeOffKey(writeOff), writeOffToJson(writeOff))]
+  }
+
+  dropWriteOff(writeOff: WriteOff): WriteOp {
+    return tables.writeOffs.delete(writeOffKey(writeOff))
+  }
+
+  /** Returns all write-offs or, with `before`, those of that bank from its earlier epochs. */
+  async writeOffs(before?: KeyEpoch, limit = Number.POSITIVE_INFINITY): Promise<WriteOff[]> {
+    const range = before && ({ from: [before.bank, 0], before: [before.bank, before.revoked] } as const)
+    const groupOf = this.#groupReader()
+    const writeOffs: WriteOff[] = []
+    for await (const { value } of tables.writeOffs.scan(this.#database, { ...range, limit }))
+      writeOffs.push(writeOffFromJson(value, groupOf, 'store_corrupt'))
+    return writeOffs
+  }
+
+  putTotals(totals: Totals): WriteOp {
+    return tables.totals.put([], totals)
+  }
+
+  totals(): Totals {
+    return tables.totals.get(this.#database, []) ?? noTotals
+  }
+
+  putRestoration(restoration: Restoration): WriteOp {
+    return tables.restoration.put([], restoration)
+  }
+
+  restoration(): Restoration | undefined {
+    return tables.restoration.get(this.#database, [])
+  }
+
+  putLastAuditor(name: string): WriteOp {
+    return tables.lastAuditor.put([], { name })
+  }
+
+  lastAuditor(): string | undefined {
+    return tables.lastAuditor.get(this.#database, [])?.name
   }
 }

@@ -29,10 +29,11 @@ import { dyingAt, kept } from '../testing/parties/stores.ts'
 import { eventually, until } from '../testing/waiting.ts'
 import { Counterparties } from './counterparties.ts'
 import type { PaymentEntry } from './entries.ts'
+import type { Outcome } from './entry-runner.ts'
 import { openWalletHome, renewHome } from './home.ts'
 import { beginReturns } from './returns.ts'
 import type { PaymentState } from './rules.ts'
-import type { Outcome, Wallet } from './wallet.ts'
+import type { Wallet } from './wallet.ts'
 import { checkWithdrawn } from './withdrawn.ts'
 
 const worlds: PartyWorld[] = []
@@ -157,7 +158,7 @@ describe('withdrawing', () => {
       throw new MupibError('certificate_dead', 'of the bank')
     })
     await expect(wallet.withdraw(4)).rejects.toThrow('of the bank')
-    expect(wallet.book.openEntries).toEqual([])
+    expect(wallet.state.openEntries).toEqual([])
   })
 
   it('begins nothing with a certificate that has expired, and says whose it is', async () => {
@@ -172,14 +173,14 @@ describe('withdrawing', () => {
       () => wallet.returnTokens(),
     ])
       await expect(begin()).rejects.toThrow('the certificate of alice expired')
-    expect(wallet.book.openEntries).toEqual([])
+    expect(wallet.state.openEntries).toEqual([])
   })
 
   it('gets the money of tokens whose expiry an outage has extended, when it gives back all (E7)', async () => {
     const { world } = await setUp()
     const wallet = await world.wallet('alice', 10)
     await wallet.withdraw(4)
-    const now = wallet.book.tokensIn('free')[0]!.group.expiry + 1
+    const now = wallet.state.tokensIn('free')[0]!.group.expiry + 1
     world.net.ledger.standStill(now - Date.now())
     vi.useFakeTimers({ toFake: ['Date'], now, shouldAdvanceTime: true })
     onTestFinished(() => void vi.useRealTimers())
@@ -201,7 +202,7 @@ describe('withdrawing', () => {
     const wallet = await world.wallet('alice', 10)
     world.net.ledger.passTo(world.bank.home.certificate.facts.notAfter + 1)
     await expect(wallet.withdraw(4)).rejects.toMatchObject({ code: 'certificate_dead' })
-    expect([wallet.book.openEntries, world.moneyOf(wallet)]).toEqual([[], 10n])
+    expect([wallet.state.openEntries, world.moneyOf(wallet)]).toEqual([[], 10n])
   })
 
   /** The bank fills an order of three tokens, stops before it answers, and recovers from its old copy. */
@@ -222,7 +223,7 @@ describe('withdrawing', () => {
     await wallet.withdraw(3)
     await loseFilledOrder(world, wallet)
     await Promise.all([wallet.recover(), wallet.recover()])
-    expect([counts(wallet), world.moneyOf(wallet), wallet.book.openEntries]).toEqual([[6, 0, 0], 4n, []])
+    expect([counts(wallet), world.moneyOf(wallet), wallet.state.openEntries]).toEqual([[6, 0, 0], 4n, []])
     expect(await wallet.history()).toMatchObject([{ publication: 2 }, { publication: 1 }])
   })
 
@@ -262,7 +263,7 @@ describe('withdrawing', () => {
     await expect(wallet.withdraw(1)).rejects.toMatchObject({ code: 'no_account' })
     await openAccount(world.bank, world.net, 'user', 'alice', 10)
     await wallet.recover()
-    expect([counts(wallet), world.moneyOf(wallet), wallet.book.openEntries]).toEqual([[3, 0, 0], 7n, []])
+    expect([counts(wallet), world.moneyOf(wallet), wallet.state.openEntries]).toEqual([[3, 0, 0], 7n, []])
   })
 
   it('takes the tokens of an order that the bank has filled twice, but checks them first: it may be an old copy', async () => {
@@ -408,7 +409,7 @@ describe('a bank that answers an order with tokens of an earlier one (U7)', () =
 
   it('does not alter unpublished tokens that an earlier version took', async () => {
     const { wallet } = await lyingBank()
-    const { store } = wallet.book
+    const { store } = wallet.state
     const [kept] = await store.groups()
     await store.write([store.putGroup({ ...kept!, group: { ...kept!.group, issuedAt: 1 } })])
     await expect(wallet.withdraw(2)).rejects.toThrow(/differ from earlier tokens/)
@@ -429,7 +430,7 @@ describe('a wallet stores nothing that it could not read again', () => {
   it('such as an order that its bank makes up', async () => {
     const { world } = await setUp()
     const wallet = await world.wallet('alice', 10)
-    await wallet.book.doubt(Date.now())
+    await wallet.state.treatAsRestored(Date.now())
     vi.spyOn(world.bank, 'ordersOf').mockResolvedValue([{ order: 'ab'.repeat(16), count: 0, publication: 9 }] as never)
     expect(await wallet.recover()).toMatchObject({ outcomes: [], problem: { code: 'malformed' } })
   })
@@ -672,7 +673,7 @@ describe('a payment that nobody answers', () => {
     const offer = { name: 'liar', certificate, bank: 'bank', auditors: ['auditor'], prices: 'a text' as unknown }
     server.get('/offer', anyone, async () => offer)
     server.post('/payments', { config: { access: ['user'] } }, async () =>
-      reply(wallet.book.openEntries.map(entry => ('digest' in entry ? entry.digest : '')).at(-1)!),
+      reply(wallet.state.openEntries.map(entry => ('digest' in entry ? entry.digest : '')).at(-1)!),
     )
     await world.serve('liar', server)
     // a text would count as one price for each character
@@ -748,15 +749,15 @@ describe('a claim whose auditor changes its answer (U4)', () => {
 
   it('brings none back to a later key, whose store would not open with them', async () => {
     const { wallet, hear } = await claim()
-    const entry = wallet.book.openEntries[0] as PaymentEntry
-    await wallet.book.note({ ...entry, payment: { ...entry.payment, holder: userKey('former').publicKey } })
+    const entry = wallet.state.openEntries[0] as PaymentEntry
+    await wallet.state.record({ ...entry, payment: { ...entry.payment, holder: userKey('former').publicKey } })
     await hear({ answer: 'declined' })
     expect(wallet.balance()).toMatchObject({ tokens: 0, open: 1 })
   })
 
   it('brings them back unchecked to an old copy (U6)', async () => {
     const { wallet, hear } = await claim()
-    await wallet.book.doubt(Date.now())
+    await wallet.state.treatAsRestored(Date.now())
     await hear({ answer: 'declined' })
     expect(wallet.balance()).toMatchObject({ tokens: 0, unchecked: 2 })
   })
@@ -767,7 +768,7 @@ describe('giving back', () => {
     const { world } = await setUp()
     const wallet = await world.wallet('alice', 2)
     await wallet.withdraw(2)
-    const tokens = wallet.book.tokensIn('free')
+    const tokens = wallet.state.tokensIn('free')
     const takeBack = vi.spyOn(world.bank, 'takeBack').mockRejectedValue(new MupibError('conflict', 'one is used'))
     expect(await wallet.returnTokens()).toMatchObject([{ problem: { code: 'conflict' } }])
     expect(takeBack).toHaveBeenCalledOnce()
@@ -809,9 +810,9 @@ describe('giving back', () => {
     const { world, auditor } = await setUp()
     const wallet = await world.wallet('alice', 3)
     await wallet.withdraw(3)
-    const used = wallet.book.tokensIn('free').slice(0, 1)
+    const used = wallet.state.tokensIn('free').slice(0, 1)
     await world.bank.takeBack(returnWith(wallet.home.network, wallet.home.key, used))
-    await wallet.book.doubt(2)
+    await wallet.state.treatAsRestored(2)
     return { world, auditor, wallet }
   }
 
@@ -822,7 +823,7 @@ describe('giving back', () => {
   ])('holds back the rest of a refused return only if the auditor knows a use: %s (U5)', async (state, money) => {
     const { world, auditor, wallet } = await inDoubt()
     auditor.tokenState = () => state
-    await beginReturns(wallet, undefined, wallet.book.tokensIn('unchecked'))
+    await beginReturns(wallet, undefined, wallet.state.tokensIn('unchecked'))
     await wallet.recover(false)
     expect(world.moneyOf(wallet)).toBe(money)
   })
@@ -838,7 +839,7 @@ describe('giving back', () => {
     const { world, wallet } = await inDoubt()
     vi.spyOn(world.bank, 'tokenStates').mockImplementationOnce(async (...asked) => {
       const states = await world.bank.tokenStates(...asked)
-      await beginReturns(wallet, undefined, wallet.book.tokensIn('unchecked'))
+      await beginReturns(wallet, undefined, wallet.state.tokensIn('unchecked'))
       return states
     })
     expect(await wallet[call]()).toEqual([])
@@ -921,7 +922,7 @@ describe('a wallet that is killed', () => {
       expect(outcomes.filter(({ problem }) => problem)).toEqual([])
       const { totals, tokens } = wallet.balance() as { totals: Record<string, number>; tokens: number }
       const where = JSON.stringify({ write, reaches, totals })
-      expect(wallet.book.openEntries, where).toEqual([])
+      expect(wallet.state.openEntries, where).toEqual([])
       expect(totals.received, where).toBe(tokens + totals.spent! + totals.returned!)
       expect(world.moneyOf(wallet), where).toBe(5n - BigInt(totals.received! - totals.returned!))
       if (totals.received === 0) await wallet.withdraw(5)
@@ -1060,7 +1061,7 @@ describe('a restored wallet', () => {
     const { world } = await setUp()
     const wallet = await world.wallet('alice', 1)
     await wallet.withdraw(1)
-    await wallet.book.doubt(2)
+    await wallet.state.treatAsRestored(2)
     vi.spyOn(world.bank, 'tokenStates').mockResolvedValue({ 'bank-1-0': 'queued' })
     await wallet.checkRestored()
     expect(wallet.balance()).toMatchObject({ tokens: 0, unchecked: 1 })
@@ -1091,7 +1092,7 @@ describe('a restored wallet', () => {
       return { ...member, certificates }
     })
     await restored.recover()
-    expect(restored.book.openEntries).toEqual([])
+    expect(restored.state.openEntries).toEqual([])
   })
 
   it('says how to get the money if its auditor was removed', async () => {

@@ -7,12 +7,11 @@ import { FieldReader } from '../../proto/field-reader.ts'
 import { groupFromJson, groupToJson } from '../../proto/payment/payment.ts'
 import { parseProof, verifyProof } from '../../proto/proof.ts'
 import { decodeHashedRecord, digestOfRecordBytes, type Publication } from '../../proto/records.ts'
-import type { LooseToken } from '../../proto/token.ts'
-import { groupDigest, type TokenGroup, TokenHasher, verifyToken } from '../../proto/token.ts'
+import { groupDigest, type LooseToken, type TokenGroup, TokenHasher, verifyToken } from '../../proto/token.ts'
+import type { WalletHome } from './home.ts'
 import { tokenName } from './rules.ts'
 import type { WalletState } from './state.ts'
-import type { KeptGroup } from './store.ts'
-import type { WalletHome } from './wallet.ts'
+import type { StoredGroup } from './store.ts'
 
 /** Tokens from a withdrawal. */
 export interface Withdrawn {
@@ -58,9 +57,9 @@ export function checkWithdrawn(
     if (!verifyToken(digest, { ...token, group: 0 }, publicKey)) fail('one is not signed by the bank')
   }
   if (new Set(read.map(({ index }) => index)).size < count) fail('one comes twice')
-  // only the first and the last index are kept
+  // The store records only the first and the last index of a withdrawal, so there must be no gaps.
   if (read.some(({ index }, at) => index !== read[0]!.index + at)) fail('they are not in a row')
-  // V2: the ledger would reject them, and with them every payment and return that they are in
+  // The ledger would reject tokens that differ from their publication, and every payment or return with one (V2).
   const hasher = new TokenHasher()
   hasher.group(digest)
   const isPublished =
@@ -87,25 +86,26 @@ function checkPublication(
 }
 
 /** Returns how many tokens of a publication have arrived. */
-export const arrivedOf = (kept: KeptGroup | undefined): number =>
-  kept?.ranges.reduce((sum, [first, last]) => sum + last - first + 1, 0) ?? 0
+export const arrivedOf = (stored: StoredGroup | undefined): number =>
+  stored?.ranges.reduce((sum, [first, last]) => sum + last - first + 1, 0) ?? 0
 
 /**
- * Returns the tokens that are new, and what is kept of their publication once they are taken. A thief of the bank's key may
- * have passed on a part of them before. Throws `refused`, with `repeated` if none is new, or if they would alter those that are there (U7).
+ * Returns the tokens of a withdrawal that are new to the wallet, and their group with the updated ranges. Some may have
+ * arrived before, through a thief of the bank's key. Throws `refused` if the group differs from the stored one, and
+ * `refused` with the field `repeated` if no token is new (U7).
  */
 export function arrivalOf(
   { group, tokens: all, proof }: Withdrawn,
-  book: WalletState,
-): { readonly tokens: readonly LooseToken[]; readonly kept: KeptGroup } {
+  state: WalletState,
+): { readonly tokens: readonly LooseToken[]; readonly stored: StoredGroup } {
   const [first, last] = [all[0]!.index, all.at(-1)!.index]
-  const known = book.store.group(group.bank, group.publication) ?? { group, proof, ranges: [] }
+  const known = state.store.group(group.bank, group.publication) ?? { group, proof, ranges: [] }
   if (JSON.stringify(groupToJson(known.group)) !== JSON.stringify(groupToJson(group)))
     fail('they differ from earlier tokens of their publication')
   const parts = known.ranges.filter(([from, to]) => from <= last && first <= to)
   const tokens = all.filter(({ index }) => !parts.some(([from, to]) => from <= index && index <= to))
-  if (tokens.length === 0 || tokens.some(token => book.tokens.has(tokenName(token))))
+  if (tokens.length === 0 || tokens.some(token => state.tokens.has(tokenName(token))))
     fail('they have come before', { repeated: true })
   const joined = [Math.min(first, ...parts.flat()), Math.max(last, ...parts.flat())] as const
-  return { tokens, kept: { ...known, ranges: [...known.ranges.filter(range => !parts.includes(range)), joined] } }
+  return { tokens, stored: { ...known, ranges: [...known.ranges.filter(range => !parts.includes(range)), joined] } }
 }

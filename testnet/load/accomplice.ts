@@ -2,8 +2,7 @@
 // till does after the loss of a store. It opens its account only after the revocation, so it must get nothing.
 import { randomBytes } from 'node:crypto'
 import { createWallet } from '../../cli/wallet/operations.ts'
-import { openWalletHome } from '../../node/wallet/home.ts'
-import type { WalletHome } from '../../node/wallet/wallet.ts'
+import { openWalletHome, type WalletHome } from '../../node/wallet/home.ts'
 import { toHex } from '../../proto/bytes.ts'
 import { informationDigest } from '../../proto/payment/information.ts'
 import type { PresentedPayment } from '../../proto/payment/payment.ts'

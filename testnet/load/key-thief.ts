@@ -87,7 +87,7 @@ async function signBlocks(thief: GenesisClient, theft: KeyTheft, user: WalletSho
     putInBlock(thief, theft, tricks[random.pick(chosen)](newest, random.pick([...heard.values()])))
   const isDrawn = (): boolean => !signal.aborted && random.fraction() < theftShare
   for (; !signal.aborted; await pause(lookEveryMs, signal))
-    for (const entry of user.wallet.book.openEntries) {
+    for (const entry of user.wallet.state.openEntries) {
       if (entry.kind !== 'payment' || entry.payment.auditor !== thief.name || heard.has(entry.number)) continue
       heard.set(entry.number, entry.payment)
       if (chosen.length > 0 && isDrawn()) await steal(entry.payment).catch(unlessBug)

@@ -3,7 +3,7 @@
 import { setMaxListeners } from 'node:events'
 import { basename, dirname } from 'node:path'
 import type { Withdrawal } from '../../node/wallet/entries.ts'
-import type { WalletHome } from '../../node/wallet/wallet.ts'
+import type { WalletHome } from '../../node/wallet/home.ts'
 import { toHex } from '../../proto/bytes.ts'
 import type { Digest } from '../../proto/crypto/hash.ts'
 import { MupibError } from '../../proto/errors.ts'

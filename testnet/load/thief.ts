@@ -45,7 +45,7 @@ export class Thief {
     let last = { number: 0, digest: zeroDigest }
     let seen = 0
     while (!signal.aborted) {
-      for (const entry of shopper.wallet.book.openEntries) {
+      for (const entry of shopper.wallet.state.openEntries) {
         if (signal.aborted || entry.kind !== 'payment' || entry.number <= seen) continue
         seen = entry.number
         if (this.#random.fraction() >= this.#rates.thefts) continue

@@ -4,8 +4,9 @@ import { dirname } from 'node:path'
 import { backUp } from '../../cli/wallet/operations.ts'
 import { atMost } from '../../node/common/runtime/timers.ts'
 import { type Entry, isOpenEntry, type PaymentEntry, type Withdrawal } from '../../node/wallet/entries.ts'
-import { openWalletHome } from '../../node/wallet/home.ts'
-import { type Recovered, Wallet, type WalletHome } from '../../node/wallet/wallet.ts'
+import { openWalletHome, type WalletHome } from '../../node/wallet/home.ts'
+import type { Recovered } from '../../node/wallet/recovery/recovery.ts'
+import { Wallet } from '../../node/wallet/wallet.ts'
 import { pause } from '../shared/waiting.ts'
 import { sellAgain } from './market.ts'
 import {
@@ -80,7 +81,7 @@ export class WalletShopper extends Shopper {
     const isUnsure = (): boolean =>
       this.#recovered === undefined ||
       this.#recovered.problem !== undefined ||
-      this.wallet.book.tokensIn('unchecked').length > 0
+      this.wallet.state.tokensIn('unchecked').length > 0
     return this.#recoverWhile(() => this.#restarting !== undefined || (!!this.wallet.restoration && isUnsure()))
   }
 
@@ -111,7 +112,7 @@ export class WalletShopper extends Shopper {
   protected get free(): number {
     const deadline = Date.now() + this.options.deadlineMs
     let count = 0
-    for (const { state, group } of this.wallet.book.usable)
+    for (const { state, group } of this.wallet.state.usable)
       if (state.kind === 'free' && group.payBy > deadline) count += 1
     return count
   }
@@ -121,7 +122,7 @@ export class WalletShopper extends Shopper {
     try {
       await this.#withWallet(wallet => wallet.withdraw(count))
     } catch (error) {
-      if (!this.wallet.book.openEntries.some(isAwaited)) throw error
+      if (!this.wallet.state.openEntries.some(isAwaited)) throw error
       unlessBug(error)
       await this.settle(isAwaited)
     }
@@ -170,7 +171,7 @@ export class WalletShopper extends Shopper {
   }
 
   #stored({ number, digest }: PaymentEntry): PaymentEntry | undefined {
-    const stored = this.wallet.book.store.entry(number)
+    const stored = this.wallet.state.store.entry(number)
     return stored?.kind === 'payment' && stored.digest === digest ? stored : undefined
   }
 
@@ -178,8 +179,8 @@ export class WalletShopper extends Shopper {
   async reclaim(): Promise<void> {
     // after long faults, their time may be up already
     const isOverdue = (entry: Entry): boolean => entry.kind === 'payment' && Date.now() >= givesUpAt(entry)
-    if (this.wallet.book.openEntries.some(isOverdue)) await this.#recover()
-    await Promise.all(this.wallet.book.openEntries.map(entry => entry.kind === 'payment' && this.#lastWordOn(entry)))
+    if (this.wallet.state.openEntries.some(isOverdue)) await this.#recover()
+    await Promise.all(this.wallet.state.openEntries.map(entry => entry.kind === 'payment' && this.#lastWordOn(entry)))
     // a fault may have begun some that nobody else waits for
     await this.settle(({ kind }) => kind !== 'payment')
   }
@@ -191,7 +192,7 @@ export class WalletShopper extends Shopper {
 
   /** Returns the serials of all tokens that it has withdrawn. A backup leaves out expired publications. */
   async withdrawn(): Promise<string[]> {
-    const groups = await this.#read(wallet => wallet.book.store.groups())
+    const groups = await this.#read(wallet => wallet.state.store.groups())
     const indicesOf = ([first, last]: readonly [number, number]): number[] =>
       Array.from({ length: last - first + 1 }, (_, at) => first + at)
     return groups.flatMap(({ group, ranges }) =>
@@ -200,7 +201,7 @@ export class WalletShopper extends Shopper {
   }
 
   async giveBack(): Promise<void> {
-    if (this.wallet.book.openEntries.filter(({ kind }) => kind === 'return').length >= openReturnsMax) return
+    if (this.wallet.state.openEntries.filter(({ kind }) => kind === 'return').length >= openReturnsMax) return
     try {
       const [begun] = await this.#withWallet(wallet => wallet.returnTokens(1, true))
       // a restored wallet may have a payment under the same number, which can stay open for good
@@ -213,7 +214,7 @@ export class WalletShopper extends Shopper {
 
   /** Recovers until none of these entries is open, or the shopper closes. By default all, including what a crash left. */
   settle(isMeant: (entry: Entry) => boolean = () => true): Promise<void> {
-    return this.#recoverWhile(() => this.wallet.book.openEntries.some(isMeant))
+    return this.#recoverWhile(() => this.wallet.state.openEntries.some(isMeant))
   }
 
   async #recoverWhile(isNeeded: () => boolean): Promise<void> {
@@ -256,7 +257,7 @@ export class WalletShopper extends Shopper {
 
   /** Describes what is open in its wallet, and why. */
   unfinished(): string[] {
-    const open = this.wallet.book.openEntries.filter(entry => !isSwindled(entry))
+    const open = this.wallet.state.openEntries.filter(entry => !isSwindled(entry))
     return open.map(({ kind, number }) => {
       const problem = this.#recovered?.outcomes.find(({ entry }) => entry.number === number)?.problem
       return `${kind} ${number} of ${this.name}${problem ? ` (${problem.code}: ${problem.message})` : ''}`
@@ -264,13 +265,13 @@ export class WalletShopper extends Shopper {
   }
 
   get openOrders(): Withdrawal[] {
-    return this.wallet.book.openEntries.filter(entry => entry.kind === 'withdrawal')
+    return this.wallet.state.openEntries.filter(entry => entry.kind === 'withdrawal')
   }
 
   held({ isConsumed, isExpired }: TokensGone): { free: number; pledged: number } {
-    const { home, book } = this.wallet
-    const held = [...book.tokens.values()].filter(token => !isExpired(serialOf(home, token)))
-    const free = held.filter(({ state }) => state.kind === 'free').length
+    const { home, state } = this.wallet
+    const held = [...state.tokens.values()].filter(token => !isExpired(serialOf(home, token)))
+    const free = held.filter(token => token.state.kind === 'free').length
     const pledged = held.filter(token => token.state.kind !== 'free' && !isConsumed(serialOf(home, token))).length
     return { free, pledged }
   }

@@ -66,7 +66,7 @@ export interface ClientState {
   readonly served: number
   /** True once the vendor has answered `hello` on this connection. */
   readonly isAnswered: boolean
-  /** True once it has done so on any connection, without showing the store to be an old copy. */
+  /** True once the vendor has answered `hello` on any connection, without showing the store to be an old copy. */
   readonly isCurrent: boolean
   /** The first payment that the vendor lacks and that has not been sent on this connection. Later ones wait for it. */
   readonly unsent?: number | undefined
@@ -202,7 +202,8 @@ function receive(context: ClientContext, state: ClientState, message: VendorMess
     case 'served':
       return served(context, state, message.index, message.content)
     case 'refused':
-      // the ledger's answer has not reached the vendor yet; it cuts the stream, and the next one starts with `hello`
+      // `not_open` is no fault: the vendor has not heard of the opening yet. It cuts the stream, and the client
+      // reconnects.
       return message.reason === 'not_open' ? still(state) : still(state, { type: 'fault', reason: message.reason })
     case 'closed':
       return closed(context, state, message.index, message.signature)
@@ -211,14 +212,16 @@ function receive(context: ClientContext, state: ClientState, message: VendorMess
 
 function held(context: ClientContext, state: ClientState, index: number, word: Uint8Array): ClientStep {
   if (index > state.made) {
-    // a stopped client cannot close, so a mere claim would lock up its deposit until expiry
+    // The vendor must prove this with a word of the chain. A stopped client cannot close, so a bare assertion would
+    // lock up its deposit until expiry.
     if (index > context.terms.paymentsMax || !bytesEqual(word, context.word(index)))
       return still(state, { type: 'fault', reason: 'holds_unpaid' })
     const stopped = { ...state, phase: 'stopped', isAnswered: false } as const
     const { served, phase } = stopped
     return still(stopped, { type: 'persist', served, phase }, { type: 'fault', reason: 'holds_more' })
   }
-  // otherwise a few bytes, sent over and over, would have the client read and send all its payments each time
+  // Only the first answer on a connection counts. Otherwise a vendor could repeat this short message, and make the
+  // client read and send all its payments each time.
   if (state.isAnswered) return still(state)
   return resend(context, { ...state, isAnswered: true, isCurrent: true, unsent: index + 1 }, index)
 }
@@ -226,12 +229,14 @@ function held(context: ClientContext, state: ClientState, index: number, word: U
 const isCaughtUp = ({ isAnswered, unsent }: ClientState): boolean => isAnswered && unsent === undefined
 
 /**
- * Sends the next of the payments that a vendor lacks, now that it holds those up to `index`, and after the last a close that
- * has waited. A vendor with an old store may lack more than a stream takes at once.
+ * Resends the next batch of payments that the vendor lacks, now that it holds those up to `index`. A waiting close
+ * follows the last batch. Batches are needed because a vendor with an old store may lack more payments than a stream
+ * takes at once.
  */
 function resend(context: ClientContext, state: ClientState, index: number): ClientStep {
   const { unsent: from, made, phase } = state
-  // it cannot have served what it lacks, and would have everything sent at once
+  // Ignore an index that has not been resent yet. The vendor cannot hold it, and could use it to get everything at
+  // once.
   if (from === undefined || !state.isAnswered || index >= from) return still(state)
   const to = Math.max(from - 1, Math.min(made, index + channelLimits.resentPayments))
   const effects: ClientEffect[] = from <= to ? [{ type: 'resend', from, to }] : []

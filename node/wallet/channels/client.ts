@@ -20,8 +20,7 @@ import {
 } from '../../common/channel/messages.ts'
 import type { ChannelStore, StoredChannel } from '../../common/channel/store.ts'
 import { Turns } from '../../common/channel/turns.ts'
-import type { Host } from '../../common/p2p/host.ts'
-import { peerIdFromPublicKey } from '../../common/p2p/host.ts'
+import { type Host, peerIdFromPublicKey } from '../../common/p2p/host.ts'
 import { type ClientSession, openSession } from '../../common/p2p/sessions.ts'
 import { systemRandom } from '../../common/runtime/backoff.ts'
 import {
@@ -95,18 +94,19 @@ export interface ChannelClientOptions {
   readonly store: ChannelStore
   readonly channel: Digest
   readonly key: SigningKey
-  /** Units paid for but not served at once (default 1), which is what the client risks. */
+  /** How many units may be paid for and not yet served, which is what the client risks; 1 by default. */
   readonly ahead?: number
   /** Returns block time, as far as it is known. */
   readonly now: () => number
-  /** A unit has arrived, which may have been paid for before a restart. */
+  /** Called for every unit that arrives, including those that were paid for before a restart. */
   readonly onUnit?: () => void
   /**
-   * Gets the units of each turn, if any, before the store counts them as served: the vendor sends only the last few again.
-   * Once it has failed it must go on failing, because nothing of that turn was stored.
+   * Called with the units of each turn, possibly none, before the store counts them as served, because the vendor
+   * resends only the last few. After one failure, every later call must fail too: nothing of the failed turn was
+   * stored.
    */
   readonly keep?: (units: readonly Unit[]) => Promise<void>
-  /** The stream to the vendor broke; it reconnects by itself. */
+  /** Called when the stream to the vendor breaks. The client reconnects by itself. */
   readonly onDown?: () => void
   readonly step: ClientRule
 }
@@ -125,7 +125,7 @@ interface Wanted {
 
 type Input = { readonly event: ClientEvent; readonly wanted?: Wanted }
 
-/** A key signs a message always with the same bytes, so a signature can be made before it is needed. */
+/** Caches a key's last signature, so that it can be made before it is needed. Signing is deterministic. */
 function rememberingLast(key: LockKey): LockKey {
   let last: SecretSignature | undefined
   return {
@@ -165,7 +165,7 @@ export class ChannelClient {
     const stored = store.channel(channel)
     if (!stored) throw new MupibError('not_found', 'this channel is not stored here')
     const { terms } = stored
-    // a claim that another key has signed would be stored, and take the place of a good one
+    // Otherwise the client would sign a claim with the wrong key, and store it in place of a valid one.
     if (!bytesEqual(terms.client, key.publicKey))
       throw new MupibError('bad_key', 'this channel belongs to a former key', {
         hint: 'its money comes back at its expiry',
@@ -206,12 +206,12 @@ export class ChannelClient {
     return this.#state.phase
   }
 
-  /** True once the vendor has said what it holds. Nothing is paid before. */
+  /** True once the vendor has said which payments it holds. The client pays nothing before that. */
   get isCurrent(): boolean {
     return this.#state.isCurrent
   }
 
-  /** When it has last paid or heard from the vendor, by `performance.now()`. */
+  /** When the client last paid or heard from the vendor, by `performance.now()`. */
   get activeAt(): number {
     return this.#activeAt
   }
@@ -230,7 +230,7 @@ export class ChannelClient {
       inFlightMax: channelLimits.turnPayments,
       onFrame: frame => {
         const message = decodeVendorMessage(frame)
-        // a stream has one `hello`, and checking an answer can take 1,024 hashes
+        // Drop further answers to the stream's one `hello`, because checking each can take 1,024 hashes.
         if (message.type === 'held' && isAnswered) return
         isAnswered ||= message.type === 'held'
         return this.#turns.push({ event: { type: 'received', message } })
@@ -277,7 +277,7 @@ export class ChannelClient {
     })
   }
 
-  /** Takes note of what the vendor has shown outside the stream, if that is more than the store knows of (CC3). */
+  /** Passes on to the rules a payment that the vendor has shown outside the stream, if the store lacks it (CC3). */
   async hear({ index, word }: Pick<Payment, 'index' | 'word'>): Promise<void> {
     if (index > this.made)
       await this.#turns.push({ event: { type: 'received', message: { type: 'held', index, word } } })
@@ -292,7 +292,7 @@ export class ChannelClient {
     })
   }
 
-  /** Cuts the stream; the store stays. Refuses whoever waits. */
+  /** Cuts the stream and leaves the store open. Pending payments and closes are rejected with `stopped`. */
   async stop(): Promise<void> {
     await this.#link?.close()
     await this.#turns.drained()
@@ -317,7 +317,7 @@ export class ChannelClient {
     this.#coming.clear()
   }
 
-  /** Asks for as many payments as are allowed now. */
+  /** Starts as many of the waiting payments as `ahead` allows now. */
   #fill(): void {
     const { made, served, phase, isCurrent } = this.#state
     if (phase === 'open' && !isCurrent) return
@@ -376,7 +376,10 @@ export class ChannelClient {
     for (const effect of effects) this.#perform(effect)
   }
 
-  /** Sends only on the stream for which the message was meant, because a newer one starts with `hello`. False if that is gone. */
+  /**
+   * Sends a message on the stream for which the rules meant it. Returns false if that stream is gone: a newer one must
+   * start with `hello`.
+   */
   #send(message: ClientMessage): boolean {
     return this.#unheard === 0 && (this.#link?.send(encodeMessage(message)) ?? false)
   }
@@ -415,7 +418,7 @@ export class ChannelClient {
         for (const { resolve } of this.#closing.splice(0)) resolve(effect.claim)
         return
       case 'fault':
-        // includes those who wait for room, because there may never be any
+        // Also reject the payments that wait for earlier units, because those may never arrive.
         this.#giveUp(new MupibError('refused', `the vendor does not go on: ${effect.reason}`, { hint: this.#wayOut() }))
         return
       case 'refuse':

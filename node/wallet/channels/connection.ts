@@ -3,13 +3,13 @@
 import type { Digest } from '../../../proto/crypto/hash.ts'
 import { networkTagOf } from '../../common/ledger-client/client.ts'
 import { createHost, type Host, peerIdFromPublicKey } from '../../common/p2p/host.ts'
-import { createBackoff } from '../../common/runtime/backoff.ts'
 import { toMupibError } from '../../common/runtime/errors.ts'
+import { retryUntil } from '../../common/runtime/retry.ts'
 import { ChannelClient, type ChannelClientOptions } from './client.ts'
 import type { WalletChannels } from './wallet-channels.ts'
 
 export interface ConnectionOptions extends Pick<ChannelClientOptions, 'ahead' | 'keep' | 'onUnit'> {
-  /** The vendor says that the channel is settled, so stop looking for the vendor. */
+  /** Called when the vendor says that the channel is settled. The connection then stops asking for its address. */
   readonly onSettled?: (error: unknown) => void
 }
 
@@ -72,32 +72,32 @@ export class ChannelConnection {
   }
 
   /**
-   * Asks the vendor where it listens, until the stream is up, because it may have moved during a restart. Tries an
-   * address it has just given first.
+   * Asks the vendor for its addresses until the stream is up, because they may have changed in a restart.
+   * @param hasAddress the vendor has just given an address, so that one is tried before asking
    */
-  #relocate(isTold = false): void {
-    this.#relocating ??= this.#untilConnected(isTold).finally(() => {
+  #relocate(hasAddress = false): void {
+    const pauses = { firstMs: 200, capMs: 5_000, pausesFirst: hasAddress, signal: this.#ending.signal }
+    this.#relocating ??= retryUntil(() => this.#askAddresses(), pauses).finally(() => {
       this.#relocating = undefined
     })
   }
 
-  async #untilConnected(isTold: boolean): Promise<void> {
-    const { signal } = this.#ending
-    const backoff = createBackoff({ firstMs: 200, capMs: 5_000 })
-    if (isTold) await backoff.pause(signal)
-    while (!signal.aborted && !this.client.isConnected) {
-      try {
-        const there = await this.#channels.listening(this.#channel)
-        if (!signal.aborted) this.client.setAddresses(there.multiaddrs)
-      } catch (error) {
-        // a vendor that does not answer is asked again
-        if (toMupibError(error).code === 'already_settled') return this.#onSettled(error)
-      }
-      await backoff.pause(signal)
+  /** Asks the vendor for its addresses. Returns true to end the search: the stream is up, or the channel is settled. */
+  async #askAddresses(): Promise<boolean> {
+    if (this.client.isConnected) return true
+    try {
+      const there = await this.#channels.listening(this.#channel)
+      if (!this.#ending.signal.aborted) this.client.setAddresses(there.multiaddrs)
+      return false
+    } catch (error) {
+      // After any other failure, the vendor is asked again.
+      if (toMupibError(error).code !== 'already_settled') return false
+      this.#onSettled(error)
+      return true
     }
   }
 
-  /** Cuts the stream; the store stays. Does not wait for a call to the vendor, who could hold that up. */
+  /** Cuts the stream and leaves the store open. Does not wait for a pending call, which the vendor could delay. */
   async stop(): Promise<void> {
     this.#ending.abort()
     await this.client.stop()

@@ -29,7 +29,7 @@ import { isOutcomeUnknown, naming, toMupibError } from '../../common/runtime/err
 import { Mutex } from '../../common/runtime/mutex.ts'
 import { abandon } from '../../common/runtime/shut-down.ts'
 import { Counterparties, type OfferedChannels } from '../counterparties.ts'
-import type { WalletHome } from '../wallet.ts'
+import type { WalletHome } from '../home.ts'
 import { draftChannel, type VendorPlace, vendorPlace } from './client.ts'
 import { type ClientRule, stepClient } from './client-rules.ts'
 
@@ -67,16 +67,16 @@ export interface ClientChannelShown {
 export interface Listening {
   readonly multiaddrs: readonly string[]
   readonly chunkBytes: number | undefined
-  /** The vendor says that it takes no more payments. The ledger may not know that. */
+  /** The vendor says that it takes no more payments. The channel may still be open on the ledger. */
   readonly hasEnded: boolean
   /** The last payment that the vendor claims to hold. */
   readonly held: { readonly index: number; readonly word: Uint8Array } | undefined
-  /** Of the vendor that says so. */
+  /** Fingerprint of the certificate with which the vendor answered. */
   readonly certificate: Digest | undefined
 }
 
 const defaultPayments = 1_000
-/** A vendor's refusals to sign. Without its signature, nobody can open the channel. */
+/** Errors with which a vendor refuses to sign the terms. Without its signature, nobody can open the channel. */
 const unsigned: readonly ErrorCode[] = ['channel_terms', 'wrong_role', 'wrong_network', 'bad_input']
 
 /** Returns whether a bank or an auditor has answered that the ledger does not have a channel. */
@@ -156,15 +156,16 @@ export class WalletChannels {
   async begin(channel: Digest): Promise<ClientChannelShown> {
     const { terms, place } = this.#stored(channel)
     try {
-      return await this.#goOn(channel, true)
+      return await this.#continueOpening(channel, true)
         .catch(naming(toHex(terms.client), this.home.name))
         .catch(naming(toHex(terms.vendor), place.name))
     } catch (error) {
       const { code, message, hint, fields } = toMupibError(error)
       if (!isOutcomeUnknown(code) && this.store.certified(channel)) throw this.#unserved(channel, error)
-      // the draft stays after the bank's refusal: a thief of its key may have passed the request on
+      // Keep the draft after a refusal by the bank: a thief of its key may have refused, and still passed the request
+      // on.
       if (!isOutcomeUnknown(code)) throw error
-      // the same command again would open a second channel
+      // Tell the user how to continue this opening, because repeating the command would open a second channel.
       const what = this.#ending.aborted ? 'the opening was interrupted' : message
       throw new MupibError(code, `${what}; if the bank has taken the money, it holds it for this channel`, {
         ...fields,
@@ -176,14 +177,17 @@ export class WalletChannels {
 
   /** Continues an interrupted opening. Says where the money is if the vendor refuses an open channel. */
   resume(channel: Digest): Promise<ClientChannelShown> {
-    return this.#goOn(channel).catch(error => {
+    return this.#continueOpening(channel).catch(error => {
       const { code } = toMupibError(error)
       const isOpen = code !== 'already_settled' && this.store.certified(channel)?.status.state === 'open'
       throw isOpen && !isOutcomeUnknown(code) ? this.#unserved(channel, error) : error
     })
   }
 
-  /** Replaces the vendor's own word, which may advise to open another channel. */
+  /**
+   * Returns the error for an open channel that its vendor refuses. The vendor's own message is left out, because it may
+   * advise the user to open another channel.
+   */
   #unserved(channel: Digest, cause: unknown): MupibError {
     const why = `${this.#stored(channel).place.name} does not serve the channel (${toMupibError(cause).code})`
     return new MupibError('refused', `the bank holds the money, but ${why}`, {
@@ -193,11 +197,11 @@ export class WalletChannels {
   }
 
   /**
-   * Continues opening a drafted channel, from wherever it was interrupted, since every step may be repeated. Throws
+   * Continues opening a drafted channel. Every step is idempotent, so it may have been interrupted anywhere. Throws
    * `not_found`.
-   * @param isNew the vendor has never seen it, so the draft is deleted if it refuses
+   * @param isNew the vendor has never seen the draft, so it is deleted if the vendor refuses to sign
    */
-  async #goOn(channel: Digest, isNew = false): Promise<ClientChannelShown> {
+  async #continueOpening(channel: Digest, isNew = false): Promise<ClientChannelShown> {
     const { terms } = this.#stored(channel)
     if (!this.store.certified(channel)) {
       const signatures = await this.#offer(channel).catch(async (error: unknown) => {
@@ -218,7 +222,10 @@ export class WalletChannels {
     return this.shown(channel)
   }
 
-  /** Throws `too_late` if the ledger has not opened a draft that has lapsed. Its vendor may never answer again. */
+  /**
+   * For a lapsed draft: throws `too_late` unless the ledger may have opened it. The vendor may never answer again, so
+   * bank or auditor is asked.
+   */
   async #checkOpened(channel: Digest): Promise<void> {
     const failure = await this.ask(channel).then(() => undefined, toMupibError)
     if (failure && isUnopened(failure))
@@ -227,7 +234,7 @@ export class WalletChannels {
       })
   }
 
-  /** Offers the terms to the vendor, which signs the same terms again. */
+  /** Offers the terms to the vendor, and returns both signatures. Idempotent: the vendor signs the same terms again. */
   async #offer(channel: Digest): Promise<{ readonly client: Uint8Array; readonly vendor: Uint8Array }> {
     const { terms, place } = this.#stored(channel)
     const client = signChannel(channel, 'client', this.home.key)
@@ -258,7 +265,7 @@ export class WalletChannels {
       there = await this.#atVendor<VendorSays>(terms, place, 'POST', `/channels/${channel}/opening`, answer)
     }
     if (there.state === 'settled') {
-      // the bank has the details, and a vendor that only claims this gains nothing
+      // Fetch the certified status from the bank. A vendor gains nothing by falsely calling the channel settled.
       await this.ask(channel).catch(() => {})
       throw new MupibError('already_settled', `${place.name} says that the channel is settled`, {
         hint: 'mupib channel show',
@@ -266,7 +273,7 @@ export class WalletChannels {
     }
     const named: unknown[] = Array.isArray(there.multiaddrs) ? there.multiaddrs : []
     const multiaddrs = named.filter(isTcpAddress).slice(0, channelLimits.addresses)
-    // positions in the client's file follow from it
+    // The client computes positions in its file from this size, so it must be within bounds.
     const chunkBytes = Number(there.chunkBytes)
     const isSize = Number.isInteger(chunkBytes) && chunkBytes >= 1 && chunkBytes <= channelLimits.contentBytes
     const hasEnded = there.here?.phase === 'closed' || there.here?.phase === 'stopped'
@@ -292,14 +299,17 @@ export class WalletChannels {
     return { ...stored, place: vendorPlace(stored) }
   }
 
-  /** Asks for news, and throws `certificate_dead` if a vendor's certificate was revoked: a thief's till goes on serving. */
+  /**
+   * Fetches news about members, and throws `certificate_dead` if the vendor's certificate was revoked. The client has
+   * to check this itself, because a thief's till would continue to serve.
+   */
   async checkVendor(certificate: Digest | undefined): Promise<void> {
     await this.#news.refresh()
     if (certificate !== undefined && this.home.members.isRevoked(certificate))
       throw new MupibError('certificate_dead', 'the vendor was revoked', { hint: 'mupib channel close --alone' })
   }
 
-  /** Asks for news about members. A bank that was removed or revoked goes on telling what it last heard. */
+  /** Fetches news about members. A bank that was removed or revoked still answers, but with outdated statuses. */
   hearNews(): Promise<void> {
     return this.#news.refresh()
   }
@@ -313,7 +323,7 @@ export class WalletChannels {
   learn({ status, answer }: CertifiedStatus): Promise<ChannelStatus> {
     return this.#learning.run(async () => {
       const known = this.store.certified(status.channel)?.status
-      // or a bank could take back the proof of what it owes
+      // Never go back to an earlier stage. Otherwise a bank could overwrite the proof of what it owes.
       if (known && channelStage(known.state) > channelStage(status.state)) return known
       await this.store.putCertified(status.channel, answer)
       return status
@@ -325,7 +335,10 @@ export class WalletChannels {
     return this.learn(await this.ledger.anyStatus(channel, this.terms(channel)))
   }
 
-  /** Waits until the ledger has settled a channel, and has it settled if its bank was removed. Throws `stopped`, `unreachable`. */
+  /**
+   * Waits until the ledger has settled a channel. If the channel's bank was removed, the wallet asks for the settlement
+   * itself. Throws `stopped`, `unreachable`.
+   */
   async settled(channel: Digest): Promise<ChannelStatus> {
     const terms = this.terms(channel)
     const bank = this.ledger.bankOf(terms)
@@ -336,21 +349,24 @@ export class WalletChannels {
       if (status.state === 'settled') return status
       await this.hearNews()
       if (Date.now() > status.windowEnd && this.ledger.hasEnded(bank)) {
-        // it is too early if outages have extended the window
+        // The ledger refuses this if outages have extended the window; the next round then tries again.
         const certified = await this.ledger.close(channel, terms, { form: 'settle' }).catch(() => undefined)
         if (certified) return this.learn(certified)
       }
-      // older news are of other channels; the next may be in the same block
+      // Earlier blocks have no news of this channel. Its next change may be in the same block as its last one.
       height = Math.max(height, decodeHeader(this.store.certified(channel)!.answer.header).height - 1)
-      // if the bank is away, an auditor is asked now and then
+      // If the bank does not answer, pause and start the next round, which asks an auditor instead.
       const idle = { height, isIdle: true }
-      const told = this.ledger.hasEnded(bank) ? idle : await this.ledger.news(bank, height).catch(() => idle)
-      height = told.height
-      if (told.isIdle) await backoff.pause(this.#ending)
+      const news = this.ledger.hasEnded(bank) ? idle : await this.ledger.news(bank, height).catch(() => idle)
+      height = news.height
+      if (news.isIdle) await backoff.pause(this.#ending)
     }
   }
 
-  /** Finds a channel by its name, or the only one that is not settled; drafts count only if none is open, and until they lapse. Throws `not_found`, `usage`. */
+  /**
+   * Finds a channel by the beginning of its name. Without a name, returns the only open channel or, if none is open,
+   * the only draft that has not lapsed. Throws `not_found`, `usage`.
+   */
   async named(given: string | undefined): Promise<Digest> {
     if (given !== undefined) {
       const found = (await this.store.channels()).filter(channel => channel.startsWith(given))
@@ -383,7 +399,7 @@ export class WalletChannels {
     return { channel, vendor: place.name, state, suite, unit, paymentsMax, made, expiry, windowMs, status }
   }
 
-  /** Leaves out drafts that have expired. */
+  /** Returns all channels except drafts that have expired. */
   async list(): Promise<ClientChannelShown[]> {
     const all = await Promise.all((await this.store.channels()).map(channel => this.shown(channel)))
     return all.filter(({ status, expiry }) => status || expiry > Date.now())
@@ -404,7 +420,7 @@ export class WalletChannels {
   }
 }
 
-/** A vendor's reply about a channel. None of it can cost the client anything. */
+/** A vendor's reply about a channel. A lie in it cannot cost the client money. */
 interface VendorSays {
   readonly state?: unknown
   readonly multiaddrs?: unknown
@@ -413,8 +429,8 @@ interface VendorSays {
 }
 
 /**
- * Nothing else from a vendor may reach libp2p. It takes quadratic time to decode a long peer id, which `/dnsaddr`
- * could bring as well, and it would connect to any socket file.
+ * Only plain TCP addresses from a vendor may reach libp2p. It takes quadratic time to decode a long peer id, which a
+ * `/dnsaddr` lookup could also supply, and it would connect to any socket file that an address names.
  */
 const isTcpAddress = (address: unknown): address is string =>
   typeof address === 'string' && /^\/(ip[46]|dns[46]?)\/[\w.:-]{1,253}\/tcp\/\d{1,5}(\/p2p\/\w{1,64})?$/.test(address)

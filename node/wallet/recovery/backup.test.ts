@@ -20,7 +20,7 @@ async function backedUp(wallet: Wallet): Promise<number[]> {
 
 it('has tokens that are still being written', async () => {
   const wallet = await openWallet()
-  const { store, tokens } = wallet.book
+  const { store, tokens } = wallet.state
   const write = store.write.bind(store)
   let backup: Promise<number[]> | undefined
   vi.spyOn(store, 'write').mockImplementation(async operations => {
@@ -36,7 +36,7 @@ it('has tokens that are still being written', async () => {
 
 it('names no publication without the tokens that came from it meanwhile', async () => {
   const wallet = await openWallet()
-  const { store } = wallet.book
+  const { store } = wallet.state
   vi.spyOn(store, 'groups').mockImplementationOnce(() => wallet.withdraw(3).then(() => store.groups()))
   expect(await backedUp(wallet)).toEqual([1, 3])
 })

@@ -16,11 +16,12 @@ import { groupFromJson, groupToJson } from '../../../proto/payment/payment.ts'
 import { isoTime } from '../../../proto/time.ts'
 import type { TokenGroup } from '../../../proto/token.ts'
 import type { WriteOp } from '../../common/storage/database.ts'
+import type { WalletContext } from '../context.ts'
 import { type Entry, entryFromJson, entryToJson, type WriteOff, writeOffFromJson, writeOffToJson } from '../entries.ts'
+import type { WalletSettings } from '../home.ts'
 import { noTotals, type OwnToken, type TokenState, tokenName } from '../rules.ts'
 import type { WalletState } from '../state.ts'
-import { anyIndex, type KeptGroup, type WalletStore } from '../store.ts'
-import type { Wallet, WalletSettings } from '../wallet.ts'
+import { anyIndex, type StoredGroup, type WalletStore } from '../store.ts'
 
 const backupFormat = 'mupib-wallet/1'
 
@@ -31,14 +32,14 @@ export interface Backup {
   readonly certificate: Certificate
   readonly seed: Uint8Array
   readonly settings: WalletSettings
-  /** Auditors besides that of the settings which have to be asked about the tokens. */
+  /** Further auditors that have to be asked about the tokens, besides the one in the settings. */
   readonly formerAuditors: readonly string[]
-  /** Also of tokens that are gone, as long as a bank could hand them out again (U7). */
-  readonly groups: readonly KeptGroup[]
+  /** Includes groups whose tokens are gone, until they expire: a bank could deliver those tokens again (U7). */
+  readonly groups: readonly StoredGroup[]
   readonly tokens: readonly OwnToken[]
-  /** Open orders, payments and returns, and payments whose auditor has ended without an answer. */
+  /** Open orders, payments and returns, and payments whose auditor was removed before it answered. */
   readonly entries: readonly Entry[]
-  /** Without tokens that have expired. */
+  /** Expired tokens are left out. */
   readonly writeOffs: readonly WriteOff[]
 }
 
@@ -49,33 +50,37 @@ const keyBytes = 32
 const ivBytes = 12
 const saltBytes = 16
 
-/** Reads the book as it is at one moment. The wallet goes on meanwhile, and its memory is ahead of its store. */
-async function momentOf(book: WalletState) {
+/** Takes a consistent snapshot of a running wallet, whose memory may be ahead of its store. */
+async function snapshotOf(state: WalletState) {
   for (;;) {
-    const { openEntries: open, auditorsToAsk, totals } = book
-    const tokens = [...book.tokens.values()]
-    await book.written()
-    const [stranded, kept] = [await book.strandedPayments(), await book.store.groups()]
-    const writeOffs = await book.store.writeOffs()
-    // the groups would name tokens that the backup lacks, and a restored wallet would never take those (U7)
-    if (book.totals.received !== totals.received) continue
+    const { openEntries: open, auditorsToAsk, totals } = state
+    const tokens = [...state.tokens.values()]
+    await state.written()
+    const [stranded, stored] = [await state.strandedPayments(), await state.store.groups()]
+    const writeOffs = await state.store.writeOffs()
+    // If tokens arrived meanwhile, start over. The groups would list them as received although the backup lacks them,
+    // and a restored wallet would never accept them (U7).
+    if (state.totals.received !== totals.received) continue
     const closed = stranded.filter(({ number }) => !open.some(entry => entry.number === number))
-    return { tokens, kept, writeOffs, entries: [...closed, ...open], formerAuditors: auditorsToAsk.slice(1) }
+    return { tokens, stored, writeOffs, entries: [...closed, ...open], formerAuditors: auditorsToAsk.slice(1) }
   }
 }
 
 const nameOf = ({ bank, publication }: Pick<TokenGroup, 'bank' | 'publication'>): string => `${bank}-${publication}`
 
 /** Returns the text of a wallet's backup. */
-export async function backupText({ home, book }: Wallet, passphrase?: string): Promise<string> {
-  const { tokens: own, kept, writeOffs, entries, formerAuditors } = await momentOf(book)
-  const held = new Map(kept.map(({ group }) => [nameOf(group), [] as OwnToken[]]))
+export async function backupText(
+  { home, state }: Pick<WalletContext, 'home' | 'state'>,
+  passphrase?: string,
+): Promise<string> {
+  const { tokens: own, stored, writeOffs, entries, formerAuditors } = await snapshotOf(state)
+  const held = new Map(stored.map(({ group }) => [nameOf(group), [] as OwnToken[]]))
   for (const token of own) held.get(nameOf(token.group))!.push(token)
   const now = Date.now()
-  const groups = kept
+  const groups = stored
     .map(each => ({ ...each, tokens: held.get(nameOf(each.group))! }))
     .filter(({ group, tokens }) => tokens.length > 0 || group.expiry > now)
-  // what was written off during the reading is still among the tokens
+  // A token that was written off during the snapshot is still among the tokens, and must not appear twice.
   const names = new Set(own.map(tokenName))
   const ended = writeOffs
     .map(each => ({ ...each, tokens: each.tokens.filter(of => of.group.expiry > now && !names.has(tokenName(of))) }))
@@ -93,7 +98,7 @@ export async function backupText({ home, book }: Wallet, passphrase?: string): P
       group: groupToJson(group),
       proof,
       ranges,
-      tokens: tokens.map(({ index, signature, state }) => ({ index, signature, ...state })),
+      tokens: tokens.map(token => ({ index: token.index, signature: token.signature, ...token.state })),
     })),
     entries: entries.map(entryToJson),
     ...(ended.length > 0 && { writeOffs: ended.map(writeOffToJson) }),
@@ -139,14 +144,14 @@ function readToken(value: unknown, group: TokenGroup): OwnToken {
   const index = fields.integer('index', 0, 0xffff_ffff)
   const signature = bytesOfHex(fields.hex('signature', 64))
   const kind = fields.oneOf('kind', ['free', 'unchecked', 'pledged', 'returning'])
-  // whatever was free then may have been used since
+  // The original wallet may have used a free token after the backup, so it is restored as unchecked.
   const state: TokenState =
     kind === 'pledged' || kind === 'returning' ? { kind, to: fields.hex('to', 32) } : { kind: 'unchecked' }
   fields.end()
   return { group, index, signature, state }
 }
 
-function readRanges(publication: FieldReader): KeptGroup['ranges'] {
+function readRanges(publication: FieldReader): StoredGroup['ranges'] {
   const ranges = publication.array('ranges', Number.MAX_SAFE_INTEGER)
   const isRange = (range: unknown): range is [number, number] =>
     Array.isArray(range) && range.length === 2 && range.every(Number.isInteger)
@@ -168,7 +173,7 @@ export function readBackup(value: unknown, passphrases: readonly string[] = []):
   const fields = new FieldReader(decryptBackup(value, passphrases), 'backup', 'bad_input')
   fields.raw('format')
   const network = fields.hex('network', 32)
-  const groups: KeptGroup[] = []
+  const groups: StoredGroup[] = []
   const tokens = fields.array('publications', Number.MAX_SAFE_INTEGER).flatMap(publication => {
     const part = new FieldReader(publication, 'backup: publication', 'bad_input')
     const group = groupFromJson(part.raw('group'), 'backup')
@@ -182,7 +187,7 @@ export function readBackup(value: unknown, passphrases: readonly string[] = []):
     writeOffFromJson(each, (bank, publication) => byName.get(nameOf({ bank, publication })), 'bad_input'),
   )
   const settings = fields.object('settings')
-  // only for whoever looks into the file
+  // The time is only for people who look into the file.
   fields.text('createdAt')
   const backup: Backup = {
     network,
@@ -201,7 +206,7 @@ export function readBackup(value: unknown, passphrases: readonly string[] = []):
   }
   settings.end()
   fields.end()
-  // or the restore would succeed, and leave a wallet that never opens or counts wrongly
+  // Without these checks, the restore would succeed and leave a wallet that never opens or counts wrongly.
   if (!bytesEqual(signingKeyFromSeed(backup.seed).publicKey, backup.certificate.facts.publicKey))
     fields.fail('seed', 'the key of its certificate')
   const all = [...tokens, ...writeOffs.flatMap(each => each.tokens)]

@@ -1,101 +1,25 @@
 // Checks tokens after a restore (U6). The wallet cannot know what the original did after it was copied, so it asks
-// those who would. A token is free if its auditor has it in no payment and the bank has neither taken it back nor
-// paid for it.
+// auditor and bank. A token is free if no auditor has it in a payment, and the bank has neither refunded it nor paid
+// for it.
 
 import { MupibError } from '../../../proto/errors.ts'
-import { FieldReader } from '../../../proto/field-reader.ts'
-import { readSignedParts } from '../../../proto/payment/payment.ts'
 import { serialText } from '../../../proto/payment/serial.ts'
 import { isoTime } from '../../../proto/time.ts'
 import type { LooseToken } from '../../../proto/token.ts'
-import type { MemberRole } from '../../common/party/party-home.ts'
 import { partsOf } from '../../common/runtime/parts.ts'
-import { atMost } from '../../common/runtime/timers.ts'
-import { byAge, type OwnToken, tokenName } from '../rules.ts'
+import type { WalletContext } from '../context.ts'
+import { checkBankServes } from '../home.ts'
+import { type OwnToken, tokenName } from '../rules.ts'
 import { issuerOf } from '../state.ts'
 import type { Restoration } from '../store.ts'
-import type { WalletContext, WalletHome } from '../wallet.ts'
 
-/** A payment needs neither the bank nor a former auditor, so it waits no longer than this for them, in milliseconds. */
-const patienceMs = 1_000
-
-/** Counts the certificates and revocations of a member that the wallet knows of. */
-const keyChangesOf = ({ members }: WalletHome, role: MemberRole, name: string): number =>
-  (members.find(role, name)?.certificates.length ?? 0) + members.revokedCount(name)
+/** The most tokens that one request asks about. */
+export const askedMax = 2_048
 
 /**
- * Asks auditor and bank whether this wallet has paid or returned something that its store lacks. If so, the store is
- * an old copy, and all tokens that it considers free become unchecked. Throws `store_behind` in that case, and what
- * asking the auditor throws.
+ * What a bank or an auditor says about a token. `unknown`: it knows of no use. `unsure`: it knows of none, but has lost
+ * its store. `queued`: the token is in an undecided payment. `consumed`: the token is used.
  */
-export async function refuseOldCopy(context: WalletContext): Promise<void> {
-  const { home, book, news } = context
-  const { bank, auditor } = home.own
-  const former = book.formerAuditor
-  const keyChanges = (): number =>
-    keyChangesOf(home, 'bank', bank) +
-    keyChangesOf(home, 'auditor', auditor) +
-    (former ? keyChangesOf(home, 'auditor', former) : 0)
-  const changesBefore = keyChanges()
-  const atBank = lacksReturn(context)
-  const atAuditor = lacksPayment(context, auditor)
-  const [hasPaid, hasPaidBefore, hasReturned] = await Promise.all([
-    atAuditor.catch(() => false),
-    former !== undefined && atMost(patienceMs, lacksPayment(context, former)).catch(() => false),
-    atMost(patienceMs, atBank),
-    news.refresh(),
-  ])
-  // a thief may have been faster than the news, and an answer under a new key may have waited too long for them
-  if (keyChanges() > changesBefore) return refuseOldCopy(context)
-  // the auditor's failure is thrown only now, so that it cannot hide what the others found
-  if (!hasPaid && !hasPaidBefore && !hasReturned) return void (await atAuditor)
-  const unchecked = await book.doubt(Date.now())
-  const known =
-    hasPaid || hasPaidBefore ? `${hasPaid ? auditor : former} knows a payment` : `${bank} knows a use of tokens`
-  throw new MupibError('store_behind', `${known} that this wallet lacks: its store is an old copy`, {
-    hint: 'mupib user recover finds out which tokens are left',
-    unchecked,
-  })
-}
-
-/** Returns take the oldest tokens first. One token cannot stand for all, because it may have been pledged then. */
-async function lacksReturn(context: WalletContext): Promise<boolean> {
-  const { book } = context
-  const now = Date.now()
-  const spendable = book.tokensIn('free').filter(({ group }) => group.payBy > now)
-  const oldest = spendable.sort(byAge).slice(0, askedMax)
-  // whatever a bank answers instead, it must not stop a payment
-  const states = await statesAt(context, 'bank', oldest).catch(() => {})
-  return !!states && oldest.some((token, at) => states[at] !== 'unknown' && book.isUnchanged(token))
-}
-
-async function lacksPayment({ home, parties, book }: WalletContext, auditor: string): Promise<boolean> {
-  const reply = new FieldReader(
-    await parties.auditor(auditor, 'GET', '/payments/newest'),
-    "the auditor's newest payment",
-    'malformed',
-  )
-  if (!reply.has('payment')) return false
-  // otherwise an auditor could make up a payment, or its time, and stop all its users from paying
-  const payment = readSignedParts(reply.raw('payment'), auditor, home.key.publicKey)
-  if (payment.time <= (book.restoration?.restoredAt ?? 0)) return false
-  for await (const entry of book.store.newest(Number.POSITIVE_INFINITY))
-    if (entry.kind === 'payment' && entry.digest === payment.digest) return false
-  return true
-}
-
-/** Throws `certificate_dead` if the wallet's bank was removed. A backup may be from before its user moved. */
-export function checkBankServes({ members, own }: WalletHome): void {
-  if (members.hasEnded('bank', own.bank))
-    throw new MupibError('certificate_dead', `${own.bank} was removed, and nobody takes its tokens any more`, {
-      hint: 'name your present bank in config.json, and run mupib user recover',
-    })
-}
-
-/** Tokens in one request. */
-const askedMax = 2_048
-
-/** What a bank or an auditor knows about a token: nothing, nothing but it has lost its store, that it is in an undecided payment, or that it is used. */
 const knownStates = ['unknown', 'unsure', 'queued', 'consumed'] as const
 type Known = (typeof knownStates)[number]
 
@@ -116,21 +40,37 @@ export async function statesAt(
         ? await parties.bank(issuerOf(home, part), ...request)
         : await parties.auditor(auditor, ...request)
     for (const serial of serials) {
-      const state = knownStates.find(known => known === reply.states?.[serial])
-      if (!state) throw new MupibError('malformed', `no state of token ${serial} in the answer`)
-      states.push(state)
+      const answer = knownStates.find(known => known === reply.states?.[serial])
+      if (!answer) throw new MupibError('malformed', `no state of token ${serial} in the answer`)
+      states.push(answer)
     }
   }
   return states
 }
 
+/** Asks the bank which of these tokens are used. */
+export async function usedOf<T extends LooseToken>(context: WalletContext, tokens: readonly T[]): Promise<Set<T>> {
+  const states = await statesAt(context, 'bank', tokens)
+  return new Set(tokens.filter((_, at) => states[at] === 'consumed'))
+}
+
+/** Writes off the unchecked tokens that the bank calls used. Throws what asking the bank throws. */
+export async function dropUsed(context: WalletContext): Promise<void> {
+  const { home, state } = context
+  const epoch = state.keyEpochOf(home.own.bank)
+  const used = [...(await usedOf(context, state.tokensIn('unchecked')))].filter(token => state.isUnchanged(token))
+  const writeOff = state.store.putWriteOff({ ...epoch, tokens: used, auditors: state.auditorsToAsk })
+  await state.apply({ type: 'check', free: [], used }, writeOff)
+}
+
 /**
- * Asks about all unchecked tokens. Returns those that seem unused but may only go back to the bank. Throws `too_early` while an older payment may still be presented, and if somebody
- * does not answer.
+ * Asks about all unchecked tokens, frees the unused ones, and writes off the used ones. Returns those that seem unused
+ * but must go back to the bank, because a removed auditor may have used them. Throws `too_early` while a payment from
+ * before the restore can still be presented, and if a party does not answer.
  */
 export async function checkRestored(context: WalletContext, { restoredAt }: Restoration): Promise<OwnToken[]> {
-  const { home, book } = context
-  const unchecked = book.tokensIn('unchecked')
+  const { home, state } = context
+  const unchecked = state.tokensIn('unchecked')
   if (unchecked.length === 0) return []
   checkBankServes(home)
   if (home.members.hasEnded('auditor', home.own.auditor))
@@ -138,36 +78,36 @@ export async function checkRestored(context: WalletContext, { restoredAt }: Rest
       hint: 'name your present auditor in config.json, and repeat this; if you have had no other: mupib user return --unchecked',
     })
   const { paymentMs, driftMs } = home.genesis.timing
-  // deadlines end by the auditor's clock
+  // The auditor judges deadlines by its own clock, which may be behind by `driftMs`.
   const surely = restoredAt + paymentMs + driftMs
   if (Date.now() <= surely)
     throw new MupibError('too_early', `payments from before the restore may run until ${isoTime(surely)}`, {
       hint: 'mupib user recover after that; until then these tokens pay for nothing',
       unchecked: unchecked.length,
     })
-  const auditors = book.auditorsToAsk
+  const auditors = state.auditorsToAsk
   const serving = auditors.filter(name => !home.members.hasEnded('auditor', name))
-  const word = book.wordOf(home.own.bank)
+  const epoch = state.keyEpochOf(home.own.bank)
   const [atAuditors, atBank, payments] = await Promise.all([
     Promise.all(serving.map(name => statesAt(context, 'auditor', unchecked, name))),
     statesAt(context, 'bank', unchecked),
-    book.strandedPayments(),
+    state.strandedPayments(),
   ])
-  // the store was found to be old once more, so these answers may be from before the original's last payments
-  if (book.restoration!.restoredAt !== restoredAt) return checkRestored(context, book.restoration!)
+  // The store was found to be old again meanwhile. The answers may predate the original's last payments, so start over.
+  if (state.restoration!.restoredAt !== restoredAt) return checkRestored(context, state.restoration!)
   const atAuditor = unchecked.map((_, at) => atAuditors.find(states => states[at] !== 'unknown')?.[at] ?? 'unknown')
-  // one that has ended may have used any of them, and not have been paid
+  // If one of the auditors was removed, it may have used any of the tokens without the bank having paid for them.
   const doubted = serving.length < auditors.length ? unchecked : payments.flatMap(({ payment }) => payment.tokens)
   const stranded = new Set(doubted.map(tokenName))
-  // An auditor's word alone ends no token. If it is true, the bank will say the same once it has paid.
-  const used = unchecked.filter((token, at) => atBank[at] === 'consumed' && book.isUnchanged(token))
+  // Only the bank's answer writes a token off. If an auditor truly has used it, the bank says so too once it has paid.
+  const used = unchecked.filter((token, at) => atBank[at] === 'consumed' && state.isUnchanged(token))
   const unused = unchecked.filter(
-    (token, at) => atBank[at] === 'unknown' && atAuditor[at] === 'unknown' && book.isUnchanged(token),
+    (token, at) => atBank[at] === 'unknown' && atAuditor[at] === 'unknown' && state.isUnchanged(token),
   )
   const free = unused.filter(token => !stranded.has(tokenName(token)))
   if (free.length + used.length > 0)
-    await book.apply({ type: 'check', free, used }, book.store.putWriteOff({ ...word, tokens: used, auditors }))
-  if (atAuditor.some((state, at) => state === 'unsure' && atBank[at] === 'unknown'))
+    await state.apply({ type: 'check', free, used }, state.store.putWriteOff({ ...epoch, tokens: used, auditors }))
+  if (atAuditor.some((answer, at) => answer === 'unsure' && atBank[at] === 'unknown'))
     throw new MupibError('too_early', `${serving.join(' or ')} may still hear of payments that its store lacks`, {
       hint: `mupib user recover again once the auditor has run for ${Math.ceil(paymentMs / 1_000)} s without a restart, and has reached its bank`,
     })

@@ -80,7 +80,7 @@ describe('with the key of the bank', () => {
   async function restoreLongAgo(): Promise<void> {
     // a new auditor is unsure at first
     vi.spyOn(auditor.context.salesWindow, 'end').mockReturnValue(0)
-    await wallet.book.doubt(1)
+    await wallet.state.treatAsRestored(1)
   }
 
   it('gets no tokens once the key is revoked', async () => {
@@ -128,7 +128,7 @@ describe('with the key of the bank', () => {
   })
 
   it('also if that answer is still being written when the wallet hears of the revocation', async () => {
-    const stall = Stall.after(wallet.book.store, confirmReturns(10))
+    const stall = Stall.after(wallet.state.store, confirmReturns(10))
     const returning = wallet.returnTokens()
     await stall.reached()
     await world.replaceBankKey()
@@ -145,7 +145,7 @@ describe('with the key of the bank', () => {
     await wallet.returnTokens()
     await replaceKey()
     expect((await wallet.recover()).outcomes).toMatchObject([{ entry: { refunded: count } }])
-    expect([wallet.book.tokens.size, (await wallet.account()).balance]).toEqual([0, '10'])
+    expect([wallet.state.tokens.size, (await wallet.account()).balance]).toEqual([0, '10'])
   })
 
   it.each(['checkRestored', 'returnUnchecked'] as const)(
@@ -154,7 +154,7 @@ describe('with the key of the bank', () => {
       await restoreLongAgo()
       callUsed(10)
       await wallet[ask]()
-      expect(wallet.book.tokens.size).toBe(0)
+      expect(wallet.state.tokens.size).toBe(0)
       await replaceKey()
       expect((await wallet.recover()).problem).toBeUndefined()
       expect(wallet.balance()).toMatchObject({ tokens: 10 })
@@ -189,13 +189,13 @@ describe('with the key of the bank', () => {
     expect((await wallet.recover()).outcomes).toMatchObject([{ entry: { state: 'claim' } }])
     await replaceKey()
     await wallet.recover()
-    expect([world.moneyOf(wallet), wallet.book.openEntries]).toEqual([10n, []])
+    expect([world.moneyOf(wallet), wallet.state.openEntries]).toEqual([10n, []])
   })
 
   it('cannot make a backup forget that a removed auditor may have used tokens', async () => {
     const { entry } = await losePayment()
     await removeAuditor()
-    await wallet.book.doubt(Date.now())
+    await wallet.state.treatAsRestored(Date.now())
     await wallet.recover()
     callUsed(10)
     await wallet.returnUnchecked()
@@ -240,7 +240,7 @@ describe('with the key of the bank', () => {
 
   it('cannot have tokens freed without the former auditor in whose queue they may wait', async () => {
     await restoreLongAgo()
-    await wallet.book.store.write([wallet.book.alsoAsk(['former'])])
+    await wallet.state.store.write([wallet.state.alsoAsk(['former'])])
     callUsed(10)
     await wallet.returnUnchecked()
     // with nothing in doubt, this forgets former auditors

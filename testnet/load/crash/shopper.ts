@@ -44,12 +44,12 @@ await shop([{ shopper, purchases: purchases(shopper.name) }], {
   see: ({ result }) => (result === 'unsent' ? pause(retryMs, ending.signal) : undefined),
 })
 await shopper.settle()
-const { home, book } = shopper.wallet
+const { home, state } = shopper.wallet
 const history = await shopper.wallet.history(1_000_000)
 const report: ShopperReport = {
-  free: book.tokensIn('free').map(token => serialOf(home, token)),
+  free: state.tokensIn('free').map(token => serialOf(home, token)),
   delivered: history.flatMap(entry => (entry.kind === 'payment' && entry.state === 'delivered' ? [entry.digest] : [])),
-  spent: book.totals.spent,
+  spent: state.totals.spent,
 }
 process.send!(report)
 await shopper.close()

@@ -2,6 +2,7 @@
 import { bug, change, type PlantedBug } from './change.ts'
 
 const orders = 'node/wallet/orders.ts'
+const oldCopy = 'node/wallet/recovery/old-copy.ts'
 const restored = 'node/wallet/recovery/restored.ts'
 
 export const walletBugs: readonly PlantedBug[] = [
@@ -28,9 +29,14 @@ export const walletBugs: readonly PlantedBug[] = [
     'wallet-gives-up',
     'a wallet that has once failed to reach its auditor never pays again',
     change(
+      'node/wallet/recovery/recovery.ts',
+      'refuseOldCopy(this.#context).catch(error => {',
+      'refuseOldCopy(this.#context).catch(error => {\nif (BUG) this.gaveUp = error',
+    ),
+    change(
       'node/wallet/wallet.ts',
-      '      this.#isCurrent = undefined\n',
-      '      this.#isCurrent = undefined\n      if (BUG) this.pay = () => Promise.reject(error)\n',
+      'Promise<Outcome<PaymentEntry>> {',
+      'Promise<Outcome<PaymentEntry>> {\nif (this.#recovery.gaveUp && BUG) throw this.#recovery.gaveUp',
     ),
   ),
   bug(
@@ -47,13 +53,13 @@ export const walletBugs: readonly PlantedBug[] = [
     'a wallet sends a payment while it is still writing it down',
     change(
       'node/wallet/payments.ts',
-      "await this.#book.note(entry, { type: 'pledge', to: digest, tokens })",
-      "const noted = this.#book.note(entry, { type: 'pledge', to: digest, tokens })\nawait (BUG ? void noted.catch(() => {}) : noted)",
+      "await this.#state.record(entry, { type: 'pledge', to: digest, tokens })",
+      "const noted = this.#state.record(entry, { type: 'pledge', to: digest, tokens })\nawait (BUG ? void noted.catch(() => {}) : noted)",
     ),
     change(
-      'node/wallet/wallet.ts',
-      'const run = this.book\n      .written()',
-      'const run = (BUG ? Promise.resolve() : this.book.written())',
+      'node/wallet/entry-runner.ts',
+      'const run = this.#state\n      .written()',
+      'const run = (BUG ? Promise.resolve() : this.#state.written())',
     ),
   ),
   bug(
@@ -87,26 +93,30 @@ export const walletBugs: readonly PlantedBug[] = [
   bug(
     'later-orders-not-found',
     'a restored wallet never gets the tokens that were ordered after its backup',
-    change(orders, 'if (time === undefined)', 'if (time === undefined || (!isReplayed && BUG))'),
+    change(
+      'node/wallet/recovery/missing-orders.ts',
+      'if (time === undefined)',
+      'if (time === undefined || (!isReplayed && BUG))',
+    ),
   ),
   bug(
     'order-follows-wallet',
     'a wallet repeats an open order at the bank that it names now, and pays twice',
     change(
       orders,
-      'const bank = book.bankOf(entry)',
-      'const bank = book.bankOf(entry) !== home.own.bank && BUG ? home.own.bank : book.bankOf(entry)',
+      'const bank = state.bankOf(entry)',
+      'const bank = state.bankOf(entry) !== home.own.bank && BUG ? home.own.bank : state.bankOf(entry)',
     ),
   ),
   bug(
     'old-wallet-pays',
     'a wallet with an old store pays as if nothing had happened',
-    change(restored, '  const unchecked = await', '  if (BUG) return\n  const unchecked = await'),
+    change(oldCopy, '  const unchecked = await', '  if (BUG) return\n  const unchecked = await'),
   ),
   bug(
     'old-wallet-misses-return',
     'a wallet with an old store pays with tokens that were given back since',
-    change(restored, '&& !hasReturned)', '&& (!hasReturned || BUG))'),
+    change(oldCopy, '&& !hasReturned)', '&& (!hasReturned || BUG))'),
   ),
   bug(
     'renewed-tokens-stay-unchecked',

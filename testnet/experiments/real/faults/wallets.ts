@@ -53,7 +53,7 @@ function failSoon(store: WalletStore, random: SeededRandom): Promise<void> {
 export const failWallets: Begin<'failWallets'> = async ({ purchases: { honest }, random, signal }) => {
   const ends = honest.map(user =>
     repeating(signal, async ended => {
-      await unlessAborted(ended, failSoon(user.wallet.book.store, random)).catch(() => {})
+      await unlessAborted(ended, failSoon(user.wallet.state.store, random)).catch(() => {})
       await user.restart()
     }),
   )
@@ -88,11 +88,11 @@ export const oldWallet: Begin<'oldWallet'> = async ({ purchases, field, recorder
   for (const { home } of wallets) await copyStore(home.store, home.store + ending, bytesOfHex(home.network))
   // returns of the load follow payments, so no copy would ever lack a return alone
   const returning = honestUsers.length > 0 && random.fraction() < 0.3 && random.pick(honestUsers).giveBack()
-  const tryCopy = async ({ home, book, tokenValue }: Wallet): Promise<void> => {
+  const tryCopy = async ({ home, state, tokenValue }: Wallet): Promise<void> => {
     const copy = await Wallet.open({ home: { ...home, store: home.store + ending } })
     try {
-      const [next] = copy.book.tokensIn('free').sort(byAge)
-      if (!next || book.tokens.has(tokenName(next))) return
+      const [next] = copy.state.tokensIn('free').sort(byAge)
+      if (!next || state.tokens.has(tokenName(next))) return
       await copy.pay({ vendor: field.files.vendors[0]!.name, item: 'product', price: tokenValue, deadlineMs: 1_000 })
       recorder.see({ type: 'bug', node: home.name, text: 'an old copy of its wallet pays with a token that is gone' })
     } finally {

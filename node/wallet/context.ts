@@ -1,0 +1,33 @@
+// What the parts of a wallet share, and the one interface through which they reach recovery/.
+import type { MemberNews } from '../common/party/members/member-news.ts'
+import type { Counterparties } from './counterparties.ts'
+import type { KeyEpoch, ReturnEntry } from './entries.ts'
+import type { EntryRunner } from './entry-runner.ts'
+import type { WalletHome } from './home.ts'
+import type { WalletState } from './state.ts'
+
+export interface WalletContext {
+  readonly home: WalletHome
+  readonly state: WalletState
+  readonly parties: Counterparties
+  readonly news: MemberNews
+  readonly runner: EntryRunner
+}
+
+/** All that an ordinary payment or return needs from recovery/. A withdrawal needs nothing. */
+export interface RecoveryHooks {
+  /**
+   * Resolves once the wallet knows that its store is no old copy. Only the first call asks auditor and bank; later ones
+   * reuse its success. Throws `store_behind`, and what asking the auditor throws.
+   */
+  checkStore(): Promise<void>
+  /** Like `checkStore`, but with `isAnyway` it throws only if the store was found to be an old copy. */
+  checkStoreForReturn(isAnyway: boolean): Promise<void>
+  /** Makes the next check ask auditor and bank again. */
+  forgetStoreCheck(): void
+  /**
+   * Removes the used tokens from a return that the bank has refused (U5). Returns the smaller return, which is already
+   * finished if no token is left, or undefined if the bank calls no token used.
+   */
+  shrinkReturn(entry: ReturnEntry, epoch: KeyEpoch): Promise<ReturnEntry | undefined>
+}

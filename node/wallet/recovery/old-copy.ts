@@ -1,0 +1,95 @@
+// Finds out whether the wallet's store was replaced by an old copy, before the wallet pays with tokens that are gone.
+import { MupibError } from '../../../proto/errors.ts'
+import { FieldReader } from '../../../proto/field-reader.ts'
+import { readSignedParts } from '../../../proto/payment/payment.ts'
+import type { MemberRole } from '../../common/party/party-home.ts'
+import { toMupibError } from '../../common/runtime/errors.ts'
+import { passingCodes } from '../../common/runtime/parts.ts'
+import { atMost } from '../../common/runtime/timers.ts'
+import type { WalletContext } from '../context.ts'
+import type { WalletHome } from '../home.ts'
+import { byAge } from '../rules.ts'
+import { askedMax, statesAt } from './restored.ts'
+
+/**
+ * How long the check waits for the bank and for a former auditor, in milliseconds. A payment needs neither of them, so
+ * their silence must not block it.
+ */
+const patienceMs = 1_000
+
+/** Counts the certificates and revocations of a member that the wallet knows of. */
+const keyChangesOf = ({ members }: WalletHome, role: MemberRole, name: string): number =>
+  (members.find(role, name)?.certificates.length ?? 0) + members.revokedCount(name)
+
+/**
+ * Asks auditor and bank whether this wallet has paid or returned something that its store lacks. If so, the store is
+ * an old copy, and all tokens that it considers free become unchecked. Throws `store_behind` in that case, and what
+ * asking the auditor throws.
+ */
+export async function refuseOldCopy(context: WalletContext): Promise<void> {
+  const { home, state, news } = context
+  const { bank, auditor } = home.own
+  const former = state.formerAuditor
+  const keyChanges = (): number =>
+    keyChangesOf(home, 'bank', bank) +
+    keyChangesOf(home, 'auditor', auditor) +
+    (former ? keyChangesOf(home, 'auditor', former) : 0)
+  const changesBefore = keyChanges()
+  const atBank = lacksReturn(context)
+  const atAuditor = lacksPayment(context, auditor)
+  const [hasPaid, hasPaidBefore, hasReturned] = await Promise.all([
+    atAuditor.catch(() => false),
+    former !== undefined && atMost(patienceMs, lacksPayment(context, former)).catch(() => false),
+    atMost(patienceMs, atBank),
+    news.refresh(),
+  ])
+  // Ask again if keys changed meanwhile. A thief may have answered before the wallet heard of the revocation, and an
+  // answer under a new key may have timed out while it waited for the news.
+  if (keyChanges() > changesBefore) return refuseOldCopy(context)
+  // If the auditor failed, throw that only now, so that it cannot hide what the others found.
+  if (!hasPaid && !hasPaidBefore && !hasReturned) return void (await atAuditor)
+  const unchecked = await state.treatAsRestored(Date.now())
+  const known =
+    hasPaid || hasPaidBefore ? `${hasPaid ? auditor : former} knows a payment` : `${bank} knows a use of tokens`
+  throw new MupibError('store_behind', `${known} that this wallet lacks: its store is an old copy`, {
+    hint: 'mupib user recover finds out which tokens are left',
+    unchecked,
+  })
+}
+
+/**
+ * Returns whether the bank knows a use of a token that is free here. It asks about the oldest tokens, because a return
+ * takes those first. The oldest alone is not enough: it may have been pledged at the time of the return.
+ */
+async function lacksReturn(context: WalletContext): Promise<boolean> {
+  const { state } = context
+  const now = Date.now()
+  const spendable = state.tokensIn('free').filter(({ group }) => group.payBy > now)
+  const oldest = spendable.sort(byAge).slice(0, askedMax)
+  // An error from the bank must not stop a payment.
+  const states = await statesAt(context, 'bank', oldest).catch(() => {})
+  return !!states && oldest.some((token, at) => states[at] !== 'unknown' && state.isUnchanged(token))
+}
+
+async function lacksPayment({ home, parties, state }: WalletContext, auditor: string): Promise<boolean> {
+  const reply = new FieldReader(
+    await parties.auditor(auditor, 'GET', '/payments/newest'),
+    "the auditor's newest payment",
+    'malformed',
+  )
+  if (!reply.has('payment')) return false
+  // Verify the wallet's own signature. Otherwise an auditor could make up a payment, or its time, and stop all its
+  // users from paying.
+  const payment = readSignedParts(reply.raw('payment'), auditor, home.key.publicKey)
+  if (payment.time <= (state.restoration?.restoredAt ?? 0)) return false
+  for await (const entry of state.store.newest(Number.POSITIVE_INFINITY))
+    if (entry.kind === 'payment' && entry.digest === payment.digest) return false
+  return true
+}
+
+/** Returns the error for a check of the store that the auditor has not answered. */
+export function unconfirmed(cause: unknown, hint: string): MupibError {
+  const { code, message } = toMupibError(cause)
+  const what = `the auditor does not confirm that this wallet is no old copy: ${message}`
+  return new MupibError(passingCodes.includes(code) ? code : 'refused', what, { hint, cause })
+}

@@ -1,0 +1,42 @@
+// A bank refuses a whole return if one of its tokens is used. The wallet then signs a smaller return, because the other
+// tokens would otherwise never leave the state `returning` (U5).
+
+import type { WalletContext } from '../context.ts'
+import type { KeyEpoch, ReturnEntry } from '../entries.ts'
+import { signReturn } from '../returns.ts'
+import type { WalletEvent } from '../rules.ts'
+import { statesAt, usedOf } from './restored.ts'
+
+/** See `RecoveryHooks.shrinkReturn`. Throws what asking the bank throws. */
+export async function shrinkReturn(
+  context: WalletContext,
+  entry: ReturnEntry,
+  epoch: KeyEpoch,
+): Promise<ReturnEntry | undefined> {
+  const { home, state } = context
+  const { digest, payment } = entry
+  const used = await usedOf(context, payment.tokens)
+  if (used.size === 0) return undefined
+  const writeOff = state.store.putWriteOff({ ...epoch, returnedAt: payment.time, tokens: [...used] })
+  const unused = payment.tokens.filter(token => !used.has(token))
+  // If the auditor is silent or unsure, the tokens stay in the return. It must not be able to hold them back.
+  const states = await statesAt(context, 'auditor', unused).catch(() => unused.map(() => 'unknown'))
+  const isSpent = states.map(answer => answer === 'queued' || answer === 'consumed')
+  const rest = unused.filter((_, at) => !isSpent[at])
+  const spent = unused.filter((_, at) => isSpent[at])
+  // A store that has missed one use of a token may have missed others, so it counts as an old copy. The exception is a
+  // use that only a former bank reports: that bank must not be able to stop the wallet.
+  if (spent.length > 0 || state.bankOf(entry) === home.own.bank) await state.treatAsRestored(Date.now())
+  const events: WalletEvent[] = [
+    { type: 'returned', to: digest, tokens: [...used], refunded: 0 },
+    { type: 'doubt', tokens: spent, from: digest },
+  ]
+  if (rest.length === 0) {
+    const done = { ...entry, refunded: 0 }
+    await state.record(done, events, writeOff)
+    return done
+  }
+  const smaller = signReturn(home, entry.number, rest, Date.now())
+  await state.record(smaller, [...events, { type: 'return', to: smaller.digest, tokens: rest, from: digest }], writeOff)
+  return smaller
+}
