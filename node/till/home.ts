@@ -4,9 +4,23 @@
 import type { FieldReader } from '../../proto/field-reader.ts'
 import { limits } from '../../proto/limits.ts'
 import { informationLimits } from '../../proto/payment/information.ts'
-import { openServiceHome, partyConfigFile, type ServiceHome } from '../common/party/party-home.ts'
+import { openServiceHome, type PartyHome, partyConfigFile, type ServiceHome } from '../common/party/party-home.ts'
 import { type ChannelSettings, readChannelSettings } from './channels/channel-settings.ts'
-import type { VendorSettings } from './till.ts'
+
+export interface VendorSettings {
+  /** Name of the bank that has its account. */
+  readonly bank: string
+  /** Names of the auditors that it accepts. */
+  readonly auditors: readonly string[]
+  /** Whether to verify each token's bank signature before asking an auditor. */
+  readonly checkTokens: boolean
+  /** Catalogue: prices of items in minor units. */
+  readonly prices: ReadonlyMap<string, bigint>
+  /** Smallest block size W of users whose payments it accepts; undefined if it does not ask. */
+  readonly trustFloor: number | undefined
+}
+
+export type TillHome = PartyHome & { readonly own: VendorSettings }
 
 /** A vendor's settings, including those for channels. */
 export interface VendorOwn extends VendorSettings {

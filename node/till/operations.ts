@@ -1,4 +1,4 @@
-// Does the work of a vendor's commands, at the running till or in this process on the vendor's store.
+// Carries out a vendor's commands. They ask the running till or, if there is none, read the vendor's store.
 
 import type { Json } from '../../proto/formatting.ts'
 import { ownService } from '../common/http/client.ts'
@@ -7,7 +7,7 @@ import { openVendorHome, salesPageMax, type VendorHome, vendorFolder } from './h
 import type { SaleRow } from './json.ts'
 import type { VendorStore } from './store.ts'
 
-/** Reads the store if no till is running. Presents nothing that is open. */
+/** Opens the store of a till that is not running. Open sales are not resumed. */
 async function inStore<T>(home: VendorHome, work: (store: VendorStore) => Promise<T>): Promise<T> {
   const [{ openLevelDatabase }, { bytesOfHex }, { VendorStore }] = await Promise.all([
     import('../common/storage/level-database.ts'),
@@ -61,7 +61,7 @@ export async function saleOf(dir: string, name: string | undefined, payment: str
   if (running) return ownService(identityOf(home), running.http)('GET', `/sales/${encodeURIComponent(payment)}`)
   const [{ evidenceToJson }, { notTaken }, { checkDigest }] = await Promise.all([
     import('./json.ts'),
-    import('./till.ts'),
+    import('./store.ts'),
     import('../../proto/payment/payment.ts'),
   ])
   const digest = checkDigest(payment)

@@ -1,20 +1,20 @@
 // The till's HTTP API: users pay, anybody may read the offer, the operator reads the sales.
-import type { FastifyInstance, FastifyRequest } from 'fastify'
-import { bytesEqual, fromHex, toHex } from '../../proto/bytes.ts'
-import { decodeTerms } from '../../proto/channel/terms.ts'
+import type { FastifyInstance } from 'fastify'
+import { bytesEqual } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
-import { FieldReader } from '../../proto/field-reader.ts'
 import { certificateToText } from '../../proto/payment/certificate-text.ts'
 import { checkDigest, claimedTokens, userPaymentFromJson } from '../../proto/payment/payment.ts'
-import { channelWork } from '../common/channel/limits.ts'
 import { withFormerNames } from '../common/http/compat.ts'
 import { addOpenApiRoute } from '../common/http/openapi.ts'
+import { certificate, paymentFields } from '../common/http/payment-schemas.ts'
+import { countText, hex, list, object, report, route, text, wait } from '../common/http/schemas.ts'
 import { bodyLimits, callerOf, createServer, operatorScan, type ServerOptions } from '../common/http/server.ts'
 import type { ChannelOffer } from './channels/channel-offers.ts'
 import type { VendorChannels } from './channels/channels.ts'
+import { addChannelRoutes } from './channels/routes.ts'
 import { salesPageMax } from './home.ts'
 import { evidenceToJson, saleToJson } from './json.ts'
-import { vendorRoutes } from './route-descriptions.ts'
+import { answer, offer, saleFields } from './schemas.ts'
 import type { Till } from './till.ts'
 
 /** What a vendor sells, and with whom it works: `GET /offer`. */
@@ -38,88 +38,105 @@ const offerOf = ({ home }: Till, channels: VendorChannels | undefined): Offer =>
   ...(channels ? { channels: channels.offer } : {}),
 })
 
-const anyone = { config: { access: 'anyone' } } as const
-
 /** Creates the routes of a vendor, including those for channels if it accepts them. */
 export function createVendorServer(till: Till, options: ServerOptions, channels?: VendorChannels): FastifyInstance {
   const server = createServer(options)
-  addOpenApiRoute(server, `vendor ${till.home.name}`, vendorRoutes)
-  server.get('/status', anyone, async () => till.status())
-  server.get('/offer', anyone, async () => withFormerNames(offerOf(till, channels)))
+  addOpenApiRoute(server, `vendor ${till.home.name}`)
+  server.get(
+    '/status',
+    { config: { access: 'anyone', description: route('its name, and how many sales are open', report) } },
+    async () => till.status(),
+  )
+  server.get(
+    '/offer',
+    { config: { access: 'anyone', description: route('what it sells, and with whom it works', offer) } },
+    async () => withFormerNames(offerOf(till, channels)),
+  )
+  addPaymentRoutes(server, till, channels)
+  addSalesRoutes(server, till)
+  if (channels) addChannelRoutes(server, channels)
+  return server
+}
+
+const ofPayment = object({ digest: hex(32) })
+
+function addPaymentRoutes(server: FastifyInstance, till: Till, channels: VendorChannels | undefined): void {
   server.post<{ Querystring: { wait?: string } }>(
     '/payments',
-    { config: { access: ['user'], work: claimedTokens }, bodyLimit: bodyLimits.payment },
+    {
+      config: {
+        access: ['user'],
+        work: claimedTokens,
+        description: route("takes a payment of the caller's tokens; wait=1 waits for the auditor", answer, {
+          querystring: object({}, { wait }),
+          body: object({ certificate, ...paymentFields }),
+        }),
+      },
+      bodyLimit: bodyLimits.payment,
+    },
     request => {
       const given = userPaymentFromJson(request.body, till.home.network)
-      // the digest covers the holder named in the tokens, not the one given beside them
+      // The caller is compared with the holder in the tokens, because the digest covers only that one.
       if (!given.payment.tokens.every(({ group }) => bytesEqual(group.holder, callerOf(request).facts.publicKey)))
         throw new MupibError('holder_mismatch', 'only its holder brings a payment', { field: 'holder' })
+      // Tells the scheduler that the till has other customers, so that no channel's client gets all of its time.
       channels?.pace.charge('buyers with tokens', 0)
       return till.take(given, request.query.wait === '1')
     },
   )
   server.get<{ Params: { digest: string }; Querystring: { wait?: string } }>(
     '/payments/:digest',
-    { config: { access: ['user', 'self'] } },
+    {
+      config: {
+        access: ['user', 'self'],
+        description: route('the answer to a payment; wait=1 waits while it is pending', answer, {
+          params: ofPayment,
+          querystring: object({}, { wait }),
+        }),
+      },
+    },
     async request => {
       const digest = checkDigest(request.params.digest)
-      // digests are public on the ledger, but what was bought concerns only the two parties
+      // Digests are public on the ledger, so a user may see only its own purchases.
       const { role, facts } = callerOf(request)
       const of = role === 'user' ? facts.publicKey : undefined
       return till.saleStatus(digest, request.query.wait === '1', of)
     },
   )
-  server.get<{ Querystring: { limit?: string; before?: string } }>('/sales', operatorScan, async ({ query }) => {
+}
+
+/** Adds the routes with which the operator reads the sales. */
+function addSalesRoutes(server: FastifyInstance, till: Till): void {
+  server.get<{ Querystring: { limit?: string; before?: string } }>(
+    '/sales',
+    {
+      config: {
+        ...operatorScan.config,
+        description: route('a page of the last sales, or of those before a number', list(object(saleFields, { reason: text })), {
+          querystring: object({}, { limit: countText, before: countText }),
+        }),
+      },
+    },
+    async ({ query }) => {
     const [limit, before] = (['limit', 'before'] as const).map(field => {
       if (query[field] === undefined) return undefined
       if (/^[1-9]\d{0,14}$/.test(query[field])) return Number(query[field])
       throw new MupibError('bad_input', `${field} is a whole number from 1`, { field })
     })
     return (await till.sales(Math.min(limit ?? salesPageMax, salesPageMax), before)).map(saleToJson)
-  })
-  server.get<{ Params: { digest: string } }>('/sales/:digest', async request =>
-    evidenceToJson(till.sale(checkDigest(request.params.digest))),
-  )
-  if (channels) addChannelRoutes(server, channels)
-  return server
-}
-
-/** Terms and signatures are sent as hex of the signed bytes. */
-interface ChannelOfferBody {
-  readonly terms: string
-  readonly client: string
-}
-
-function addChannelRoutes(server: FastifyInstance, channels: VendorChannels): void {
-  const ofClient = (work: number) =>
-    ({ config: { access: ['user'], work: () => work }, bodyLimit: bodyLimits.payment }) as const
-  const clientOf = (request: FastifyRequest): Uint8Array => callerOf(request).facts.publicKey
-  server.post<{ Body: ChannelOfferBody }>('/channels', ofClient(channelWork.offer), async request => {
-    const body = new FieldReader(request.body, 'the offer', 'bad_input')
-    const [terms, signature] = [decodeTerms(fromHex(body.text('terms'))), fromHex(body.text('client'))]
-    body.end()
-    return { vendor: toHex(await channels.accept(callerOf(request).facts, terms, signature)) }
-  })
-  server.post<{ Params: { channel: string }; Body: { answer: string } }>(
-    '/channels/:channel/opening',
-    ofClient(channelWork.opening),
-    async request => {
-      const body = new FieldReader(request.body, 'the opening', 'bad_input')
-      const answer = body.text('answer')
-      body.end()
-      return channels.opened(checkDigest(request.params.channel), clientOf(request), answer)
     },
   )
-  server.get<{ Params: { channel: string } }>(
-    '/channels/:channel',
-    { config: { access: ['user', 'self'] } },
-    request => {
-      const { role, facts } = callerOf(request)
-      return channels.show(checkDigest(request.params.channel), role === 'user' ? facts.publicKey : undefined)
+  server.get<{ Params: { digest: string } }>(
+    '/sales/:digest',
+    {
+      config: {
+        description: route(
+          'a sale with everything that was signed about it',
+          object({ ...saleFields, evidence: report }, { reason: text }),
+          { params: ofPayment },
+        ),
+      },
     },
+    async request => evidenceToJson(till.sale(checkDigest(request.params.digest))),
   )
-  server.post<{ Params: { channel: string } }>('/channels/:channel/close', request =>
-    channels.end(checkDigest(request.params.channel)),
-  )
-  server.get('/channels', operatorScan, async () => ({ channels: await channels.list() }))
 }

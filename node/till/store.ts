@@ -1,9 +1,9 @@
 // A vendor's stored sales, which are also its evidence: the payment signed by the holder, the presentation, the
 // authorization, the receipt.
 
-import { toHex } from '../../proto/bytes.ts'
 import type { Digest } from '../../proto/crypto/hash.ts'
 import { signatureBytes } from '../../proto/crypto/keys.ts'
+import { MupibError } from '../../proto/errors.ts'
 import { statementFromJson, statementToText } from '../../proto/payment/authorization.ts'
 import { type UserPayment, userPaymentFromJson, userPaymentToJson } from '../../proto/payment/payment.ts'
 import {
@@ -16,8 +16,7 @@ import {
   type Transfer,
 } from '../../proto/statements.ts'
 import { clockSkewMsMax } from '../common/http/signed-http.ts'
-import { decodeJson, drop, encodeJson, listRows, put } from '../common/party/rows.ts'
-import { actorKey, actorPrefixes, actorRange, numberOfKey } from '../common/party/store-keys.ts'
+import { type Codec, codec, column, table } from '../common/party/table.ts'
 import { type Database, readInPages, type WriteOp } from '../common/storage/database.ts'
 import { isOpen, type SaleState } from './rules.ts'
 
@@ -59,20 +58,49 @@ const statusOf = (row: Record<string, unknown>): SaleStatus => ({
   receipt: row.receipt === undefined ? undefined : statementFromJson('receipt', row.receipt),
 })
 
-/** When a bank was brought transfers or an auditor sales, and since when those sales were made. In milliseconds since 1970. */
-export interface Brought {
+/** A finished replay of transfers to a bank, or of sales to an auditor. Times are milliseconds since 1970. */
+export interface Replay {
+  /** When the replay finished. */
   readonly at: number
+  /** It covered the sales from this time on. */
   readonly since: number
-  /** How many of its certificates were revoked before. */
+  /** How many certificates of the bank or auditor were revoked when the replay began. */
   readonly revoked?: number
 }
 
-const newestKey = (auditor: string): Uint8Array => actorKey(actorPrefixes.newestAuthorization, Buffer.from(auditor))
+/** Creates the error for a sale that does not exist. */
+export const notTaken = (digest: Digest): MupibError =>
+  new MupibError('not_found', `no payment ${digest} was taken here`)
+
+/** The signature, followed by the signed bytes. */
+const signedAuthorization: Codec<SignedStatement<Authorization>> = {
+  encode: ({ signature, content }) => Buffer.concat([signature, content]),
+  decode: row => decodeStatement('authorization', row.subarray(signatureBytes), row.subarray(0, signatureBytes)),
+}
+
+const payment = column.hex(32)
+
+const tables = {
+  /** By payment digest: an accepted payment, with the presentation that the vendor signed. */
+  sale: table(0x50, [payment], codec.json<Record<string, unknown>>()),
+  /** By payment digest: the sale's status, with authorization and receipt. */
+  saleStatus: table(0x51, [payment], codec.json({ from: statusOf, to: statusToJson })),
+  /** The payment digests of the sales that are still open. */
+  openSale: table(0x52, [payment], codec.flag),
+  /** By a sale's number: its payment digest. */
+  saleByNumber: table(0x53, [column.number], codec.json<{ readonly digest: Digest }>()),
+  /** By the name of an auditor or a bank: when it last lost its store, or may have, and the till's replay after that. */
+  loss: table(0x54, [column.text], codec.json<{ readonly recoveredAt: number; readonly brought?: Replay | undefined }>()),
+  /** The names of the banks at which an auditor has ordered a transfer to this vendor. */
+  paidAt: table(0x55, [column.text], codec.flag),
+  /** By an auditor's name: its newest authorization. */
+  newestAuthorization: table(0x56, [column.text], signedAuthorization),
+}
 
 export class VendorStore {
   readonly #database: Database
   readonly #network: Digest
-  /** By auditor. Includes what is still being written, which an older one must not overwrite. */
+  /** Each auditor's newest authorization. Includes those still being written, so that no older one overwrites them. */
   readonly #newest = new Map<string, SignedStatement<Authorization>>()
 
   constructor(database: Database, network: Digest) {
@@ -89,8 +117,8 @@ export class VendorStore {
     const { digest, number, takenAt, given, presentation } = sale
     const content = { number, takenAt, given: userPaymentToJson(given), presentation: statementToJson(presentation) }
     await this.#write([
-      put(actorKey(actorPrefixes.sale, digest), encodeJson(content)),
-      put(actorKey(actorPrefixes.saleByNumber, number), encodeJson({ digest })),
+      tables.sale.put([digest], content),
+      tables.saleByNumber.put([number], { digest }),
       ...this.#status(digest, sale),
     ])
   }
@@ -100,23 +128,24 @@ export class VendorStore {
     return this.#write([...this.#status(sale.digest, sale), ...this.#ifNewest(sale)])
   }
 
-  /** Goes by the auditor's dates, so that an old copy whose clock is behind cannot displace the proof of its loss. */
+  /**
+   * Stores the sale's authorization if it is its auditor's newest. The till shows that one to the auditor, to expose an
+   * old copy of the auditor's store. "Newest" goes by the signed time, not by arrival, so that an old copy whose clock
+   * is behind cannot displace this proof.
+   */
   #ifNewest({ authorization, given }: Sale): WriteOp[] {
     if (!authorization) return []
     const { auditor } = given.payment
-    const keptAt = this.#newestOf(auditor)?.statement.time ?? 0
-    // one from the far future proves nothing to its auditor, and would never be replaced
-    if (keptAt > authorization.statement.time && keptAt <= Date.now() + clockSkewMsMax) return []
+    const storedAt = this.#newestOf(auditor)?.statement.time ?? 0
+    // A stored one that is dated far ahead proves nothing to its auditor and would stay for ever, so it is replaced.
+    if (storedAt > authorization.statement.time && storedAt <= Date.now() + clockSkewMsMax) return []
     this.#newest.set(auditor, authorization)
-    return [put(newestKey(auditor), Buffer.concat([authorization.signature, authorization.content]))]
+    return [tables.newestAuthorization.put([auditor], authorization)]
   }
 
   #newestOf(auditor: string): SignedStatement<Authorization> | undefined {
-    const row = this.#newest.has(auditor) ? undefined : this.#database.get(newestKey(auditor))
-    if (row) {
-      const kept = decodeStatement('authorization', row.subarray(signatureBytes), row.subarray(0, signatureBytes))
-      this.#newest.set(auditor, kept)
-    }
+    const stored = this.#newest.has(auditor) ? undefined : tables.newestAuthorization.get(this.#database, [auditor])
+    if (stored) this.#newest.set(auditor, stored)
     return this.#newest.get(auditor)
   }
 
@@ -127,10 +156,9 @@ export class VendorStore {
   }
 
   #status(digest: Digest, status: SaleStatus): WriteOp[] {
-    const open = actorKey(actorPrefixes.openSale, digest)
     return [
-      put(actorKey(actorPrefixes.saleStatus, digest), encodeJson(statusToJson(status))),
-      isOpen(status.state) ? put(open) : drop(open),
+      tables.saleStatus.put([digest], status),
+      isOpen(status.state) ? tables.openSale.put([digest], true) : tables.openSale.delete([digest]),
     ]
   }
 
@@ -139,29 +167,31 @@ export class VendorStore {
   }
 
   sale(digest: Digest): Sale | undefined {
-    const row = this.#database.get(actorKey(actorPrefixes.sale, digest))
-    const status = this.#database.get(actorKey(actorPrefixes.saleStatus, digest))
+    const row = tables.sale.get(this.#database, [digest])
+    const status = tables.saleStatus.get(this.#database, [digest])
     if (!row || !status) return undefined
-    const { number, takenAt, given, presentation } = decodeJson(row)
+    const { number, takenAt, given, presentation } = row
     return {
       digest,
       number: Number(number),
       takenAt: Number(takenAt),
       given: userPaymentFromJson(given, this.#network, 'sale', 'store_corrupt'),
       presentation: statementFromJson('presentation', presentation),
-      ...statusOf(decodeJson(status)),
+      ...status,
     }
   }
 
-  openSales(): Promise<Digest[]> {
-    return listRows(this.#database, actorRange(actorPrefixes.openSale), key => toHex(key.subarray(1)))
+  async openSales(): Promise<Digest[]> {
+    return (await tables.openSale.list(this.#database)).map(({ key: [digest] }) => digest)
   }
 
   /** Yields the sales newest first, except for those with the given numbers, and from `before` on. */
   async *sales(except?: ReadonlySet<number>, before = Number.MAX_SAFE_INTEGER): AsyncGenerator<Sale> {
-    const range = { gte: actorKey(actorPrefixes.saleByNumber), lt: actorKey(actorPrefixes.saleByNumber, before) }
-    for await (const [key, row] of readInPages(this.#database, { ...range, reverse: true }))
-      if (!except?.has(numberOfKey(key))) yield this.sale(String(decodeJson(row).digest))!
+    const range = tables.saleByNumber.range({ before: [before], reverse: true })
+    for await (const row of readInPages(this.#database, range)) {
+      const { key, value } = tables.saleByNumber.decodeRow(...row)
+      if (!except?.has(key[0])) yield this.sale(value.digest)!
+    }
   }
 
   /** Returns at most `limit` sales with numbers below `before`, newest first. */
@@ -173,40 +203,32 @@ export class VendorStore {
 
   /** Returns whether an auditor has ever ordered a transfer to this vendor at a bank. */
   wasPaidAt(bank: string): boolean {
-    return this.#database.has(actorKey(actorPrefixes.paidAt, Buffer.from(bank)))
+    return tables.paidAt.has(this.#database, [bank])
   }
 
   putPaidAt(bank: string): Promise<void> {
-    return this.#write([put(actorKey(actorPrefixes.paidAt, Buffer.from(bank)))])
+    return this.#write([tables.paidAt.put([bank], true)])
   }
 
   /**
-   * Returns when an auditor or a bank lost its store, if it got back from here what auditors had signed; 0 otherwise.
-   * In milliseconds since 1970.
+   * Returns the last loss of an auditor or a bank for which the till has finished a replay, in milliseconds since 1970;
+   * 0 if there is none.
    */
   lossOf(name: string): number {
-    const row = this.#database.get(actorKey(actorPrefixes.loss, Buffer.from(name)))
-    return row ? Number(decodeJson(row).recoveredAt) : 0
+    return tables.loss.get(this.#database, [name])?.recoveredAt ?? 0
   }
 
-  /** Returns what a bank or an auditor was brought last. */
-  broughtTo(name: string): Brought | undefined {
-    const row = this.#database.get(actorKey(actorPrefixes.loss, Buffer.from(name)))
-    return row && (decodeJson(row).brought as Brought | undefined)
+  /** Returns the till's last finished replay to a bank or an auditor. */
+  broughtTo(name: string): Replay | undefined {
+    return tables.loss.get(this.#database, [name])?.brought
   }
 
-  putLoss(name: string, recoveredAt: number, brought?: Brought): Promise<void> {
-    const key = actorKey(actorPrefixes.loss, Buffer.from(name))
-    return this.#write([put(key, encodeJson({ recoveredAt, brought }))])
+  putLoss(name: string, recoveredAt: number, replay?: Replay): Promise<void> {
+    return this.#write([tables.loss.put([name], { recoveredAt, brought: replay })])
   }
 
   async lastNumber(): Promise<number> {
-    for await (const [key] of this.#database.iterate({
-      ...actorRange(actorPrefixes.saleByNumber),
-      reverse: true,
-      limit: 1,
-    }))
-      return numberOfKey(key)
-    return 0
+    const [last] = await tables.saleByNumber.list(this.#database, { reverse: true, limit: 1 })
+    return last?.key[0] ?? 0
   }
 }

@@ -5,6 +5,7 @@ import { type ChannelClaim, decodeClaim, encodeClaim } from '../../../proto/chan
 import { decodeMisconduct, encodeMisconduct, type Misconduct } from '../../../proto/channel/misconduct.ts'
 import {
   decodePayment,
+  decodeRelease,
   encodePayment,
   encodeRelease,
   type Payment,
@@ -17,8 +18,7 @@ import type { CertificateFacts } from '../../../proto/records.ts'
 import { type ChannelStatus, decodeRecordVerdict } from '../../../proto/verdict.ts'
 import { decodeRecordAnswer, encodeRecordAnswer, type RecordAnswer } from '../../../proto/wire/client-messages.ts'
 import type { PartyHome } from '../party/party-home.ts'
-import { drop, listRows, numberAt, put, putNumber } from '../party/rows.ts'
-import { actorKey, actorPrefixes, actorRange, numberOfKey } from '../party/store-keys.ts'
+import { type Codec, codec, column, type Table, table } from '../party/table.ts'
 import type { Database, WriteOp } from '../storage/database.ts'
 import { openLevelDatabase } from '../storage/level-database.ts'
 
@@ -38,7 +38,7 @@ export interface StoredChannel {
   readonly terms: ChannelTerms
   /** A client's secrets, or a vendor's signature on the terms. */
   readonly own: Uint8Array
-  /** At a vendor, the stamp of the goods for which it accepted the channel. Earlier versions kept none. */
+  /** At a vendor, the `Goods.stamp` at the time when it accepted the channel. Absent in stores of earlier versions. */
   readonly goods?: Digest | undefined
 }
 
@@ -59,7 +59,64 @@ export interface ChannelChange {
 const ownBytesMax = 4096
 const claimBytesMax = 256
 
-const unsettledKey = (channel: Digest): Uint8Array => actorKey(actorPrefixes.unsettledChannel, channel)
+const noBytes = new Uint8Array(0)
+
+const channelCodec: Codec<Omit<StoredChannel, 'channel'>> = {
+  encode({ terms, own, goods }) {
+    const encoded = encodeTerms(terms)
+    const writer = new Writer(1024).bytes(own).fixed(encoded, encoded.length)
+    if (goods) writer.digest(goods)
+    return writer.finish()
+  },
+  decode(row) {
+    const reader = new Reader(row)
+    const own = reader.bytes(ownBytesMax)
+    const terms = readTerms(reader)
+    return { own, terms, goods: reader.remaining > 0 ? reader.digest() : undefined }
+  },
+}
+
+const progressCodec: Codec<Progress> = {
+  encode: ({ phase, count, claim }) =>
+    new Writer(256)
+      .u8(phases.indexOf(phase))
+      .u32(count)
+      .bytes(claim ? encodeClaim(claim) : noBytes)
+      .finish(),
+  decode(row) {
+    const reader = new Reader(row)
+    const phase = phases[reader.u8()]!
+    const count = reader.count(limits.channelPayments)
+    const claim = reader.bytes(claimBytesMax)
+    return { phase, count, claim: claim.length > 0 ? decodeClaim(claim) : undefined }
+  },
+}
+
+const channelId = column.hex(32)
+const publicKey = column.bytes(32)
+
+const tables = {
+  /** By channel: its terms, with the client's secrets or the vendor's signature. */
+  channel: table(0x80, [channelId], channelCodec),
+  /** By channel: its progress, and the claim that ends it. */
+  progress: table(0x81, [channelId], progressCodec),
+  /** By channel and index: a payment. */
+  payment: table(0x82, [channelId, column.number], { encode: encodePayment, decode: decodePayment }),
+  /** By channel: two payments that prove its client's misconduct. */
+  misconduct: table(0x83, [channelId], { encode: encodeMisconduct, decode: decodeMisconduct }),
+  /** By channel: the signature that opens all its locks. */
+  release: table(0x84, [channelId], { encode: encodeRelease, decode: decodeRelease }),
+  /** By channel: the ledger's newest answer about it. */
+  certified: table(0x85, [channelId], { encode: encodeRecordAnswer, decode: decodeRecordAnswer }),
+  /** By one of the party's own keys and a relay's name: the height up to which the relay has reported on that key. */
+  reportedHeight: table(0x86, [publicKey, column.text], codec.number),
+  /** By a client's key: the fingerprint of the certificate with which it last offered a channel. */
+  clientCertificate: table(0x87, [publicKey], codec.hex),
+  /** The channels that the ledger is not known to have settled. */
+  unsettled: table(0x88, [channelId], codec.flag),
+  /** Set once `unsettled` is complete. Stores of earlier versions lack that table. */
+  unsettledIsComplete: table(0x89, [], codec.flag),
+}
 
 export class ChannelStore {
   readonly database: Database
@@ -68,138 +125,113 @@ export class ChannelStore {
     this.database = database
   }
 
-  /** Stores a channel before anything about it is signed. */
-  create({ channel, terms, own, goods }: StoredChannel): Promise<void> {
-    const value = new Writer(1024).bytes(own).fixed(encodeTerms(terms), encodeTerms(terms).length)
-    if (goods) value.digest(goods)
-    const rows = [put(actorKey(actorPrefixes.channel, channel), value.finish()), put(unsettledKey(channel))]
-    return this.database.write(rows, { sync: true })
+  /** Stores a channel. The party does so before it gives anybody its signature on the terms. */
+  create(stored: StoredChannel): Promise<void> {
+    const { channel } = stored
+    return this.#write([tables.channel.put([channel], stored), tables.unsettled.put([channel], true)])
   }
 
   channel(channel: Digest): StoredChannel | undefined {
-    const value = this.database.get(actorKey(actorPrefixes.channel, channel))
-    if (!value) return undefined
-    const reader = new Reader(value)
-    const own = reader.bytes(ownBytesMax)
-    const terms = readTerms(reader)
-    return { channel, own, terms, goods: reader.remaining > 0 ? reader.digest() : undefined }
+    const stored = tables.channel.get(this.database, [channel])
+    return stored && { channel, ...stored }
   }
 
   channels(): Promise<Digest[]> {
-    return this.#listed('channel')
+    return this.#channelsIn(tables.channel)
   }
 
-  /** Returns the channels that are not settled. A client can add settled ones for nothing, so a start must not read those. */
+  /**
+   * Returns the channels that are not settled. They have their own table, so that a start need not read the settled
+   * ones, of which a client can add any number for free.
+   */
   async unsettled(): Promise<Digest[]> {
-    const listed = actorKey(actorPrefixes.unsettledListed)
-    if (!this.database.get(listed)) {
+    if (!tables.unsettledIsComplete.has(this.database, [])) {
       const found = (await this.channels()).filter(channel => this.certified(channel)?.status.state !== 'settled')
-      await this.database.write(
-        [...found.map(unsettledKey), listed].map(key => put(key)),
-        { sync: true },
-      )
+      const rows = found.map(channel => tables.unsettled.put([channel], true))
+      await this.#write([...rows, tables.unsettledIsComplete.put([], true)])
     }
-    return this.#listed('unsettledChannel')
+    return this.#channelsIn(tables.unsettled)
   }
 
   /** Returns the channels in which there is evidence against the client. */
   withMisconduct(): Promise<Digest[]> {
-    return this.#listed('channelMisconduct')
+    return this.#channelsIn(tables.misconduct)
   }
 
-  #listed(rows: keyof typeof actorPrefixes): Promise<Digest[]> {
-    return listRows(this.database, actorRange(actorPrefixes[rows]), key => toHex(key.subarray(1, 33)))
+  /** Returns the keys of a table without decoding its values. */
+  async #channelsIn<Value>(byChannel: Table<[Digest], Value>): Promise<Digest[]> {
+    const channels: Digest[] = []
+    for await (const [key] of this.database.iterate(byChannel.range())) channels.push(toHex(key.subarray(1)))
+    return channels
   }
 
   /** Writes everything in one synced write. */
-  write(channel: Digest, { progress, payments, misconduct, release }: ChannelChange): Promise<void> {
-    const operations: WriteOp[] = []
-    for (const payment of payments ?? [])
-      operations.push(put(actorKey(actorPrefixes.channelPayment, channel, payment.index), encodePayment(payment)))
-    if (progress) {
-      const { phase, count, claim } = progress
-      const value = new Writer(256)
-        .u8(phases.indexOf(phase))
-        .u32(count)
-        .bytes(claim ? encodeClaim(claim) : noBytes)
-      operations.push(put(actorKey(actorPrefixes.channelProgress, channel), value.finish()))
-    }
-    if (misconduct)
-      operations.push(put(actorKey(actorPrefixes.channelMisconduct, channel), encodeMisconduct(misconduct)))
-    if (release) operations.push(put(actorKey(actorPrefixes.channelRelease, channel), encodeRelease(release)))
-    return this.database.write(operations, { sync: true })
+  write(channel: Digest, { progress, payments = [], misconduct, release }: ChannelChange): Promise<void> {
+    const operations = payments.map(payment => tables.payment.put([channel, payment.index], payment))
+    if (progress) operations.push(tables.progress.put([channel], progress))
+    if (misconduct) operations.push(tables.misconduct.put([channel], misconduct))
+    if (release) operations.push(tables.release.put([channel], release))
+    return this.#write(operations)
   }
 
   progress(channel: Digest): Progress | undefined {
-    const value = this.database.get(actorKey(actorPrefixes.channelProgress, channel))
-    if (!value) return undefined
-    const reader = new Reader(value)
-    const phase = phases[reader.u8()]!
-    const count = reader.count(limits.channelPayments)
-    const claim = reader.bytes(claimBytesMax)
-    return { phase, count, claim: claim.length > 0 ? decodeClaim(claim) : undefined }
+    return tables.progress.get(this.database, [channel])
   }
 
   payment(channel: Digest, index: number): Payment | undefined {
-    const value = this.database.get(actorKey(actorPrefixes.channelPayment, channel, index))
-    return value && decodePayment(value)
+    return tables.payment.get(this.database, [channel, index])
   }
 
   /** Returns the last payment of a channel; undefined before payment 0. */
   async lastPayment(channel: Digest): Promise<Payment | undefined> {
-    const range = { ...actorRange(actorPrefixes.channelPayment, bytesOfHex(channel)), reverse: true, limit: 1 }
-    for await (const [key] of this.database.iterate(range)) return this.payment(channel, numberOfKey(key))
+    for await (const { key } of tables.payment.scan(this.database, { under: [channel], reverse: true, limit: 1 }))
+      return this.payment(...key)
     return undefined
   }
 
   /** Deletes a channel that never opened. Its client may offer it again. */
   drop(channel: Digest): Promise<void> {
-    return this.database.write([drop(actorKey(actorPrefixes.channel, channel)), drop(unsettledKey(channel))], {
-      sync: true,
-    })
+    return this.#write([tables.channel.delete([channel]), tables.unsettled.delete([channel])])
   }
 
   /** Returns the channel's last certified status. */
   certified(channel: Digest): CertifiedStatus | undefined {
-    const value = this.database.get(actorKey(actorPrefixes.channelCertified, channel))
-    if (!value) return undefined
-    const answer = decodeRecordAnswer(value)
-    return { status: decodeRecordVerdict(answer.recordLeaf).channel!, answer }
+    const answer = tables.certified.get(this.database, [channel])
+    return answer && { status: decodeRecordVerdict(answer.recordLeaf).channel!, answer }
   }
 
   putCertified(channel: Digest, answer: RecordAnswer): Promise<void> {
-    const key = actorKey(actorPrefixes.channelCertified, channel)
     const isSettled = decodeRecordVerdict(answer.recordLeaf).channel?.state === 'settled'
-    const ended = isSettled ? [drop(unsettledKey(channel))] : []
-    return this.database.write([put(key, encodeRecordAnswer(answer)), ...ended], { sync: true })
+    const ended = isSettled ? [tables.unsettled.delete([channel])] : []
+    return this.#write([tables.certified.put([channel], answer), ...ended])
   }
 
   /** Returns the height up to which a relay has reported on the channels of one of the party's keys. */
-  toldHeight(by: string, to: Uint8Array): number {
-    return numberAt(this.database, actorKey(actorPrefixes.channelTold, to, Buffer.from(by))) ?? 0
+  toldHeight(relay: string, key: Uint8Array): number {
+    return tables.reportedHeight.get(this.database, [key, relay]) ?? 0
   }
 
-  putToldHeight(by: string, to: Uint8Array, height: number): Promise<void> {
-    const key = actorKey(actorPrefixes.channelTold, to, Buffer.from(by))
-    // not synced: after a crash it is reported again, which changes nothing
-    return this.database.write([putNumber(key, height)], { sync: false })
+  putToldHeight(relay: string, key: Uint8Array, height: number): Promise<void> {
+    // Not synced: if a crash loses the height, the relay reports the same news again, which changes nothing.
+    return this.database.write([tables.reportedHeight.put([key, relay], height)], { sync: false })
   }
 
   /** Returns the fingerprint of a client's certificate. */
   certificateOf(client: Uint8Array): Digest | undefined {
-    const value = this.database.get(actorKey(actorPrefixes.channelClient, client))
-    return value && toHex(value)
+    return tables.clientCertificate.get(this.database, [client])
   }
 
-  async putCertificate({ publicKey, fingerprint }: CertificateFacts): Promise<void> {
-    if (this.certificateOf(publicKey) === fingerprint) return
-    const key = actorKey(actorPrefixes.channelClient, publicKey)
-    await this.database.write([put(key, bytesOfHex(fingerprint))], { sync: true })
+  async putCertificate({ publicKey: client, fingerprint }: CertificateFacts): Promise<void> {
+    if (this.certificateOf(client) === fingerprint) return
+    await this.#write([tables.clientCertificate.put([client], fingerprint)])
   }
 
   misconduct(channel: Digest): Misconduct | undefined {
-    const value = this.database.get(actorKey(actorPrefixes.channelMisconduct, channel))
-    return value && decodeMisconduct(value)
+    return tables.misconduct.get(this.database, [channel])
+  }
+
+  #write(operations: readonly WriteOp[]): Promise<void> {
+    return this.database.write(operations, { sync: true })
   }
 
   close(): Promise<void> {
@@ -214,5 +246,3 @@ export class ChannelStore {
 export async function openChannelStore({ dir, network }: Pick<PartyHome, 'dir' | 'network'>): Promise<ChannelStore> {
   return new ChannelStore(await openLevelDatabase(join(dir, 'channels'), { genesisHash: bytesOfHex(network) }))
 }
-
-const noBytes = new Uint8Array(0)

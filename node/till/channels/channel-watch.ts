@@ -11,9 +11,10 @@ import type { ChannelLedger, Relay } from '../../common/channel/relays.ts'
 import type { CertifiedStatus, ChannelStore } from '../../common/channel/store.ts'
 import { TimeShares } from '../../common/p2p/time-shares.ts'
 import type { PartyLog } from '../../common/party/party-log.ts'
-import { createBackoff } from '../../common/runtime/backoff.ts'
+import { type BackoffOptions, createBackoff } from '../../common/runtime/backoff.ts'
 import { toMupibError } from '../../common/runtime/errors.ts'
 import { KeyedMutex } from '../../common/runtime/mutex.ts'
+import { retryUntil } from '../../common/runtime/retry.ts'
 
 export interface PursuitOptions {
   readonly ledger: ChannelLedger
@@ -51,8 +52,10 @@ const reportsAtOnce = 4
 const pauseMs = { min: 200, max: 30_000 }
 
 /** Pauses that leave most of a dispute window, even if the relay comes back late. */
-const newBackoff = (windowMs = Number.POSITIVE_INFINITY) =>
-  createBackoff({ firstMs: pauseMs.min, capMs: windowPartMs(windowMs, pauseMs) })
+const pausesWithin = (windowMs = Number.POSITIVE_INFINITY): BackoffOptions => ({
+  firstMs: pauseMs.min,
+  capMs: windowPartMs(windowMs, pauseMs),
+})
 
 export class ChannelPursuit {
   /** Banks that refused the till's certificate in the last call. A till that was away at its revocation hears no more than that. */
@@ -112,11 +115,11 @@ export class ChannelPursuit {
 
   async #follow(relay: Relay): Promise<void> {
     const { ledger, store, key, ending, windowMs, learn, openAt, log } = this.#options
-    const backoff = newBackoff(windowMs())
+    const backoff = createBackoff(pausesWithin(windowMs()))
     let height = store.toldHeight(relay.name, key)
     while (!ending.aborted && !ledger.hasEnded(relay)) {
       let failure: MupibError | undefined
-      const told = await ledger.news(relay, height).catch((error: unknown) => {
+      const news = await ledger.news(relay, height).catch((error: unknown) => {
         failure = toMupibError(error)
         return undefined
       })
@@ -125,14 +128,14 @@ export class ChannelPursuit {
       if (failure?.code === 'certificate_dead' && relay.role === 'bank') this.shutOutBy.add(relay.name)
       else this.shutOutBy.delete(relay.name)
       // all at once, or a client could put many closes of its own before the one that must be contested
-      await Promise.all((told?.statuses ?? []).map(learn))
+      await Promise.all((news?.statuses ?? []).map(learn))
       // only as far as is certified, or one reply of a thief could silence this relay for ever
-      const proved = told ? Math.min(told.height, Math.max(0, ...told.statuses.map(status => status.height))) : 0
+      const proved = news ? Math.min(news.height, Math.max(0, ...news.statuses.map(status => status.height))) : 0
       if (proved > height) {
         height = proved
         await store.putToldHeight(relay.name, key, height)
       }
-      if (told && !told.isIdle) backoff.reset()
+      if (news && !news.isIdle) backoff.reset()
       else await backoff.pause(ending)
     }
     // a bank that was removed settles nothing any more
@@ -142,17 +145,14 @@ export class ChannelPursuit {
 
   async #carry(channel: Digest, terms: ChannelTerms, claim: ChannelClaim): Promise<void> {
     const { ledger, store, ending, learn, isSettled, log } = this.#options
-    const backoff = newBackoff(terms.windowMs)
     // the client's own close pays more, and the bank settles that after the window
     const isOutbid = (): boolean =>
       claim.form === 'vendor' && (store.certified(channel)?.status.index ?? 0) > claim.index
     const isEarly = (): boolean =>
       claim.form === 'settle' && Date.now() <= (store.certified(channel)?.status.windowEnd ?? terms.expiry)
-    while (!ending.aborted && !isSettled(channel) && !isOutbid()) {
-      if (isEarly()) {
-        await backoff.pause(ending)
-        continue
-      }
+    const attempt = async (): Promise<boolean> => {
+      if (isSettled(channel) || isOutbid()) return true
+      if (isEarly()) return false
       const certified = await ledger.close(channel, terms, claim).catch((error: unknown) => {
         const { code, message } = toMupibError(error)
         if (!ending.aborted) log({ kind: 'claim_failed', channel, form: claim.form, code, reason: message })
@@ -160,28 +160,29 @@ export class ChannelPursuit {
         if (code === 'too_late' && claim.form === 'vendor') this.carry(channel, terms, { form: 'settle' })
         return undefined
       })
-      if (ending.aborted) return
+      if (ending.aborted) return true
       if (certified) await learn(certified)
-      if (!isSettled(channel)) await backoff.pause(ending)
+      return isSettled(channel)
     }
+    await retryUntil(attempt, { ...pausesWithin(terms.windowMs), signal: ending })
   }
 
   async #report({ channel, terms, misconduct }: Evidence): Promise<void> {
     const { ledger, ending, log } = this.#options
     const { kind } = misconduct
-    const backoff = newBackoff()
-    while (!ending.aborted && !ledger.hasEnded(ledger.bankOf(terms))) {
+    const attempt = async (): Promise<boolean> => {
+      if (ledger.hasEnded(ledger.bankOf(terms))) return true
       try {
         await this.#reports.run(terms.bank, () => this.#reportPaced(terms, misconduct))
         log({ kind: 'misconduct_reported', channel, what: kind })
-        return
+        return true
       } catch (error) {
         const { code } = toMupibError(error)
         if (!ending.aborted) log({ kind: 'report_failed', channel, what: kind, code })
-        if (refusedForGood.includes(code)) return
+        return refusedForGood.includes(code)
       }
-      await backoff.pause(ending)
     }
+    await retryUntil(attempt, { ...pausesWithin(), signal: ending })
   }
 
   async #reportPaced(terms: ChannelTerms, misconduct: Misconduct): Promise<void> {

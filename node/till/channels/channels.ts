@@ -19,11 +19,11 @@ import {
 } from '../../common/channel/store.ts'
 import { Pace } from '../../common/channel/turns.ts'
 import type { Host } from '../../common/p2p/host.ts'
+import { FailStop } from '../../common/party/fail-stop.ts'
 import { onceAMinute, type PartyLog } from '../../common/party/party-log.ts'
 import { KeyedMutex } from '../../common/runtime/mutex.ts'
 import { abandon, shutDown } from '../../common/runtime/shut-down.ts'
 import { timerMsUntil } from '../../common/runtime/timers.ts'
-import { withResolvers } from '../../common/runtime/with-resolvers.ts'
 import type { VendorHome } from '../home.ts'
 import {
   type Accepted,
@@ -80,9 +80,9 @@ export interface VendorChannelsOptions {
 }
 
 export class VendorChannels {
-  readonly #failure = withResolvers<never>()
+  readonly #failStop = new FailStop()
   /** Rejects if the channels cannot continue because the store failed. */
-  readonly failed = this.#failure.promise
+  readonly failed: Promise<never> = this.#failStop.failed
   /** What this vendor asks of a channel. */
   readonly offer: ChannelOffer
   /** Shares the till's time between its customers. */
@@ -132,7 +132,7 @@ export class VendorChannels {
         [...this.#live]
           .filter(([, { terms, state }]) => state && this.#ledger.bankOf(terms).name === bank)
           .map(([channel, { terms }]) => [channel, terms]),
-      fail: error => this.#failure.reject(error),
+      fail: this.#failStop.stop,
       log,
     })
   }
@@ -207,7 +207,7 @@ export class VendorChannels {
     }
     try {
       const own = await vendor.accept(terms, signature, this.#goods.stamp)
-      await this.#guard(this.#store.putCertificate(client))
+      await this.#failStop.guard(this.#store.putCertificate(client))
       // a client that shows the opening may have closed the channel since
       this.#pursuit.follow(terms)
       return own
@@ -235,7 +235,7 @@ export class VendorChannels {
       await this.#offers.run(channel, async () => {
         if (this.#live.get(channel) !== live || !this.#hasLapsed(live)) return
         this.#live.delete(channel)
-        await this.#guard(this.#store.drop(channel))
+        await this.#failStop.guard(this.#store.drop(channel))
       })
     }
   }
@@ -267,14 +267,14 @@ export class VendorChannels {
     const { channel, state, index, paid, by, contestedAt } = status
     // the end of a forgotten offer is kept, or its client could offer it again and show the old opening
     if (!this.#live.has(channel) && state !== 'open' && !this.#store.certified(channel))
-      await this.#guard(this.#store.putCertified(channel, certified.answer))
+      await this.#failStop.guard(this.#store.putCertified(channel, certified.answer))
     const live = this.#live.get(channel)
     if (!live || channelStage(state) <= channelStage(live.state)) return
     live.state = state
-    await this.#guard(this.#store.putCertified(channel, certified.answer))
+    await this.#failStop.guard(this.#store.putCertified(channel, certified.answer))
     const { vendor } = await this.#listen()
     // not awaited, so that a channel busy with payments does not delay the others
-    vendor.ledger(channel, status).catch(error => this.#failUnlessEnding(error))
+    vendor.ledger(channel, status).catch(this.#failStop.stop)
     this.#pursuit.follow(live.terms)
     // a running watch comes to this channel within seconds; a look at all for each would slow down a burst of claims
     if (!this.#watching) this.#watchEnds(vendor)
@@ -379,7 +379,7 @@ export class VendorChannels {
         this.#log({ kind: 'misconduct', channel, what: misconduct.kind })
         this.#pursuit.report({ channel, terms: this.#store.channel(channel)!.terms, misconduct })
       },
-      onFailure: error => this.#failure.reject(error),
+      onFailure: this.#failStop.stop,
       ...(this.#step ? { step: this.#step } : {}),
     })
     try {
@@ -423,28 +423,15 @@ export class VendorChannels {
       if (live.state !== 'open' || live.isEnded) continue
       const end = servedUntil(this.#home, live.terms)
       live.isEnded = Date.now() >= end || live.isOfOtherGoods || this.#isRevoked(live.terms)
-      if (live.isEnded) vendor.end(channel).catch(error => this.#failUnlessEnding(error))
+      if (live.isEnded) vendor.end(channel).catch(this.#failStop.stop)
       else next = Math.min(next, end)
     }
     if (Number.isFinite(next)) this.#watching = setTimeout(() => this.#watchEnds(vendor), timerMsUntil(next))
   }
 
-  #failUnlessEnding(error: unknown): void {
-    if (!this.#ending.signal.aborted) this.#failure.reject(error)
-  }
-
-  /** Stops the vendor if the write fails. */
-  async #guard(write: Promise<void>): Promise<void> {
-    try {
-      await write
-    } catch (error) {
-      this.#failure.reject(error)
-      throw error
-    }
-  }
-
   /** Stops accepting payments and closes the store. The next start resumes open channels. */
   async close(): Promise<void> {
+    this.#failStop.beginClosing()
     this.#ending.abort()
     clearTimeout(this.#watching)
     const listening = await this.#listening?.catch(() => undefined)

@@ -1,7 +1,7 @@
 // Bugs in tills, and in what they do in channels.
 import { bug, bugInDeath, bugInLoss, change, type PlantedBug } from './change.ts'
 
-const till = 'node/till/till.ts'
+const sales = 'node/till/sales.ts'
 const vendor = 'node/till/channels/vendor.ts'
 
 export const tillBugs: readonly PlantedBug[] = [
@@ -13,7 +13,7 @@ export const tillBugs: readonly PlantedBug[] = [
   bug(
     'sale-waits-for-removed-auditor',
     'a till waits for ever for the verdict of an auditor that was removed',
-    change(till, '        hasEnded ||', '(hasEnded && !(authorization && BUG)) ||'),
+    change(sales, '        hasEnded ||', '(hasEnded && !(authorization && BUG)) ||'),
   ),
   bug(
     'delivered-while-pending',
@@ -27,22 +27,22 @@ export const tillBugs: readonly PlantedBug[] = [
   bugInDeath(
     'open-sales-forgotten',
     'a till that starts does not go on with its open sales',
-    change(till, 'till.#pursue(store.sale(digest)!, true)', 'if (!BUG) till.#pursue(store.sale(digest)!, true)'),
+    change(sales, 'this.#track(this.#store.sale(digest)!, true)', 'if (!BUG) this.#track(this.#store.sale(digest)!, true)'),
   ),
   bugInDeath(
     'sale-not-written',
     'the till presents a payment that is not on its disk',
     change(
-      till,
-      '    await this.#persist(this.store.putSale(sale))\n',
-      '    const stored = this.#persist(this.store.putSale(sale))\n    if (!BUG) await stored\n',
+      sales,
+      '    await this.#failStop.guard(this.#store.putSale(sale))\n',
+      '    const stored = this.#failStop.guard(this.#store.putSale(sale))\n    if (!BUG) await stored\n',
     ),
   ),
   bug(
     'sale-refused-at-deadline',
     'the till refuses a sale after its deadline, although the auditor may have approved it',
     change(
-      till,
+      sales,
       '(await this.#auditors.isUnknown(auditor, digest, end))',
       '(BUG || (await this.#auditors.isUnknown(auditor, digest, end)))',
     ),
@@ -51,9 +51,9 @@ export const tillBugs: readonly PlantedBug[] = [
     'receipt-not-written',
     'the till gives a receipt that is not on its disk',
     change(
-      till,
-      '      await this.#persist(this.store.putStatus(sale))\n',
-      '      { const stored = this.#persist(this.store.putStatus(sale)); if (!BUG) await stored }\n',
+      sales,
+      '      await this.#failStop.guard(this.#store.putStatus(sale))\n',
+      '      { const stored = this.#failStop.guard(this.#store.putStatus(sale)); if (!BUG) await stored }\n',
     ),
   ),
   bug(
@@ -61,8 +61,8 @@ export const tillBugs: readonly PlantedBug[] = [
     'the till does not look at what the ledger says of its channels',
     change(
       'node/till/channels/channel-watch.ts',
-      '(told?.statuses ?? []).map(learn)',
-      '(told?.statuses ?? []).map(certified => BUG || learn(certified))',
+      '(news?.statuses ?? []).map(learn)',
+      '(news?.statuses ?? []).map(certified => BUG || learn(certified))',
     ),
   ),
   bug(
@@ -71,7 +71,7 @@ export const tillBugs: readonly PlantedBug[] = [
     change(
       'node/till/channels/channel-watch.ts',
       '      if (certified) await learn(certified)\n',
-      '      if (!certified && BUG) return\n      if (certified) await learn(certified)\n',
+      '      if (!certified && BUG) return true\n      if (certified) await learn(certified)\n',
     ),
   ),
   bugInDeath(
@@ -101,7 +101,7 @@ export const tillBugs: readonly PlantedBug[] = [
   bugInLoss(
     'presentation-dated-anew',
     'a till with an old store signs a second presentation of a payment',
-    change(till, '      time: payment.time,\n', '      time: BUG ? Date.now() : payment.time,\n'),
+    change(sales, '      time: payment.time,\n', '      time: BUG ? Date.now() : payment.time,\n'),
   ),
   bug(
     'good-payment-dropped',

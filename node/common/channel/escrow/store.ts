@@ -1,7 +1,7 @@
 // Stored channels of banks and auditors: terms and status, the ledger's answers, and when each party's channels
 // changed.
 
-import { Reader, toHex, Writer } from '../../../../proto/bytes.ts'
+import { Reader, Writer } from '../../../../proto/bytes.ts'
 import { encodeTerms, readTerms } from '../../../../proto/channel/terms.ts'
 import type { Digest } from '../../../../proto/crypto/hash.ts'
 import { signatureBytes } from '../../../../proto/crypto/keys.ts'
@@ -14,10 +14,9 @@ import {
   writeChannelStatus,
 } from '../../../../proto/verdict.ts'
 import { decodeRecordAnswer, encodeRecordAnswer, type RecordAnswer } from '../../../../proto/wire/client-messages.ts'
-import { drop, listRows, numberAt, put, putNumber } from '../../party/rows.ts'
-import { actorKey, actorPrefixes, actorRange, numberOfKey } from '../../party/store-keys.ts'
+import { type Codec, codec, column, table } from '../../party/table.ts'
 import type { Database, WriteOp } from '../../storage/database.ts'
-import type { ChannelFile, Place } from './rules.ts'
+import { type ChannelFile, type Place, partiesOf } from './rules.ts'
 
 /** A state that a party's channel reached at some place of the ledger. */
 export interface ChannelEvent extends Place {
@@ -25,7 +24,9 @@ export interface ChannelEvent extends Place {
   readonly state: ChannelState
 }
 
-function encodeFile({ terms, signatures, status, place, refusal, due }: ChannelFile): Uint8Array {
+type ChannelRow = Omit<ChannelFile, 'channel'>
+
+function encodeChannel({ terms, signatures, status, place, refusal, due }: ChannelRow): Uint8Array {
   const encoded = encodeTerms(terms)
   const writer = new Writer(encoded.length + 320).fixed(encoded, encoded.length)
   for (const party of ['client', 'vendor', 'bank'] as const) writer.fixed(signatures[party], signatureBytes)
@@ -40,7 +41,7 @@ function encodeFile({ terms, signatures, status, place, refusal, due }: ChannelF
   return writer.finish()
 }
 
-function decodeFile(channel: Digest, bytes: Uint8Array): ChannelFile {
+function decodeChannel(bytes: Uint8Array): ChannelRow {
   const reader = new Reader(bytes)
   const terms = readTerms(reader)
   const signatures = {
@@ -54,27 +55,57 @@ function decodeFile(channel: Digest, bytes: Uint8Array): ChannelFile {
   const place = status && { height: reader.u64(), index: reader.u32() }
   reader.end()
   const refusal = refused === 0 ? undefined : refusals[refused - 1]
-  return { channel, terms, signatures, status, place, refusal, due: due === 0 ? undefined : due }
+  return { terms, signatures, status, place, refusal, due: due === 0 ? undefined : due }
 }
 
-const newsKey = (party: Uint8Array, { height, index }: Place, channel: Digest): Uint8Array =>
-  actorKey(actorPrefixes.channelNews, party, height, index, channel)
+const proofCodec: Codec<RecordAnswer> = {
+  encode: answer => new Writer(512).bytes(encodeRecordAnswer(answer)).finish(),
+  decode: row => decodeRecordAnswer(new Reader(row).bytes(limits.clientFrameBytes)),
+}
 
-/** A channel's entry in the party's news moves whenever the channel changes. */
+const stateCodec: Codec<ChannelState> = {
+  encode: state => Uint8Array.of(channelStates.indexOf(state)),
+  decode: row => channelStates[row[0]!]!,
+}
+
+/** Earlier versions wrote an empty row, which reads as 0. */
+const recoveryTimeCodec: Codec<number> = {
+  encode: codec.number.encode,
+  decode: row => (row.length > 0 ? codec.number.decode(row) : 0),
+}
+
+const channelId = column.hex(32)
+
+/** These tables are in the main store of a bank or an auditor, whose own tables must use other prefixes. */
+const tables = {
+  /** By channel: its terms, signatures and status and, at a bank, when it is due. */
+  channel: table(0x33, [channelId], { encode: encodeChannel, decode: decodeChannel }),
+  /** Time and channel: when the bank asks the ledger about the channel. */
+  due: table(0x34, [column.number, channelId], codec.flag),
+  /** By channel and the number of a state: the ledger's answer with which the channel reached that state. */
+  proof: table(0x36, [channelId, column.number], proofCodec),
+  /** The height up to which the ledger's channel records are known. */
+  height: table(0x37, [], codec.number),
+  /** By a party's key, height, position in the block and channel: the state that the party's channel reached there. */
+  news: table(0x3d, [column.bytes(32), column.number, column.number, channelId], stateCodec),
+  /** Channels that a lost store had opened, and for whose escrow the books lack the client's money. */
+  unbacked: table(0x3e, [channelId], codec.flag),
+  /** The same channels, under the client's key and under the vendor's. */
+  unbackedByParty: table(0x91, [column.hex(32), channelId], codec.flag),
+  /** The time of the last recovery. If set, the store was an old copy once, and adopts channels of the lost one. */
+  recovered: table(0x3f, [], recoveryTimeCodec),
+}
+
+/** A channel has one entry in the news of each of its parties. Moves both to the place of its latest change. */
 function newsOf({ channel, terms, status, place }: ChannelFile, before: ChannelFile | undefined): WriteOp[] {
   const isMoved = before?.place?.height !== place?.height || before?.place?.index !== place?.index
-  // no proof fixes the index, so a validator can give two steps of one block the same place
+  // The state is compared too: no proof covers the index, so a validator can give two steps in one block the same place.
   if (!isMoved && before?.status?.state === status?.state) return []
   return [terms.client, terms.vendor].flatMap((party): WriteOp[] => [
-    ...(before?.place ? [drop(newsKey(party, before.place, channel))] : []),
-    ...(place && status
-      ? [put(newsKey(party, place, channel), Uint8Array.of(channelStates.indexOf(status.state)))]
-      : []),
+    ...(before?.place ? [tables.news.delete([party, before.place.height, before.place.index, channel])] : []),
+    ...(place && status ? [tables.news.put([party, place.height, place.index, channel], status.state)] : []),
   ])
 }
-
-const proofKey = (channel: Digest, state: ChannelState): Uint8Array =>
-  actorKey(actorPrefixes.channelProof, channel, channelStates.indexOf(state))
 
 export class ChannelStore {
   readonly #database: Database
@@ -84,25 +115,20 @@ export class ChannelStore {
   }
 
   file(channel: Digest): ChannelFile | undefined {
-    const row = this.#database.get(actorKey(actorPrefixes.heldChannel, channel))
-    return row && decodeFile(channel, row)
+    const row = tables.channel.get(this.#database, [channel])
+    return row && { channel, ...row }
   }
 
   async *files(): AsyncIterable<ChannelFile> {
-    for await (const [key, row] of this.#database.iterate(actorRange(actorPrefixes.heldChannel)))
-      yield decodeFile(toHex(key.subarray(1)), row)
+    for await (const { key, value } of tables.channel.scan(this.#database)) yield { channel: key[0], ...value }
   }
 
   /** Replaces a stored channel. */
   putFile(file: ChannelFile, before: ChannelFile | undefined): WriteOp[] {
     const { channel, due } = file
-    const operations: WriteOp[] = [
-      put(actorKey(actorPrefixes.heldChannel, channel), encodeFile(file)),
-      ...newsOf(file, before),
-    ]
-    if (before?.due !== undefined && before.due !== due)
-      operations.push(drop(actorKey(actorPrefixes.channelDue, before.due, channel)))
-    if (due !== undefined) operations.push(put(actorKey(actorPrefixes.channelDue, due, channel)))
+    const operations: WriteOp[] = [tables.channel.put([channel], file), ...newsOf(file, before)]
+    if (before?.due !== undefined && before.due !== due) operations.push(tables.due.delete([before.due, channel]))
+    if (due !== undefined) operations.push(tables.due.put([due, channel], true))
     return operations
   }
 
@@ -111,68 +137,64 @@ export class ChannelStore {
    * ledger order.
    */
   async *news(party: Uint8Array, after: number, upTo: number): AsyncIterable<ChannelEvent> {
-    const gte = actorKey(actorPrefixes.channelNews, party, after + 1)
-    const lt = actorKey(actorPrefixes.channelNews, party, upTo + 1)
-    for await (const [key, row] of this.#database.iterate({ gte, lt })) {
-      const place = { height: numberOfKey(key.subarray(0, 41)), index: numberOfKey(key.subarray(0, 49)) }
-      yield { ...place, channel: toHex(key.subarray(49)), state: channelStates[row[0]!]! }
+    const rows = tables.news.scan(this.#database, { from: [party, after + 1], before: [party, upTo + 1] })
+    for await (const { key, value: state } of rows) {
+      const [, height, index, channel] = key
+      yield { height, index, channel, state }
     }
   }
 
   /** Yields channels about which the bank will ask the ledger, earliest first. */
   async *due(limit = Number.POSITIVE_INFINITY): AsyncIterable<{ readonly due: number; readonly channel: Digest }> {
-    for await (const [key] of this.#database.iterate({ ...actorRange(actorPrefixes.channelDue), limit }))
-      yield { due: numberOfKey(key.subarray(0, 9)), channel: toHex(key.subarray(9)) }
+    for await (const { key } of tables.due.scan(this.#database, { limit })) yield { due: key[0], channel: key[1] }
   }
 
   /** Returns the ledger's answer with which a channel reached a state. */
   proof(channel: Digest, state: ChannelState): RecordAnswer | undefined {
-    const row = this.#database.get(proofKey(channel, state))
-    return row && decodeRecordAnswer(new Reader(row).bytes(limits.clientFrameBytes))
+    return tables.proof.get(this.#database, [channel, channelStates.indexOf(state)])
   }
 
   putProof(channel: Digest, state: ChannelState, answer: RecordAnswer): WriteOp {
-    return put(proofKey(channel, state), new Writer(512).bytes(encodeRecordAnswer(answer)).finish())
+    return tables.proof.put([channel, channelStates.indexOf(state)], answer)
   }
 
   /** Returns channels for whose escrow the books lack the client's money: all, or those of a party's key in hex. */
-  unbacked(party?: string): Promise<Digest[]> {
-    const range =
-      party === undefined ? actorRange(actorPrefixes.channelUnbacked) : actorRange(actorPrefixes.unbackedByParty, party)
-    return listRows(this.#database, range, key => toHex(key.subarray(-32)))
+  async unbacked(party?: string): Promise<Digest[]> {
+    if (party === undefined) return (await tables.unbacked.list(this.#database)).map(({ key }) => key[0])
+    return (await tables.unbackedByParty.list(this.#database, { under: [party] })).map(({ key }) => key[1])
   }
 
   isUnbacked(channel: Digest): boolean {
-    return this.#database.has(actorKey(actorPrefixes.channelUnbacked, channel))
+    return tables.unbacked.has(this.#database, [channel])
   }
 
-  putUnbacked({ channel, terms }: ChannelFile, isUnbacked: boolean): WriteOp[] {
-    const byParty = [terms.client, terms.vendor].map(party => actorKey(actorPrefixes.unbackedByParty, party, channel))
-    return [actorKey(actorPrefixes.channelUnbacked, channel), ...byParty].map(key =>
-      isUnbacked ? put(key) : drop(key),
-    )
+  putUnbacked(file: ChannelFile, isUnbacked: boolean): WriteOp[] {
+    const { channel } = file
+    const byParty = partiesOf(file).map(party => [party, channel] as const)
+    return isUnbacked
+      ? [tables.unbacked.put([channel], true), ...byParty.map(key => tables.unbackedByParty.put(key, true))]
+      : [tables.unbacked.delete([channel]), ...byParty.map(key => tables.unbackedByParty.delete(key))]
   }
 
   /** Returns whether the store was an old copy once. */
   isRecovered(): boolean {
-    return this.#database.has(actorKey(actorPrefixes.channelsRecovered))
+    return tables.recovered.has(this.#database, [])
   }
 
   /** Returns the time of the last recovery, in milliseconds since 1970; 0 without one, or if an earlier version made it. */
   recoveredAt(): number {
-    const row = this.#database.get(actorKey(actorPrefixes.channelsRecovered))
-    return row?.length ? new Reader(row).u64() : 0
+    return tables.recovered.get(this.#database, []) ?? 0
   }
 
   putRecovered(time: number): WriteOp {
-    return putNumber(actorKey(actorPrefixes.channelsRecovered), time)
+    return tables.recovered.put([], time)
   }
 
   height(): number {
-    return numberAt(this.#database, actorKey(actorPrefixes.channelsHeight)) ?? 0
+    return tables.height.get(this.#database, []) ?? 0
   }
 
   putHeight(height: number): WriteOp {
-    return putNumber(actorKey(actorPrefixes.channelsHeight), height)
+    return tables.height.put([], height)
   }
 }
