@@ -13,8 +13,8 @@ import { MupibError } from '../../proto/errors.ts'
 import type { Output } from '../terminal/output.ts'
 
 /**
- * Runs the till until SIGINT or SIGTERM. `step`, if given, decides in its channels. Throws `already_running`, and why
- * it could not start or continue.
+ * Runs the till until SIGINT or SIGTERM. `step`, if given, replaces the vendor's rules in channels. Throws
+ * `already_running`, and why the till could not start or continue.
  */
 export async function serveVendor(
   output: Output,
@@ -45,7 +45,10 @@ export async function serveVendor(
 
 type Options = Pick<VendorChannelsOptions, 'log' | 'step'> & Pick<TillOptions, 'database'>
 
-/** Opens a till and its channels. These come first, because a dispute window may be running. Throws what opening either throws. */
+/**
+ * Opens a till and its channels. The channels resume before the sales, because a dispute window may be running. Throws
+ * what opening either throws.
+ */
 export async function openVendor(home: VendorHome, options: Options) {
   const { Till } = await import('../../node/till/till.ts')
   let channels: VendorChannels | undefined
@@ -56,7 +59,10 @@ export async function openVendor(home: VendorHome, options: Options) {
   return { till, channels }
 }
 
-/** Opens a vendor's channels if it takes any, and only then loads what they need. Throws `bad_config`, and what opening them throws. */
+/**
+ * Opens a vendor's channels if its config has them, and loads their modules only then. Throws `bad_config`, and what
+ * opening them throws.
+ */
 async function openChannels(home: VendorHome, options: Options): Promise<VendorChannels | undefined> {
   const settings = home.own.channels
   if (!settings) return checkNoneOpen(home)
@@ -72,7 +78,8 @@ async function checkNoneOpen(home: VendorHome): Promise<undefined> {
     const open = (await store.unsettled()).find(channel => {
       const status = store.certified(channel)?.status
       if (!status || status.state === 'settled' || Date.now() >= status.windowEnd) return false
-      // any other is for its client to end, who could keep the till from starting
+      // Only a channel with something to claim counts. Otherwise a client could keep the till from starting by never
+      // closing its channel.
       const isPaid = store.payment(channel, 1) && bytesEqual(store.channel(channel)!.terms.vendor, home.key.publicKey)
       return isPaid || store.progress(channel)?.claim
     })

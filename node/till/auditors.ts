@@ -1,4 +1,4 @@
-// Speaks to the auditors of a till: presents payments, and asks what became of them.
+// A till's requests to its auditors: it presents payments, and asks for their results.
 import { setMaxListeners } from 'node:events'
 import { toHex } from '../../proto/bytes.ts'
 import type { Digest } from '../../proto/crypto/hash.ts'
@@ -16,30 +16,34 @@ import { KeyedMutex, SingleFlight } from '../common/runtime/mutex.ts'
 import type { Sale, VendorStore } from './store.ts'
 
 /** An auditor's answer to a payment. Only the authorization in it is trusted. */
-export interface Ruled {
+export interface AuditorReply {
   readonly authorization?: unknown
   readonly transfer?: unknown
 }
 
 /** Checks the authorization in an answer. Throws what `readAuthorization` throws. */
-export function readRuled(home: PartyHome, { digest, given }: Sale, told: Ruled) {
-  const transfer = told.transfer === undefined ? undefined : statementFromJson('transfer', told.transfer)
+export function readRuled(home: PartyHome, { digest, given }: Sale, reply: AuditorReply) {
+  const transfer = reply.transfer === undefined ? undefined : statementFromJson('transfer', reply.transfer)
   return {
-    // nobody pays one at a bank that has ended, and an auditor that gets it back takes it for paid
+    // A transfer at a bank that was removed is dropped. Nobody will pay it, and if the till replayed it, the auditor
+    // would consider it paid.
     transfer: transfer && home.members.hasEnded('bank', transfer.statement.bank) ? undefined : transfer,
-    authorization: readAuthorization(told.authorization, home, given.payment.auditor, digest),
+    authorization: readAuthorization(reply.authorization, home, given.payment.auditor, digest),
   }
 }
 
 /** A payment with more tokens is sent alone. */
 const smallTokensMax = 64
-/** Small payments of one user that are presented at once: as many tokens as in a large one. */
+/** Most small payments of one user that are presented at once. Together they have as many tokens as a large one. */
 const smallOfUserMax = 16
 
-/** Payments of one user for which a till waits at an auditor at once. Their verdicts come oldest first anyway. */
+/** Most long polls for one user's payments at an auditor. More would not help, because verdicts come oldest first. */
 export const waitsOfUserMax = 4
 
-/** Names a user's turns. They are apart for each auditor, because a user may have left one that is down. */
+/**
+ * Returns the key under which a user's requests queue. It includes the auditor, so that payments which are stuck at an
+ * auditor that is down do not delay the user's payments at another.
+ */
 export const userAtAuditor = ({ given: { payment } }: Pick<Sale, 'given'>): string =>
   `${payment.auditor} ${toHex(payment.holder)}`
 
@@ -48,16 +52,22 @@ export class Auditors {
   readonly #store: VendorStore
   readonly #checks: CertificateChecks
   readonly #ending: AbortSignal
-  /** By the auditor's name. Their calls end with its membership. */
+  /** By the auditor's name. `removed` aborts the calls to an auditor when its membership ends. */
   readonly #callers = new Map<string, { readonly caller: CallerIdentity; readonly removed: AbortController }>()
   /** Payments on their way to each auditor, by its name. */
-  readonly #presented = new Map<string, Batcher<unknown, Ruled>>()
-  /** All users draw on the till's one share at an auditor, so each waits here, behind its own payments. */
+  readonly #batchers = new Map<string, Batcher<unknown, AuditorReply>>()
+  /**
+   * An auditor limits the till's requests as a whole. So that one user cannot use up that limit, each user's requests
+   * queue here.
+   */
   readonly #largeOfUser = new KeyedMutex<string>()
   readonly #smallOfUser = new KeyedMutex<string>(smallOfUserMax)
   readonly #waitsOfUser = new KeyedMutex<string>(waitsOfUserMax)
   readonly #trustOfUser = new SingleFlight<string, { readonly blockSize?: unknown; readonly blocked?: unknown }>()
-  /** Each call takes a connection for as long as its auditor likes. Waits leave half of them to presentations. */
+  /**
+   * Limits the calls to each auditor, because it can hold a connection for as long as it likes. Long polls may use half
+   * of them, which leaves the rest for presentations.
+   */
   readonly #calls: KeyedMutex<string>
   readonly #waits: KeyedMutex<string>
 
@@ -72,7 +82,10 @@ export class Auditors {
     this.#waits = new KeyedMutex(most >> 1)
   }
 
-  /** Stops waiting for auditors that were removed. They get no verdict any more, and nobody would believe their reply. */
+  /**
+   * Aborts the calls to auditors that were removed. The ledger gives them no more verdicts, and the till would reject
+   * their replies.
+   */
   noteMembers(): void {
     for (const [name, { removed }] of this.#callers) if (this.#home.members.hasEnded('auditor', name)) removed.abort()
   }
@@ -82,7 +95,7 @@ export class Auditors {
     if (known) return known.caller
     const removed = new AbortController()
     const signal = AbortSignal.any([this.#ending, removed.signal])
-    // one for each call in progress
+    // Each call in progress adds a listener, so many listeners are no leak.
     setMaxListeners(0, signal)
     const caller = { identity: identityOf(this.#home), checks: this.#checks, signal, replyBytesMax: replyBytes.short }
     this.#callers.set(auditor, { caller, removed })
@@ -90,7 +103,10 @@ export class Auditors {
     return caller
   }
 
-  /** Every request shows the newest authorization, so an old copy of the auditor's store is found out before it answers. */
+  /**
+   * Every request includes the auditor's newest authorization. An auditor that runs on an old copy of its store does
+   * not know it, and so notices the loss before it answers.
+   */
   #ask<T>(auditor: string, method: 'GET' | 'POST', path: string, body?: unknown): Promise<T> {
     return this.#calls.run(auditor, () => {
       const newest = this.#store.newestOf(auditor)
@@ -104,20 +120,21 @@ export class Auditors {
     })
   }
 
-  /** Returns whether an auditor trusts a user with blocks of so many tokens. */
+  /** Returns whether the auditor has not blocked a user, and allows it blocks of at least `blockSizeMin` tokens. */
   async isTrusted(auditor: string, user: string, blockSizeMin: number): Promise<boolean> {
     const trust = await this.#trustOfUser.run(`${auditor} ${user}`, () => this.#ask(auditor, 'GET', `/trust/${user}`))
     return trust.blocked !== true && Number(trust.blockSize) >= blockSizeMin
   }
 
   /**
-   * Presents a payment, with everything that the auditor signed about it, in case the auditor has lost its store.
-   * Payments that come while the auditor answers others go together.
+   * Presents a payment, with everything that the auditor signed about it, in case the auditor has lost its store. Small
+   * payments that arrive while a request is under way go together in the next one.
    */
-  present({ given, presentation, authorization, transfer }: Sale): Promise<Ruled> {
+  present({ given, presentation, authorization, transfer }: Sale): Promise<AuditorReply> {
     const { auditor, tokens } = given.payment
     const { fingerprint: signer, key } = this.#home
-    // The vendor may have another key by now. With the same time and auditor, this is still a repeat.
+    // If the vendor's key was replaced, the till signs the presentation again. Time and auditor stay the same, so it is
+    // a repeat and not double selling (VS6).
     const { statement } = presentation
     const isCurrent = statement.signer === signer || verifyStatement(presentation, key.publicKey)
     const current = isCurrent ? presentation : signStatement({ ...statement, signer }, key)
@@ -130,39 +147,42 @@ export class Auditors {
     const user = userAtAuditor({ given })
     if (tokens.length > smallTokensMax)
       return this.#largeOfUser.run(user, () => this.#ask(auditor, 'POST', '/payments', body))
-    return this.#smallOfUser.run(user, () => this.#togetherAt(auditor).add(body))
+    return this.#smallOfUser.run(user, () => this.#batcherOf(auditor).add(body))
   }
 
-  #togetherAt(auditor: string): Batcher<unknown, Ruled> {
-    let presented = this.#presented.get(auditor)
-    if (!presented) {
-      presented = new Batcher(payments => this.#presentAll(auditor, payments))
-      this.#presented.set(auditor, presented)
+  #batcherOf(auditor: string): Batcher<unknown, AuditorReply> {
+    let batcher = this.#batchers.get(auditor)
+    if (!batcher) {
+      batcher = new Batcher(payments => this.#presentAll(auditor, payments))
+      this.#batchers.set(auditor, batcher)
     }
-    return presented
+    return batcher
   }
 
-  async #presentAll(auditor: string, payments: readonly unknown[]): Promise<readonly (() => Ruled)[]> {
+  async #presentAll(auditor: string, payments: readonly unknown[]): Promise<readonly (() => AuditorReply)[]> {
     const isOne = payments.length === 1
-    const reply = await this.#ask<Ruled>(auditor, 'POST', '/payments', isOne ? payments[0] : { payments })
+    const reply = await this.#ask<AuditorReply>(auditor, 'POST', '/payments', isOne ? payments[0] : { payments })
     return isOne ? [() => reply] : answersIn(reply, payments.length)
   }
 
   /** Waits for the authorization that follows a pending one. */
-  wait({ digest, given }: Sale): Promise<Ruled> {
+  wait({ digest, given }: Sale): Promise<AuditorReply> {
     const { auditor } = given.payment
-    const ask = () => this.#ask<Ruled>(auditor, 'GET', `/payments/${digest}?wait=1`)
+    const ask = () => this.#ask<AuditorReply>(auditor, 'GET', `/payments/${digest}?wait=1`)
     return this.#waitsOfUser.run(userAtAuditor({ given }), () => this.#waits.run(auditor, ask))
   }
 
-  /** Asks about a payment without presenting it. Throws `not_found`, with the `time` until which that is certain. */
-  lookUp(auditor: string, digest: Digest): Promise<Ruled> {
+  /**
+   * Asks about a payment without presenting it. Throws `not_found` if the auditor does not have it. If the auditor is
+   * certain of that, the error has the `time` of its clock.
+   */
+  lookUp(auditor: string, digest: Digest): Promise<AuditorReply> {
     return this.#ask(auditor, 'GET', `/payments/${digest}`)
   }
 
   /**
-   * Returns whether the auditor says that it has no such payment (VS7). `after` is until when it would still take the
-   * payment. Its own clock decides, since a request may be on its way.
+   * Returns whether the auditor says, later than `after`, that it has no such payment (VS7). `after` is the last time
+   * at which it would accept the payment. The auditor's clock decides, because a presentation may still be on its way.
    */
   async isUnknown(auditor: string, digest: Digest, after: number): Promise<boolean> {
     try {

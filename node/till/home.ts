@@ -70,7 +70,8 @@ export function openVendorHome(dir: string, name?: string): VendorHome {
   const file = partyConfigFile(dir, 'vendor', vendorFolder(name))
   const home = openServiceHome(file, 'vendor', readOwn)
   const { members, own } = home
-  // an auditor admitted later is accepted once the config lists it
+  // By default, the till accepts the auditors of genesis. It accepts one that was admitted later only if the config
+  // lists it.
   const auditors = own.auditors ?? members.all('auditor').map(({ name }) => name)
   return { ...home, own: { ...own, auditors } }
 }

@@ -1,6 +1,6 @@
-// Asks an auditor again about payments if it was unreachable or gave no answer: one after another for each user, with
-// growing pauses while they fail. So a user costs a till and its auditor one request at a time, however many payments
-// the user sent.
+// Schedules a till's retries after an auditor was unreachable or gave no answer. Each user's payments are retried one
+// after another, with growing pauses while they fail. So a user costs the till and the auditor one request at a time,
+// however many payments the user has sent.
 import { type Backoff, createBackoff } from '../common/runtime/backoff.ts'
 import { KeyedMutex } from '../common/runtime/mutex.ts'
 import { isOpen } from './rules.ts'
@@ -21,7 +21,9 @@ export class Retries {
     this.#signal = signal
   }
 
-  /** Asks at once. A result with a reason is a failure, unless it settles the payment. */
+  /**
+   * Asks at once. The attempt has failed if it leaves the sale open with a `reason`; the user's retries then back off.
+   */
   async first<T extends Asked>(user: string, ask: () => Promise<T>): Promise<T> {
     const result = await ask()
     if (result.reason === '' || !isOpen(result.state)) this.#backoffs.delete(user)
@@ -29,7 +31,7 @@ export class Retries {
     return result
   }
 
-  /** Asks when it is the user's turn. Once the signal aborts, nothing waits any more. */
+  /** Asks after the user's earlier retries and its pause. Once the signal aborts, there are no more pauses. */
   again<T extends Asked>(user: string, ask: () => Promise<T>): Promise<T> {
     return this.#turns.run(user, async () => {
       await this.#backoffs.get(user)?.pause(this.#signal)

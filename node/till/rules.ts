@@ -13,8 +13,9 @@
 // VS7 An error is not an authorization: the payment is presented again, one after the other for each user. A sale is
 //    refused without a final authorization only if the auditor has ended, or does not hold the payment and cannot take
 //    it any more, because its deadline has passed by the auditor's clock or a certificate is dead.
-// VS8 An auditor's word may be a thief's. So after each revocation of one of its keys, it gets the delivered sales again,
-//    and is asked about the refused ones. One that it has approved is owed: the user has paid, and got nothing.
+// VS8 A thief of an auditor's key may have answered in its place. So after each revocation of one of the auditor's keys,
+//    the till presents its delivered sales again, and asks about the refused ones. If the auditor has approved a refused
+//    sale, that sale becomes `owed`: the user has paid, and got nothing.
 import { bytesEqual, bytesOfHex } from '../../proto/bytes.ts'
 import type { Digest } from '../../proto/crypto/hash.ts'
 import type { GenesisTiming } from '../../proto/genesis.ts'
@@ -76,7 +77,7 @@ export function refusalOf(
   if (refusal) return refusal
   if (now > details.deadline) return 'deadline_passed'
   const { driftMs, paymentMs } = context.timing
-  // its auditor would not accept it yet
+  // The auditor would not accept such a payment yet.
   if (payment.time > now + driftMs) return 'dated_ahead'
   if (details.deadline > now + paymentMs + driftMs) return 'deadline_too_late'
   if (tokens.some(({ group }) => now > group.payBy)) return 'pay_by_passed'

@@ -17,8 +17,8 @@ export const channelLimits = {
    */
   ahead: 64,
   /**
-   * Payments that may be on their way to a vendor that has lost them. More than twice `ahead`, because only units that
-   * come again count as progress.
+   * Most payments in flight to a vendor that has lost them. It must exceed twice `ahead`, because the client sees
+   * progress only when the vendor delivers units again.
    */
   resentPayments: 256,
   /** Most payments whose locks may wait to be checked together, and how long the first of them waits. */
@@ -26,18 +26,27 @@ export const channelLimits = {
   lockWaitMs: 250,
   /** Payments handled together, with one check of their locks and one write. */
   turnPayments: 256,
-  /** A part of what may be ahead, so that a client signs the next payments while its vendor checks the last. */
+  /**
+   * Events in one turn of a client. Fewer than `ahead`, so that it signs the next payments while the vendor checks the
+   * last.
+   */
   clientTurnEvents: 16,
   /**
-   * Locks that a vendor checks without a pause. Nothing else happens meanwhile, and a BLS lock takes up to a tenth of
+   * Most locks that a vendor checks in one turn. The check blocks the event loop, and a BLS lock takes up to a tenth of
    * a second.
    */
   turnLocks: { xor: 256, schnorr: 64, bls: 4 },
-  /** Limits `lockBatch`. Locks that wait are checked out of turn, in all channels at once if those end together. */
+  /**
+   * Caps `lockBatch`. When a channel ends, its waiting locks are checked without waiting for the scheduler, and all
+   * channels may end together.
+   */
   waitingLocks: { xor: 256, schnorr: 64, bls: 1 },
   /** Channels in one page of a relay's news, not counting the rest of the last block. */
   newsChannels: 256,
-  /** Proofs of a page that are checked without a pause. A flooded till may pause for long, so it must not do so after each. */
+  /**
+   * Proofs of a page of news that are checked before yielding to the event loop. Not 1, because a flooded till takes
+   * long to come back after each yield.
+   */
   turnProofs: 32,
   /** How long before a channel's expiry both sides end it, so that their claims reach the ledger in time. */
   expiryMarginMs: 10_000,
@@ -52,7 +61,10 @@ export const channelLimits = {
   windowUnaskedMs: 3_600_000,
 } as const
 
-/** What requests cost a service, in signature checks: reading a BLS key, checking a quorum, hashing from a claim to its anchor. */
+/**
+ * What requests cost a service, in signature checks. An offer needs a BLS key read, an opening a quorum checked, and a
+ * claim the hashes down to its anchor.
+ */
 export const channelWork = { offer: 50, opening: 10, claim: 40 } as const
 
 interface Ending {

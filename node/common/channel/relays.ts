@@ -1,5 +1,5 @@
-// How parties of channels reach the ledger: banks and auditors submit what they signed. None of these is trusted:
-// every status comes with the validators' certificate and is checked against genesis.
+// How clients and vendors reach the ledger: through relays (banks and auditors), which submit what the parties have
+// signed. No relay is trusted. Every status comes with the validators' certificate, and is checked against genesis.
 
 import { fromHex, toHex } from '../../../proto/bytes.ts'
 import { type ChannelClaim, encodeClaim } from '../../../proto/channel/claims.ts'
@@ -35,7 +35,7 @@ export interface ChannelNews {
   /** This answer and earlier ones cover everything up to this height. */
   readonly height: number
   readonly statuses: readonly DatedStatus[]
-  /** The relay repeated itself, or did not wait although it had nothing to tell. Pause before asking it again. */
+  /** The relay repeated old news, or answered at once without any. The caller should pause before it asks again. */
   readonly isIdle: boolean
 }
 
@@ -55,13 +55,13 @@ interface ChannelReply {
   readonly answers?: Readonly<Record<string, unknown>>
 }
 
-/** Channels in a page of news, which ends with a whole block. */
+/** Most channels in a page of news. A page always includes the whole of its last block. */
 const newsMax = channelLimits.newsChannels + limits.proposalRecords
 /** A signature and its signer, in hex. */
 const signatureChars = 132
 
 /** Errors about the relay itself rather than about the claim. */
-const ofItself: readonly ErrorCode[] = ['unreachable', 'timeout', 'stopped', 'undecided', 'not_admitted']
+const relayErrors: readonly ErrorCode[] = ['unreachable', 'timeout', 'stopped', 'undecided', 'not_admitted']
 
 /**
  * How long a relay may be silent about a claim before another is asked: a small part of the time left to reach the
@@ -84,7 +84,10 @@ export class ChannelLedger {
   readonly #keys: readonly Uint8Array[]
   readonly #ending: AbortSignal
   readonly #news: MemberNews | undefined
-  /** By the relay's name. Clients can make all their channels end at once, and each claim takes a connection. */
+  /**
+   * Limits the calls to each relay, by its name. Clients can end all their channels at once, and each claim takes a
+   * connection.
+   */
   readonly #calls: KeyedMutex<string>
 
   /** `auditors` submit records like the bank does. Calls throw `stopped` once `ending` is aborted. */
@@ -109,7 +112,7 @@ export class ChannelLedger {
     return [this.bankOf(terms), ...this.#auditors.filter(auditor => !this.hasEnded(auditor))]
   }
 
-  /** Returns whether the authority has removed a relay. None of its replies would be believed. */
+  /** Returns whether the authority has removed a relay. Its replies would then be rejected. */
   hasEnded({ role, name }: Relay): boolean {
     return this.#home.members.hasEnded(role, name)
   }
@@ -186,12 +189,12 @@ export class ChannelLedger {
    */
   async close(channel: Digest, terms: ChannelTerms, claim: ChannelClaim): Promise<CertifiedStatus> {
     const body = { claim: toHex(encodeClaim(claim)) }
-    const carriedBy = async (relay: Relay, signal: AbortSignal): Promise<CertifiedStatus> => {
+    const submitThrough = async (relay: Relay, signal: AbortSignal): Promise<CertifiedStatus> => {
       try {
         const { answer } = await this.#call<ChannelReply>(relay, 'POST', `/channels/${channel}/close`, body, signal)
         const certified = this.#readOf(channel, answer)
         if (isDecided(certified.status, claim)) return certified
-        // true, but old: this relay has not submitted the claim
+        // The status is valid but old, so this relay has not submitted the claim.
         throw new MupibError('undecided', `${relay.name} does not tell what became of the claim`)
       } catch (error) {
         const known = await this.status(channel, relay, signal).catch(() => undefined)
@@ -199,7 +202,7 @@ export class ChannelLedger {
         throw error
       }
     }
-    return this.#fromFirst(terms, carriedBy)
+    return this.#fromFirst(terms, submitThrough)
   }
 
   async #fromFirst<T>(terms: ChannelTerms, ask: (relay: Relay, signal: AbortSignal) => Promise<T>): Promise<T> {
@@ -209,14 +212,15 @@ export class ChannelLedger {
       return await firstAnswer(asks, windowPartMs(terms.windowMs, claimPatienceMs), this.#ending)
     } catch (error) {
       const failures = (error as AggregateError).errors.map(toMupibError)
-      throw failures.find(({ code }) => !ofItself.includes(code)) ?? failures[0]
+      throw failures.find(({ code }) => !relayErrors.includes(code)) ?? failures[0]
     }
   }
 
   /** Returns what happened to the caller's channels above a height. If nothing did, waits for about half a minute. */
   async news(relay: Relay, after: number): Promise<ChannelNews> {
     const askedAt = performance.now()
-    // a close that must be contested is heard however many claims wait
+    // This call bypasses the limit on calls, so that the till hears of a close that it must contest however many claims
+    // are queued.
     const reply = await this.#callAtOnce<{
       readonly height?: unknown
       readonly channels?: readonly (ChannelReply | null)[]
@@ -226,11 +230,11 @@ export class ChannelLedger {
     if (reply.channels.length > newsMax)
       throw new MupibError('too_large', `${relay.name} tells of ${reply.channels.length} channels at once`)
     const statuses: DatedStatus[] = []
-    for (const told of reply.channels) {
-      // a relay can repeat proofs without end, and the news of others must be heard meanwhile
+    for (const item of reply.channels) {
+      // Yields to the event loop, so that a relay which keeps sending proofs cannot block the news from other relays.
       if (statuses.length > 0 && statuses.length % channelLimits.turnProofs === 0)
         await new Promise(resolve => setImmediate(resolve))
-      statuses.push(this.read(told?.answer))
+      statuses.push(this.read(item?.answer))
     }
     const height = Math.max(after, Number(reply.height))
     const fresh = new Set(

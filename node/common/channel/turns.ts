@@ -1,5 +1,5 @@
-// Handles events in turns. Everything that arrives during one turn makes up the next, so one check and one synced
-// write serve all of it.
+// Schedules the work of channels. `Turns` batches one channel's events: all that arrive during one turn make up the
+// next, so that they share one check and one synced write. `Pace` decides which channel has its turn next.
 import { setTimeout as pause } from 'node:timers/promises'
 import { FairOrder } from '../http/fair-queue.ts'
 import { TimeShares } from '../p2p/time-shares.ts'
@@ -7,25 +7,28 @@ import { TimeShares } from '../p2p/time-shares.ts'
 /** How long somebody counts as a customer after it was last served, in milliseconds. */
 const presentMs = 10_000
 
-/** Between longer pieces of work, a newcomer would need many seconds even to connect. */
+/**
+ * Work that takes longer than this blocks the event loop so much that a new client would need many seconds to connect.
+ */
 const longMs = 50
-/** So these count even for a client that is alone, which then gets three times its share. */
+/** So such work is charged even to a client that is alone, at this fraction. That client gets three times its share. */
 const aloneFactor = 1 / 3
 
-/** More than the longest turn, in milliseconds. */
+/** The credit of a customer in the fair order, in milliseconds. It is more than the longest turn takes. */
 const creditMs = 1_000
-/** What a turn costs in the order besides its steps: reading frames, a write, a round of the event loop. */
+/** What each turn is charged in addition to its steps, for reading frames, a write, and a round of the event loop. */
 const turnMsLeast = 1
-/** One of so many turns goes to whoever has waited longest, so work that nobody has counted cannot starve anybody. */
+/** Every fourth turn goes to whoever has waited longest, so that work which is not charged cannot starve anybody. */
 const oldestEvery = 4
 
 /**
- * Lets channels take turns with each other and with everything else in the process. Turns alone would not be fair: one
- * can take a thousand times as long as another. So a client has only its share of the time, unless it is alone.
+ * Shares the process's time between channels and its other work. Round robin would not be fair, because one turn can
+ * take a thousand times as long as another. So each client is limited to a share of the time, unless it is the only
+ * customer.
  */
 export class Pace {
   readonly #shares = new TimeShares()
-  /** What lets each waiting channel go on, with its customer, in the order of arrival. */
+  /** The callback that resumes each waiting channel, with its customer, in the order of arrival. */
   readonly #waiting = new Map<() => void, string>()
   readonly #order = new FairOrder(creditMs)
   #turns = 0
@@ -51,7 +54,7 @@ export class Pace {
 
   /** Waits for a turn, or for the signal. Most turns go to the customer that has had the least work. */
   next(customer: string, signal?: AbortSignal): Promise<void> {
-    // not `unlessAborted`, which costs too much for every payment
+    // This runs for every payment, where `unlessAborted` would cost too much.
     return new Promise(resolve => {
       if (signal?.aborted) return resolve()
       const go = (): void => {

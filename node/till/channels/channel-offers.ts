@@ -21,17 +21,23 @@ export interface ChannelOffer {
 
 /** Most accepted offers that are not open yet, because each is stored. */
 const offeredMax = 1_000
-/** Most of them for one client, so that none takes the place of others. */
+/** Most such offers of one client, so that it cannot crowd out the others. */
 const offeredOfClientMax = 16
-/** Most channels of one client that are not settled. Claims for thousands would keep one that is urgent from the ledger. */
+/**
+ * Most unsettled channels of one client. Claims for thousands of them would delay an urgent claim on its way to the
+ * ledger.
+ */
 const liveOfClientMax = 64
-/** And once the till is half full, so that it takes many clients to keep others out. */
+/** The same limit once the till is half full, so that it takes many clients to fill it. */
 const liveOfClientCrowdedMax = 4
 /** The time allowed for each claim if all channels end at once: about twice what it takes on two slow cores. */
 const claimMs = 50
-/** The time for all claims. Most of a window is kept for faults; one of less than a minute is for experiments. */
+/**
+ * Bounds of the time allowed for all claims, which is a tenth of the dispute window; the rest is a reserve for faults.
+ * Windows of less than a minute are only for experiments.
+ */
 const claimsMs = { min: 60_000, max: Number.POSITIVE_INFINITY }
-/** How long an offer may keep its place: twice what wallets ask for. */
+/** How long an unopened offer may count against the limits: twice what wallets ask for. */
 const openWithinMsMax = 2 * channelLimits.openWithinMs
 
 export function channelOffer(settings: ChannelSettings, { units, chunkBytes }: Goods): ChannelOffer {
@@ -41,7 +47,10 @@ export function channelOffer(settings: ChannelSettings, { units, chunkBytes }: G
   return { unit, suites, paymentsMax, windowMs, ...(chunkBytes === undefined ? {} : { chunkBytes }) }
 }
 
-/** Returns until when a channel may be served, in milliseconds since 1970. A claim needs the till's certificate too. */
+/**
+ * Returns until when the till serves a channel, in milliseconds since 1970: shortly before the channel or the till's
+ * certificate expires, because a claim needs both.
+ */
 export const servedUntil = ({ certificate }: VendorHome, { expiry }: ChannelTerms): number =>
   Math.min(expiry, certificate.facts.notAfter) - channelLimits.expiryMarginMs
 
@@ -59,7 +68,7 @@ export function checkWanted(home: VendorHome, offer: ChannelOffer, terms: Channe
   if (terms.unit < unit) refuse('unit', `at least ${unit}`)
   if (terms.paymentsMax > paymentsMax) refuse('paymentsMax', `at most ${paymentsMax}`)
   if (terms.windowMs < windowMs) refuse('windowMs', `at least ${windowMs} ms to answer a close`)
-  // a client that closes alone makes the vendor wait so long for its money
+  // The window has a maximum too, because the vendor waits that long for its money if the client closes alone.
   const windowMsMax = Math.max(windowMs, channelLimits.windowUnaskedMs)
   if (terms.windowMs > windowMsMax) refuse('windowMs', `at most ${windowMsMax} ms`)
   if (terms.openBy > now + openWithinMsMax) refuse('openBy', `within ${openWithinMsMax} ms`)
@@ -71,17 +80,18 @@ export interface Accepted {
   readonly terms: ChannelTerms
   /** Undefined until the ledger's answer has arrived. */
   state: ChannelState | undefined
-  /** It is over for the till, with nothing to claim. Its client decides how long it stays unsettled. */
+  /** The channel has ended with nothing for the till to claim. It stays unsettled for as long as its client likes. */
   needsNoClaim?: boolean
 }
 
-/** Returns the shortest of these channels' windows and the setting, which may have been lower when they were accepted. */
+/** Returns the shortest of the configured window and these channels' windows, which may date from a lower setting. */
 export const shortestWindowMs = (live: readonly Accepted[], windowMs: number): number =>
   live.reduce((least, { terms }) => Math.min(least, terms.windowMs), windowMs)
 
 /**
- * Throws `rate_limited` unless there is room for one more channel of this client. A till has no more channels than it
- * can claim in a part of its window of `windowMs`: clients who let them all end at once would get the rest back.
+ * Throws `rate_limited` unless there is room for one more channel of this client. A till accepts only as many channels
+ * as it can claim within a part of the dispute window. Otherwise clients could close all at once, and get back their
+ * money from the channels that the till does not claim in time.
  */
 export function checkRoom(live: readonly Accepted[], client: Uint8Array, windowMs: number): void {
   const claimable = live.filter(({ needsNoClaim }) => !needsNoClaim)

@@ -4,7 +4,7 @@ import type { Misconduct } from '../../../proto/channel/misconduct.ts'
 import type { ChannelTerms } from '../../../proto/channel/terms.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import { testChannel } from '../../testing/parties/channel.ts'
-import { ChannelPursuit, type PursuitOptions } from './channel-watch.ts'
+import { ChannelWatcher, type WatcherOptions } from './channel-watch.ts'
 
 const misconduct = { kind: 'bad_lock' } as Misconduct
 const windowMs = () => 60_000
@@ -17,10 +17,10 @@ it.each([
 ] as const)('evidence that a bank answers with %s is reported %i times', async (code, times) => {
   const report = vi.fn().mockRejectedValueOnce(new MupibError(code, 'no'))
   const options = { ledger: { ...admitted, report }, ending: new AbortController().signal, log: () => {} }
-  const pursuit = new ChannelPursuit(options as unknown as PursuitOptions)
+  const watcher = new ChannelWatcher(options as unknown as WatcherOptions)
   const { channel, terms } = testChannel().vendor
-  pursuit.report({ channel, terms, misconduct })
-  await pursuit.stopped()
+  watcher.report({ channel, terms, misconduct })
+  await watcher.stopped()
   expect(report).toHaveBeenCalledTimes(times)
 })
 
@@ -38,14 +38,14 @@ it('evidence is reported four at once and then a second apart, and claims do not
     isSettled,
     log: () => {},
   }
-  const pursuit = new ChannelPursuit(options as unknown as PursuitOptions)
+  const watcher = new ChannelWatcher(options as unknown as WatcherOptions)
   const { terms } = testChannel().vendor
-  for (const channel of 'abcdefg') pursuit.report({ channel, terms, misconduct })
-  pursuit.carry('z', terms, { form: 'joint' } as ChannelClaim)
+  for (const channel of 'abcdefg') watcher.report({ channel, terms, misconduct })
+  watcher.submitClaim('z', terms, { form: 'joint' } as ChannelClaim)
   expect(close).toHaveBeenCalledOnce()
   await new Promise(setImmediate)
   expect(reported).toBeGreaterThanOrEqual(4)
-  await pursuit.stopped()
+  await watcher.stopped()
   expect(reported).toBe(5)
   expect(performance.now() - begun).toBeGreaterThan(900)
 })
@@ -55,12 +55,12 @@ it('new evidence does not wait for all the old, which goes newest first', async 
   const reported: number[] = []
   const report = ({ openBy }: ChannelTerms) => reported.push(openBy) === 4 && ending.abort()
   const options = { ledger: { ...admitted, report }, ending: ending.signal, log: () => {} }
-  const pursuit = new ChannelPursuit(options as unknown as PursuitOptions)
+  const watcher = new ChannelWatcher(options as unknown as WatcherOptions)
   const { terms } = testChannel().vendor
   const evidence = (openBy: number) => ({ channel: String(openBy), terms: { ...terms, openBy }, misconduct })
-  pursuit.repeat([1, 2, 3, 4, 5, 6].map(evidence))
-  pursuit.report(evidence(7))
-  await pursuit.stopped()
+  watcher.reportAgain([1, 2, 3, 4, 5, 6].map(evidence))
+  watcher.report(evidence(7))
+  await watcher.stopped()
   expect(reported).toEqual([6, 7, 5, 4])
 })
 
@@ -70,11 +70,11 @@ it('a bank that is removed gets no more evidence, and is asked for no more news'
   const ledger = { ...admitted, hasEnded, report, news, relaysOf: () => [{ name: 'bank' }] }
   const store = { toldHeight: () => 0 }
   const options = { ledger, store, windowMs, ending: new AbortController().signal, learn: () => {}, log: () => {} }
-  const pursuit = new ChannelPursuit(options as unknown as PursuitOptions)
+  const watcher = new ChannelWatcher(options as unknown as WatcherOptions)
   const { channel, terms } = testChannel().vendor
-  pursuit.follow(terms)
-  pursuit.report({ channel, terms, misconduct })
-  await pursuit.stopped()
+  watcher.follow(terms)
+  watcher.report({ channel, terms, misconduct })
+  await watcher.stopped()
   expect([report!.mock.calls.length, news!.mock.calls.length]).toEqual([1, 1])
 })
 
@@ -85,16 +85,16 @@ it('a claim is repeated after a failure, and after an answer that settles nothin
     .mockResolvedValueOnce('closing')
     .mockResolvedValueOnce('settled')
   const learned: string[] = []
-  const pursuit = new ChannelPursuit({
+  const watcher = new ChannelWatcher({
     ledger: { close },
     ending: new AbortController().signal,
     learn: (state: string) => learned.push(state),
     isSettled: () => learned.includes('settled'),
     log: () => {},
-  } as unknown as PursuitOptions)
+  } as unknown as WatcherOptions)
   const { channel, terms } = testChannel().vendor
-  pursuit.carry(channel, terms, { form: 'joint' } as ChannelClaim)
-  await pursuit.stopped()
+  watcher.submitClaim(channel, terms, { form: 'joint' } as ChannelClaim)
+  await watcher.stopped()
   expect(learned).toEqual(['closing', 'settled'])
 })
 
@@ -108,9 +108,9 @@ it('no relay can have a till skip heights that the ledger has not reached', asyn
   const store = { toldHeight: () => 5, putToldHeight: vi.fn() }
   const ledger = { ...admitted, news, relaysOf: () => [{ name: 'bank' }] }
   const options = { ledger, store, key: 'key', windowMs, ending: ending.signal, learn: () => {} }
-  const pursuit = new ChannelPursuit(options as unknown as PursuitOptions)
-  pursuit.follow(testChannel().vendor.terms)
-  await pursuit.stopped()
+  const watcher = new ChannelWatcher(options as unknown as WatcherOptions)
+  watcher.follow(testChannel().vendor.terms)
+  await watcher.stopped()
   expect(news.mock.calls.map(([, after]) => after)).toEqual([5, 6, 7, 7])
   expect(store.putToldHeight).toHaveBeenLastCalledWith('bank', 'key', 7)
 })

@@ -1,5 +1,5 @@
-// What a vendor needs from banks and auditors: news of its channels, submission of its claims, acceptance of its
-// evidence. Each is retried until it succeeds or the member is removed, with long polls, or pauses after failures.
+// A till's background work with relays (banks and auditors): it follows the news of its channels, has its claims
+// submitted, and reports evidence. Each task is retried, with pauses, until it succeeds or the relay is removed.
 
 import type { ChannelClaim } from '../../../proto/channel/claims.ts'
 import type { Misconduct } from '../../../proto/channel/misconduct.ts'
@@ -16,10 +16,10 @@ import { toMupibError } from '../../common/runtime/errors.ts'
 import { KeyedMutex } from '../../common/runtime/mutex.ts'
 import { retryUntil } from '../../common/runtime/retry.ts'
 
-export interface PursuitOptions {
+export interface WatcherOptions {
   readonly ledger: ChannelLedger
   readonly store: ChannelStore
-  /** The till's present public key. A relay tells each key of its own channels only. */
+  /** The till's present public key. A relay reports only the channels of the key that asks. */
   readonly key: Uint8Array
   readonly ending: AbortSignal
   /** Returns the shortest dispute window of a channel that the till has or would accept. */
@@ -34,7 +34,7 @@ export interface PursuitOptions {
   readonly log: PartyLog
 }
 
-/** What the client of a channel has done. */
+/** Proof that the client of a channel has cheated. */
 export interface Evidence {
   readonly channel: Digest
   readonly terms: ChannelTerms
@@ -44,41 +44,50 @@ export interface Evidence {
 /** Refusals after which evidence is not reported again. */
 const refusedForGood: readonly string[] = ['bad_proof', 'no_account', 'wrong_network', 'wrong_role', 'malformed']
 
-/** Time between two reports to a bank. Each costs a fifth of what a caller may ask of it in a second, and claims need the rest. */
+/**
+ * Time between two reports of evidence to a bank. A report uses a fifth of the till's rate limit per second there, and
+ * claims need the rest.
+ */
 const reportsApartMs = 1_000
-/** Reports that may go at once after a quiet time, so that cheats are known before they open their next channel. */
+/**
+ * Reports that may be sent together after a quiet time, so that the bank knows cheats before they open their next
+ * channel.
+ */
 const reportsAtOnce = 4
 
 const pauseMs = { min: 200, max: 30_000 }
 
-/** Pauses that leave most of a dispute window, even if the relay comes back late. */
+/** Caps the pauses at a small part of the dispute window, so that little of it is lost once a relay is back. */
 const pausesWithin = (windowMs = Number.POSITIVE_INFINITY): BackoffOptions => ({
   firstMs: pauseMs.min,
   capMs: windowPartMs(windowMs, pauseMs),
 })
 
-export class ChannelPursuit {
-  /** Banks that refused the till's certificate in the last call. A till that was away at its revocation hears no more than that. */
+export class ChannelWatcher {
+  /**
+   * Banks that refused the till's certificate in the last call. For a till that was down when it was revoked, this is
+   * the only sign of the revocation.
+   */
   readonly shutOutBy = new Set<string>()
-  readonly #options: PursuitOptions
+  readonly #options: WatcherOptions
   readonly #running = new Map<string, Promise<void>>()
-  /** Both by the bank's fingerprint. */
+  /** Order and pace the reports to each bank, by its fingerprint. */
   readonly #reports = new KeyedMutex<Digest>()
   readonly #reportTime = new TimeShares(1, (reportsAtOnce - 1) * reportsApartMs)
 
-  constructor(options: PursuitOptions) {
+  constructor(options: WatcherOptions) {
     this.#options = options
   }
 
-  /** Follows the channels at this one's bank and at every auditor, from where each was last heard. */
+  /** Follows the news of this channel's bank and of every auditor, each from the height that it last reported. */
   follow(terms: ChannelTerms): void {
     for (const relay of this.#options.ledger.relaysOf(terms))
       this.#run(`news of ${relay.name}`, () => this.#follow(relay))
   }
 
-  /** Has a claim submitted until the channel is settled, by whichever claim. */
-  carry(channel: Digest, terms: ChannelTerms, claim: ChannelClaim): void {
-    this.#run(`${claim.form === 'settle' ? 'end' : 'claim'} ${channel}`, () => this.#carry(channel, terms, claim))
+  /** Keeps asking relays to submit a claim, until the channel is settled by this claim or another. */
+  submitClaim(channel: Digest, terms: ChannelTerms, claim: ChannelClaim): void {
+    this.#run(`${claim.form === 'settle' ? 'end' : 'claim'} ${channel}`, () => this.#submitClaim(channel, terms, claim))
   }
 
   /** Reports evidence to the bank until it is accepted or refused. */
@@ -87,10 +96,11 @@ export class ChannelPursuit {
   }
 
   /**
-   * Reports the evidence that a till had before its start: the bank may not have got it, or have lost it. Only one
-   * piece waits for each bank, so new evidence does not wait for all of them. The newest channels come first.
+   * Reports the evidence that was stored before the till started, because the bank may never have got it, or may have
+   * lost it. The newest channels come first. Only one piece at a time queues for each bank, so new evidence does not
+   * wait for all of them.
    */
-  repeat(evidence: readonly Evidence[]): void {
+  reportAgain(evidence: readonly Evidence[]): void {
     const newestFirst = evidence.toSorted((a, b) => b.terms.openBy - a.terms.openBy)
     for (const bank of new Set(evidence.map(({ terms }) => terms.bank)))
       this.#run(`old evidence for ${bank}`, async () => {
@@ -98,7 +108,7 @@ export class ChannelPursuit {
       })
   }
 
-  /** Resolves once everything has stopped after the signal. */
+  /** Resolves once all tasks have ended. `ending` must have aborted. */
   async stopped(): Promise<void> {
     await Promise.all(this.#running.values())
   }
@@ -127,9 +137,10 @@ export class ChannelPursuit {
       if (failure) log({ kind: 'news_failed', of: relay.name, code: failure.code, message: failure.message })
       if (failure?.code === 'certificate_dead' && relay.role === 'bank') this.shutOutBy.add(relay.name)
       else this.shutOutBy.delete(relay.name)
-      // all at once, or a client could put many closes of its own before the one that must be contested
+      // Concurrently, or a client could delay the close that must be contested by putting many other closes before it.
       await Promise.all((news?.statuses ?? []).map(learn))
-      // only as far as is certified, or one reply of a thief could silence this relay for ever
+      // The height advances only as far as certified statuses prove. Otherwise a thief of the relay's key could claim a
+      // huge height, and the till would never get news from this relay again.
       const proved = news ? Math.min(news.height, Math.max(0, ...news.statuses.map(status => status.height))) : 0
       if (proved > height) {
         height = proved
@@ -138,14 +149,15 @@ export class ChannelPursuit {
       if (news && !news.isIdle) backoff.reset()
       else await backoff.pause(ending)
     }
-    // a bank that was removed settles nothing any more
+    // The bank was removed and will settle nothing more, so the till asks for the settlement of its channels itself.
     if (!ending.aborted && relay.role === 'bank')
-      for (const [channel, terms] of openAt(relay.name)) this.carry(channel, terms, { form: 'settle' })
+      for (const [channel, terms] of openAt(relay.name)) this.submitClaim(channel, terms, { form: 'settle' })
   }
 
-  async #carry(channel: Digest, terms: ChannelTerms, claim: ChannelClaim): Promise<void> {
+  async #submitClaim(channel: Digest, terms: ChannelTerms, claim: ChannelClaim): Promise<void> {
     const { ledger, store, ending, learn, isSettled, log } = this.#options
-    // the client's own close pays more, and the bank settles that after the window
+    // If the client has closed at a higher index, the vendor's claim is not needed. The bank settles that close after
+    // the window.
     const isOutbid = (): boolean =>
       claim.form === 'vendor' && (store.certified(channel)?.status.index ?? 0) > claim.index
     const isEarly = (): boolean =>
@@ -156,8 +168,9 @@ export class ChannelPursuit {
       const certified = await ledger.close(channel, terms, claim).catch((error: unknown) => {
         const { code, message } = toMupibError(error)
         if (!ending.aborted) log({ kind: 'claim_failed', channel, form: claim.form, code, reason: message })
-        // only a settlement proves that, and the bank may be away for long
-        if (code === 'too_late' && claim.form === 'vendor') this.carry(channel, terms, { form: 'settle' })
+        // A relay's word that the claim is too late proves nothing, but a settlement does. The till asks for one
+        // itself, because the bank may be down for long.
+        if (code === 'too_late' && claim.form === 'vendor') this.submitClaim(channel, terms, { form: 'settle' })
         return undefined
       })
       if (ending.aborted) return true

@@ -35,7 +35,7 @@ import {
   shortestWindowMs,
 } from './channel-offers.ts'
 import type { ChannelSettings } from './channel-settings.ts'
-import { ChannelPursuit } from './channel-watch.ts'
+import { ChannelWatcher } from './channel-watch.ts'
 import { Goods } from './goods.ts'
 import type { ChannelVendor, ChannelVendorOptions, VendorProgress } from './vendor.ts'
 
@@ -62,8 +62,9 @@ export interface VendorChannelShown {
   readonly misconduct?: MisconductJson
 }
 
+/** A channel that the till has accepted, and that is not settled. */
 interface Live extends Accepted {
-  /** The till has ended it, because of its time, its goods or a revocation. */
+  /** The till has ended it, because it is about to expire, its goods have changed, or a party was revoked. */
   isEnded?: boolean
   /** It was accepted for goods that are no longer on sale. */
   readonly isOfOtherGoods?: boolean
@@ -75,7 +76,7 @@ export interface VendorChannelsOptions {
   readonly home: VendorHome
   readonly settings: ChannelSettings
   readonly log?: PartyLog
-  /** Decides in channels; by default the rules of an honest vendor. */
+  /** Replaces the rules of an honest vendor (`stepVendor`). */
   readonly step?: ChannelVendorOptions['step']
 }
 
@@ -92,7 +93,7 @@ export class VendorChannels {
   readonly #store: ChannelStore
   readonly #goods: Goods
   readonly #log: PartyLog
-  readonly #pursuit: ChannelPursuit
+  readonly #watcher: ChannelWatcher
   readonly #step: ChannelVendorOptions['step']
   readonly #ledger: ChannelLedger
   readonly #ending = new AbortController()
@@ -117,10 +118,10 @@ export class VendorChannels {
     this.#step = step
     this.failed.catch(() => {})
     const ending = this.#ending.signal
-    // one for the pause of each claim and each report of evidence, which removes it again
+    // Each claim and each report of evidence adds a listener while it pauses, so many listeners are no leak.
     setMaxListeners(0, ending)
     this.#ledger = new ChannelLedger(home, home.own.bank, home.own.auditors, ending)
-    this.#pursuit = new ChannelPursuit({
+    this.#watcher = new ChannelWatcher({
       ledger: this.#ledger,
       store,
       key: home.key.publicKey,
@@ -158,16 +159,18 @@ export class VendorChannels {
       const state = this.#store.certified(channel)?.status.state
       const { terms, goods = this.#goods.stamp } = this.#store.channel(channel)!
       const isOfOtherGoods = goods !== this.#goods.stamp
-      // nothing was paid yet, and a new offer is checked against what is on sale now
+      // The goods have changed before this channel opened. Nothing was paid, so the till forgets it. If the client
+      // offers it again, it is checked against the present goods.
       if (isOfOtherGoods && !state) {
         await this.#store.drop(channel)
         continue
       }
-      // of a former key's channels, only the claims that it signed are still good
+      // The till cannot sign a claim for a channel of its former key. It follows one only if that key had signed a
+      // claim.
       const isClaimable = bytesEqual(terms.vendor, this.#home.key.publicKey) || this.#store.progress(channel)?.claim
       if (isClaimable && state !== 'settled') this.#live.set(channel, { terms, state, isOfOtherGoods })
     }
-    this.#pursuit.repeat(
+    this.#watcher.reportAgain(
       (await this.#store.withMisconduct()).map(channel => ({
         channel,
         terms: this.#store.channel(channel)!.terms,
@@ -175,7 +178,7 @@ export class VendorChannels {
       })),
     )
     if ([...this.#live.values()].some(({ state }) => state)) await this.#listen()
-    for (const { terms } of this.#live.values()) this.#pursuit.follow(terms)
+    for (const { terms } of this.#live.values()) this.#watcher.follow(terms)
   }
 
   /**
@@ -187,29 +190,32 @@ export class VendorChannels {
     if (!bytesEqual(terms.client, client.publicKey))
       throw new MupibError('wrong_role', 'a client offers its own channels only', { field: 'terms' })
     const channel = channelDigest(terms)
-    // otherwise a bad copy of an offer would give up the place of the good one that is being written
+    // One offer of a channel at a time. Otherwise a copy with a bad signature could remove the channel from `#live`
+    // while the good offer is being written.
     return this.#offers.run(channel, () => this.#accept(channel, client, terms, signature))
   }
 
   async #accept(channel: Digest, client: CertificateFacts, terms: ChannelTerms, signature: Uint8Array) {
-    // first: news of a channel that has its place must be written after it, or they would find nothing to act on
+    // This wait comes before the channel enters `#live`. From then on, news of it may be handled, and must find the
+    // channel stored.
     const { vendor } = await this.#listen()
-    // a client that was interrupted needs the signature again, even if the terms would no longer be accepted
+    // A stored channel is not checked again: an interrupted client needs the signature even if the till would no longer
+    // accept the terms.
     if (!this.#store.channel(channel)) {
       checkWanted(this.#home, this.offer, terms, Date.now())
       await this.#forgetUnopened()
       if (this.#store.certified(channel)) throw new MupibError('already_settled', 'this channel has been closed')
-      // a revoked client is never served, so its offers take no room
+      // The till never serves a revoked client, so that client's offers do not count against the limits.
       const served = [...this.#live.values()].filter(live => live.state || !this.#isOfRevokedClient(live))
       checkRoom(served, terms.client, this.offer.windowMs)
-      // takes its place before it is written, so that simultaneous offers count too
+      // The channel enters `#live` before it is written, so that concurrent offers count it against the limits.
       if (!this.#live.has(channel)) this.#live.set(channel, { terms, state: undefined })
     }
     try {
       const own = await vendor.accept(terms, signature, this.#goods.stamp)
       await this.#failStop.guard(this.#store.putCertificate(client))
-      // a client that shows the opening may have closed the channel since
-      this.#pursuit.follow(terms)
+      // The till follows the ledger itself, because a client that shows the opening may have closed the channel since.
+      this.#watcher.follow(terms)
       return own
     } finally {
       if (!this.#store.channel(channel)) this.#live.delete(channel)
@@ -231,7 +237,8 @@ export class VendorChannels {
   async #forgetUnopened(): Promise<void> {
     for (const [channel, live] of this.#live) {
       if (!this.#hasLapsed(live)) continue
-      // in the offer's turn: a repeat would find the row that is about to go, and have a forgotten channel served
+      // Under the offer's mutex. Otherwise a repeated offer could find the row that is being deleted, and the till
+      // would serve a channel that it has forgotten.
       await this.#offers.run(channel, async () => {
         if (this.#live.get(channel) !== live || !this.#hasLapsed(live)) return
         this.#live.delete(channel)
@@ -245,7 +252,8 @@ export class VendorChannels {
     const { terms } = this.#stored(channel, client)
     const shown = this.#ledger.read(answer)
     if (shown.status.channel !== channel) throw unknownChannel(channel)
-    // a lost store may have known the channel's end, and the news take a while to come to it
+    // If the channel opened before the till started, a lost store may have seen it end, and the news need time to catch
+    // up. So the till asks the bank instead of believing the client's opening.
     const mayBeOver = decodeHeader(shown.answer.header).time < this.#startedAt && !this.#store.certified(channel)
     await this.#learn(mayBeOver ? await this.#ledger.status(channel, this.#ledger.bankOf(terms)) : shown)
     return this.show(channel)
@@ -253,7 +261,7 @@ export class VendorChannels {
 
   /** Ends a channel without its client, and claims what was paid. `show` reports the progress. Throws `not_found`, `bad_key`. */
   async end(channel: Digest): Promise<VendorChannelShown> {
-    // a claim that this key has signed would be stored, and take the place of a good one
+    // The ledger would refuse a claim under the present key, and once stored, it would take the place of a valid one.
     if (!bytesEqual(this.#stored(channel).terms.vendor, this.#home.key.publicKey))
       throw new MupibError('bad_key', 'this channel belongs to a former key, and only that can claim it')
     const { vendor } = await this.#listen()
@@ -265,7 +273,8 @@ export class VendorChannels {
   async #learn(certified: CertifiedStatus): Promise<void> {
     const { status } = certified
     const { channel, state, index, paid, by, contestedAt } = status
-    // the end of a forgotten offer is kept, or its client could offer it again and show the old opening
+    // The till stores the close even of a channel that it has forgotten. Otherwise the client could offer it again,
+    // show the old opening, and be served for nothing.
     if (!this.#live.has(channel) && state !== 'open' && !this.#store.certified(channel))
       await this.#failStop.guard(this.#store.putCertified(channel, certified.answer))
     const live = this.#live.get(channel)
@@ -275,16 +284,17 @@ export class VendorChannels {
     const { vendor } = await this.#listen()
     // not awaited, so that a channel busy with payments does not delay the others
     vendor.ledger(channel, status).catch(this.#failStop.stop)
-    this.#pursuit.follow(live.terms)
-    // a running watch comes to this channel within seconds; a look at all for each would slow down a burst of claims
+    this.#watcher.follow(live.terms)
+    // If the timer is set, it checks this channel within seconds. Scanning all channels here each time would slow down
+    // a burst of claims.
     if (!this.#watching) this.#watchEnds(vendor)
     this.#log({ kind: `channel_${state}`, channel, ...(state === 'open' ? {} : { index, by, paid }), contestedAt })
     if (state === 'settled') this.#live.delete(channel)
   }
 
   /**
-   * Throws `not_found`, also if the channel belongs to another client. A client gets `refused` for a channel of a former
-   * key, which it would wait for in vain.
+   * Returns a channel. Throws `not_found`, also if the channel belongs to another client. If it belongs to a former key
+   * of the vendor, its client gets `refused`, so that it does not wait to be served.
    */
   async show(channel: Digest, client?: Uint8Array): Promise<VendorChannelShown> {
     const stored = this.#stored(channel, client)
@@ -326,7 +336,7 @@ export class VendorChannels {
   /** Returns all accepted channels. */
   async list(): Promise<VendorChannelShown[]> {
     const shown: VendorChannelShown[] = []
-    // an offer that has lapsed may be forgotten meanwhile
+    // A lapsed offer may be deleted while the list is made.
     for (const channel of await this.#store.channels())
       if (this.#store.channel(channel)) shown.push(await this.show(channel))
     return shown
@@ -335,7 +345,7 @@ export class VendorChannels {
   /** Starts listening with the first channel, because a vendor without any needs no host. */
   #listen(): Promise<{ readonly host: Host; readonly vendor: ChannelVendor }> {
     this.#listening ??= this.#startListening().catch(error => {
-      // the port may be free by the next time
+      // The next call tries again, because the port may be free by then.
       this.#listening = undefined
       throw error
     })
@@ -369,7 +379,7 @@ export class VendorChannels {
         this.#live.get(channel)?.isOfOtherGoods ? new Uint8Array(0) : this.#goods.unit(channel, index),
       onClaim: (channel, claim) => {
         const live = this.#live.get(channel)
-        if (live) this.#pursuit.carry(channel, live.terms, claim)
+        if (live) this.#watcher.submitClaim(channel, live.terms, claim)
       },
       onNoClaim: channel => {
         const live = this.#live.get(channel)
@@ -377,7 +387,7 @@ export class VendorChannels {
       },
       onMisconduct: (channel, misconduct) => {
         this.#log({ kind: 'misconduct', channel, what: misconduct.kind })
-        this.#pursuit.report({ channel, terms: this.#store.channel(channel)!.terms, misconduct })
+        this.#watcher.report({ channel, terms: this.#store.channel(channel)!.terms, misconduct })
       },
       onFailure: this.#failStop.stop,
       ...(this.#step ? { step: this.#step } : {}),
@@ -386,7 +396,7 @@ export class VendorChannels {
       await vendor.start()
       for (const channel of this.#live.keys()) {
         const status = this.#store.certified(channel)?.status
-        // the vendor may have died after hearing of the close, before its answer was on disk
+        // The till may have crashed after it stored the client's close, and before it stored its own claim.
         if (status?.state === 'closing') await vendor.ledger(channel, status)
       }
       await host.start()
@@ -404,17 +414,23 @@ export class VendorChannels {
     return [...this.#live.values()].some(live => bytesEqual(live.terms.client, key) && !isOver(live))
   }
 
-  /** A thief may have the client's key, or the bank's and no escrow. A till that was revoked cannot claim. */
+  /**
+   * Returns whether the client, the bank or the till was revoked. The channel must end then: a thief may be paying with
+   * the client's key, or may have signed for the bank without any escrow, and a revoked till cannot claim.
+   */
   #isRevoked(terms: ChannelTerms): boolean {
     const { client, bank } = terms
     const { members, fingerprint } = this.#home
     return (
-      this.#pursuit.shutOutBy.has(this.#ledger.bankOf(terms).name) ||
+      this.#watcher.shutOutBy.has(this.#ledger.bankOf(terms).name) ||
       [bank, fingerprint, this.#store.certificateOf(client)].some(party => party !== undefined && members.isDead(party))
     )
   }
 
-  /** Ends each channel early enough to reach the ledger, even if its client is silent, and once a party is revoked. */
+  /**
+   * Ends channels that are about to expire, so that the claim reaches the ledger in time even if the client is silent.
+   * Also ends those whose goods have changed, or of which a party was revoked.
+   */
   #watchEnds(vendor: ChannelVendor): void {
     this.#watching = undefined
     if (this.#ending.signal.aborted) return
@@ -438,7 +454,7 @@ export class VendorChannels {
     await shutDown(
       () => listening?.vendor.stop(),
       () => listening?.host.stop(),
-      () => this.#pursuit.stopped(),
+      () => this.#watcher.stopped(),
       () => this.#goods.close(),
       () => this.#store.close(),
     )

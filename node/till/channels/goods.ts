@@ -13,7 +13,7 @@ export class Goods {
   readonly #chunkBytes: number
   /** Number of units: one for each piece of the file, unlimited for receipts. */
   readonly units: number
-  /** Changes with the file and the size of its pieces. */
+  /** Identifies the goods. It changes when the file or the size of its pieces does. */
   readonly stamp: Digest
 
   private constructor(chunkBytes: number, file?: FileHandle, stats?: Stats) {

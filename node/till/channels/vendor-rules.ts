@@ -73,7 +73,7 @@ export interface VendorState {
   readonly served: number
   /** Locks are good up to this payment. */
   readonly checked: number
-  /** The claim that was made. A joint answer is repeated. */
+  /** The claim that was made. If it is a joint close and the client repeats its request, it gets the same answer. */
   readonly claim: ChannelClaim | undefined
 }
 
@@ -118,7 +118,7 @@ export const newVendor: VendorState = { phase: 'open', last: undefined, served: 
 /** Returns the index of the last payment on disk. */
 export const heldIndex = ({ last }: VendorState): number => last?.index ?? 0
 
-const still = (state: VendorState, ...effects: VendorEffect[]): VendorStep => ({ state, effects })
+const stepTo = (state: VendorState, ...effects: VendorEffect[]): VendorStep => ({ state, effects })
 const refused = (index: number, reason: ChannelRefusal): VendorEffect => ({
   type: 'send',
   message: { type: 'refused', index, reason },
@@ -131,16 +131,16 @@ export function stepVendor(context: VendorContext, state: VendorState, event: Ve
     case 'payments':
       return take(context, state, event.payments, event.now)
     case 'locks_due':
-      return checkLocks(context, state) ?? still(state)
+      return checkLocks(context, state) ?? stepTo(state)
     case 'delivered':
-      return still(
+      return stepTo(
         { ...state, served: Math.max(state.served, event.index) },
         { type: 'send', message: { type: 'served', index: event.index, content: event.content } },
       )
     case 'close':
       return close(context, state, event.release, event.signature)
     case 'end':
-      return state.phase === 'open' ? end(context, state) : still(state)
+      return state.phase === 'open' ? end(context, state) : stepTo(state)
     case 'ledger':
       return onLedger(context, state, event)
   }
@@ -151,10 +151,10 @@ function onLedger(
   state: VendorState,
   { state: certified, index }: Extract<VendorEvent, { type: 'ledger' }>,
 ): VendorStep {
-  if (certified === 'open' || state.phase !== 'open') return still(state)
+  if (certified === 'open' || state.phase !== 'open') return stepTo(state)
   if (certified === 'closing' && index < heldIndex(state)) return end(context, state)
   return unlessBadLock(context, state, next =>
-    still({ ...next, phase: 'closed' }, { type: 'persist', checked: next.checked, phase: 'closed' }),
+    stepTo({ ...next, phase: 'closed' }, { type: 'persist', checked: next.checked, phase: 'closed' }),
   )
 }
 
@@ -163,22 +163,22 @@ function hello(
   state: VendorState,
   { channel, start, served }: Extract<ClientMessage, { type: 'hello' }>,
 ): VendorStep {
-  if (channel !== context.channel) return still(state, refused(0, 'wrong_channel'))
+  if (channel !== context.channel) return stepTo(state, refused(0, 'wrong_channel'))
   const known = context.paymentAt(0)
   const misplaced = start.channel !== channel ? 'wrong_channel' : start.index !== 0 ? 'out_of_order' : undefined
   if (known && !misplaced && !isSamePayment(known, start)) return conflict(context, state, known, start)
   const fault = misplaced ?? (known ? undefined : startFault(context, start))
-  if (fault) return still(state, refused(0, fault))
+  if (fault) return stepTo(state, refused(0, fault))
   const { checked, phase } = state
   const index = heldIndex(state)
   const answer: VendorEffect = { type: 'send', message: { type: 'held', index, word: (state.last ?? start).word } }
-  if (!known) return still({ ...state, last: start }, { type: 'persist', payments: [start], checked, phase }, answer)
-  if (phase === 'stopped') return still(state, answer)
+  if (!known) return stepTo({ ...state, last: start }, { type: 'persist', payments: [start], checked, phase }, answer)
+  if (phase === 'stopped') return stepTo(state, answer)
   const effects: VendorEffect[] = [answer]
   const arrived = Math.min(index, Math.max(served, index - channelLimits.ahead))
   for (let lacking = arrived + 1; lacking <= index; lacking++)
     effects.push({ type: 'serve', index: lacking, item: context.paymentAt(lacking)!.item })
-  return still({ ...state, served: arrived }, ...effects)
+  return stepTo({ ...state, served: arrived }, ...effects)
 }
 
 /** Returns whether the terms have an anchor for this payment that w_index does not match. */
@@ -210,13 +210,13 @@ function paymentFault(context: VendorContext, last: Payment, payment: Payment): 
 
 function take(context: VendorContext, state: VendorState, payments: readonly Payment[], now: number): VendorStep {
   const first = payments[0]
-  if (!first) return still(state)
-  if (state.phase !== 'open') return still(state, refused(first.index, 'closed'))
+  if (!first) return stepTo(state)
+  if (state.phase !== 'open') return stepTo(state, refused(first.index, 'closed'))
   if (isExpired(context, now)) {
     const step = end(context, state)
     return { ...step, effects: [...step.effects, refused(first.index, 'expired')] }
   }
-  if (!state.last) return still(state, refused(first.index, 'unknown_channel'))
+  if (!state.last) return stepTo(state, refused(first.index, 'unknown_channel'))
   let last = state.last
   const taken: Payment[] = []
   const after: VendorEffect[] = []
@@ -230,8 +230,8 @@ function take(context: VendorContext, state: VendorState, payments: readonly Pay
           after.push({ type: 'serve', index: payment.index, item: payment.item })
         continue
       }
-      // payments accepted earlier in this turn are dropped with the channel, because they are neither on disk nor
-      // served
+      // A conflict ends the channel. Payments accepted earlier in this turn are dropped, because they are neither on
+      // disk nor served.
       if (known && verifyPaymentSignature(payment, context.terms.client, context.check))
         return conflict(context, state, known, payment)
     }
@@ -254,7 +254,7 @@ function hold(
   after: readonly VendorEffect[],
 ): VendorStep {
   const last = taken.at(-1)
-  if (!last) return still(state, ...after)
+  if (!last) return stepTo(state, ...after)
   const waiting = last.index - state.checked
   const isDue = waiting >= context.lockBatch
   if (isDue) {
@@ -262,7 +262,7 @@ function hold(
     if (bad !== undefined) return badLock(context, state, taken, bad)
   }
   const checked = isDue ? last.index : state.checked
-  return still(
+  return stepTo(
     { ...state, last, checked },
     { type: 'persist', payments: taken, checked, phase: state.phase },
     ...taken.map(({ index, item }) => ({ type: 'serve', index, item }) as const),
@@ -278,8 +278,11 @@ function waitingPayments(context: VendorContext, state: VendorState): Payment[] 
   return waiting
 }
 
-/** With fewer locks there is little to gain, and finding a bad BLS lock by bisection would take twice as long. */
-const togetherFrom = 8
+/**
+ * Fewer locks than this are checked one by one. A batch would gain little, and finding a bad BLS lock by bisection
+ * would take twice as long.
+ */
+const batchedLocksMin = 8
 
 /** Returns the first payment with a bad lock, among waiting and newly accepted ones. */
 function firstBad(context: VendorContext, state: VendorState, taken: readonly Payment[]): number | undefined {
@@ -290,28 +293,28 @@ function firstBad(context: VendorContext, state: VendorState, taken: readonly Pa
   const formed = malformed < 0 ? payments : payments.slice(0, malformed)
   const links = formed.map(linkOf)
   const bad =
-    lockBatch > 1 || links.length >= togetherFrom
+    lockBatch > 1 || links.length >= batchedLocksMin
       ? firstBadLock(verifier, linkOf(first), links)
       : links.findIndex((link, at) => !verifier.verifyLock(links[at - 1] ?? linkOf(first), link, link.lock))
   if (bad !== undefined && bad >= 0) return payments[bad]!.index
   return malformed < 0 ? undefined : payments[malformed]!.index
 }
 
-/** CV6: keeps the payments before the bad one. */
+/** Ends the channel because of a bad lock (CV6). The payments before it remain valid. */
 function badLock(context: VendorContext, state: VendorState, taken: readonly Payment[], bad: number): VendorStep {
   const all = (index: number): Payment => taken.find(payment => payment.index === index) ?? context.paymentAt(index)!
   const misconduct: Misconduct = { kind: 'bad_lock', first: all(bad - 1), second: all(bad) }
-  const kept = taken.filter(({ index }) => index < bad)
-  const next = { ...state, last: kept.at(-1) ?? state.last, checked: bad - 1 }
-  const step = caught(context, next, misconduct, kept)
+  const good = taken.filter(({ index }) => index < bad)
+  const next = { ...state, last: good.at(-1) ?? state.last, checked: bad - 1 }
+  const step = caught(context, next, misconduct, good)
   return { ...step, effects: [...step.effects, refused(bad, 'bad_lock')] }
 }
 
 function conflict(context: VendorContext, state: VendorState, known: Payment, other: Payment): VendorStep {
   if (!verifyPaymentSignature(other, context.terms.client, context.check))
-    return still(state, refused(other.index, 'bad_signature'))
-  // more evidence changes nothing, and would cost a write and a report each time
-  if (state.phase === 'stopped') return still(state, refused(other.index, 'conflict'))
+    return stepTo(state, refused(other.index, 'bad_signature'))
+  // The client is already convicted. More evidence would only cost a write and a report each time.
+  if (state.phase === 'stopped') return stepTo(state, refused(other.index, 'conflict'))
   const step = caught(context, state, { kind: 'conflicting_payments', first: known, second: other }, [])
   return { ...step, effects: [...step.effects, refused(other.index, 'conflict')] }
 }
@@ -325,7 +328,7 @@ function caught(
 ): VendorStep {
   const { state: next, effects } = claimAlone(context, state, 'stopped')
   const persist = effects.find(effect => effect.type === 'persist')!
-  return still(
+  return stepTo(
     next,
     { ...persist, payments, misconduct },
     { type: 'misconduct', misconduct },
@@ -337,24 +340,24 @@ function caught(
 function claimAlone(context: VendorContext, state: VendorState, phase: VendorPhase): VendorStep {
   const { last, checked } = state
   if (state.claim || !last || last.index === 0) {
-    return still({ ...state, phase }, { type: 'persist', checked, phase })
+    return stepTo({ ...state, phase }, { type: 'persist', checked, phase })
   }
   const { index, word: value } = last
   const claim = vendorClaim(context, index, value)
-  return still({ ...state, phase, claim }, { type: 'persist', checked, phase, claim }, { type: 'claim', claim })
+  return stepTo({ ...state, phase, claim }, { type: 'persist', checked, phase, claim }, { type: 'claim', claim })
 }
 
 function vendorClaim({ channel, key }: VendorContext, index: number, value: Uint8Array): ChannelClaim {
   return { form: 'vendor', index, value, vendor: signClose(channel, 'vendor', index, key) }
 }
 
-/** Checks all waiting locks. Returns undefined if there are none, or all are good and `state` needs no change. */
+/** Checks all waiting locks. Returns undefined if none wait, or if the channel has ended. */
 function checkLocks(context: VendorContext, state: VendorState): VendorStep | undefined {
   if (state.phase !== 'open' || state.checked >= heldIndex(state)) return undefined
   const bad = firstBad(context, state, [])
   if (bad !== undefined) return badLock(context, state, [], bad)
   const checked = heldIndex(state)
-  return still({ ...state, checked }, { type: 'persist', checked, phase: state.phase })
+  return stepTo({ ...state, checked }, { type: 'persist', checked, phase: state.phase })
 }
 
 /** Checks all waiting locks (CV5) and continues, unless a bad one ends the channel. */
@@ -375,16 +378,19 @@ function close(context: VendorContext, state: VendorState, release: Release, sig
   const { index } = release
   const held = heldIndex(state)
   if (state.claim?.form === 'joint' && state.claim.index === index)
-    return still(state, { type: 'send', message: { type: 'closed', index, signature: state.claim.vendor } })
-  if (state.phase !== 'open') return still(state, refused(index, 'closed'))
-  if (release.channel !== channel || !state.last) return still(state, refused(index, 'wrong_channel'))
-  if (index > held) return still(state, refused(index, 'out_of_order'))
+    return stepTo(state, { type: 'send', message: { type: 'closed', index, signature: state.claim.vendor } })
+  if (state.phase !== 'open') return stepTo(state, refused(index, 'closed'))
+  if (release.channel !== channel || !state.last) return stepTo(state, refused(index, 'wrong_channel'))
+  if (index > held) return stepTo(state, refused(index, 'out_of_order'))
   if (!verifyClose(channel, 'joint', index, terms.client, signature, check))
-    return still(state, refused(index, 'bad_signature'))
+    return stepTo(state, refused(index, 'bad_signature'))
   return unlessBadLock(context, state, checked => agree(context, checked, release, signature))
 }
 
-/** Closes jointly if the release is valid, which opens every lock that could be checked; otherwise the vendor claims alone (CV7). */
+/**
+ * Closes jointly if the client's release is valid, which means that it opens the locks. Otherwise the vendor claims
+ * alone (CV7).
+ */
 function agree(context: VendorContext, state: VendorState, release: Release, signature: Uint8Array): VendorStep {
   const { channel, key, verifier } = context
   const { index } = release
@@ -402,7 +408,7 @@ function agree(context: VendorContext, state: VendorState, release: Release, sig
       : at > 0
         ? vendorClaim(context, at, context.paymentAt(at)!.word)
         : undefined
-  return still(
+  return stepTo(
     { ...state, phase: 'closed', checked: held, claim },
     { type: 'persist', checked: held, phase: 'closed', release, ...(claim ? { claim } : {}) },
     { type: 'send', message: { type: 'closed', index: at, signature: vendor } },

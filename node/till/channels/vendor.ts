@@ -1,5 +1,5 @@
-// The vendor's end of its channels: carries out what vendor-rules.ts decides, over streams that clients open, with a
-// store that keeps every payment.
+// The vendor's end of the payment streams that clients open. It passes each message to vendor-rules.ts and carries out
+// the effects: it stores every payment first, and then serves its unit.
 
 import { bytesEqual, toHex } from '../../../proto/bytes.ts'
 import type { ChannelClaim } from '../../../proto/channel/claims.ts'
@@ -44,7 +44,7 @@ export interface ChannelVendorOptions {
   readonly key: SigningKey
   /** Payments whose locks are checked together; 1, the default, checks each before its unit is served. */
   readonly lockBatch?: number
-  /** Longest wait for the first of them. */
+  /** How long the first of these payments may wait for the check, in milliseconds. */
   readonly lockWaitMs?: number
   /** Returns block time, as far as it is known. */
   readonly now: () => number
@@ -57,12 +57,12 @@ export interface ChannelVendorOptions {
   readonly deliver: (channel: Digest, index: number, item: Digest) => Uint8Array | Promise<Uint8Array>
   /** Gets the claim that ends a channel, and again after a restart. */
   readonly onClaim: (channel: Digest, claim: ChannelClaim) => void
-  /** Is told that a channel has ended with nothing to claim, and again after a restart. */
+  /** Called when a channel has ended with nothing to claim, and again after a restart. */
   readonly onNoClaim?: (channel: Digest) => void
   readonly onMisconduct?: (channel: Digest, misconduct: Misconduct) => void
   /** The store failed, so nothing more is accepted. */
   readonly onFailure?: (error: unknown) => void
-  /** Of the till, which has other customers as well. */
+  /** The till's scheduler, which shares its time between channels and buyers with tokens. */
   readonly pace?: Pace
   /** Decides what to do; by default the rules of an honest vendor. */
   readonly step?: typeof stepVendor
@@ -76,8 +76,9 @@ async function storedState(store: ChannelStore, channel: Digest): Promise<Vendor
   return { phase, last, served: last?.index ?? 0, checked: progress?.count ?? 0, claim: progress?.claim }
 }
 
-/** What a slow machine encrypts and sends. */
+/** How fast a slow machine encrypts and sends. A client is charged for its units at this rate. */
 const sentBytesPerMs = 20_000
+/** The most that a client is charged for one step of the rules, in milliseconds. */
 const stepMsMost = 1_000
 
 interface Input {
@@ -96,9 +97,12 @@ class VendorChannel {
   /** Payments of this turn, and those whose locks are waiting. */
   readonly #recent = new Map<number, Payment>()
   readonly #pace: Pace
-  /** Cuts the wait for a turn short. */
+  /** Aborts this channel's wait for the scheduler, when an urgent input arrives or the channel stops. */
   #waking = new AbortController()
-  /** What has ended the channel. It comes before whatever is left of a turn, so that none of that delays the claim. */
+  /**
+   * Events that end the channel. They are handled before the rest of the running turn, so that nothing delays the
+   * claim.
+   */
   readonly #ending: VendorEvent[] = []
   #state: VendorState
   #link: Link | undefined
@@ -147,7 +151,7 @@ class VendorChannel {
     const state = await storedState(options.store, channel)
     const loaded = new VendorChannel(options, pace, stored, state)
     if (state.claim) options.onClaim(channel, state.claim)
-    loaded.#tellNoClaim()
+    loaded.#reportNoClaim()
     if (state.checked < heldIndex(state)) loaded.#waitForLocks()
     return loaded
   }
@@ -158,10 +162,11 @@ class VendorChannel {
 
   push(input: Input): Promise<void> {
     const { link } = input
-    // once the channel has stopped, nothing would pace its client
+    // A stopped channel no longer waits for the scheduler, so its client could flood the till. Its stream is closed
+    // instead.
     if (link && this.#waking.signal.aborted) return link.close()
     if (isUrgent(input)) {
-      // handling it twice changes nothing
+      // The event is also queued below. Handling it twice changes nothing.
       if (input.message.type === 'end' || input.message.state !== 'open') this.#ending.push(input.message)
       this.#waking.abort()
       this.#waking = new AbortController()
@@ -179,9 +184,11 @@ class VendorChannel {
   async #turn(inputs: readonly Input[]): Promise<void> {
     const effects: VendorEffect[] = []
     for (const [event, link] of this.#events(inputs)) {
-      // a close is signed at what was served, and a new stream gets nothing before the answer to its `hello`
+      // Pending effects come first. The vendor signs a close at the last unit served, and a new stream must get the
+      // answer to its `hello` before anything else.
       if (event.type === 'close' || event.type === 'hello') await this.#carryOut(effects.splice(0))
-      // with such events, a client can make one turn as long as a dispute window
+      // A client can stretch one turn over a whole dispute window with such events, so an end of the channel is handled
+      // in between.
       for (const ending of this.#ending.splice(0)) await this.#carryOut(this.#step(ending))
       if (event.type === 'hello') this.#link = link
       effects.push(...this.#step(event))
@@ -193,12 +200,13 @@ class VendorChannel {
 
   async #carryOut(effects: readonly VendorEffect[]): Promise<void> {
     await this.#persist(effects)
-    // all at once: each read takes a round of the event loop, and a close that must be contested waits for this turn
+    // The units are read concurrently. Each read takes a round of the event loop, and a close that must be contested
+    // waits for this turn.
     for (const next of await Promise.all(effects.map(effect => this.#delivered(effect))))
       for (const effect of next.type === 'delivered' ? this.#step(next) : [next]) this.#perform(effect)
   }
 
-  /** Returns the event that a unit is at hand, or any other effect as it is. */
+  /** Turns a `serve` effect into a `delivered` event with the unit's content. Returns any other effect unchanged. */
   async #delivered(effect: VendorEffect): Promise<VendorEffect | Extract<VendorEvent, { type: 'delivered' }>> {
     if (effect.type !== 'serve') return effect
     const { index, item } = effect
@@ -211,8 +219,8 @@ class VendorChannel {
     const now = this.#options.now()
     for (const { link, message } of inputs) {
       if (message.type === 'payment') {
-        // Payments left on an earlier stream are sent again on the next. Checking them could keep a till from stopping
-        // for a whole dispute window.
+        // Payments from a closed or replaced stream are dropped, and the client sends them again on its next one.
+        // Checking them could delay the till's shutdown by a whole dispute window.
         if (link === this.#link && link?.isOpen) payments.push(message.payment)
         continue
       }
@@ -228,7 +236,7 @@ class VendorChannel {
     const begun = performance.now()
     const { state, effects } = (this.#options.step ?? stepVendor)(this.#context, this.#state, event)
     const sendingMs = event.type === 'delivered' ? event.content.length / sentBytesPerMs : 0
-    // the process may have been suspended
+    // The measured time is capped, so that a client is not charged for a suspension of the process.
     const workMs = Math.min(performance.now() - begun, stepMsMost) + sendingMs
     if (this.#link) this.#pace.charge(this.#link.peerId, workMs)
     this.#state = state
@@ -252,10 +260,10 @@ class VendorChannel {
       ...(misconduct ? { misconduct } : {}),
       ...(release ? { release } : {}),
     })
-    this.#tellNoClaim()
+    this.#reportNoClaim()
   }
 
-  #tellNoClaim(): void {
+  #reportNoClaim(): void {
     const { phase, claim } = this.#state
     if (phase !== 'open' && !claim) this.#options.onNoClaim?.(this.#context.channel)
   }
@@ -283,7 +291,7 @@ class VendorChannel {
   #waitForLocks(): void {
     this.#lockTimer ??= setTimeout(() => {
       this.#lockTimer = undefined
-      // if the store fails, whoever pays next finds out
+      // A failure of the store is reported through `onFailure`.
       this.push({ link: undefined, message: { type: 'locks_due' } }).catch(() => {})
     }, this.#options.lockWaitMs ?? channelLimits.lockWaitMs)
   }
@@ -403,12 +411,13 @@ export class ChannelVendor {
   async #take(link: Link, state: StreamState, message: ClientMessage): Promise<void> {
     const answer = (reply: VendorMessage): boolean => link.send(encodeMessage(reply))
     if (message.type === 'hello') {
-      // each one has units delivered again (CV4), which costs the vendor far more than the client
+      // A stream gets one `hello`. Each makes the vendor deliver units again (CV4), which costs it far more than the
+      // client.
       if (state.isGreeted) return link.close()
       state.isGreeted = true
       const client = publicKeyFromPeerId(link.peerId)
       const terms = this.#options.store.channel(message.channel)?.terms
-      // only the key in the terms can claim what is paid, and the vendor may have a new one
+      // Only the key in the terms can claim the payments, so the vendor does not serve a channel of its former key.
       const isOwn = !!terms && bytesEqual(terms.vendor, this.#options.key.publicKey)
       const isClient = isOwn && !!client && bytesEqual(client, terms.client)
       const certified = this.#options.stateOf(message.channel)
@@ -422,7 +431,7 @@ export class ChannelVendor {
     }
     if (state.channel) return state.channel.push({ link, message })
     answer({ type: 'refused', index: 0, reason: 'unknown_channel' })
-    // such frames take no turn, so they would be read without a pause
+    // Frames without a channel bypass the scheduler, so a client could flood the till with them.
     await link.close()
   }
 }

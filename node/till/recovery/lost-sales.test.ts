@@ -13,7 +13,7 @@ import { openAccount } from '../../testing/parties/bank.ts'
 import { PartyWorld, type ServedTill } from '../../testing/parties/party-world.ts'
 import { until } from '../../testing/waiting.ts'
 import type { Wallet } from '../../wallet/wallet.ts'
-import { Auditors, type Ruled } from '../auditors.ts'
+import { Auditors, type AuditorReply } from '../auditors.ts'
 import type { Sale } from '../store.ts'
 import { LostSales } from './lost-sales.ts'
 
@@ -40,7 +40,7 @@ afterEach(async () => {
 
 const { present } = Auditors.prototype
 
-function forge(payload: string, answer: AnswerName, { network, fingerprint: signer, key } = stolen): Ruled {
+function forge(payload: string, answer: AnswerName, { network, fingerprint: signer, key } = stolen): AuditorReply {
   const heading = { kind: 'authorization', network, signer, payload, time: Date.now() } as const
   return { authorization: statementToJson(signStatement({ ...heading, answer, reason: '', block: 0 }, key)) }
 }

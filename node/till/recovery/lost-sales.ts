@@ -1,5 +1,5 @@
-// Goes through closed sales with an auditor that may see them differently: it has lost its store, or a thief of its key
-// has answered in its place (VS8).
+// Replays a till's closed sales to an auditor that may have a different record of them, because it has lost its store,
+// or because a thief of its key has answered in its place (VS8).
 import { toHex } from '../../../proto/bytes.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'
 import { MupibError } from '../../../proto/errors.ts'
@@ -9,13 +9,13 @@ import { toMupibError } from '../../common/runtime/errors.ts'
 import { passingCodes } from '../../common/runtime/parts.ts'
 import { type Auditors, readRuled } from '../auditors.ts'
 import { isOpen } from '../rules.ts'
-import type { Brought, Sale, VendorStore } from '../store.ts'
+import type { Replay, Sale, VendorStore } from '../store.ts'
 
-/** Sales on their way back to an auditor that has lost them. */
-const broughtAtOnce = 32
+/** Sales that are replayed concurrently. */
+const replayedAtOnce = 32
 
 interface Differences {
-  /** The auditor rejects a delivered sale, as it does if only a retired key has approved it. */
+  /** The auditor rejects a sale that the till has delivered. That happens if only a retired key had approved it. */
   doubted(sale: Sale, reason: string): void
   /** A refused sale has become owed, or the other way round. */
   revised(before: Sale, sale: Sale): Promise<void>
@@ -29,7 +29,10 @@ export class LostSales {
   readonly #store: VendorStore
   readonly #auditors: Auditors
   readonly #found: Differences
-  /** By auditor: the numbers of the sales that are done in an unfinished pass. `mark` changes with every loss and revocation. */
+  /**
+   * By auditor: an unfinished pass through the sales, with the numbers of those that are done. `mark` changes with
+   * every loss and revocation, and the pass then starts over.
+   */
   readonly #passes = new Map<string, { readonly mark: string; readonly done: Set<number> }>()
 
   constructor(home: PartyHome, store: VendorStore, auditors: Auditors, found: Differences) {
@@ -40,21 +43,21 @@ export class LostSales {
   }
 
   /**
-   * Presents delivered sales again, and asks about refused ones. Throws if the auditor does not answer, and after the last
-   * sale if any got an error or no last word. Another call goes on with what is left.
+   * Presents delivered sales again, and asks about refused ones. Throws at once if the auditor does not answer. If
+   * single sales got an error or no final answer, throws after the last sale. The next call continues with the rest.
    * @param recoveredAt when the auditor last lost its store, in milliseconds since 1970
    * @param revoked how many of its certificates are revoked
    */
-  async bring(auditor: string, recoveredAt: number, revoked: number): Promise<Brought> {
+  async bring(auditor: string, recoveredAt: number, revoked: number): Promise<Replay> {
     const mark = `${recoveredAt} ${revoked}`
     if (this.#passes.get(auditor)?.mark !== mark) this.#passes.set(auditor, { mark, done: new Set() })
     const { done } = this.#passes.get(auditor)!
     const sales = this.#doubtful(auditor, recoveredAt, revoked > 0, done)
     let refusal: unknown
-    // a user who has used up a quota of its own must not keep the sales of others out
+    // Users whom the auditor has rate-limited. The pass skips their other sales, and continues with everybody else's.
     const limited = new Set<string>()
-    // all take from the same sales, and one that throws ends them for the others too
-    const bringEach = async (): Promise<void> => {
+    // The workers share one generator. If one throws, that closes the generator, and the others stop too.
+    const replayEach = async (): Promise<void> => {
       for await (const sale of sales) {
         const user = toHex(sale.given.payment.holder)
         if (limited.has(user)) continue
@@ -69,23 +72,27 @@ export class LostSales {
         }
       }
     }
-    for (const ended of await Promise.allSettled(Array.from({ length: broughtAtOnce }, bringEach)))
+    for (const ended of await Promise.allSettled(Array.from({ length: replayedAtOnce }, replayEach)))
       if (ended.status === 'rejected') throw ended.reason
     if (refusal) throw refusal
     this.#passes.delete(auditor)
     return { at: Date.now(), since: 0, revoked }
   }
 
-  /** Delivered sales come first, and of those the newest: their tokens may be in no block yet, and are given up in the end. */
-  async *#doubtful(auditor: string, recoveredAt: number, isRobbed: boolean, done: ReadonlySet<number>) {
+  /**
+   * Yields the sales that the auditor may have lost, or that a thief may have answered. Delivered ones come first,
+   * newest first. They are urgent, because their tokens may be in no block yet, and the auditor waits for such sales
+   * only for a limited time.
+   */
+  async *#doubtful(auditor: string, recoveredAt: number, hasRevokedKey: boolean, done: ReadonlySet<number>) {
     const undelivered: Digest[] = []
     for await (const sale of this.#store.sales(done)) {
       const { state, authorization, given } = sale
       if (given.payment.auditor !== auditor || isOpen(state)) continue
-      // a thief can use any date, and can also end a sale with errors alone (VS7)
+      // Dates do not help here: a thief can sign any date, and can end a sale with errors and no authorization (VS7).
       const last = authorization?.statement
-      const mayBeForged = !last || last.answer === 'pending' ? isRobbed : this.#home.members.isRevoked(last.signer)
-      // the clock of the lost store may have been ahead, or the user's
+      const mayBeForged = !last || last.answer === 'pending' ? hasRevokedKey : this.#home.members.isRevoked(last.signer)
+      // The earlier of the two times counts, because the auditor's clock or the user's may have been ahead.
       const mayBeLost = last !== undefined && Math.min(last.time, given.payment.time) <= recoveredAt
       if (state === 'delivered' && (mayBeForged || mayBeLost)) yield sale
       else if (mayBeForged || (state === 'owed' && mayBeLost)) undelivered.push(sale.digest)
@@ -93,26 +100,34 @@ export class LostSales {
     for (const digest of undelivered) yield this.#store.sale(digest)!
   }
 
-  /** An approval is not verified: it changes nothing here, and there may be millions. */
+  /**
+   * Presents a delivered sale again. The till does not verify an approval, which changes nothing, because there may be
+   * millions.
+   */
   async #present(sale: Sale): Promise<void> {
-    const told = await this.#auditors.present(sale)
-    if (statementFromJson('authorization', told.authorization).statement.answer === 'approved') return
-    const { answer, reason } = readRuled(this.#home, sale, told).authorization.statement
+    const reply = await this.#auditors.present(sale)
+    if (statementFromJson('authorization', reply.authorization).statement.answer === 'approved') return
+    const { answer, reason } = readRuled(this.#home, sale, reply).authorization.statement
     if (answer === 'pending') throw undecided(sale)
     this.#found.doubted(sale, reason || answer)
   }
 
-  /** Must not present the payment: its user may have spent the tokens again. */
+  /**
+   * Asks about an undelivered sale. The till must not present it, because its user may have spent the tokens elsewhere
+   * since.
+   */
   async #askAbout(sale: Sale): Promise<void> {
-    const ruled = await this.#lookUp(sale)
-    if (!ruled) return
-    const answer = ruled.authorization?.statement.answer
+    const known = await this.#lookUp(sale)
+    if (!known) return
+    const answer = known.authorization?.statement.answer
     if (answer === 'pending') throw undecided(sale)
     const state = answer === 'approved' ? 'owed' : 'refused'
-    if (state !== sale.state) await this.#found.revised(sale, { ...sale, ...ruled, state })
+    if (state !== sale.state) await this.#found.revised(sale, { ...sale, ...known, state })
   }
 
-  /** Returns what the auditor holds; undefined if it is unsure, as after the loss of its store. */
+  /**
+   * Returns the auditor's record of a sale; undefined if the auditor is unsure, as it is after the loss of its store.
+   */
   async #lookUp(sale: Sale): Promise<Pick<Sale, 'authorization' | 'transfer'> | undefined> {
     const { auditor, details } = sale.given.payment
     try {
@@ -120,7 +135,7 @@ export class LostSales {
     } catch (error) {
       const { code, fields } = toMupibError(error)
       if (code !== 'not_found') throw error
-      // a thief may still pass on the request that it has kept
+      // Until the deadline, a thief that intercepted the presentation can still pass it on to the auditor.
       if (Number(fields.time ?? Date.now()) <= details.deadline) throw undecided(sale)
       return fields.time === undefined ? undefined : { authorization: undefined, transfer: undefined }
     }

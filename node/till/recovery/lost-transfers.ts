@@ -1,5 +1,6 @@
-// Shows a bank what auditors had it pay to this vendor. A bank that was restored from an old copy of its store does
-// not know any more. Auditors repeat their orders too, but one may have ended since, or prefer to keep the money.
+// Replays to a bank the transfers that auditors ordered for this vendor. A bank that was restored from an old copy of
+// its store has forgotten some. Auditors repeat their orders too, but an auditor may have been removed since, or may
+// prefer to keep the money.
 
 import type { Digest } from '../../../proto/crypto/hash.ts'
 import { MupibError } from '../../../proto/errors.ts'
@@ -11,10 +12,10 @@ import { identityOf, type PartyHome } from '../../common/party/party-home.ts'
 import { serviceNamed } from '../../common/party/services.ts'
 import { toMupibError } from '../../common/runtime/errors.ts'
 import { passingCodes, sendParts } from '../../common/runtime/parts.ts'
-import type { Brought, Sale, VendorStore } from '../store.ts'
+import type { Replay, Sale, VendorStore } from '../store.ts'
 
-/** With the number of its sale. */
-type Signed = SignedStatement<Transfer> & { readonly sale: number }
+/** A transfer, with the number of its sale. */
+type SaleTransfer = SignedStatement<Transfer> & { readonly sale: number }
 
 /** One pass through the sales, newest first. */
 interface Pass {
@@ -22,8 +23,8 @@ interface Pass {
   readonly mark: string
   /** The bank has answered for this sale and all later ones. */
   reached?: number
-  /** The first transfer of each auditor's certificate for which the bank lacks the account or the money. */
-  readonly unpaid: Map<Digest, Signed>
+  /** By an auditor's certificate: the first of its transfers for which the bank lacks the account or the money. */
+  readonly unpaid: Map<Digest, SaleTransfer>
 }
 
 const newPass = (mark: string): Pass => ({ mark, unpaid: new Map() })
@@ -32,29 +33,41 @@ const newPass = (mark: string): Pass => ({ mark, unpaid: new Map() })
 const transfersMax = 256
 
 /**
- * How long after a sale its transfer is usually paid at the latest, in milliseconds. One that lacks money or an account
- * can wait for any time, and the till does not hear when it ends. But to bring all of them at every start costs too much.
+ * The usual longest time between a sale and the payment of its transfer, in milliseconds. After an ordinary restart of
+ * a bank, the till replays sales from this long before the bank's last entry. It can miss a transfer that waited longer
+ * for money or an account, but replaying all transfers at every restart would cost too much.
  */
 const settledMsMax = 3_600_000
 
 /** For how long after a recovery the bank's operator may still book an auditor's account or deposit again, in milliseconds. */
 const rebookedMsMax = 7 * 86_400_000
 
-/** Whatever a bank or an auditor has confirmed before a revocation may have been a thief's word. */
-const isRobbed = ({ members }: PartyHome, store: VendorStore, name: string): boolean =>
+/**
+ * Returns whether a key of a bank or an auditor was revoked since the till's last replay to it. If so, a thief may have
+ * confirmed that replay, and it does not count.
+ */
+const hasNewRevocation = ({ members }: PartyHome, store: VendorStore, name: string): boolean =>
   members.revokedCount(name) > (store.broughtTo(name)?.revoked ?? 0)
 
-/** Returns the last loss of a bank or an auditor that the till has dealt with, in milliseconds since 1970; 0 for none. */
+/**
+ * Returns the last loss of a bank or an auditor that needs no further replay, in milliseconds since 1970; 0 for none.
+ */
 export const handledLoss = (home: PartyHome, store: VendorStore, name: string): number =>
-  isRobbed(home, store, name) ? 0 : store.lossOf(name)
+  hasNewRevocation(home, store, name) ? 0 : store.lossOf(name)
 
 export class LostTransfers {
   readonly #home: PartyHome
   readonly #caller: CallerIdentity
   readonly #store: VendorStore
-  /** By bank: one transfer of each auditor that it could not pay yet. Only these are tried until one goes through. */
-  readonly #waiting = new Map<string, { readonly mark: string; readonly samples: readonly Signed[] }>()
-  /** By bank: a pass that is to go on after a timeout. A long history may never get through without one. */
+  /**
+   * By bank: one transfer of each auditor that the bank could not pay yet. The till retries only these until one is
+   * paid.
+   */
+  readonly #waiting = new Map<string, { readonly mark: string; readonly samples: readonly SaleTransfer[] }>()
+  /**
+   * By bank: an unfinished pass, which continues after a timeout. If it started over, a long history might never get
+   * through.
+   */
   readonly #passes = new Map<string, Pass>()
 
   constructor(home: PartyHome, checks: CertificateChecks, signal: AbortSignal, store: VendorStore) {
@@ -64,42 +77,44 @@ export class LostTransfers {
   }
 
   /**
-   * Brings all transfers that the books of a bank may have lost since the till last did so. `startedAt` is the bank's last
-   * start, in milliseconds since 1970, and `revoked` how many of its certificates were revoked when it said so. Throws what
-   * calling throws, and `insufficient_funds` while a recovered or robbed bank lacks an auditor's account or money.
+   * Replays all transfers that a bank may have lost since the till's last replay. Throws what the calls throw, and
+   * `insufficient_funds` while a bank that was recovered, or had a key revoked, lacks an auditor's account or money.
+   * @param startedAt the bank's last start, in milliseconds since 1970
+   * @param revoked how many of its certificates were revoked when it reported that start
    */
-  async bring(bank: string, startedAt: number, revoked: number): Promise<Brought> {
+  async bring(bank: string, startedAt: number, revoked: number): Promise<Replay> {
     const mark = `${startedAt} ${revoked}`
     const mayWait = Date.now() < startedAt + rebookedMsMax
     const waiting = this.#waiting.get(bank)
     const samples = mayWait && waiting?.mark === mark ? waiting.samples : []
     this.#waiting.delete(bank)
     if (samples.length > 0 && (await this.#send(bank, [samples], newPass(mark))).length === samples.length)
-      this.#wait(bank, mark, samples)
+      this.#retryLater(bank, mark, samples)
     const starts = await this.#call(bank, 'GET', `/starts?after=${handledLoss(this.#home, this.#store, bank)}`)
     const hasRecovered = starts.boolean('hasRecovered')
-    const needsAll = hasRecovered || isRobbed(this.#home, this.#store, bank)
+    const needsAll = hasRecovered || hasNewRevocation(this.#home, this.#store, bank)
     const recent = needsAll ? 0 : starts.integer('booksUpTo', 0, Number.MAX_SAFE_INTEGER) - settledMsMax
-    // the books may also have lost what was brought last time, however old that is
+    // If the last replay was recent, the bank may have lost that too, so this one goes back at least as far.
     const last = this.#store.broughtTo(bank)
     const since = last && last.at >= recent ? Math.min(recent, last.since) : recent
-    // the bank takes those under a revoked key only from their auditor, and each refusal would cost a request
-    const isMeant = (statement: Transfer): boolean =>
+    // The bank accepts a transfer under a revoked key only from its auditor. The till skips those, because each refusal
+    // would cost a request.
+    const isReplayed = (statement: Transfer): boolean =>
       statement.bank === bank && !this.#home.members.isRevoked(statement.signer)
     if (this.#passes.get(bank)?.mark !== mark) this.#passes.set(bank, newPass(mark))
     const pass = this.#passes.get(bank)!
     const sales = this.#store.sales(undefined, pass.reached)
-    const unpaid = await this.#send(bank, newestTransfers(sales, isMeant, since), pass).catch(error => {
-      // a refusal may last, and what was unpaid must be tried again meanwhile
+    const unpaid = await this.#send(bank, newestTransfers(sales, isReplayed, since), pass).catch(error => {
+      // A refusal may be permanent. The next pass then starts over, so that the unpaid transfers are tried again.
       if (!passingCodes.includes(toMupibError(error).code)) this.#passes.delete(bank)
       throw error
     })
     this.#passes.delete(bank)
-    if (unpaid.length > 0 && needsAll && mayWait) this.#wait(bank, mark, unpaid)
+    if (unpaid.length > 0 && needsAll && mayWait) this.#retryLater(bank, mark, unpaid)
     return { at: Date.now(), since, revoked }
   }
 
-  #wait(bank: string, mark: string, samples: readonly Signed[]): never {
+  #retryLater(bank: string, mark: string, samples: readonly SaleTransfer[]): never {
     this.#waiting.set(bank, { mark, samples })
     throw new MupibError(
       'insufficient_funds',
@@ -110,12 +125,12 @@ export class LostTransfers {
   /** Sends transfers as part of a pass. Returns its unpaid ones. */
   async #send(
     bank: string,
-    parts: Iterable<readonly Signed[]> | AsyncIterable<readonly Signed[]>,
+    parts: Iterable<readonly SaleTransfer[]> | AsyncIterable<readonly SaleTransfer[]>,
     pass: Pass,
-  ): Promise<Signed[]> {
+  ): Promise<SaleTransfer[]> {
     const { unpaid } = pass
     let hasGap = false
-    const send = async (part: readonly Signed[]): Promise<void> => {
+    const send = async (part: readonly SaleTransfer[]): Promise<void> => {
       try {
         const reply = await this.#call(bank, 'POST', '/transfers', { transfers: part.map(statementToJson) })
         const results = reply.array('results', part.length) as readonly ({ readonly state?: unknown } | null)[]
@@ -124,7 +139,8 @@ export class LostTransfers {
           if (isUnpaid && !unpaid.has(signed.statement.signer)) unpaid.set(signed.statement.signer, signed)
         }
       } catch (error) {
-        // an auditor may have handed over a transfer that no bank will ever take; all else is tried again
+        // An auditor may have given the till an invalid transfer, which no bank will ever accept, so that one is
+        // skipped. After any other error, the pass must not advance past this part.
         if (part.length > 1) throw error
         if (toMupibError(error).fields.field !== 'transfers[0]') {
           hasGap = true
@@ -149,16 +165,19 @@ export class LostTransfers {
   }
 }
 
-/** Yields transfers for sales since a time, a request's worth at once. An old copy lacks the newest, so they come first. */
+/**
+ * Yields the transfers of sales since a time, in parts that fill one request. The newest come first, because an old
+ * copy lacks those.
+ */
 async function* newestTransfers(
   sales: AsyncIterable<Sale>,
-  isMeant: (transfer: Transfer) => boolean,
+  isReplayed: (transfer: Transfer) => boolean,
   since: number,
-): AsyncGenerator<Signed[]> {
-  const part: Signed[] = []
+): AsyncGenerator<SaleTransfer[]> {
+  const part: SaleTransfer[] = []
   for await (const { number: sale, takenAt, transfer } of sales) {
     if (takenAt < since) break
-    if (transfer && isMeant(transfer.statement) && part.push({ ...transfer, sale }) === transfersMax)
+    if (transfer && isReplayed(transfer.statement) && part.push({ ...transfer, sale }) === transfersMax)
       yield part.splice(0)
   }
   if (part.length > 0) yield part

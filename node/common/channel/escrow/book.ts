@@ -1,6 +1,6 @@
-// Channels as banks and auditors keep them. Both follow the ledger, submit openings and claims for the parties, and
-// tell them about their channels. The owner of the book decides what follows for its money. Rules BE2 to BE4 are in
-// rules.ts.
+// Tracks channels for a bank or an auditor, its owner. It follows the ledger, submits openings and claims for clients
+// and vendors, and gives them news of their channels. The owner decides what each change means for its money. Rules BE2
+// to BE4 are in rules.ts.
 
 import { toHex } from '../../../../proto/bytes.ts'
 import { decodeHeader } from '../../../../proto/chain.ts'
@@ -27,15 +27,15 @@ import { ChannelRelay, type ChannelRequest } from './relay.ts'
 import { type ChannelFile, type ChannelStep, learn, outagePauseMs, partiesOf, type SignedOpening } from './rules.ts'
 import type { ChannelStore } from './store.ts'
 
-/** What the book needs from its owner. */
+/** What the tracker needs from its owner. */
 export interface ChannelContext {
   readonly home: Pick<ActorHome, 'network' | 'fingerprint' | 'key'>
   readonly channels: ChannelStore
   readonly shares: LedgerShares
   readonly log: PartyLog
-  /** Stored channels change in these turns. */
+  /** The mutex of the owner's accounts. Stored channels change only while it is held. */
   readonly books: Mutex
-  /** The owner cannot continue. */
+  /** Stops the owner after an error from which it cannot continue. */
   stopOn(error: unknown): void
 }
 
@@ -52,7 +52,7 @@ export interface ChannelOwner {
    * that must not happen.
    */
   takeUp(channel: Digest, opening: SignedOpening): ChannelFile | undefined
-  /** Writes how channels changed, together with what follows from it. Called in a turn of the books. */
+  /** Writes the changes of channels together with their effects on the accounts. Called while `books` is held. */
   write(changes: readonly ChannelChange[], operations: readonly WriteOp[]): Promise<void>
 }
 
@@ -79,7 +79,7 @@ export const refusedError = (channel: Digest, refusal: Refusal): MupibError =>
 
 const channelKinds = ['channelOpen', 'channelClose'] as const
 
-/** Heights that a restart may have to follow again. */
+/** Most heights that are followed without writing the height. A restart follows them again. */
 const heightsUnwritten = 256
 
 export class ChannelBook {
@@ -91,7 +91,10 @@ export class ChannelBook {
   readonly #news: ChannelNews
   readonly #closing = new AbortController()
   readonly #waiting = new Map<Digest, Set<() => void>>()
-  /** By channel, form and state: what the ledger has said, and until when it is not asked again, by the monotonic clock. */
+  /**
+   * By channel, claim form and state: the ledger's refusal, and until when (by the monotonic clock) it is repeated to
+   * callers without asking the ledger.
+   */
   readonly #refused = createLru<string, { readonly refusal: Refusal; readonly until: number }>(4_096)
   #reaching: { readonly height: number; readonly resolve: () => void }[] = []
   /** Height up to which everything is on disk. */
@@ -120,7 +123,7 @@ export class ChannelBook {
     })
   }
 
-  /** Resolves once the ledger is known up to a height, or when the book stops. */
+  /** Resolves once the ledger is known up to a height, or when the tracker stops. */
   #followedTo(height: number): Promise<void> {
     if (this.#followed >= height || this.#closing.signal.aborted) return Promise.resolve()
     return new Promise(resolve => this.#reaching.push({ height, resolve }))
@@ -136,8 +139,8 @@ export class ChannelBook {
   }
 
   /**
-   * Submits an opening or a claim, and learns from the answer, which may be a refusal. `caller` is whoever asks, by
-   * default the owner.
+   * Submits an opening or a claim, and stores the status in the ledger's answer, which may be a refusal. `caller` is
+   * the key of whoever asks, or empty for the owner.
    */
   async submit(request: ChannelRequest, caller = ''): Promise<VerifiedAnswer> {
     const answered = await this.#relay.submit(request, caller)
@@ -153,15 +156,15 @@ export class ChannelBook {
   /** Has the ledger open a channel. Resolves once it is open, whoever submitted the opening, or with the refusal. */
   async open(opening: SignedOpening, caller = ''): Promise<OpeningRefused | undefined> {
     const channel = channelDigest(opening.terms)
-    const { promise: told, resolve: wake } = withResolvers()
+    const { promise: opened, resolve: wake } = withResolvers()
     this.#waiting.set(channel, (this.#waiting.get(channel) ?? new Set()).add(wake))
     if (this.#context.channels.file(channel)?.status) wake()
     const submitted = this.submit({ channel, content: opening }, caller).then(({ verdict: { refusal }, time }) => {
       if (refusal !== undefined && refusal !== 'already_known') return { refusal, time }
-      return told.then(() => undefined)
+      return opened.then(() => undefined)
     })
     try {
-      const refused = await Promise.race([submitted, told])
+      const refused = await Promise.race([submitted, opened])
       if (this.#closing.signal.aborted) throw stoppedError()
       return refused ?? undefined
     } finally {
@@ -203,7 +206,7 @@ export class ChannelBook {
     }
     const { answer, verdict, height } = await this.#claims.answer({ caller, channel, claim }, submit, hungUp)
     if (verdict.refusal === undefined) return answer
-    // whoever asks about the channel afterwards learns the reason
+    // Catches up with the ledger first, so that a caller who then looks at the channel sees why the claim was refused.
     const followed = this.#followedTo(height)
     await (hungUp ? unlessAborted(hungUp, followed) : followed)
     throw refusedError(channel, verdict.refusal)
@@ -236,7 +239,7 @@ export class ChannelBook {
   /** Writes what the ledger certified, each step once, together with the given operations and newly stored channels. */
   async #learn(
     certified: readonly Certified[],
-    takenUp: ReadonlyMap<Digest, ChannelFile>,
+    adopted: ReadonlyMap<Digest, ChannelFile>,
     operations: readonly WriteOp[],
   ): Promise<Set<string>> {
     const parties = new Set<string>()
@@ -247,7 +250,7 @@ export class ChannelBook {
       for (const { status, answer } of certified) {
         const { channel } = status
         const before = channels.file(channel)
-        const file = changes.get(channel)?.file ?? before ?? takenUp.get(channel)
+        const file = changes.get(channel)?.file ?? before ?? adopted.get(channel)
         if (!file) continue
         for (const party of partiesOf(file)) parties.add(party)
         const step = learn(file, status)
@@ -257,8 +260,8 @@ export class ChannelBook {
         changes.set(channel, { ...step, file: { ...step.file, place }, before })
         proofs.push(channels.putProof(channel, status.state, answer))
       }
-      const kept = [...changes.values()].flatMap(({ file, before }) => channels.putFile(file, before))
-      await this.#owner.write([...changes.values()], [...operations, ...kept, ...proofs])
+      const rows = [...changes.values()].flatMap(({ file, before }) => channels.putFile(file, before))
+      await this.#owner.write([...changes.values()], [...operations, ...rows, ...proofs])
     })
     for (const { status } of certified) for (const wake of this.#waiting.get(status.channel) ?? []) wake()
     return parties
@@ -270,14 +273,14 @@ export class ChannelBook {
       const certified = batch.answers.flatMap(({ verdict, answer }): Certified[] =>
         verdict.channel ? [{ status: verdict.channel, answer }] : [],
       )
-      const takenUp = await this.#takeUp(batch)
-      const isKept = ({ status: { channel } }: Certified): boolean =>
-        takenUp.has(channel) || this.#context.channels.file(channel) !== undefined
-      const kept = certified.filter(isKept)
+      const adopted = await this.#adoptUnknown(batch)
+      const isStored = ({ status: { channel } }: Certified): boolean =>
+        adopted.has(channel) || this.#context.channels.file(channel) !== undefined
+      const relevant = certified.filter(isStored)
       let parties: Iterable<string> = []
       // after a restart, heights that were not written are followed again, which changes nothing (BE4)
-      if (kept.length > 0 || batch.height >= this.#height + heightsUnwritten) {
-        parties = await this.#learn(kept, takenUp, [this.#context.channels.putHeight(batch.height)])
+      if (relevant.length > 0 || batch.height >= this.#height + heightsUnwritten) {
+        parties = await this.#learn(relevant, adopted, [this.#context.channels.putHeight(batch.height)])
         this.#height = batch.height
       }
       this.#reached(batch.height, parties)
@@ -291,8 +294,8 @@ export class ChannelBook {
     this.#reaching = this.#reaching.filter(({ height: awaited }) => awaited > height)
   }
 
-  /** Returns unknown channels that opened, as far as they concern the owner. */
-  async #takeUp({ answers }: FollowedBatch): Promise<Map<Digest, ChannelFile>> {
+  /** Returns the channels that opened in this batch, are not stored yet, and that the owner wants to track. */
+  async #adoptUnknown({ answers }: FollowedBatch): Promise<Map<Digest, ChannelFile>> {
     const unknown = answers.filter(
       ({ verdict: { kind, channel } }) =>
         kind === 'channelOpen' && channel && this.#context.channels.file(channel.channel) === undefined,

@@ -38,7 +38,9 @@ export interface NewsRequest {
   readonly wait: boolean
   /** Aborts when the caller hangs up. */
   readonly signal: AbortSignal
-  /** Reads a page at the caller's cost: a full one takes as long as fifty other requests. */
+  /**
+   * Runs the read of a page and charges it to the caller, because a full page takes as long as fifty other requests.
+   */
   readonly inTurn?: InTurn
 }
 
@@ -54,7 +56,10 @@ export class ChannelNews {
     this.#height = height
   }
 
-  /** The ledger is known up to a height, and on disk, with changes in these parties' channels. */
+  /**
+   * Called once the ledger is followed and stored up to a height. Wakes the requests of the parties whose channels
+   * changed.
+   */
   reached(height: number, parties: Iterable<string>): void {
     this.#height = height
     for (const party of parties) for (const wake of this.#waiting.get(party) ?? []) wake()
@@ -107,7 +112,8 @@ export class ChannelNews {
 
   /** Reports whole heights only, because `after` is a height. */
   async #page(party: Uint8Array, after: number): Promise<ChannelNewsPage> {
-    // the answer to an own record may arrive before what the ledger decided earlier
+    // The page ends at the followed height. The store may hold a later change, from the answer to a record submitted
+    // here, while earlier ones are still missing.
     const upTo = Math.max(this.#height, after)
     const events: ChannelEvent[] = []
     let height = upTo

@@ -1,5 +1,5 @@
-// Claims that wait for the ledger. While it stands still, their callers give up and repeat them for hours. That must
-// neither hold their requests open nor make a record of each repeat.
+// Claims that wait for the ledger's answer. During an outage, callers time out and repeat their claims for hours. A
+// repeat joins the open claim instead of becoming another record, and a request that hangs up is released.
 
 import { bytesEqual } from '../../../../proto/bytes.ts'
 import { type ChannelClaim, encodeClaim } from '../../../../proto/channel/claims.ts'
@@ -9,17 +9,17 @@ import { claimUnderWay } from './relay.ts'
 
 interface OpenClaim {
   readonly claim: ChannelClaim
-  /** Unlike the reactions of a promise, these can be removed. */
+  /** The callers who wait. A set rather than `then` callbacks, so that one who hangs up can be removed. */
   readonly waiting: Set<(answered: Promise<VerifiedAnswer>) => void>
 }
 
 export class OpenClaims {
-  /** By caller, channel and form, which limits what somebody who hangs up leaves behind. */
+  /** By caller, channel and form. So a caller who keeps hanging up leaves at most one entry for each. */
   readonly #open = new Map<string, OpenClaim>()
 
   /**
-   * Calls `submit` unless the caller has this claim open, and returns the answer. Throws `rate_limited` if it has
-   * another of the same form, and the reason of `hungUp`; the claim goes on then.
+   * Calls `submit` unless the caller already has this claim open, and returns the answer. Throws `rate_limited` if the
+   * caller has a different claim of the same form open. If `hungUp` aborts, throws its reason, and the claim continues.
    */
   answer(
     { caller, channel, claim }: { readonly caller: string; readonly channel: Digest; readonly claim: ChannelClaim },

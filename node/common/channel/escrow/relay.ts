@@ -62,9 +62,10 @@ export class ChannelRelay {
    * has used up a fair share of the ledger, and `stopped`. Without a caller, the owner asks.
    */
   submit(request: ChannelRequest, caller: string): Promise<VerifiedAnswer> {
-    // a settlement is never urgent, so no claim waits behind one
+    // Settlements are never urgent. They have their own queue, so that no claim waits behind one.
     const queue = 'form' in request.content && request.content.form === 'settle' ? `${caller} settles` : caller
-    // a request is in progress only from its turn on, or a caller could hold back somebody else's behind its own
+    // A request counts as in progress only once it leaves its caller's queue. Otherwise a caller could block somebody
+    // else's claim by queueing one of the same form behind many others.
     return this.#turns.run(queue, () => this.#submit(request, caller))
   }
 

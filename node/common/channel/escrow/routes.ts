@@ -16,10 +16,10 @@ import { channelSchemas } from './schemas.ts'
 /** The caller's public key in hex. */
 export const callerKey = (request: FastifyRequest): string => toHex(callerOf(request).facts.publicKey)
 
-/** Adds the routes of a book of channels. `access` says who may look at a channel and have claims submitted. */
+/** Adds the routes of a channel tracker. `access` says who may look at a channel and have claims submitted. */
 export function addChannelBookRoutes(
   server: FastifyInstance,
-  book: ChannelBook,
+  tracker: ChannelBook,
   { network, access }: { readonly network: Digest; readonly access: Access },
 ): void {
   const { channel, close, news } = channelSchemas
@@ -31,18 +31,18 @@ export function addChannelBookRoutes(
       // only a few requests of a party may wait
       const asked = { after: Number(after), wait: wait === '1' && !request.isCopy, signal: hangUpOf(reply) }
       const party = callerOf(request).facts.publicKey
-      return newsToJson(await book.news(party, { ...asked, inTurn: read => server.scan(request, read) }))
+      return newsToJson(await tracker.news(party, { ...asked, inTurn: read => server.scan(request, read) }))
     },
   )
   server.get<{ Params: { channel: string } }>(
     '/channels/:channel',
     { config: { access }, schema: channel },
     request => {
-      const shown = book.show(request.params.channel)
+      const shown = tracker.show(request.params.channel)
       const { role } = callerOf(request)
       const own = certifiedKeys(callerOf(request))
       const isParty = [shown.terms.client, shown.terms.vendor].some(key => own.includes(toHex(key)))
-      // who pays whom concerns only the parties; auditors submit claims and see what they submitted
+      // Users and vendors see only their own channels. Auditors may see any, because they submit claims for others.
       if ((role === 'user' || role === 'vendor') && !isParty)
         throw new MupibError('not_found', `no channel ${request.params.channel} of yours`)
       return channelToJson(shown)
@@ -54,7 +54,7 @@ export function addChannelBookRoutes(
     async (request, reply) => {
       const claim = decodeClaim(fromHex(request.body.claim))
       const { replacedKeys } = callerOf(request)
-      const answer = await book.close(request.params.channel, claim, callerKey(request), replacedKeys, hangUpOf(reply))
+      const answer = await tracker.close(request.params.channel, claim, callerKey(request), replacedKeys, hangUpOf(reply))
       return closedToJson(answer, network)
     },
   )

@@ -129,7 +129,8 @@ export function openingRefused(file: ChannelFile, refusal: Refusal): ChannelStep
 }
 
 /**
- * Returns how long to wait if the ledger finds it too early so long after a deadline, both in milliseconds. An outage
- * has moved the deadline (E7), and no answer says by how much. Each attempt is a record, so they thin out.
+ * Returns how long to wait after the ledger has refused a settlement as too early, `overdueMs` after its deadline; both
+ * in milliseconds. An outage has moved the deadline (E7), and no answer says by how much. Each attempt costs a record,
+ * so the pauses grow.
  */
 export const outagePauseMs = (overdueMs: number): number => Math.min(Math.floor(overdueMs / 2), 3_600_000)
