@@ -285,8 +285,7 @@ export class Sales {
   async #answer(sale: Sale, wait: boolean): Promise<SaleAnswer> {
     const open = this.#open.get(sale.digest)
     if (!open) return toAnswer(this.#find(sale.digest) ?? sale)
-    const canAnswer = (): boolean =>
-      this.#signal.aborted || !isOpen(open.sale.state) || (!wait && open.attempts > 0)
+    const canAnswer = (): boolean => this.#signal.aborted || !isOpen(open.sale.state) || (!wait && open.attempts > 0)
     if (canAnswer()) return toAnswer(open.sale)
     const ready = withResolvers()
     const check = (): void => {

@@ -112,18 +112,22 @@ function addSalesRoutes(server: FastifyInstance, till: Till): void {
     {
       config: {
         ...operatorScan.config,
-        description: route('a page of the last sales, or of those before a number', list(object(saleFields, { reason: text })), {
-          querystring: object({}, { limit: countText, before: countText }),
-        }),
+        description: route(
+          'a page of the last sales, or of those before a number',
+          list(object(saleFields, { reason: text })),
+          {
+            querystring: object({}, { limit: countText, before: countText }),
+          },
+        ),
       },
     },
     async ({ query }) => {
-    const [limit, before] = (['limit', 'before'] as const).map(field => {
-      if (query[field] === undefined) return undefined
-      if (/^[1-9]\d{0,14}$/.test(query[field])) return Number(query[field])
-      throw new MupibError('bad_input', `${field} is a whole number from 1`, { field })
-    })
-    return (await till.sales(Math.min(limit ?? salesPageMax, salesPageMax), before)).map(saleToJson)
+      const [limit, before] = (['limit', 'before'] as const).map(field => {
+        if (query[field] === undefined) return undefined
+        if (/^[1-9]\d{0,14}$/.test(query[field])) return Number(query[field])
+        throw new MupibError('bad_input', `${field} is a whole number from 1`, { field })
+      })
+      return (await till.sales(Math.min(limit ?? salesPageMax, salesPageMax), before)).map(saleToJson)
     },
   )
   server.get<{ Params: { digest: string } }>(

@@ -90,7 +90,11 @@ const tables = {
   /** By a sale's number: its payment digest. */
   saleByNumber: table(0x53, [column.number], codec.json<{ readonly digest: Digest }>()),
   /** By the name of an auditor or a bank: when it last lost its store, or may have, and the till's replay after that. */
-  loss: table(0x54, [column.text], codec.json<{ readonly recoveredAt: number; readonly brought?: Replay | undefined }>()),
+  loss: table(
+    0x54,
+    [column.text],
+    codec.json<{ readonly recoveredAt: number; readonly brought?: Replay | undefined }>(),
+  ),
   /** The names of the banks at which an auditor has ordered a transfer to this vendor. */
   paidAt: table(0x55, [column.text], codec.flag),
   /** By an auditor's name: its newest authorization. */

@@ -54,7 +54,12 @@ export function addChannelRoutes(server: FastifyInstance, channels: VendorChanne
   )
   server.get<{ Params: { channel: string } }>(
     '/channels/:channel',
-    { config: { access: ['user', 'self'], description: route('a channel; a user sees only its own', report, { params }) } },
+    {
+      config: {
+        access: ['user', 'self'],
+        description: route('a channel; a user sees only its own', report, { params }),
+      },
+    },
     request => {
       const { role, facts } = callerOf(request)
       return channels.show(checkDigest(request.params.channel), role === 'user' ? facts.publicKey : undefined)

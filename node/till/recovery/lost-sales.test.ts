@@ -13,7 +13,7 @@ import { openAccount } from '../../testing/parties/bank.ts'
 import { PartyWorld, type ServedTill } from '../../testing/parties/party-world.ts'
 import { until } from '../../testing/waiting.ts'
 import type { Wallet } from '../../wallet/wallet.ts'
-import { Auditors, type AuditorReply } from '../auditors.ts'
+import { type AuditorReply, Auditors } from '../auditors.ts'
 import type { Sale } from '../store.ts'
 import { LostSales } from './lost-sales.ts'
 

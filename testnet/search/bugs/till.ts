@@ -27,7 +27,11 @@ export const tillBugs: readonly PlantedBug[] = [
   bugInDeath(
     'open-sales-forgotten',
     'a till that starts does not go on with its open sales',
-    change(sales, 'this.#track(this.#store.sale(digest)!, true)', 'if (!BUG) this.#track(this.#store.sale(digest)!, true)'),
+    change(
+      sales,
+      'this.#track(this.#store.sale(digest)!, true)',
+      'if (!BUG) this.#track(this.#store.sale(digest)!, true)',
+    ),
   ),
   bugInDeath(
     'sale-not-written',

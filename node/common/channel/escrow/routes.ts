@@ -54,7 +54,13 @@ export function addChannelBookRoutes(
     async (request, reply) => {
       const claim = decodeClaim(fromHex(request.body.claim))
       const { replacedKeys } = callerOf(request)
-      const answer = await tracker.close(request.params.channel, claim, callerKey(request), replacedKeys, hangUpOf(reply))
+      const answer = await tracker.close(
+        request.params.channel,
+        claim,
+        callerKey(request),
+        replacedKeys,
+        hangUpOf(reply),
+      )
       return closedToJson(answer, network)
     },
   )
