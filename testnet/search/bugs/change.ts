@@ -37,7 +37,7 @@ export const change = (file: string, find: string, replace: string): Patch => ({
 const programs: readonly (readonly [folder: string, parties: RegExp])[] = [
   ['node/auditor/', /^auditor/],
   ['node/bank/', /^bank$/],
-  ['node/till/till', /^vendor-/],
+  ['node/till/sales', /^vendor-/],
   ['node/till/channels/vendor', /^till/],
   ['node/common/ledger-client/', /^(auditor|bank)/],
   ['node/', /^v\d/],
