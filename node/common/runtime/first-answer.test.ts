@@ -50,6 +50,18 @@ describe('the first answer', () => {
     expect(await firstAnswer([restarting, silent], 5, never)).toBe('back')
   })
 
+  it('lists failures in the order of the askers, also if the first fails last', async () => {
+    let fail = (_error: Error): void => {}
+    const slow = new Promise<string>((_, reject) => (fail = reject))
+    const quick = (): Promise<string> => {
+      setImmediate(fail, new Error('slow'))
+      return Promise.reject(new Error('quick'))
+    }
+    await expect(firstAnswer([() => slow, quick], 5, never)).rejects.toMatchObject({
+      errors: [new Error('slow'), new Error('quick')],
+    })
+  })
+
   it('is all that was said where everybody fails, or the caller ends it', async () => {
     const fails = (reason: string) => () => Promise.reject(new Error(reason))
     await expect(firstAnswer([fails('a'), fails('b')], 5, never)).rejects.toMatchObject({

@@ -4,7 +4,8 @@ import { following } from './deadline.ts'
 /**
  * Asks the next one as soon as one fails, or if the last one asked has been silent for `patienceMs`. Those that
  * failed are asked again after that time, so that a silent one cannot keep them from a second chance. Resolves with the
- * first answer and cancels the rest. Once each has failed, throws an AggregateError with their last errors.
+ * first answer and cancels the rest. Once each has failed, throws an AggregateError with their last errors, in the order
+ * of `asks`.
  */
 export async function firstAnswer<T>(
   asks: readonly ((signal: AbortSignal) => Promise<T>)[],
@@ -23,7 +24,8 @@ export async function firstAnswer<T>(
         asks[index]!(signal).then(resolve, error => {
           const isFirst = !failures.has(index)
           failures.set(index, error)
-          if (failures.size === asks.length || signal.aborted) return reject(new AggregateError(failures.values()))
+          if (failures.size === asks.length || signal.aborted)
+            return reject(new AggregateError([...failures].sort(([a], [b]) => a - b).map(([, failure]) => failure)))
           retries.set(index, setTimeout(ask, patienceMs, index))
           if (isFirst) askNext()
         })
