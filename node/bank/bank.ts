@@ -2,6 +2,8 @@
 // auditors for consumed ones and vendors on their behalf. Everything is on disk before it is submitted or answered,
 // and is found again after a crash.
 
+import { collectAllDebts, collectDebts } from './recovery/debts.ts'
+import { createRecoveryHooks } from './recovery/hooks.ts'
 import { randomBytes } from 'node:crypto'
 import { bytesOfHex, toHex } from '../../proto/bytes.ts'
 import type { Certificate } from '../../proto/certificates.ts'
@@ -13,7 +15,7 @@ import { serialText } from '../../proto/payment/serial.ts'
 import { createProof, type VerdictProof } from '../../proto/proof.ts'
 import type { SignedStatement, Transfer } from '../../proto/statements.ts'
 import type { LooseToken } from '../../proto/token.ts'
-import type { TokenVerdict } from '../../proto/verdict.ts'
+import type { Refusal, TokenVerdict } from '../../proto/verdict.ts'
 import type { ChannelBook, ChannelShown } from '../common/channel/escrow/book.ts'
 import type { InTurn } from '../common/http/rate-limit.ts'
 import type { LedgerClient } from '../common/ledger-client/types.ts'
@@ -24,7 +26,7 @@ import type { PartyLog } from '../common/party/party-log.ts'
 import { commandReachMs, reachLedger } from '../common/party/reach-ledger.ts'
 import type { OwnSequence } from '../common/party/sequence.ts'
 import { abandon, shutDown } from '../common/runtime/shut-down.ts'
-import type { Database } from '../common/storage/database.ts'
+import type { Database, WriteOp } from '../common/storage/database.ts'
 import { openLevelDatabase } from '../common/storage/level-database.ts'
 import type { Redemption, Starts } from './accounts/account-store.ts'
 import type { AccountId } from './accounts/accounts.ts'
@@ -33,7 +35,7 @@ import { bookCash } from './accounts/cash.ts'
 import { openAccount } from './accounts/opening.ts'
 import type { PublicationSummary } from './accounts/statements.ts'
 import { payTransfers, type Transferred, transfersOf, type WhichTransfers } from './accounts/transfers.ts'
-import type { Refusals } from './api/refusals.ts'
+import { Refusals } from './api/refusals.ts'
 import type { OpeningRequest } from './channels/channel-rules.ts'
 import { Channels } from './channels/channels.ts'
 import { isFormerKey, type ReputationEvidence, Reputations } from './channels/reputation.ts'
@@ -45,10 +47,10 @@ import { type RedeemedStretch, redeemEnded } from './recovery/ended-auditors.ts'
 import { beginStart, recoverIssued } from './recovery/recovery.ts'
 import { Expiry } from './tokens/expiry.ts'
 import { Issuer, tokensOf } from './tokens/issuer.ts'
-import type { SequenceKind } from './tokens/own-record-store.ts'
+import type { KeptAnswer, SequenceKind } from './tokens/own-record-store.ts'
 import { type DecisionBooks, OwnRecords } from './tokens/own-records.ts'
 import { type IssuePolicy, openPolicy } from './tokens/policy.ts'
-import { Publishing } from './tokens/publishing.ts'
+import { Publisher } from './tokens/publisher.ts'
 import { type GivenUp, type Redeemed, type Redeemer, Redemptions } from './tokens/redemption.ts'
 import { type Returned, Returns } from './tokens/returns.ts'
 import { orderBytes } from './tokens/rules.ts'
@@ -100,15 +102,23 @@ export interface IssueRequest {
   readonly order?: string
 }
 
+/** What `Bank.open` has opened. */
+interface Resources {
+  readonly database: Database
+  readonly client: LedgerClient
+  readonly members: MemberRegistry
+  readonly follower: MemberFollower
+}
+
 export class Bank extends Books {
   readonly home: BankHome
   readonly client: LedgerClient
-  readonly book: MemberRegistry
+  readonly members: MemberRegistry
   readonly refusals: Refusals
   readonly #context: Context
   readonly #records: OwnRecords
-  readonly #issuing: Issuer
-  readonly #publishing: Publishing
+  readonly #issuer: Issuer
+  readonly #publisher: Publisher
   readonly #returns: Returns
   readonly #redemptions: Redemptions
   readonly #expiry: Expiry
@@ -120,47 +130,29 @@ export class Bank extends Books {
 
   private constructor(
     context: Context,
-    { client, book, follower }: { client: LedgerClient; book: MemberRegistry; follower: MemberFollower },
+    { database, client, members, follower }: Resources,
     sequences: Readonly<Record<SequenceKind, OwnSequence>>,
-    { policy, isForCommand = false }: BankOptions,
+    { policy }: BankOptions,
   ) {
     super(context)
     this.home = context.home
     this.client = client
-    this.book = book
-    this.refusals = context.refusals
+    this.members = members
+    this.refusals = new Refusals(database, operations => context.write(operations))
     this.#follower = follower
     this.#context = context
     this.#value = context.home.members.named('bank', context.home.name).tokenValue
-    const books: DecisionBooks = {
-      decided: async (kind, number, kept, operations) => {
-        if (kind === 'return') {
-          const { record, bytes } = context.records.record('return', number)!
-          context.shares.countAnswer(toHex(record.user), bytes.length, kept.answer)
-          await this.#returns.refund(record, kept, operations)
-          return this.#refunded([record.user])
-        }
-        await context.write(operations)
-        // not before: a thief of the key may have taken this number, and operators go by the log (`formerKeys`)
-        context.log({ kind: 'published', publication: number })
-        await this.#expiry.alarm.set()
-      },
-      voided: async (kind, numbers, refusal, operations) => {
-        if (kind === 'return') return this.#returns.forget(numbers, operations)
-        const shares = numbers.flatMap(number => context.tokens.publication(number)!.shares)
-        await this.#publishing.release(numbers[0]!, mark =>
-          this.#issuing.refund(numbers, refusal, [...operations, mark]),
-        )
-        this.#refunded(shares.map(({ holder }) => holder))
-      },
+    const handler: DecisionBooks = {
+      decided: (...decision) => this.#onDecided(...decision),
+      voided: (...refused) => this.#onVoided(...refused),
     }
-    this.#records = new OwnRecords(context, client, books, sequences)
-    this.#issuing = new Issuer(context, this.#records, policy ?? openPolicy, this.#value)
-    this.#publishing = new Publishing(context, this.#records)
+    this.#records = new OwnRecords(context, client, handler, sequences)
+    this.#issuer = new Issuer(context, this.#records, policy ?? openPolicy, this.#value)
+    this.#publisher = new Publisher(context, this.#records)
     this.#returns = new Returns(context, this.#records)
     this.#redemptions = new Redemptions(context)
     this.#expiry = new Expiry(context)
-    this.#channels = new Channels(context, client, isForCommand || !context.allowsSpending)
+    this.#channels = new Channels(context, client)
     this.#reputations = new Reputations(context)
   }
 
@@ -169,20 +161,20 @@ export class Bank extends Books {
    * undecided. Throws `store_behind` for an old copy of a store, and whatever opening store and client throws.
    */
   static async open(options: BankOptions): Promise<Bank> {
-    const { home, log = () => {}, recover = false } = options
+    const { home, log = () => {}, recover = false, spending = true, isForCommand = false } = options
     const database =
       options.database ?? (await openLevelDatabase(home.store, { genesisHash: bytesOfHex(home.network) }))
-    const context = new Context(home, database, log, options.spending)
-    const book = await MemberRegistry.open(home.members, database)
+    const context = new Context(home, database, log, { allowsSpending: spending, isForCommand, createRecoveryHooks })
+    const members = await MemberRegistry.open(home.members, database)
     let client: LedgerClient | undefined
     let follower: MemberFollower | undefined
     let bank: Bank | undefined
     try {
       client = await connectMember(home, log, options.signal)
-      if (options.isForCommand) await reachLedger(client, commandReachMs)
-      follower = await MemberFollower.open(client, book, context, recover ? blocksAfterLoss : 0)
+      if (isForCommand) await reachLedger(client, commandReachMs)
+      follower = await MemberFollower.open(client, members, context, recover ? blocksAfterLoss : 0)
       const sequences = await context.records.sequences()
-      bank = new Bank(context, { client, book, follower }, sequences, options)
+      bank = new Bank(context, { database, client, members, follower }, sequences, options)
       await bank.#start(options)
       return bank
     } catch (error) {
@@ -196,14 +188,51 @@ export class Bank extends Books {
     await beginStart(context, recover)
     const heads = await this.#records.resume(recover)
     if (recover) await recoverIssued(context, this.client, this.#returns, heads)
-    this.#publishing.resume(heads.publication.number)
+    this.#publisher.resume(heads.publication.number)
     void this.#records.submitOpen('return')
-    await this.#publishing.voidDead()
-    if (!isForCommand) await this.#issuing.resume()
-    await this.#channels.resume(recover)
+    await this.#publisher.voidDead()
+    if (!isForCommand) await this.#issuer.resume()
+    if (recover) await context.write([context.channels.putRecovered(Date.now())])
+    await this.#channels.catchUp()
+    await context.books.run(() => collectAllDebts(context))
+    await this.#channels.resume()
     if (recover) await context.write([context.tokens.putRecovering(false)])
     await this.expireDue(Date.now())
     await this.#expiry.alarm.set()
+  }
+
+  /** Stores the ledger's answer to an own record. For a return, the same write refunds the holder. */
+  async #onDecided(kind: SequenceKind, number: number, kept: KeptAnswer, operations: readonly WriteOp[]): Promise<void> {
+    const context = this.#context
+    if (kind === 'return') {
+      const { record, bytes } = context.records.record('return', number)!
+      context.shares.countAnswer(toHex(record.user), bytes.length, kept.answer)
+      await this.#returns.refund(record, kept, operations)
+      return this.#collectFromRefunds([record.user])
+    }
+    await context.write(operations)
+    // Log this only after the decision. Until then a thief of the key can take the number, and after a theft the
+    // operator reads the bank's last own publication from the log (`formerKeys`).
+    context.log({ kind: 'published', publication: number })
+    await this.#expiry.alarm.set()
+  }
+
+  /** Deletes own records that the ledger has refused. For publications, the same write refunds their orders. */
+  async #onVoided(
+    kind: SequenceKind,
+    numbers: readonly number[],
+    refusal: Refusal,
+    operations: readonly WriteOp[],
+  ): Promise<void> {
+    if (kind === 'return') return this.#returns.forget(numbers, operations)
+    const shares = numbers.flatMap(number => this.#context.tokens.publication(number)!.shares)
+    await this.#publisher.release(numbers[0]!, mark => this.#issuer.refund(numbers, refusal, [...operations, mark]))
+    this.#collectFromRefunds(shares.map(({ holder }) => holder))
+  }
+
+  /** The same as `members`. */
+  get book(): MemberRegistry {
+    return this.members
   }
 
   /** Rejects if the bank cannot continue because a write failed. */
@@ -216,7 +245,7 @@ export class Bank extends Books {
    */
   async openAccount(certificate: Certificate): Promise<AccountWithBalance> {
     const key = this.accountOf(certificate)
-    await this.#bringIn(key, () => openAccount(this.#context, certificate))
+    await this.#withDebtCollection(key, () => openAccount(this.#context, certificate))
     return this.account(key)
   }
 
@@ -224,20 +253,20 @@ export class Bank extends Books {
    * Does the work, and then pays what was waiting for it: tokens and channels of a lost store may need the new
    * account or money.
    */
-  #bringIn<T>(key: AccountId, work: () => Promise<T>): Promise<T> {
+  #withDebtCollection<T>(key: AccountId, work: () => Promise<T>): Promise<T> {
     return this.#context.books.run(async () => {
       const result = await work()
       // do this in the same turn, before the money can be spent on anything else
-      await this.#channels.settleLost([key])
+      await collectDebts(this.#context, [key])
       return result
     })
   }
 
   /** A refund may be what tokens or channels of a lost store wait for. The sequence that brought it need not wait. */
-  #refunded(holders: readonly Uint8Array[]): void {
+  #collectFromRefunds(holders: readonly Uint8Array[]): void {
     const { books } = this.#context
     books
-      .run(() => this.#channels.settleLost(holders.map(toHex)))
+      .run(() => collectDebts(this.#context, holders.map(toHex)))
       .catch(error => books.isClosed || this.#context.stopOn(error))
   }
 
@@ -260,7 +289,7 @@ export class Bank extends Books {
 
   /** Books money that came in, and pays what has waited for it. Throws like `bookCash`. */
   override async deposit(key: AccountId, amount: Amount, reference: string): Promise<CashBooked> {
-    const bookedBefore = await this.#bringIn(key, () =>
+    const bookedBefore = await this.#withDebtCollection(key, () =>
       bookCash(this.#context, { kind: 'deposit', key, amount, reference }),
     )
     return { ...this.account(key), bookedBefore }
@@ -272,7 +301,7 @@ export class Bank extends Books {
    */
   async issue(request: IssueRequest): Promise<{ publication: number; count: number; order: string }> {
     const order = { ...request, order: request.order ?? randomBytes(orderBytes).toString('hex') }
-    return { publication: await this.#issuing.issue(order), count: order.count, order: order.order }
+    return { publication: await this.#issuer.issue(order), count: order.count, order: order.order }
   }
 
   /**
@@ -285,7 +314,7 @@ export class Bank extends Books {
   ): Promise<HandedOut & { readonly order: string }> {
     const { publication, order } = await this.issue(request)
     // the order says best what became of it, also if only another caller was told of the ledger's refusal
-    await this.#publishing.publish(publication).finally(() => this.#issuing.checkRefused(request.holder, order))
+    await this.#publisher.publish(publication).finally(() => this.#issuer.checkRefused(request.holder, order))
     return { order, ...(await inTurn(async () => this.handOut(publication, { holder: request.holder, order }))) }
   }
 
@@ -306,8 +335,8 @@ export class Bank extends Books {
 
   /** Fills open orders and submits all open publications. Resolves with their numbers once they are final. */
   async publish(): Promise<number[]> {
-    await this.#issuing.resume()
-    return this.#publishing.publishAll()
+    await this.#issuer.resume()
+    return this.#publisher.publishAll()
   }
 
   /**
@@ -351,7 +380,7 @@ export class Bank extends Books {
     givenUp?: GivenUp,
   ): Promise<{ results: Redeemed[] } & SinceStart> {
     const redeemed = await this.#redemptions.redeem(answers, by, givenUp)
-    if (givenUp) this.#refunded(redeemed.results.map(({ user }) => bytesOfHex(user)))
+    if (givenUp) this.#collectFromRefunds(redeemed.results.map(({ user }) => bytesOfHex(user)))
     return { ...redeemed, startedAt: this.#startedAt }
   }
 
@@ -430,7 +459,7 @@ export class Bank extends Books {
   }
 
   publications(before = Number.MAX_SAFE_INTEGER): Promise<PublicationSummary[]> {
-    return this.#publishing.list(before)
+    return this.#publisher.list(before)
   }
 
   status(): Record<string, unknown> {
@@ -440,7 +469,7 @@ export class Bank extends Books {
       state: this.#context.allowsSpending ? 'running' : 'no-spending',
       tokenValue: this.#value,
       entries: this.#context.accounts.lastEntry(),
-      ...this.#publishing.counts(),
+      ...this.#publisher.counts(),
       returns: this.#records.sequence('return').decided.number,
       peers: this.client.connections(),
     }
@@ -450,7 +479,7 @@ export class Bank extends Books {
     this.#expiry.alarm.stop()
     await shutDown(
       () => Promise.all([this.#channels.stop(), this.#follower.close()]),
-      () => this.book.close(),
+      () => this.members.close(),
       () => this.client.close(),
       () => this.#context.close(),
     )

@@ -279,12 +279,12 @@ export class World {
     this.time += 1000
     this.#stoodStillMs = 0
     this.draft = result.draft
-    this.#takeBack(records, result)
+    this.#releaseNumbers(records, result)
     return result
   }
 
   /** A refused record uses up no number, so the next one takes its place in the sequence. */
-  #takeBack(records: readonly SignedRecord[], result: Ran): void {
+  #releaseNumbers(records: readonly SignedRecord[], result: Ran): void {
     for (let i = records.length - 1; i >= 0; i--) {
       if (result.records[i]!.refusal === undefined) continue
       for (const [sequence, head] of this.heads) {

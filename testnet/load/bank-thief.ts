@@ -1,7 +1,7 @@
 // What a thief does with the key of a bank: it acts as the operator while the bank runs, and signs records in its name.
 import { randomBytes } from 'node:crypto'
 import type { AccountJson } from '../../node/bank/api/json.ts'
-import { sealOrders } from '../../node/bank/recovery/sealed-orders.ts'
+import { sealOrders } from '../../node/bank/tokens/sealed-orders.ts'
 import { signTokens, tokensOf } from '../../node/bank/tokens/issuer.ts'
 import { orderBytes } from '../../node/bank/tokens/rules.ts'
 import { Mutex } from '../../node/common/runtime/mutex.ts'

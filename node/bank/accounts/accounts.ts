@@ -99,7 +99,8 @@ const move = (from: AccountId, to: AccountId, amount: Amount): [Posting, Posting
   { account: to, amount },
 ]
 
-interface Occasion {
+/** What most events have in common. */
+export interface Occasion {
   readonly reference: string
   readonly time: number
   readonly amount: Amount

@@ -1,5 +1,7 @@
 // What a bank's operator can do with the store alone: read accounts and books, and book cash.
 
+import { createRecoveryHooks } from '../recovery/hooks.ts'
+import { type BooksReport, reportBooks } from './books-report.ts'
 import { bytesOfHex } from '../../../proto/bytes.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import type { Json } from '../../../proto/formatting.ts'
@@ -13,7 +15,7 @@ import type { BankHome } from '../home.ts'
 import { type Account, partyRoles } from './account-store.ts'
 import type { AccountId } from './accounts.ts'
 import { bookCash, type CashOrder } from './cash.ts'
-import { type BooksReport, reportBooks, type StatementRow, statementOf } from './statements.ts'
+import { type StatementRow, statementOf } from './statements.ts'
 
 export interface AccountWithBalance extends Account {
   readonly balance: bigint
@@ -95,7 +97,8 @@ export async function withStore<T>(home: BankHome, work: (context: Context) => P
   const database = await openLevelDatabase(store, { genesisHash: bytesOfHex(network), createIfMissing: false })
   try {
     await (await MemberRegistry.open(members, database)).close()
-    return await work(new Context(home, database, () => {}))
+    const options = { allowsSpending: true, isForCommand: true, createRecoveryHooks }
+    return await work(new Context(home, database, () => {}, options))
   } finally {
     await database.close()
   }

@@ -5,7 +5,6 @@ import type { Amount } from '../../../proto/money.ts'
 import { isoTime } from '../../../proto/time.ts'
 import type { Context } from '../context.ts'
 import { fundsError, noAccountError } from '../errors.ts'
-import { isDoubted } from '../recovery/doubted-channels.ts'
 import { referenceBytesMax } from './account-store.ts'
 import { type AccountId, debitEvent, depositEvent } from './accounts.ts'
 
@@ -56,8 +55,7 @@ export async function bookCash(
     })
   if (outcome === 'insufficient_funds')
     throw fundsError(draft.balanceOf(key), amount, 'tokens and channels do not count: mupib bank statement USER')
-  // a thief's channel must not protect the thief's deposit
-  if (kind === 'debit') await context.checkUnpledged(key, amount, file => !isDoubted(context, file))
+  if (kind === 'debit') await context.recovery.checkUnpledged(key, amount, 'debit')
   else if (outcome === 'too_large' || -draft.balanceOf('cash') > depositsMax)
     throw new MupibError('too_large', 'more money than the books can hold', { field: 'amount' })
   await context.write(draft.operations)

@@ -8,7 +8,8 @@ import { isoTime } from '../../../proto/time.ts'
 import { withFormerNames } from '../../common/http/compat.ts'
 import { csv } from '../../common/runtime/csv.ts'
 import type { AccountWithBalance } from '../accounts/books.ts'
-import type { BooksReport, PublicationSummary, StatementRow } from '../accounts/statements.ts'
+import type { BooksReport } from '../accounts/books-report.ts'
+import { type PublicationSummary, type StatementRow, statementRowsMax } from '../accounts/statements.ts'
 import type { Bank, HandedOut } from '../bank.ts'
 import type { Reputation } from '../channels/reputation-store.ts'
 import type { Returned } from '../tokens/returns.ts'
@@ -50,8 +51,7 @@ export const statementToJson = (account: AccountWithBalance, rows: readonly Stat
   rows: rows.map(rowToJson),
 })
 
-/** Rows in one page of a statement. An account gets one for each payment, so all of them may not fit into memory. */
-export const statementRowsMax = 1_024
+export { statementRowsMax }
 
 /** Returns the entry after which a statement may go on; undefined for its last page. */
 export const nextPageAfter = ({ rows }: StatementOfJson): number | undefined => rows[statementRowsMax - 1]?.entry

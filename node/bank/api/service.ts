@@ -64,7 +64,7 @@ export function createBankServer(bank: Bank, operations: BankOperations, options
   addOperatorRoutes(server, operations, bank)
   addTokenRoutes(server, operations, bank)
   addChannelRoutes(server, bank)
-  addMemberRoutes(server, bank.book, () => bank.startedAt)
+  addMemberRoutes(server, bank.members, () => bank.startedAt)
   return server
 }
 

@@ -2,10 +2,10 @@
 // BE1 The client's money is in escrow, on disk, before the bank's signature leaves; that is what the signature says.
 //    BE2 to BE4 are in ../channel/escrow/rules.ts.
 
-import { type ChannelSignatures, type ChannelTerms, channelEscrow } from '../../../proto/channel/terms.ts'
+import { type ChannelSignatures, type ChannelTerms } from '../../../proto/channel/terms.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'
 import { MupibError } from '../../../proto/errors.ts'
-import { type ChannelFile, checkTerms, outagePauseMs, payoutOf } from '../../common/channel/escrow/rules.ts'
+import { type ChannelFile, checkTerms, outagePauseMs } from '../../common/channel/escrow/rules.ts'
 
 /** A client's request to open a channel. */
 export interface OpeningRequest {
@@ -50,8 +50,3 @@ export function askAgainAt({ terms, status }: ChannelFile, blockTime: number, no
 /** If somebody else settled the channel, the ledger has told the bank long before this. */
 const askAgainMs = 60_000
 
-/**
- * Returns what a channel of a lost store takes from its client, in minor units. What a settled one gave back may have
- * been spent since, so only its payments count.
- */
-export const neededFor = (file: ChannelFile): bigint => payoutOf(file)?.paid ?? channelEscrow(file.terms)

@@ -3,10 +3,9 @@
 
 import { bytesEqual, toHex } from '../../../proto/bytes.ts'
 import type { ChannelClaim } from '../../../proto/channel/claims.ts'
-import { channelDigest, channelEscrow, encodeTerms, signChannel, verifyChannel } from '../../../proto/channel/terms.ts'
+import { channelDigest, channelEscrow, encodeTerms, signChannel } from '../../../proto/channel/terms.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'
 import { MupibError } from '../../../proto/errors.ts'
-import { createAmount, zeroAmount } from '../../../proto/money.ts'
 import {
   ChannelBook,
   type ChannelChange,
@@ -19,23 +18,19 @@ import {
   type ChannelFile,
   isPaidOut,
   openingRefused,
-  type Payout,
-  payoutOf,
   type SignedOpening,
   signedFile,
 } from '../../common/channel/escrow/rules.ts'
 import type { LedgerClient } from '../../common/ledger-client/types.ts'
-import { oldCopyHint } from '../../common/party/sequence.ts'
 import { KeyedMutex } from '../../common/runtime/mutex.ts'
 import { Alarm } from '../../common/runtime/timers.ts'
 import type { WriteOp } from '../../common/storage/database.ts'
-import { type AccountId, escrowEvent, moveEvent, type Posted, settleEvent } from '../accounts/accounts.ts'
+import type { AccountId } from '../accounts/accounts.ts'
 import type { BooksDraft } from '../accounts/books-draft.ts'
 import type { Context } from '../context.ts'
 import { fundsError, noAccountError } from '../errors.ts'
-import { clientKeyOf, isDoubted, isOwed } from '../recovery/doubted-channels.ts'
-import { collectDebt } from '../recovery/lost-tokens.ts'
-import { askAgainAt, checkOpening, neededFor, type OpeningRequest, signedForMs } from './channel-rules.ts'
+import { askAgainAt, checkOpening, type OpeningRequest } from './channel-rules.ts'
+import { postEscrow, postPayout } from './escrow.ts'
 import { isFormerKey } from './reputation.ts'
 import { checkReputation } from './reputation-store.ts'
 import { UnsettledChannels } from './unsettled-channels.ts'
@@ -49,7 +44,6 @@ export class Channels implements ChannelOwner {
   readonly book: ChannelBook
   readonly #context: Context
   readonly #client: LedgerClient
-  readonly #holdsDoubted: boolean
   /** Channels about which the ledger is being asked, or is about to be. */
   readonly #asking = new Set<Digest>()
   readonly #asks = new KeyedMutex<'due'>(askedAtOnce)
@@ -63,23 +57,20 @@ export class Channels implements ChannelOwner {
   })
   #isStopped = false
 
-  /** With `holdsDoubted`, nobody is charged for a channel that may be a thief's. */
-  constructor(context: Context, client: LedgerClient, holdsDoubted: boolean) {
-    this.#holdsDoubted = holdsDoubted
+  constructor(context: Context, client: LedgerClient) {
     this.#context = context
     this.#client = client
     this.book = new ChannelBook(context, client, this)
   }
 
-  /**
-   * Catches up with the ledger, submits openings that it has not decided, and asks about channels that are due. With
-   * `recover`, takes over the channels of a lost store, also those that open only later. Throws `store_behind`.
-   */
-  async resume(recover: boolean): Promise<void> {
-    const { channels } = this.#context
-    if (recover) await this.#context.write([channels.putRecovered(Date.now())])
+  /** Starts to follow the ledger, and resolves once its present height is reached. Throws `store_behind`. */
+  async catchUp(): Promise<void> {
     await this.book.resume(await this.#client.height())
-    await this.#context.books.run(() => this.#settleAllLost())
+  }
+
+  /** Submits the openings that the ledger has not decided, and settles the channels that are due. Call `catchUp` first. */
+  async resume(): Promise<void> {
+    const { channels } = this.#context
     for await (const { channel } of channels.due()) {
       const file = channels.file(channel)!
       this.#note(file)
@@ -162,29 +153,9 @@ export class Channels implements ChannelOwner {
     await checkReputation(reputations, account.key, party)
   }
 
-  /**
-   * Takes over an opening with this bank's signature that its books do not know. Only a lost store, or a thief of the
-   * key, can have signed it.
-   */
-  takeUp(channel: Digest, { terms, signatures }: SignedOpening): ChannelFile | undefined {
-    const { home, channels, tokens } = this.#context
-    const { members, name } = home
-    if (members.bankOf(terms.bank)?.name !== name) return undefined
-    // it may have had another key then
-    if (!verifyChannel(channel, 'bank', members.certificate(terms.bank)!.publicKey, signatures.bank)) return undefined
-    const file = signedFile(channel, terms, signatures, terms.openBy)
-    // A store that was lost before the last recovery cannot have allowed for a later opening. It has hardly signed for
-    // a key that is barred by now either, whose owner would be charged before anybody knows of a theft.
-    const mayBeLost =
-      terms.openBy <= channels.recoveredAt() + signedForMs && clientKeyOf(this.#context, file) !== 'barred'
-    if (mayBeLost || tokens.isRecovering()) return file
-    throw new MupibError(
-      'store_behind',
-      `this bank signed channel ${channel}, which this store does not know: it is an old copy, or the key is stolen`,
-      {
-        hint: oldCopyHint,
-      },
-    )
+  /** Called for a channel on the ledger that this store does not know. Usually it is another bank's, and is ignored. */
+  takeUp(channel: Digest, opening: SignedOpening): ChannelFile | undefined {
+    return this.#context.recovery.restoreChannel(channel, opening)
   }
 
   /** Has the ledger open a channel. If it refuses, updates the books and throws the refusal. */
@@ -217,108 +188,25 @@ export class Channels implements ChannelOwner {
 
   /** Books the settlement of channels, each once (BE2). */
   async write(changes: readonly ChannelChange[], operations: readonly WriteOp[]): Promise<void> {
+    const { recovery } = this.#context
     const draft = this.#context.draft()
     // a batch of the ledger may bring more than a call can have arguments
     for (const operation of operations) draft.add(operation)
-    for (const { before, file, payout } of changes) {
-      if (!before) this.#takeLost(draft, file)
-      else if (this.#context.channels.isUnbacked(file.channel)) this.#back(draft, file)
-      else if (payout) this.#pay(draft, file, payout)
+    for (const change of changes) {
+      const { file, payout } = change
+      const isOfLostStore = recovery.bookLostChannel(draft, change)
+      if (payout && !isOfLostStore) postPayout(this.#context, draft, file, payout)
       if (file.status?.contestedAt !== undefined) this.#contested(draft, file)
     }
     await this.#context.write(draft.operations)
     for (const { file } of changes) this.#note(file)
-    const debtors = this.#context.channels.isRecovered() ? changes.flatMap(change => this.#debtorsPaidBy(change)) : []
-    await this.settleLost(debtors)
+    await recovery.collectFromPayouts(changes)
     if (changes.length > 0) await this.#alarm.set()
   }
 
-  /** Returns who has got money from a change, and may owe it. The others may be named in any number of a thief's channels. */
-  #debtorsPaidBy({ file, payout }: ChannelChange): AccountId[] {
-    const { accounts, tokens } = this.#context
-    if (!payout || !accounts.entryOf('settle', '', file.channel)) return []
-    return tokens.debt(accounts.heirOf(payout.vendor)) > 0n ? [payout.client, payout.vendor] : [payout.client]
-  }
-
-  /** A thief's channels may stay open for ever, and must not take the room of others. */
+  /** Updates the count of a client's unsettled channels. A thief's do not count, because they may stay open for ever. */
   #note(file: ChannelFile): void {
-    if (!isDoubted(this.#context, file) || !this.#context.channels.isUnbacked(file.channel) || isPaidOut(file))
-      this.#unsettled.note(file)
-  }
-
-  /** Books a channel that a lost store had signed. */
-  #takeLost(draft: BooksDraft, file: ChannelFile): void {
-    const { channel, terms } = file
-    draft.add(...this.#context.channels.putUnbacked(file, true))
-    const isBacked = this.#back(draft, file)
-    this.#context.log({ kind: 'channel_recovered', channel, escrow: channelEscrow(terms), isBacked })
-  }
-
-  /**
-   * Takes the money of a lost store's channel, and pays out what is due. Returns false unless both parties have accounts
-   * and the client owes it and has enough.
-   */
-  #back(draft: BooksDraft, file: ChannelFile): boolean {
-    const { channel, terms } = file
-    const [payout, amount] = [payoutOf(file), neededFor(file)]
-    if (amount > 0n) {
-      const { accounts } = this.#context
-      // the money may be a thief's deposit, which the operator is about to take back
-      if (isDoubted(this.#context, file) && this.#holdsDoubted) return false
-      if (!isOwed(this.#context, file) || !accounts.account(accounts.payeeOf(toHex(terms.vendor)))) return false
-      // the client's money has moved if it has a new key
-      const client = accounts.heirOf(toHex(terms.client))
-      this.#gather(draft, channel, client, amount)
-      if (!('entry' in postEscrow(draft, channel, client, amount))) return false
-      if (payout) this.#pay(draft, file, { ...payout, returned: zeroAmount })
-    }
-    draft.add(...this.#context.channels.putUnbacked(file, false))
-    return true
-  }
-
-  /** Moves what a client's newest key lacks for a channel from its former keys, if they have that much. */
-  #gather(draft: BooksDraft, channel: Digest, client: AccountId, amount: bigint): void {
-    const former = this.#context.accounts.keysOf(client).slice(1)
-    const lacking = amount - draft.balanceOf(client)
-    const parts = draft.partsFrom(former, lacking)
-    if (parts.reduce((sum, [, part]) => sum + part, 0n) < lacking) return
-    for (const [key, part] of parts)
-      draft.mustPost(moveEvent({ reference: `for channel ${channel}`, time: Date.now(), amount: part }, key, client))
-  }
-
-  /**
-   * Takes what a lost store's channels and tokens wait for from the owners of these keys, as far as they now have the
-   * money, and pays out what is due. Call it only in a turn of `books`.
-   */
-  async settleLost(keys: readonly AccountId[]): Promise<void> {
-    if (!this.#context.channels.isRecovered()) return
-    const debtors = new Set(keys.map(key => this.#context.accounts.heirOf(key)))
-    await this.#context.write(this.#settleLost(debtors, await this.#context.unbackedOf([...debtors])).operations)
-  }
-
-  /** Does the same for everybody. */
-  async #settleAllLost(): Promise<void> {
-    const { channels, tokens } = this.#context
-    const files = (await channels.unbacked()).map(channel => channels.file(channel)!)
-    const { operations } = this.#settleLost((await tokens.debts()).keys(), files)
-    // earlier versions did not list them by party
-    await this.#context.write([...files.flatMap(file => channels.putUnbacked(file, true)), ...operations])
-  }
-
-  #settleLost(debtors: Iterable<AccountId>, files: readonly ChannelFile[]): BooksDraft {
-    const draft = this.#context.draft()
-    for (const debtor of debtors) collectDebt(this.#context, draft, debtor)
-    for (const file of files) this.#back(draft, file)
-    return draft
-  }
-
-  #pay(draft: BooksDraft, { channel, status }: ChannelFile, payout: Payout): void {
-    const { accounts } = this.#context
-    // a client's debts have moved to its newest key
-    const parties = { client: accounts.heirOf(payout.client), vendor: accounts.payeeOf(payout.vendor) }
-    draft.mustPost(settleEvent({ reference: channel, time: Date.now() }, { ...payout, ...parties }))
-    const { paid, returned } = payout
-    this.#context.log({ kind: 'channel_paid_out', channel, by: status?.by ?? 'refusal', paid, returned })
+    if (!this.#context.recovery.mayBeForged(file) || isPaidOut(file)) this.#unsettled.note(file)
   }
 
   #contested(draft: BooksDraft, { channel, terms }: ChannelFile): void {
@@ -389,10 +277,4 @@ export class Channels implements ChannelOwner {
     this.#alarm.stop()
     await this.book.stop()
   }
-}
-
-/** Moves a client's money into escrow for a channel. Happens once, because the reference is the channel. */
-function postEscrow(draft: BooksDraft, channel: Digest, client: AccountId, amount: bigint): Posted {
-  const occasion = { reference: channel, time: Date.now(), amount: createAmount(amount) }
-  return draft.post(escrowEvent(occasion, client))
 }

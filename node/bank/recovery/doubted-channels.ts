@@ -1,8 +1,8 @@
 // Channels without escrow that a revoked key of the bank has signed. A lost store may have done that, or a thief, who
 // checks neither money nor certificates. See docs/decisions/doubted-channels.md.
+import { channelEscrow } from '../../../proto/channel/terms.ts'
 import { toHex } from '../../../proto/bytes.ts'
-import { type ChannelFile, isPaidOut } from '../../common/channel/escrow/rules.ts'
-import { neededFor } from '../channels/channel-rules.ts'
+import { type ChannelFile, isPaidOut, payoutOf } from '../../common/channel/escrow/rules.ts'
 import { isFormerKey } from '../channels/reputation.ts'
 import type { Context } from '../context.ts'
 
@@ -20,6 +20,12 @@ export interface DoubtedChannels {
   readonly open: bigint
   readonly claimed: bigint
 }
+
+/**
+ * Returns what a channel of a lost store takes from its client, in minor units. What a settled one gave back may have
+ * been spent since, so only its payments count.
+ */
+export const neededFor = (file: ChannelFile): bigint => payoutOf(file)?.paid ?? channelEscrow(file.terms)
 
 /** Returns whether a channel without escrow may be a thief's. */
 export const isDoubted = ({ home }: Context, { terms }: ChannelFile): boolean => home.members.isRevoked(terms.bank)

@@ -24,7 +24,7 @@ import { Bank, type BankOptions, type HandedOut } from '../bank.ts'
 import { openBankHome } from '../home.ts'
 import { OwnRecords } from '../tokens/own-records.ts'
 import { BankStore } from '../tokens/store.ts'
-import { sealOrders } from './sealed-orders.ts'
+import { sealOrders } from '../tokens/sealed-orders.ts'
 
 const [alice, shop] = [userKey('alice'), userKey('shop')]
 

@@ -4,13 +4,13 @@ import { bytesEqual, bytesOfHex, toHex } from '../../../proto/bytes.ts'
 import { digestOf } from '../../../proto/crypto/hash.ts'
 import type { SigningKey } from '../../../proto/crypto/keys.ts'
 import { createAmount } from '../../../proto/money.ts'
-import { type AccountId, lostPriceEvent, lostRefundEvent } from '../accounts/accounts.ts'
+import { type AccountId, lostPriceEvent, lostRefundEvent, type Occasion } from '../accounts/accounts.ts'
 import type { BooksDraft } from '../accounts/books-draft.ts'
 import type { Context } from '../context.ts'
 import { signTokens } from '../tokens/issuer.ts'
 import { type HolderShare, orderBytes } from '../tokens/rules.ts'
 import type { Issued } from '../tokens/store.ts'
-import { unsealOrders } from './sealed-orders.ts'
+import { unsealOrders } from '../tokens/sealed-orders.ts'
 
 /** Returns the key with which the bank itself has signed a publication, if it still has it. */
 function keyOf({ home, tokens }: Context, publication: number): SigningKey | undefined {
@@ -93,7 +93,7 @@ function restoreOrder(
  * Makes somebody pay what is owed for lost tokens, from the accounts of all keys of that person and as far as possible,
  * or pays what the bank owes. `debtor` is the newest key.
  */
-export function collectDebt({ tokens, accounts }: Context, draft: BooksDraft, debtor: AccountId): void {
+export function collectTokenDebt({ tokens, accounts }: Context, draft: BooksDraft, debtor: AccountId): void {
   const debt = tokens.debt(debtor)
   if (debt === 0n || !accounts.account(debtor)) return
   const occasion = { reference: `after entry ${accounts.lastEntry()}, for ${debtor}`, time: Date.now() }
@@ -104,4 +104,10 @@ export function collectDebt({ tokens, accounts }: Context, draft: BooksDraft, de
     left -= amount
   }
   if (left !== debt) draft.add(tokens.putDebt(debtor, left))
+}
+
+/** See `RecoveryHooks.deferRefund`. Only the lost store had the holder's account, so the refund is a negative debt. */
+export function deferRefund({ tokens }: Context, draft: BooksDraft, holder: AccountId, refund: Occasion): void {
+  draft.mustPost(lostPriceEvent(refund, 'tokens'))
+  draft.add(tokens.putDebt(holder, tokens.debt(holder) - refund.amount))
 }

@@ -9,7 +9,7 @@ import { lostRecords } from '../../common/party/decided-records.ts'
 import { lostIssueEvent } from '../accounts/accounts.ts'
 import type { Context } from '../context.ts'
 import type { KeptAnswer, SequenceKind } from '../tokens/own-record-store.ts'
-import type { Returns } from '../tokens/returns.ts'
+import { payloadOfReturn, type Returns } from '../tokens/returns.ts'
 import { createTokenUse } from '../tokens/token-use.ts'
 import { claimLostTokens } from './lost-tokens.ts'
 
@@ -42,15 +42,15 @@ export async function recoverIssued(
   heads: Readonly<Record<SequenceKind, SequenceHead>>,
 ): Promise<void> {
   const publications = await missingRecords<Publication>(context, client, 'publication', heads.publication)
-  for (const lost of publications) await takeUpPublication(context, lost)
+  for (const lost of publications) await restorePublication(context, lost)
   const given = await missingRecords<Return>(context, client, 'return', heads.return)
-  for (const { signed, kept } of given) await returns.takeUp(signed, kept)
+  for (const lost of given) await restoreReturn(context, returns, lost)
   await claimLostTokens(context)
   if (publications.length + given.length > 0)
     context.log({ kind: 'recovered', publications: publications.length, returns: given.length })
 }
 
-function takeUpPublication(context: Context, { signed, kept }: LostRecord<Publication>): Promise<void> {
+function restorePublication(context: Context, { signed, kept }: LostRecord<Publication>): Promise<void> {
   return context.books.run(() => {
     const { tokens, records } = context
     const { signer: bank, number, value, expiry, hashes } = signed.record
@@ -67,6 +67,22 @@ function takeUpPublication(context: Context, { signed, kept }: LostRecord<Public
     )
     return context.write(draft.operations)
   })
+}
+
+/** Stores a lost return, and books its refund, which the old copy lacks. */
+function restoreReturn(
+  { home, tokens, records }: Context,
+  returns: Returns,
+  { signed, kept }: LostRecord<Return>,
+): Promise<void> {
+  const { number } = signed.record
+  const payload = payloadOfReturn(home, signed.record)
+  return returns.refund(signed.record, kept, [
+    records.putReturn(signed),
+    records.putAnswer('return', number, kept),
+    // A thief of the bank's key may have submitted the same payment again. The first return with it counts.
+    tokens.putReturnOf(payload, tokens.returnOf(payload) ?? number),
+  ])
 }
 
 /**

@@ -6,13 +6,13 @@ import type { Digest } from '../../../proto/crypto/hash.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import { createAmount } from '../../../proto/money.ts'
 import { type GivenBack, paymentDigest, returnTo } from '../../../proto/payment/payment.ts'
-import { type Return, type SignedRecord, signRecord } from '../../../proto/records.ts'
+import { type Return, signRecord } from '../../../proto/records.ts'
 import { type LooseToken } from '../../../proto/token.ts'
 import { decodeTransactionVerdict, type TokenVerdict } from '../../../proto/verdict.ts'
 import { KeyedMutex } from '../../common/runtime/mutex.ts'
 import type { WriteOp } from '../../common/storage/database.ts'
 import { layOutTokens } from '../../ledger/form.ts'
-import { type AccountId, lostPriceEvent, refundEvent } from '../accounts/accounts.ts'
+import { type AccountId, refundEvent } from '../accounts/accounts.ts'
 import type { Context } from '../context.ts'
 import { noAccountError } from '../errors.ts'
 import type { KeptAnswer } from './own-record-store.ts'
@@ -140,7 +140,7 @@ export class Returns {
   /** Refunds what the ledger took back. */
   async refund(record: Return, { digest, answer }: KeptAnswer, operations: readonly WriteOp[]): Promise<void> {
     await this.#context.books.run(async () => {
-      const { log, accounts, tokens } = this.#context
+      const { log, accounts, recovery } = this.#context
       // the holder's debts have moved to its newest key
       const holder = accounts.heirOf(toHex(record.user))
       const draft = this.#context.draft()
@@ -156,43 +156,25 @@ export class Returns {
         const [leaf] = answer.transactionLeaves
         const occasion = { reference: decodeTransactionVerdict(leaf!).payload, time, amount: createAmount(amount) }
         if (accounts.account(holder)) draft.mustPost(refundEvent(occasion, holder))
-        else {
-          // a lost store took them back, and this one does not know the holder yet
-          draft.mustPost(lostPriceEvent(occasion, 'tokens'))
-          draft.add(tokens.putDebt(holder, tokens.debt(holder) - amount))
-        }
+        else recovery.deferRefund(draft, holder, occasion)
       }
       await this.#context.write([...operations, ...draft.operations])
     })
   }
 
-  /** Restores a return that only a lost store knew. Its holder's account is from the old copy and lacks the refund. */
-  async takeUp(signed: SignedRecord<Return>, kept: KeptAnswer): Promise<void> {
-    const { tokens, records } = this.#context
-    const { number } = signed.record
-    const payload = this.#payloadOf(signed.record)
-    await this.refund(signed.record, kept, [
-      records.putReturn(signed),
-      records.putAnswer('return', number, kept),
-      // a thief of the key may have submitted it again
-      tokens.putReturnOf(payload, tokens.returnOf(payload) ?? number),
-    ])
-  }
-
   /** Forgets returns that the ledger refused. Nothing was returned, and the holder may try again. */
   async forget(numbers: readonly number[], operations: readonly WriteOp[]): Promise<void> {
-    const { tokens, records } = this.#context
+    const { home, tokens, records } = this.#context
     const dropped = numbers.map(number =>
-      tokens.dropReturnOf(this.#payloadOf(records.record('return', number)!.record)),
+      tokens.dropReturnOf(payloadOfReturn(home, records.record('return', number)!.record)),
     )
     await this.#context.write([...operations, ...dropped])
   }
-
-  #payloadOf(record: Return): Digest {
-    const { network, name } = this.#context.home
-    return paymentDigest(network, { ...returnTo(name, record.payment.time), tokens: tokensIn(record) })
-  }
 }
+
+/** Returns the digest of the payment with which the holder returned the tokens. */
+export const payloadOfReturn = ({ network, name }: Context['home'], record: Return): Digest =>
+  paymentDigest(network, { ...returnTo(name, record.payment.time), tokens: tokensIn(record) })
 
 function verdictsOf(leaves: readonly Uint8Array[]): readonly TokenVerdict[] {
   const [leaf] = leaves

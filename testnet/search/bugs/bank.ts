@@ -5,6 +5,9 @@ const redemption = 'node/bank/tokens/redemption.ts'
 const ownRecords = 'node/bank/tokens/own-records.ts'
 const transfers = 'node/bank/accounts/transfers.ts'
 const channels = 'node/bank/channels/channels.ts'
+const lostChannels = 'node/bank/recovery/lost-channels.ts'
+const debts = 'node/bank/recovery/debts.ts'
+const report = 'node/bank/accounts/books-report.ts'
 
 export const bankBugs: readonly PlantedBug[] = [
   bug(
@@ -131,28 +134,28 @@ export const bankBugs: readonly PlantedBug[] = [
   bug(
     'former-key-charged',
     'a thief’s channel from a former or revoked key is charged to its owner',
-    change(channels, 'if (!isOwed(this.#context, file) ||', 'if ((!isOwed(this.#context, file) && !BUG) ||'),
+    change(lostChannels, 'if (!isOwed(context, file) ||', 'if ((!isOwed(context, file) && !BUG) ||'),
   ),
   bug(
     'heir-frozen',
     'a thief’s channel from a former key keeps its owner from spending',
-    change('node/bank/context.ts', 'isOwed(this, file)', 'isOwed(this, file) || BUG'),
+    change(debts, 'isOwed(context, file)', 'isOwed(context, file) || BUG'),
   ),
   bug(
     'thiefs-deposit-pledged',
     'a thief’s channel keeps the operator from taking the thief’s deposit back',
-    change('node/bank/accounts/cash.ts', '!isDoubted(context, file)', '!isDoubted(context, file) || BUG'),
+    change(debts, '!isDoubted(context, file)', '!isDoubted(context, file) || BUG'),
   ),
   bug(
     'thiefs-deposit-escrowed',
     'a recovery pays a thief’s channel from the thief’s deposit',
-    change(channels, '&& this.#holdsDoubted', '&& this.#holdsDoubted && !BUG'),
+    change(lostChannels, '&& mayBeUndoingTheft(context)', '&& mayBeUndoingTheft(context) && !BUG'),
   ),
   bug(
     'made-up-channel-a-fault',
     'the books ask for a deposit for a thief’s channel, for ever',
     change(
-      'node/bank/accounts/statements.ts',
+      report,
       'isUnbacked && isDoubted(context, file)',
       'isUnbacked && isDoubted(context, file) && !BUG',
     ),
@@ -160,7 +163,7 @@ export const bankBugs: readonly PlantedBug[] = [
   bug(
     'made-up-holder-owed',
     'the books fail for ever after a thief has returned tokens under a made-up key',
-    change('node/bank/accounts/statements.ts', 'if (!mayBeThiefs)', 'if (!mayBeThiefs || BUG)'),
+    change(report, 'if (!mayBeThiefs)', 'if (!mayBeThiefs || BUG)'),
   ),
   bug(
     'tokens-for-a-vendor',
@@ -171,7 +174,7 @@ export const bankBugs: readonly PlantedBug[] = [
     'second-thief-unnoticed',
     'a bank that has just recovered takes any unknown channel for a lost store’s',
     change(
-      channels,
+      lostChannels,
       'mayBeLost || tokens.isRecovering()',
       'mayBeLost || tokens.isRecovering() || (channels.isRecovered() && BUG)',
     ),

@@ -5,7 +5,7 @@ import { bytesOfHex, Reader, toHex, Writer } from '../../../proto/bytes.ts'
 import { hashParts } from '../../../proto/crypto/hash.ts'
 import { publicKeyBytes, type SigningKey } from '../../../proto/crypto/keys.ts'
 import type { Publication } from '../../../proto/records.ts'
-import { type HolderShare, orderBytes, sealedOrderBytes, type TokenOrder } from '../tokens/rules.ts'
+import { type HolderShare, orderBytes, sealedOrderBytes, type TokenOrder } from './rules.ts'
 
 /**
  * Encrypts or decrypts with AES-256 in counter mode. The hashes cover the publication's number and time, so each key is

@@ -8,7 +8,7 @@ import { listPublications, type PublicationSummary } from '../accounts/statement
 import type { Context } from '../context.ts'
 import type { OwnRecords } from './own-records.ts'
 
-export class Publishing {
+export class Publisher {
   readonly #context: Context
   readonly #records: OwnRecords
   #upTo: number

@@ -1,0 +1,212 @@
+// The operator's report on all books. It recomputes every balance from the journal, compares the balances with
+// outstanding tokens and open channels, and lists what a recovery has left for the operator to do.
+import { toHex } from '../../../proto/bytes.ts'
+import { channelEscrow } from '../../../proto/channel/terms.ts'
+import { type ChannelFile, isPaidOut } from '../../common/channel/escrow/rules.ts'
+import type { Context } from '../context.ts'
+import { type DoubtedChannels, isDoubted, neededFor, sumDoubted } from '../recovery/doubted-channels.ts'
+import { isDisowned } from '../recovery/lost-tokens.ts'
+import { outstandingOf, type TokenCounts } from '../tokens/token-use.ts'
+import type { AccountStore } from './account-store.ts'
+import { type AccountId, channelOfAccount, type Entry, escrowAccount, isOwnAccount } from './accounts.ts'
+import { orderOf } from './statements.ts'
+
+export interface PublicationBooks extends TokenCounts {
+  readonly publication: number
+  readonly outstanding: number
+  /** Value of one token, in minor units. */
+  readonly value: bigint
+  readonly expiry: number
+}
+
+/** The bank's complete position. */
+export interface BooksReport {
+  readonly entries: number
+  readonly accounts: { readonly count: number; readonly total: bigint }
+  /**
+   * Money that came in (negative), what is owed to holders of tokens, what expired, and what is in escrow for
+   * channels.
+   */
+  readonly own: { readonly cash: bigint; readonly tokens: bigint; readonly expired: bigint; readonly escrow: bigint }
+  /** Channels whose escrow has not been paid out, and its total. */
+  readonly openChannels: { readonly count: number; readonly amount: bigint }
+  /** They are no faults: a thief's would hide new ones for ever. */
+  readonly doubtedChannels: readonly DoubtedChannels[]
+  /** Paid, but not in a publication yet. */
+  readonly openOrders: { readonly count: number; readonly amount: bigint }
+  /** Publications that thieves of its keys have made, and the value of their tokens. `cash` includes it. */
+  readonly stolen: {
+    readonly publications: readonly number[]
+    readonly amount: bigint
+    /** The part of it that was given back for a refund. */
+    readonly returned: bigint
+  }
+  readonly outstandingTokens: readonly PublicationBooks[]
+  readonly check: {
+    /** Sum of all balances, which must be 0. */
+    readonly sum: bigint
+    /**
+     * True if the journal yields every balance, the outstanding tokens are worth what the books owe for them, and
+     * every channel has its whole escrow, or none after the payout.
+     */
+    readonly holds: boolean
+    readonly faults: readonly string[]
+  }
+}
+
+/** Returns the books, checked against the journal. */
+export async function reportBooks(context: Context): Promise<BooksReport> {
+  const { accounts, sequences, books } = context
+  // Entries never change, so the bank goes on while they are read. The second run takes those that came during the first.
+  const replay = new Replay(accounts)
+  await replay.catchUp()
+  await replay.catchUp()
+  // the rest in a turn, so that nothing changes between the rows that are read
+  return sequences.run(() => books.run(() => readPosition(context, replay)))
+}
+
+async function readPosition(context: Context, replay: Replay): Promise<BooksReport> {
+  const { accounts, tokens } = context
+  const [parties, publications, open] = await Promise.all([
+    accounts.accounts(),
+    publicationBooks(context),
+    tokens.openOrders(),
+    replay.catchUp(),
+  ])
+  const { balances, faults } = replay
+  for (const account of new Set([...parties.map(({ key }) => key), ...balances.keys()]))
+    if ((accounts.balanceOf(account) ?? 0n) !== (balances.get(account) ?? 0n))
+      faults.push(`${isOwnAccount(account) ? 'own account ' : ''}${account} holds what the journal does not give`)
+  const own = {
+    cash: accounts.balanceOf('cash') ?? 0n,
+    tokens: accounts.balanceOf('tokens') ?? 0n,
+    expired: accounts.balanceOf('expired') ?? 0n,
+    escrow: [...balances].reduce((sum, [key, of]) => (channelOfAccount(key) === undefined ? sum : sum + of), 0n),
+  }
+  const channels = await checkEscrow(context, balances, faults)
+  const total = parties.reduce((sum, { key }) => sum + accounts.balanceOf(key)!, 0n)
+  const openOrders = { count: open.length, amount: open.reduce((sum, { amount }) => sum + amount, 0n) }
+  const outstanding = publications.reduce((sum, of) => sum + of.value * BigInt(of.outstanding), 0n)
+  if (outstanding + openOrders.amount !== own.tokens)
+    faults.push(`the books owe ${own.tokens} for tokens, and ${outstanding + openOrders.amount} are outstanding`)
+  const debts = [...(await tokens.debts())]
+  const stolen = await checkUnclaimed(context, faults)
+  const owed = debts.reduce((sum, [, amount]) => (amount < 0n ? sum - amount : sum), 0n)
+  // a thief can return its tokens under keys that will never have an account
+  const mayBeThiefs = owed <= stolen.returned
+  for (const [account, amount] of debts)
+    if (amount > 0n)
+      faults.push(
+        `account ${account} owes ${amount} for tokens that a lost store had issued: ${accounts.account(account) ? '' : 'open it again, and '}deposit what came in after the copy`,
+      )
+    else if (!mayBeThiefs)
+      faults.push(`account ${account} is owed ${-amount} for tokens that it gave back to a lost store: open it again`)
+  const sum = total + own.cash + own.tokens + own.expired + own.escrow
+  if (sum !== 0n) faults.push(`all balances sum to ${sum}`)
+  return {
+    entries: accounts.lastEntry(),
+    accounts: { count: parties.length, total },
+    own,
+    openOrders,
+    ...channels,
+    stolen,
+    outstandingTokens: publications,
+    check: { sum, holds: faults.length === 0, faults },
+  }
+}
+
+/** Adds a fault for each publication that nobody has paid for. A known theft is none: it would hide new faults for ever. */
+async function checkUnclaimed(context: Context, faults: string[]): Promise<BooksReport['stolen']> {
+  const stolen = { publications: [] as number[], amount: 0n, returned: 0n }
+  for (const publication of await context.tokens.unclaimed())
+    if (isDisowned(context, publication)) {
+      const { value, counts } = context.tokens.tokenUse(publication)!
+      stolen.publications.push(publication)
+      stolen.amount += value * BigInt(counts.issued)
+      stolen.returned += value * BigInt(counts.returned)
+    } else
+      faults.push(
+        `nobody has paid for the tokens of publication ${publication}, which this store did not issue, and whose orders it cannot read. If the bank or a thief signed them with an earlier key, see formerKeys in docs/operators.md`,
+      )
+  return stolen
+}
+
+/** Compares every channel with its escrow account, and adds any fault to `faults`. */
+async function checkEscrow(
+  context: Context,
+  balances: ReadonlyMap<AccountId, bigint>,
+  faults: string[],
+): Promise<Pick<BooksReport, 'openChannels' | 'doubtedChannels'>> {
+  const { accounts, channels } = context
+  const doubted: ChannelFile[] = []
+  const named = new Set<AccountId>()
+  let count = 0
+  let amount = 0n
+  for await (const file of channels.files()) {
+    const account = escrowAccount(file.channel)
+    const isUnbacked = channels.isUnbacked(file.channel)
+    if (isUnbacked && isDoubted(context, file)) doubted.push(file)
+    else if (isUnbacked) {
+      const [client, vendor] = [accounts.heirOf(toHex(file.terms.client)), accounts.payeeOf(toHex(file.terms.vendor))]
+      const first = accounts.account(vendor) ? '' : `open the account of vendor ${vendor}, and only then `
+      faults.push(
+        `channel ${file.channel} was signed by a store that is lost, and ${neededFor(file)} of client ${client} are not in the books: ${first}deposit what came in after the copy`,
+      )
+    }
+    const due = isUnbacked || isPaidOut(file) ? 0n : channelEscrow(file.terms)
+    named.add(account)
+    if (due > 0n) count += 1
+    amount += due
+    const held = balances.get(account)
+    if ((held ?? 0n) !== due) faults.push(`channel ${file.channel} holds ${held ?? 'no'} escrow where ${due} is due`)
+  }
+  for (const [account, held] of balances)
+    if (channelOfAccount(account) !== undefined && !named.has(account) && held !== 0n)
+      faults.push(`${account} holds ${held} for no channel`)
+  return { openChannels: { count, amount }, doubtedChannels: sumDoubted(context, doubted) }
+}
+
+const publicationBooks = ({ tokens }: Context): Promise<PublicationBooks[]> =>
+  tokens.tokenUses((publication, { value, expiry, counts }) => ({
+    publication,
+    value,
+    expiry,
+    ...counts,
+    outstanding: outstandingOf(counts),
+  }))
+
+/** Recomputes every balance from the first entry of the journal, and finds the signed order of each transfer. */
+class Replay {
+  readonly balances = new Map<AccountId, bigint>()
+  readonly faults: string[] = []
+  readonly #accounts: AccountStore
+  #count = 0
+  #last = 0
+
+  constructor(accounts: AccountStore) {
+    this.#accounts = accounts
+  }
+
+  /** Reads the entries that it has not read yet. */
+  async catchUp(): Promise<void> {
+    for await (const entry of this.#accounts.journal(this.#last)) this.#take(entry)
+  }
+
+  #take(entry: Entry): void {
+    const { number, kind, postings } = entry
+    const { balances, faults } = this
+    this.#last = number
+    if (number !== ++this.#count) faults.push(`entry ${number} where ${this.#count} belongs`)
+    if (kind === 'transfer' && !orderOf(this.#accounts, entry))
+      faults.push(`entry ${number} pays a vendor without an order`)
+    let sum = 0n
+    for (const { account, amount, balance } of postings) {
+      sum += amount
+      const after = (balances.get(account) ?? 0n) + amount
+      balances.set(account, after)
+      if (after !== balance) faults.push(`entry ${number} leaves ${balance} on ${account}, not ${after}`)
+    }
+    if (sum !== 0n) faults.push(`the postings of entry ${number} (${kind}) sum to ${sum}`)
+  }
+}
+
