@@ -4,7 +4,6 @@ import { bytesOfHex, toHex } from '../../proto/bytes.ts'
 import { parseProof, proofToJson, verifyProof } from '../../proto/proof.ts'
 import type { LooseToken } from '../../proto/token.ts'
 import { groupDigest, TokenHasher, verifyToken } from '../../proto/token.ts'
-import { actorPrefixes } from '../common/party/store-keys.ts'
 import type { Database, WriteOp } from '../common/storage/database.ts'
 import { createMemoryDatabase } from '../common/storage/memory-database.ts'
 import { createTestNetwork, type TestNetwork } from '../testing/client.ts'
@@ -191,7 +190,8 @@ describe('after a stop', () => {
       ...kept(memory),
       async write(operations, options) {
         await memory.write(operations, options)
-        const isPaid = ({ type, key }: WriteOp): boolean => type === 'put' && key[0] === actorPrefixes.openOrder
+        const openOrders = 0x1c
+        const isPaid = ({ type, key }: WriteOp): boolean => type === 'put' && key[0] === openOrders
         if (operations.some(isPaid)) copies.push(memory.snapshot())
       },
     }

@@ -1,138 +1,12 @@
-// The bank's books on disk: accounts, balances, the journal, and what makes each event count once.
+// Reads and writes the bank's books: accounts, balances, the journal, redemptions and transfers.
 
-import { bytesOfHex, Reader, toHex, Writer } from '../../../proto/bytes.ts'
+import { toHex } from '../../../proto/bytes.ts'
 import { type Certificate, parseCertificate } from '../../../proto/certificates.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'
-import { signatureBytes } from '../../../proto/crypto/keys.ts'
-import { assert, MupibError } from '../../../proto/errors.ts'
-import { limits } from '../../../proto/limits.ts'
-import type { Role } from '../../../proto/records.ts'
-import { decodeStatement, type SignedStatement, type Transfer } from '../../../proto/statements.ts'
-import { listRows, numberAt, put, putNumber } from '../../common/party/rows.ts'
-import { actorKey, actorPrefixes, actorRange, numberOfKey } from '../../common/party/store-keys.ts'
+import { MupibError } from '../../../proto/errors.ts'
 import type { Database, WriteOp } from '../../common/storage/database.ts'
-import {
-  type AccountId,
-  type BooksView,
-  type Entry,
-  type EntryKind,
-  entryKinds,
-  isOwnAccount,
-  type JournalDraft,
-} from './accounts.ts'
-
-export const partyRoles = ['user', 'vendor', 'auditor'] as const satisfies readonly Role[]
-export type PartyAccountRole = (typeof partyRoles)[number]
-
-/** A party that has an account. */
-export interface Account {
-  /** Its public key in hex. */
-  readonly key: AccountId
-  readonly name: string
-  readonly role: PartyAccountRole
-  /** The certificate with which the account was opened. */
-  readonly certificate: Uint8Array
-  readonly openedAt: number
-}
-
-/** What was paid for a token block. */
-export interface Redemption {
-  readonly record: Digest
-  readonly auditor: AccountId
-  readonly user: AccountId
-  /** The block's number in the auditor's sequence for the user. */
-  readonly number: number
-  readonly tokens: number
-  readonly amount: bigint
-  readonly time: number
-}
-
-/** A transfer as its auditor signed it. */
-export interface KeptTransfer {
-  readonly signed: SignedStatement<Transfer>
-  readonly auditor: AccountId
-  readonly entry: number
-}
-
-/** Longest name of an account, in bytes: a key in hex, or a channel's escrow. */
-const accountBytesMax = 80
-
-/** Longest reference, in bytes: the operator's text, or a digest in hex with an addition. */
-export const referenceBytesMax = 256
-
-const accountBytes = (account: AccountId): Uint8Array =>
-  isOwnAccount(account) ? new TextEncoder().encode(account) : bytesOfHex(account)
-
-const referenceKey = (kind: EntryKind, scope: AccountId | '', reference: string): Uint8Array =>
-  actorKey(actorPrefixes.entryByReference, entryKinds[kind], accountBytes(scope), new TextEncoder().encode(reference))
-
-const nameKey = (role: PartyAccountRole, name: string): Uint8Array =>
-  actorKey(actorPrefixes.accountByName, partyRoles.indexOf(role), new TextEncoder().encode(name))
-
-/** An amount that may be below zero. */
-export const writeSigned = (writer: Writer, amount: bigint): Writer =>
-  writer.boolean(amount < 0n).u64(amount < 0n ? -amount : amount)
-
-export function readSigned(reader: Reader): bigint {
-  const isNegative = reader.boolean()
-  const amount = reader.amount(limits.amount)
-  return isNegative ? -amount : amount
-}
-
-function encodeEntry({ kind, scope, reference, time, postings }: Entry): Uint8Array {
-  const writer = new Writer(256).u8(entryKinds[kind]).text(scope).text(reference).u64(time).u8(postings.length)
-  for (const { account, amount, balance } of postings) {
-    writer.text(account)
-    writeSigned(writeSigned(writer, amount), balance)
-  }
-  return writer.finish()
-}
-
-function decodeEntry(number: number, bytes: Uint8Array): Entry {
-  const reader = new Reader(bytes)
-  const tag = reader.u8()
-  const kind = (Object.keys(entryKinds) as EntryKind[]).find(name => entryKinds[name] === tag)
-  assert(kind, 'an entry of a known kind')
-  const heading = {
-    number,
-    kind,
-    scope: reader.text(accountBytesMax),
-    reference: reader.text(referenceBytesMax),
-    time: reader.u64(),
-  }
-  const postings = Array.from({ length: reader.u8() }, () => ({
-    account: reader.text(accountBytesMax),
-    amount: readSigned(reader),
-    balance: readSigned(reader),
-  }))
-  reader.end()
-  return { ...heading, postings }
-}
-
-function decodeAccount(key: AccountId, bytes: Uint8Array): Account {
-  const reader = new Reader(bytes)
-  const name = reader.text(limits.nameBytes)
-  const role = partyRoles[reader.u8()]!
-  const account = { key, name, role, certificate: reader.bytes(limits.certificateBytes), openedAt: reader.u64() }
-  reader.end()
-  return account
-}
-
-function decodeRedemption(record: Digest, bytes: Uint8Array): Redemption {
-  const reader = new Reader(bytes)
-  const parties = { record, auditor: reader.digest(), user: reader.digest() }
-  const rest = { number: reader.u64(), tokens: reader.u32(), amount: reader.amount(limits.amount), time: reader.u64() }
-  reader.end()
-  return { ...parties, ...rest }
-}
-
-function decodeTransfer(auditor: AccountId, bytes: Uint8Array): KeptTransfer {
-  const reader = new Reader(bytes)
-  const signed = decodeStatement('transfer', reader.bytes(limits.recordBytes), reader.fixed(signatureBytes))
-  const kept = { signed, auditor, entry: reader.u64() }
-  reader.end()
-  return kept
-}
+import { type Account, accounts, accountsByName, balances, entriesByReference, heirs, journal, type KeptTransfer, lastEntry, type PartyAccountRole, partyRoles, postings, type Redemption, recalledUpTo, redemptions, starts, transfers } from './account-tables.ts'
+import { type AccountId, type BooksView, type Entry, type EntryKind, entryKinds, isOwnAccount, type JournalDraft } from './accounts.ts'
 
 /** What a bank may have lost at some of its starts. */
 export interface Starts {
@@ -151,13 +25,12 @@ export class AccountStore implements BooksView {
   }
 
   account(key: AccountId): Account | undefined {
-    const row = this.#database.get(actorKey(actorPrefixes.account, key))
-    return row && decodeAccount(key, row)
+    const row = accounts.get(this.#database, [key])
+    return row && { key, ...row }
   }
 
   accountNamed(role: PartyAccountRole, name: string): AccountId | undefined {
-    const row = this.#database.get(nameKey(role, name))
-    return row && toHex(row)
+    return accountsByName.get(this.#database, [partyRoles.indexOf(role), name])
   }
 
   /**
@@ -176,8 +49,8 @@ export class AccountStore implements BooksView {
 
   /** Returns the newest account of whoever had this key; the key itself if none has replaced it. */
   heirOf(key: AccountId): AccountId {
-    const row = this.#database.get(actorKey(actorPrefixes.heir, key))
-    const heir = row && this.account(toHex(row))
+    const successor = heirs.get(this.#database, [key])
+    const heir = successor && this.account(successor)
     return heir ? this.accountNamed(heir.role, heir.name)! : key
   }
 
@@ -190,7 +63,7 @@ export class AccountStore implements BooksView {
   }
 
   putHeir(key: AccountId, heir: AccountId): WriteOp {
-    return put(actorKey(actorPrefixes.heir, key), bytesOfHex(heir))
+    return heirs.put([key], heir)
   }
 
   /** Returns where money for a key goes: a replaced key whose account only a lost store had cannot open it again. */
@@ -199,157 +72,132 @@ export class AccountStore implements BooksView {
   }
 
   /** Returns all accounts, by key. */
-  accounts(): Promise<Account[]> {
-    const range = actorRange(actorPrefixes.account)
-    return listRows(this.#database, range, (key, row) => decodeAccount(toHex(key.subarray(1)), row))
+  async accounts(): Promise<Account[]> {
+    return (await accounts.list(this.#database)).map(({ key: [key], value }) => ({ key, ...value }))
   }
 
-  putAccount({ key, name, role, certificate, openedAt }: Account): WriteOp[] {
-    const value = new Writer(512).text(name).u8(partyRoles.indexOf(role)).bytes(certificate).u64(openedAt).finish()
-    return [
-      put(actorKey(actorPrefixes.account, key), value),
-      put(nameKey(role, name), bytesOfHex(key)),
-      this.#putBalance(key, 0n),
-    ]
-  }
-
-  #putBalance(account: AccountId, balance: bigint): WriteOp {
-    return put(actorKey(actorPrefixes.balance, accountBytes(account)), writeSigned(new Writer(9), balance).finish())
+  putAccount(account: Account): WriteOp[] {
+    const { key, name, role } = account
+    return [accounts.put([key], account), accountsByName.put([partyRoles.indexOf(role), name], key), balances.put([key], 0n)]
   }
 
   balanceOf(account: AccountId): bigint | undefined {
-    const row = this.#database.get(actorKey(actorPrefixes.balance, accountBytes(account)))
-    return row && readSigned(new Reader(row))
+    return balances.get(this.#database, [account])
   }
 
   lastEntry(): number {
-    return numberAt(this.#database, actorKey(actorPrefixes.lastEntry)) ?? 0
+    return lastEntry.get(this.#database, []) ?? 0
   }
 
   entry(number: number): Entry | undefined {
-    const row = this.#database.get(actorKey(actorPrefixes.entry, number))
-    return row && decodeEntry(number, row)
+    const row = journal.get(this.#database, [number])
+    return row && { number, ...row }
   }
 
   entryOf(kind: EntryKind, scope: AccountId | '', reference: string): Entry | undefined {
-    const number = numberAt(this.#database, referenceKey(kind, scope, reference))
+    const number = entriesByReference.get(this.#database, [entryKinds[kind], scope, reference])
     return number === undefined ? undefined : this.entry(number)
   }
 
   /** Yields the journal after the entry with this number, in order. */
   async *journal(after: number): AsyncIterable<Entry> {
-    const range = { ...actorRange(actorPrefixes.entry), gte: actorKey(actorPrefixes.entry, after + 1) }
-    for await (const [key, row] of this.#database.iterate(range)) yield decodeEntry(numberOfKey(key), row)
+    for await (const { key, value } of journal.scan(this.#database, { from: [after + 1] })) yield { number: key[0], ...value }
   }
 
-  /** Returns the entries that change an account's balance, in order: at most `limit` after the one with a number. */
-  entriesOf(account: AccountId, after: number, limit: number): Promise<Entry[]> {
-    const gte = actorKey(actorPrefixes.posting, account, after + 1)
-    const range = { ...actorRange(actorPrefixes.posting, account), gte, limit }
-    return listRows(this.#database, range, key => this.entry(numberOfKey(key))!)
+  /** Returns up to `limit` entries that change an account's balance, in order, after the entry with number `after`. */
+  async entriesOf(account: AccountId, after: number, limit: number): Promise<Entry[]> {
+    const entries: Entry[] = []
+    for await (const { key } of postings.scan(this.#database, { under: [account], from: [account, after + 1], limit }))
+      entries.push(this.entry(key[1])!)
+    return entries
   }
 
   /** Stores everything that a draft changes. */
   putJournal(draft: JournalDraft): WriteOp[] {
-    const operations = [...draft.balances].map(([account, balance]) => this.#putBalance(account, balance))
+    const operations = [...draft.balances].map(([account, balance]) => balances.put([account], balance))
     for (const entry of draft.entries) {
-      const { number, kind, scope, reference, postings } = entry
-      operations.push(
-        put(actorKey(actorPrefixes.entry, number), encodeEntry(entry)),
-        putNumber(referenceKey(kind, scope, reference), number),
-      )
-      for (const { account } of postings)
-        if (!isOwnAccount(account)) operations.push(put(actorKey(actorPrefixes.posting, account, number)))
+      const { number, kind, scope, reference } = entry
+      operations.push(journal.put([number], entry), entriesByReference.put([entryKinds[kind], scope, reference], number))
+      for (const { account } of entry.postings)
+        if (!isOwnAccount(account)) operations.push(postings.put([account, number], true))
     }
-    if (draft.entries.length > 0) operations.push(putNumber(actorKey(actorPrefixes.lastEntry), draft.lastEntry()))
+    if (draft.entries.length > 0) operations.push(lastEntry.put([], draft.lastEntry()))
     return operations
   }
 
-  /** Returns up to when an auditor had signed the transfers that it has recalled, in milliseconds since 1970. */
+  /** Returns the time up to which an auditor has recalled its transfers, in milliseconds since 1970; -1 if it has not. */
   recalledUpTo(auditor: AccountId): number {
-    return numberAt(this.#database, actorKey(actorPrefixes.recalledUpTo, auditor)) ?? -1
+    return recalledUpTo.get(this.#database, [auditor]) ?? -1
   }
 
   putRecalledUpTo(auditor: AccountId, time: number): WriteOp {
-    return putNumber(actorKey(actorPrefixes.recalledUpTo, auditor), time)
+    return recalledUpTo.put([auditor], time)
   }
 
   /** Stores that the bank started, and the time of the last entry in its books. */
   putStart(startedAt: number, isRecovery: boolean): WriteOp {
-    const booksUpTo = this.entry(this.lastEntry())?.time ?? 0
-    return put(
-      actorKey(actorPrefixes.bankStarted, startedAt),
-      new Writer(9)
-        .u64(booksUpTo)
-        .u8(isRecovery ? 1 : 0)
-        .finish(),
-    )
+    return starts.put([startedAt], { booksUpTo: this.entry(this.lastEntry())?.time ?? 0, isRecovery })
   }
 
   /**
-   * Sums up the starts after one that the caller knows of, in milliseconds since 1970. If that one was another store's,
-   * earlier recoveries count too: this store may have been tried out while the other went on.
+   * Sums up the starts after the last one that the caller knows of (milliseconds since 1970). If this store has no start
+   * at that time, the caller has dealt with another store. Then earlier recoveries count too, because the operator may
+   * have tried this store out while the other one was still serving.
    */
   async startsAfter(time: number): Promise<Starts> {
-    const isOwn = this.#database.has(actorKey(actorPrefixes.bankStarted, time))
+    const isOwn = starts.has(this.#database, [time])
     let earliest = Number.POSITIVE_INFINITY
     let hasRecovered = false
-    for await (const [key, row] of this.#database.iterate(actorRange(actorPrefixes.bankStarted))) {
-      // rows of earlier versions end before this byte
-      const isRecovery = row[8] === 1
-      if (numberOfKey(key) <= time && (isOwn || !isRecovery)) continue
-      earliest = Math.min(earliest, new Reader(row).u64())
-      hasRecovered ||= isRecovery
+    for await (const { key, value } of starts.scan(this.#database)) {
+      if (key[0] <= time && (isOwn || !value.isRecovery)) continue
+      earliest = Math.min(earliest, value.booksUpTo)
+      hasRecovered ||= value.isRecovery
     }
     return { booksUpTo: Number.isFinite(earliest) ? earliest : 0, hasRecovered }
   }
 
   redemption(record: Digest): Redemption | undefined {
-    const row = this.#database.get(actorKey(actorPrefixes.redemption, record))
-    return row && decodeRedemption(record, row)
+    const row = redemptions.get(this.#database, [record])
+    return row && { record, ...row }
   }
 
-  /** Returns redemptions by their token block's digest, at most `limit`. */
-  redemptions(limit: number): Promise<Redemption[]> {
-    const range = { ...actorRange(actorPrefixes.redemption), limit }
-    return listRows(this.#database, range, (key, row) => decodeRedemption(toHex(key.subarray(1)), row))
+  /** Returns up to `limit` redemptions, ordered by the digests of their token blocks. */
+  async redemptions(limit: number): Promise<Redemption[]> {
+    return (await redemptions.list(this.#database, { limit })).map(({ key: [record], value }) => ({ record, ...value }))
   }
 
-  putRedemption({ record, auditor, user, number, tokens, amount, time }: Redemption): WriteOp {
-    const value = new Writer(100).digest(auditor).digest(user).u64(number).u32(tokens).u64(amount).u64(time).finish()
-    return put(actorKey(actorPrefixes.redemption, record), value)
+  putRedemption(redemption: Redemption): WriteOp {
+    return redemptions.put([redemption.record], redemption)
   }
 
   transfer(auditor: AccountId, payload: Digest): KeptTransfer | undefined {
-    const row = this.#database.get(actorKey(actorPrefixes.transfer, auditor, payload))
-    return row && decodeTransfer(auditor, row)
+    const row = transfers.get(this.#database, [auditor, payload])
+    return row && { auditor, ...row }
   }
 
-  putTransfer({ signed, auditor, entry }: KeptTransfer): WriteOp {
-    const value = new Writer(512).bytes(signed.content).fixed(signed.signature, signatureBytes).u64(entry).finish()
-    return put(actorKey(actorPrefixes.transfer, auditor, signed.statement.payload), value)
+  putTransfer(transfer: KeptTransfer): WriteOp {
+    return transfers.put([transfer.auditor, transfer.signed.statement.payload], transfer)
   }
 
-  /**
-   * Returns an auditor's transfers that were paid, ordered by the digests of their payments: at most `limit` after a
-   * given one.
-   */
-  transfersOf(auditor: AccountId, after: Digest | undefined, limit: number): Promise<KeptTransfer[]> {
-    const range = actorRange(actorPrefixes.transfer, auditor)
-    const gte = after === undefined ? range.gte : actorKey(actorPrefixes.transfer, auditor, after, Uint8Array.of(0))
-    return listRows(this.#database, { ...range, gte, limit }, (_, row) => decodeTransfer(auditor, row))
+  /** Returns up to `limit` paid transfers of an auditor, ordered by the digests of their payments, after `after`. */
+  async transfersOf(auditor: AccountId, after: Digest | undefined, limit: number): Promise<KeptTransfer[]> {
+    const rows = await transfers.list(this.#database, {
+      under: [auditor],
+      after: after === undefined ? undefined : [auditor, after],
+      limit,
+    })
+    return rows.map(({ value }) => ({ auditor, ...value }))
   }
 
-  /** Returns the last of those that were signed before a time (milliseconds since 1970), at most `limit`. */
+  /** Returns the last `limit` paid transfers that an auditor signed before a time (milliseconds since 1970), newest first. */
   async newestTransfersOf(auditor: AccountId, before: number, limit: number): Promise<KeptTransfer[]> {
     const few = await this.transfersOf(auditor, undefined, limit)
-    // an auditor that has its account elsewhere only redeems here, and all of that would be read in vain
+    // An auditor that pays its vendors at another bank only redeems here. The scan below would read all its entries.
     if (few.length < limit)
       return few.filter(({ signed }) => signed.statement.time < before).sort((a, b) => b.entry - a.entry)
     const newest: KeptTransfer[] = []
-    const range = { ...actorRange(actorPrefixes.posting, auditor), reverse: true }
-    for await (const [key] of this.#database.iterate(range)) {
-      const { kind, reference } = this.entry(numberOfKey(key))!
+    for await (const { key } of postings.scan(this.#database, { under: [auditor], reverse: true })) {
+      const { kind, reference } = this.entry(key[1])!
       const kept = kind === 'transfer' && this.transfer(auditor, reference)
       if (kept && kept.signed.statement.time < before && newest.push(kept) === limit) break
     }

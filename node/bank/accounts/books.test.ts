@@ -10,7 +10,6 @@ import { signStatement, type Transfer } from '../../../proto/statements.ts'
 import { keyOf } from '../../../proto/testing/fixtures.ts'
 import type { LooseToken } from '../../../proto/token.ts'
 import { decodeRecordAnswer, encodeRecordAnswer } from '../../../proto/wire/client-messages.ts'
-import { actorKey, actorPrefixes } from '../../common/party/store-keys.ts'
 import type { Database } from '../../common/storage/database.ts'
 import { createMemoryDatabase, type MemoryDatabase } from '../../common/storage/memory-database.ts'
 import { createTestNetwork, TestLedger, type TestNetwork } from '../../testing/client.ts'
@@ -25,6 +24,7 @@ import { OwnRecords } from '../tokens/own-records.ts'
 import { BankStore } from '../tokens/store.ts'
 import { expireTokens } from '../tokens/token-use.ts'
 import { AccountStore } from './account-store.ts'
+import { transfers } from './account-tables.ts'
 import type { Entry } from './accounts.ts'
 
 let net: TestNetwork
@@ -263,7 +263,7 @@ it('paying a vendor without a signed order is a fault of the books', async () =>
   const { transfer, payload } = await orderFor('stall')
   await transfer()
   expect((await bank.books()).check.faults).toEqual([])
-  const key = actorKey(actorPrefixes.transfer, auditor, payload)
+  const { key } = transfers.delete([auditor, payload])
   const value = database.get(key)!
   await database.write([{ type: 'delete', key }], { sync: true })
   const { faults } = (await bank.books()).check

@@ -5,7 +5,7 @@ import type { Amount } from '../../../proto/money.ts'
 import { isoTime } from '../../../proto/time.ts'
 import type { Context } from '../context.ts'
 import { fundsError, noAccountError } from '../errors.ts'
-import { referenceBytesMax } from './account-store.ts'
+import { referenceBytesMax } from './account-tables.ts'
 import { type AccountId, debitEvent, depositEvent } from './accounts.ts'
 
 /** Half of what the books can hold. The rest is for a recovery, which must book whatever a thief has published. */

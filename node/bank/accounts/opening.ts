@@ -5,7 +5,7 @@ import type { Certificate } from '../../../proto/certificates.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import { createAmount } from '../../../proto/money.ts'
 import type { Context } from '../context.ts'
-import { partyRoles } from './account-store.ts'
+import { partyRoles } from './account-tables.ts'
 import { type AccountId, moveEvent } from './accounts.ts'
 
 /**

@@ -1,17 +1,19 @@
 // Makes the refusal of a booking final. Its caller gives up, so neither a recording of that request nor an earlier attempt
 // that was held back may be booked once the money is there, not even after a restart (docs/decisions/signed-http.md).
+import { codec, column, table } from '../../common/party/table.ts'
 import type { FastifyReply, FastifyRequest } from 'fastify'
 import { toHex } from '../../../proto/bytes.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import { hangUpOf } from '../../common/http/rate-limit.ts'
 import { callerOf, requestError } from '../../common/http/server.ts'
 import { clockSkewMsMax } from '../../common/http/signed-http.ts'
-import { numberAt, putNumber } from '../../common/party/rows.ts'
-import { actorKey, actorPrefixes } from '../../common/party/store-keys.ts'
 import { KeyedMutex } from '../../common/runtime/mutex.ts'
 import type { Database, WriteOp } from '../../common/storage/database.ts'
 
 type Write = (operations: readonly WriteOp[]) => Promise<void>
+
+/** Caller's key → when it signed the newest request that the bank has refused, by the caller's own clock. */
+const refusedUpTo = table(0x93, [column.hex(32)], codec.number)
 
 /** Returns whether the bank noted a time while its own clock was far ahead. Nobody must be locked out until then. */
 const wasClockWrong = (noted: number): boolean => noted > Date.now() + 2 * clockSkewMsMax
@@ -43,9 +45,8 @@ export class Refusals {
   }
 
   async #attempt<T>(caller: string, time: number, book: () => Promise<T>): Promise<T> {
-    const key = actorKey(actorPrefixes.refusedUpTo, caller)
     const behindMs = (): number => {
-      const refused = numberAt(this.#database, key) ?? 0
+      const refused = refusedUpTo.get(this.#database, [caller]) ?? 0
       return wasClockWrong(refused) ? 0 : refused + 1 - time
     }
     const retryAfterMs = behindMs()
@@ -58,7 +59,7 @@ export class Refusals {
       return await book()
     } catch (error) {
       if (requestError(error).status < 500)
-        await this.#writing.run(caller, () => this.#write(behindMs() > 0 ? [] : [putNumber(key, time)]))
+        await this.#writing.run(caller, () => this.#write(behindMs() > 0 ? [] : [refusedUpTo.put([caller], time)]))
       throw error
     }
   }

@@ -20,7 +20,7 @@ import {
   text,
   time,
 } from '../../common/http/schemas.ts'
-import { partyRoles, referenceBytesMax } from '../accounts/account-store.ts'
+import { partyRoles, referenceBytesMax } from '../accounts/account-tables.ts'
 import { entryKinds } from '../accounts/accounts.ts'
 import { misconducts } from '../channels/reputation-store.ts'
 import { statementRowsMax } from './json.ts'

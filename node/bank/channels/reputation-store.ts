@@ -2,12 +2,10 @@
 // on evidence that anybody can check, by the table below, once for each kind and channel, and never rises. Both
 // parties of a channel need more than 50.
 
-import { Reader, toHex } from '../../../proto/bytes.ts'
+import { codec, column, table } from '../../common/party/table.ts'
 import { parseCertificate } from '../../../proto/certificates.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'
 import { MupibError } from '../../../proto/errors.ts'
-import { putNumber } from '../../common/party/rows.ts'
-import { actorKey, actorPrefixes, actorRange, numberOfKey } from '../../common/party/store-keys.ts'
 import type { Database, WriteOp } from '../../common/storage/database.ts'
 import type { AccountStore } from '../accounts/account-store.ts'
 import type { AccountId } from '../accounts/accounts.ts'
@@ -41,6 +39,9 @@ export interface Reputation {
   readonly findings: readonly Finding[]
 }
 
+/** Client, tag of the misconduct, channel → when the bank learnt about it. */
+const findingTimes = table(0x3c, [column.hex(32), column.number, column.hex(32)], codec.number)
+
 const kindOf = (tag: number): Misconduct =>
   (Object.keys(misconducts) as Misconduct[]).find(kind => misconducts[kind].tag === tag)!
 
@@ -59,12 +60,11 @@ export class ReputationStore {
 
   /** Stores a finding, once for each kind and channel. Repeating it only changes the time. */
   put(key: AccountId, { kind, channel, time }: Omit<Finding, 'severity'>): WriteOp {
-    const row = actorKey(actorPrefixes.misconduct, key, misconducts[kind].tag, channel)
-    return putNumber(row, time)
+    return findingTimes.put([key, misconducts[kind].tag, channel], time)
   }
 
   has(key: AccountId, { kind, channel }: Pick<Finding, 'kind' | 'channel'>): boolean {
-    return this.#database.has(actorKey(actorPrefixes.misconduct, key, misconducts[kind].tag, channel))
+    return findingTimes.has(this.#database, [key, misconducts[kind].tag, channel])
   }
 
   /** Returns all keys of the person who has this one. */
@@ -78,10 +78,10 @@ export class ReputationStore {
   async of(key: AccountId): Promise<Reputation> {
     const findings: Finding[] = []
     for (const own of this.#keysOf(key))
-      for await (const [row, value] of this.#database.iterate(actorRange(actorPrefixes.misconduct, own))) {
-        const kind = kindOf(numberOfKey(row.subarray(33, 41)))
-        const channel = toHex(row.subarray(41))
-        findings.push({ kind, channel, severity: misconducts[kind].severity, time: new Reader(value).u64() })
+      for await (const row of findingTimes.scan(this.#database, { under: [own] })) {
+        const [, tag, channel] = row.key
+        const kind = kindOf(tag)
+        findings.push({ kind, channel, severity: misconducts[kind].severity, time: row.value })
       }
     return { key, reputation: reputationAfter(findings), findings }
   }

@@ -1,4 +1,5 @@
 // After `bank serve --recover`, whoever got tokens or channels from the lost store pays for them, once.
+import { codec, column, table } from '../../common/party/table.ts'
 import * as fs from 'node:fs'
 import * as path from 'node:path'
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
@@ -10,8 +11,6 @@ import { decodeRecord, type Return, signRecord } from '../../../proto/records.ts
 import { createTestChannel, openingOf, type TestChannel } from '../../../proto/testing/channel.ts'
 import { keyOf } from '../../../proto/testing/fixtures.ts'
 import { ChannelStore } from '../../common/channel/escrow/store.ts'
-import { drop, listRows } from '../../common/party/rows.ts'
-import { actorPrefixes, actorRange } from '../../common/party/store-keys.ts'
 import { writeKeyFile } from '../../common/runtime/files.ts'
 import type { Database } from '../../common/storage/database.ts'
 import { createMemoryDatabase, type MemoryDatabase } from '../../common/storage/memory-database.ts'
@@ -395,7 +394,9 @@ it('also for a channel that an earlier version has recovered; and others are not
   await open('alice', 30)
   await payShop()
   await restart(copy)
-  await copy.write(await listRows(copy, actorRange(actorPrefixes.unbackedByParty), drop), { sync: true })
+  const unbackedByParty = table(0x91, [column.hex(32), column.hex(32)], codec.flag)
+  const deletions = (await unbackedByParty.list(copy)).map(({ key }) => unbackedByParty.delete(key))
+  await copy.write(deletions, { sync: true })
   await restart(copy, false)
   const reading = vi.spyOn(ChannelStore.prototype, 'file')
   await open('bob', 1)

@@ -1,15 +1,14 @@
 // Stores the bank's own sequences: each record by its number, and the ledger's answer.
 
+import { type Codec, codec, column, table } from '../../common/party/table.ts'
 import { Reader, Writer } from '../../../proto/bytes.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'
 import { limits } from '../../../proto/limits.ts'
 import { decodeRecord, type LedgerRecord, type RecordKind, type SignedRecord } from '../../../proto/records.ts'
 import { decodeRecordAnswer, encodeRecordAnswer, type RecordAnswer } from '../../../proto/wire/client-messages.ts'
-import { drop, listRows, put } from '../../common/party/rows.ts'
 import { emptySequence, type OwnSequence } from '../../common/party/sequence.ts'
-import { actorKey, actorPrefixes, actorRange, numberOfKey } from '../../common/party/store-keys.ts'
 import type { Database, WriteOp } from '../../common/storage/database.ts'
-import { decodeIssued } from './store.ts'
+import { decodeIssued, publications } from './store.ts'
 
 /** An answer that was verified on arrival. */
 export interface KeptAnswer {
@@ -23,20 +22,22 @@ export type SequenceKind = (typeof sequenceKinds)[number]
 
 type RecordOf<K extends RecordKind> = SignedRecord<Extract<LedgerRecord, { kind: K }>>
 
-const answerPrefixes = {
-  publication: actorPrefixes.publicationAnswer,
-  return: actorPrefixes.returnAnswer,
-} as const satisfies Record<SequenceKind, number>
-
-function encodeKept({ digest, answer }: KeptAnswer): Uint8Array {
-  return new Writer(256).digest(digest).bytes(encodeRecordAnswer(answer)).finish()
+const answerCodec: Codec<KeptAnswer> = {
+  encode: ({ digest, answer }) => new Writer(256).digest(digest).bytes(encodeRecordAnswer(answer)).finish(),
+  decode(row) {
+    const reader = new Reader(row)
+    const kept = { digest: reader.digest(), answer: decodeRecordAnswer(reader.bytes(limits.clientFrameBytes)) }
+    reader.end()
+    return kept
+  },
 }
 
-function decodeKept(bytes: Uint8Array): KeptAnswer {
-  const reader = new Reader(bytes)
-  const kept = { digest: reader.digest(), answer: decodeRecordAnswer(reader.bytes(limits.clientFrameBytes)) }
-  reader.end()
-  return kept
+/** Number → the bank's record. */
+const records = { publication: publications, return: table(0x12, [column.number], codec.bytes) }
+/** Number → the ledger's answer to that record. */
+const answers = {
+  publication: table(0x11, [column.number], answerCodec),
+  return: table(0x13, [column.number], answerCodec),
 }
 
 /** Reads the record in a row; a publication's row also has its tokens' signatures. */
@@ -51,54 +52,48 @@ export class OwnRecordStore {
   }
 
   record<T extends SequenceKind>(kind: T, number: number): RecordOf<T> | undefined {
-    const row = this.#database.get(actorKey(actorPrefixes[kind], number))
+    const row = records[kind].get(this.#database, [number])
     return row && (recordIn(row, kind) as RecordOf<T>)
   }
 
   putReturn({ record, bytes }: RecordOf<'return'>): WriteOp {
-    return put(actorKey(actorPrefixes.return, record.number), bytes)
+    return records.return.put([record.number], bytes)
   }
 
   answer(kind: SequenceKind, number: number): KeptAnswer | undefined {
-    const row = this.#database.get(actorKey(answerPrefixes[kind], number))
-    return row && decodeKept(row)
+    return answers[kind].get(this.#database, [number])
   }
 
   putAnswer(kind: SequenceKind, number: number, kept: KeptAnswer): WriteOp {
-    return put(actorKey(answerPrefixes[kind], number), encodeKept(kept))
+    return answers[kind].put([number], kept)
   }
 
   /** Deletes a record that the ledger refused. Its number is used again. */
   forget(kind: SequenceKind, number: number): WriteOp {
-    return drop(actorKey(actorPrefixes[kind], number))
+    return records[kind].delete([number])
   }
 
   /** Returns the highest numbers below one, ascending. */
   async numbersBefore(kind: SequenceKind, before: number, limit: number): Promise<number[]> {
-    const range = {
-      ...actorRange(actorPrefixes[kind]),
-      lt: actorKey(actorPrefixes[kind], before),
-      reverse: true,
-      limit,
-    }
-    return (await listRows(this.#database, range, numberOfKey)).reverse()
+    const numbers: number[] = []
+    for await (const { key } of records[kind].scan(this.#database, { before: [before], reverse: true, limit }))
+      numbers.push(key[0])
+    return numbers.reverse()
   }
 
   /** Restores the sequences. Records are decided in order, so the newest answer shows how far a sequence has come. */
   async sequences(): Promise<Record<SequenceKind, OwnSequence>> {
-    const [publications, returns] = await Promise.all([this.#sequence('publication'), this.#sequence('return')])
-    return { publication: publications, return: returns }
+    const [issued, returned] = await Promise.all([this.#sequence('publication'), this.#sequence('return')])
+    return { publication: issued, return: returned }
   }
 
   async #sequence(kind: SequenceKind): Promise<OwnSequence> {
     let sequence = emptySequence
-    const newest = { ...actorRange(answerPrefixes[kind]), reverse: true, limit: 1 }
-    for await (const [key, row] of this.#database.iterate(newest))
-      sequence = { decided: { number: numberOfKey(key), digest: decodeKept(row).digest }, open: [] }
-    const first = actorKey(actorPrefixes[kind], sequence.decided.number + 1)
+    for await (const { key, value } of answers[kind].scan(this.#database, { reverse: true, limit: 1 }))
+      sequence = { decided: { number: key[0], digest: value.digest }, open: [] }
     const open: OwnSequence['open'][number][] = []
-    for await (const [key, row] of this.#database.iterate({ gte: first, lt: actorRange(actorPrefixes[kind]).lt }))
-      open.push({ number: numberOfKey(key), digest: recordIn(row, kind).digest })
+    for await (const { key, value } of records[kind].scan(this.#database, { from: [sequence.decided.number + 1] }))
+      open.push({ number: key[0], digest: recordIn(value, kind).digest })
     return { ...sequence, open }
   }
 }

@@ -1,15 +1,14 @@
 // The bank's stored tokens: orders, publications with signatures and uses of their tokens, and returns.
 
+import { codec, column, table } from '../../common/party/table.ts'
 import { bytesOfHex, Reader, toHex, Writer } from '../../../proto/bytes.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'
 import { signatureBytes } from '../../../proto/crypto/keys.ts'
 import { type ErrorCode, errorCodes } from '../../../proto/errors.ts'
 import { limits } from '../../../proto/limits.ts'
 import { decodeRecord, type Publication, type SignedRecord } from '../../../proto/records.ts'
-import { drop, listRows, numberAt, put, putNumber } from '../../common/party/rows.ts'
-import { actorKey, actorPrefixes, actorRange, numberOfKey } from '../../common/party/store-keys.ts'
 import type { Database, WriteOp } from '../../common/storage/database.ts'
-import { readSigned, writeSigned } from '../accounts/account-store.ts'
+import { signedAmount } from '../accounts/account-tables.ts'
 import type { AccountId } from '../accounts/accounts.ts'
 import { type HolderShare, orderBytes, type TokenOrder } from './rules.ts'
 import type { TokenUse } from './token-use.ts'
@@ -61,7 +60,10 @@ export function decodeIssued(bytes: Uint8Array): Issued {
   return { record, shares, signatures }
 }
 
-function encodeOrder({ count, amount, entry, publication, refusal, isRenamed = false }: PaidOrder): Uint8Array {
+/** An order without what its key says. */
+type OrderRow = Omit<PaidOrder, 'holder' | 'order'>
+
+function encodeOrder({ count, amount, entry, publication, refusal, isRenamed = false }: OrderRow): Uint8Array {
   const writer = new Writer(64).u32(count).u64(amount).u64(entry).u64(publication)
   return writer
     .text(refusal ?? '')
@@ -69,7 +71,7 @@ function encodeOrder({ count, amount, entry, publication, refusal, isRenamed = f
     .finish()
 }
 
-function decodeOrder(holder: AccountId, order: string, bytes: Uint8Array): PaidOrder {
+function decodeOrder(bytes: Uint8Array): OrderRow {
   const reader = new Reader(bytes)
   const paid = {
     count: reader.u32(),
@@ -81,11 +83,17 @@ function decodeOrder(holder: AccountId, order: string, bytes: Uint8Array): PaidO
   // rows of earlier versions end here, and those renamed every order of a lost store
   const isRenamed = reader.remaining === 0 ? paid.entry === 0 : reader.boolean()
   reader.end()
-  return { holder: bytesOfHex(holder), order, ...paid, isRenamed, refusal: errorCodes.find(known => known === code) }
+  return { ...paid, isRenamed, refusal: errorCodes.find(known => known === code) }
 }
 
 /** Bytes of the bitmap of a publication's tokens. */
 const usedBytesMax = Math.ceil(limits.publicationTokens / 8)
+
+function encodeUse({ bank, value, expiry, counts, used }: TokenUse): Uint8Array {
+  const writer = new Writer(used.length + 68).digest(bank).u64(value).u64(expiry)
+  writer.u32(counts.issued).u32(counts.redeemed).u32(counts.returned).u32(counts.expired)
+  return writer.bytes(used).finish()
+}
 
 function decodeUse(bytes: Uint8Array): TokenUse {
   const reader = new Reader(bytes)
@@ -96,6 +104,31 @@ function decodeUse(bytes: Uint8Array): TokenUse {
   return use
 }
 
+/** Number → an `Issued`. The rows are large, so they stay bytes until a reader calls `decodeIssued`. */
+export const publications = table(0x10, [column.number], codec.bytes)
+/** The number up to which publications are to be submitted. */
+const publishUpTo = table(0x14, [], codec.number)
+/** Holder, name of the order → the paid order. */
+const orders = table(0x1b, [column.hex(32), column.hex(orderBytes)], { encode: encodeOrder, decode: decodeOrder })
+/** Number of the entry that paid for an order → its holder and name, while the order is in no publication. */
+const openOrders = table(0x1c, [column.number], {
+  encode: ({ holder, order }: Pick<TokenOrder, 'holder' | 'order'>) =>
+    new Writer(48).fixed(holder, 32).fixed(bytesOfHex(order), orderBytes).finish(),
+  decode: row => ({ holder: row.subarray(0, 32), order: toHex(row.subarray(32)) }),
+})
+/** Publication → what its tokens share, and which of them are used. */
+const tokenUses = table(0x1d, [column.number], { encode: encodeUse, decode: decodeUse })
+/** Expiry, publication: its unspent tokens are not booked as expired yet. */
+const expiring = table(0x1e, [column.number, column.number], codec.flag)
+/** Digest of the holder's payment → number of the return. */
+const returnsByPayload = table(0x1f, [column.hex(32)], codec.number)
+/** Publication: a lost store issued it, and the holders of its tokens are unknown. */
+const unclaimed = table(0x35, [column.number], codec.flag)
+/** Account → what it owes for tokens that a lost store had issued to it. */
+const debts = table(0x38, [column.hex(32)], signedAmount)
+/** Has its row from the start of a recovery until its end. */
+const recovering = table(0x45, [], codec.flag)
+
 export class BankStore {
   readonly #database: Database
 
@@ -104,145 +137,127 @@ export class BankStore {
   }
 
   publication(number: number): Issued | undefined {
-    const row = this.#database.get(actorKey(actorPrefixes.publication, number))
+    const row = publications.get(this.#database, [number])
     return row && decodeIssued(row)
   }
 
-  /** Returns the number up to which publications are to be submitted. */
-  publishUpTo(): number {
-    return numberAt(this.#database, actorKey(actorPrefixes.publishUpTo)) ?? 0
+  putPublication(issued: Issued): WriteOp {
+    return publications.put([issued.record.record.number], encodeIssued(issued))
   }
 
-  putPublication(issued: Issued): WriteOp {
-    return put(actorKey(actorPrefixes.publication, issued.record.record.number), encodeIssued(issued))
+  publishUpTo(): number {
+    return publishUpTo.get(this.#database, []) ?? 0
   }
 
   putPublishUpTo(number: number): WriteOp {
-    return putNumber(actorKey(actorPrefixes.publishUpTo), number)
+    return publishUpTo.put([], number)
   }
 
   order(holder: AccountId, order: string): PaidOrder | undefined {
-    const row = this.#database.get(actorKey(actorPrefixes.order, holder, order))
-    return row && decodeOrder(holder, order, row)
+    const row = orders.get(this.#database, [holder, order])
+    return row && { holder: bytesOfHex(holder), order, ...row }
   }
 
-  /** Returns the orders of an account. */
-  ordersOf(holder: AccountId): Promise<PaidOrder[]> {
-    const range = actorRange(actorPrefixes.order, holder)
-    return listRows(this.#database, range, (key, row) => decodeOrder(holder, toHex(key.subarray(33)), row))
+  async ordersOf(holder: AccountId): Promise<PaidOrder[]> {
+    const rows = await orders.list(this.#database, { under: [holder] })
+    return rows.map(({ key: [, order], value }) => ({ holder: bytesOfHex(holder), order, ...value }))
   }
 
-  /** Stores an order. One that is neither published nor refused is open. */
+  /** Stores an order. It is listed as open until it joins a publication or is refused. */
   putOrder(paid: PaidOrder): WriteOp[] {
     const { holder, order, entry, publication, refusal } = paid
-    const openKey = actorKey(actorPrefixes.openOrder, entry)
     const isOpen = publication === 0 && refusal === undefined
-    return [
-      put(actorKey(actorPrefixes.order, holder, order), encodeOrder(paid)),
-      isOpen
-        ? put(openKey, new Writer(48).fixed(holder, 32).fixed(bytesOfHex(order), orderBytes).finish())
-        : drop(openKey),
-    ]
+    return [orders.put([toHex(holder), order], paid), isOpen ? openOrders.put([entry], paid) : openOrders.delete([entry])]
   }
 
   /** Returns paid orders that are not in a publication, oldest first. */
-  openOrders(): Promise<PaidOrder[]> {
-    const range = actorRange(actorPrefixes.openOrder)
-    return listRows(this.#database, range, (_, row) => this.order(toHex(row.subarray(0, 32)), toHex(row.subarray(32)))!)
+  async openOrders(): Promise<PaidOrder[]> {
+    const open: PaidOrder[] = []
+    for await (const { value } of openOrders.scan(this.#database)) open.push(this.order(toHex(value.holder), value.order)!)
+    return open
   }
 
   tokenUse(publication: number): TokenUse | undefined {
-    const row = this.#database.get(actorKey(actorPrefixes.tokenUse, publication))
-    return row && decodeUse(row)
+    return tokenUses.get(this.#database, [publication])
   }
 
-  /** Returns something about the tokens of each publication, in order. */
-  tokenUses<T>(read: (publication: number, use: TokenUse) => T): Promise<T[]> {
-    return listRows(this.#database, actorRange(actorPrefixes.tokenUse), (key, row) =>
-      read(numberOfKey(key), decodeUse(row)),
-    )
+  /** Maps the use of each publication with `read`, in order, so that their bitmaps are never all in memory. */
+  async tokenUses<T>(read: (publication: number, use: TokenUse) => T): Promise<T[]> {
+    const list: T[] = []
+    for await (const { key, value } of tokenUses.scan(this.#database)) list.push(read(key[0], value))
+    return list
   }
 
-  putTokenUse(publication: number, { bank, value, expiry, counts, used }: TokenUse): WriteOp {
-    const writer = new Writer(used.length + 68).digest(bank).u64(value).u64(expiry)
-    writer.u32(counts.issued).u32(counts.redeemed).u32(counts.returned).u32(counts.expired)
-    return put(actorKey(actorPrefixes.tokenUse, publication), writer.bytes(used).finish())
+  putTokenUse(publication: number, use: TokenUse): WriteOp {
+    return tokenUses.put([publication], use)
   }
 
   dropTokenUse(publication: number): WriteOp {
-    return drop(actorKey(actorPrefixes.tokenUse, publication))
-  }
-
-  /** Notes that the publication's unspent tokens will have to be booked as expired. */
-  putExpiring(expiry: number, publication: number): WriteOp {
-    return put(actorKey(actorPrefixes.expiring, expiry, publication))
-  }
-
-  dropExpiring(expiry: number, publication: number): WriteOp {
-    return drop(actorKey(actorPrefixes.expiring, expiry, publication))
+    return tokenUses.delete([publication])
   }
 
   /** Yields publications whose unspent tokens are not booked as expired yet, earliest expiry first. */
   async *expiring(): AsyncIterable<{ readonly expiry: number; readonly publication: number }> {
-    for await (const [key] of this.#database.iterate(actorRange(actorPrefixes.expiring)))
-      yield { expiry: numberOfKey(key.subarray(0, 9)), publication: numberOfKey(key) }
+    for await (const { key } of expiring.scan(this.#database)) yield { expiry: key[0], publication: key[1] }
   }
 
-  /** Returns whether a recovery has begun and not finished. */
-  isRecovering(): boolean {
-    return this.#database.has(actorKey(actorPrefixes.recovery))
+  putExpiring(expiry: number, publication: number): WriteOp {
+    return expiring.put([expiry, publication], true)
   }
 
-  putRecovering(isRecovering: boolean): WriteOp {
-    const key = actorKey(actorPrefixes.recovery)
-    return isRecovering ? put(key) : drop(key)
-  }
-
-  /** Returns a lost store's publications with tokens of unknown holders. */
-  unclaimed(): Promise<number[]> {
-    return listRows(this.#database, actorRange(actorPrefixes.unclaimed), numberOfKey)
-  }
-
-  putUnclaimed(publication: number): WriteOp {
-    return put(actorKey(actorPrefixes.unclaimed, publication))
-  }
-
-  dropUnclaimed(publication: number): WriteOp {
-    return drop(actorKey(actorPrefixes.unclaimed, publication))
-  }
-
-  /**
-   * Returns what accounts owe for tokens that a lost store issued to them, in minor units; negative if they are owed
-   * money for returned ones.
-   */
-  async debts(): Promise<Map<AccountId, bigint>> {
-    const debts = new Map<AccountId, bigint>()
-    for await (const [key, row] of this.#database.iterate(actorRange(actorPrefixes.debt)))
-      debts.set(toHex(key.subarray(1)), readSigned(new Reader(row)))
-    return debts
-  }
-
-  /** Returns one account's entry of `debts`, or 0. */
-  debt(account: AccountId): bigint {
-    const row = this.#database.get(actorKey(actorPrefixes.debt, account))
-    return row ? readSigned(new Reader(row)) : 0n
-  }
-
-  putDebt(account: AccountId, amount: bigint): WriteOp {
-    const key = actorKey(actorPrefixes.debt, account)
-    return amount === 0n ? drop(key) : put(key, writeSigned(new Writer(9), amount).finish())
+  dropExpiring(expiry: number, publication: number): WriteOp {
+    return expiring.delete([expiry, publication])
   }
 
   /** Returns the number of the return with this payment. */
   returnOf(payload: Digest): number | undefined {
-    return numberAt(this.#database, actorKey(actorPrefixes.returnByPayload, payload))
+    return returnsByPayload.get(this.#database, [payload])
   }
 
   putReturnOf(payload: Digest, number: number): WriteOp {
-    return putNumber(actorKey(actorPrefixes.returnByPayload, payload), number)
+    return returnsByPayload.put([payload], number)
   }
 
   dropReturnOf(payload: Digest): WriteOp {
-    return drop(actorKey(actorPrefixes.returnByPayload, payload))
+    return returnsByPayload.delete([payload])
+  }
+
+  /** Returns whether a recovery has begun and not finished. */
+  isRecovering(): boolean {
+    return recovering.has(this.#database, [])
+  }
+
+  putRecovering(isRecovering: boolean): WriteOp {
+    return isRecovering ? recovering.put([], true) : recovering.delete([])
+  }
+
+  /** Returns a lost store's publications with tokens of unknown holders. */
+  async unclaimed(): Promise<number[]> {
+    return (await unclaimed.list(this.#database)).map(({ key }) => key[0])
+  }
+
+  putUnclaimed(publication: number): WriteOp {
+    return unclaimed.put([publication], true)
+  }
+
+  dropUnclaimed(publication: number): WriteOp {
+    return unclaimed.delete([publication])
+  }
+
+  /**
+   * Returns what accounts owe for tokens that a lost store issued to them, in minor units. A debt is negative if the bank
+   * owes the account a refund for returned tokens.
+   */
+  async debts(): Promise<Map<AccountId, bigint>> {
+    return new Map((await debts.list(this.#database)).map(({ key, value }) => [key[0], value]))
+  }
+
+  /** Returns one account's entry of `debts`, or 0. */
+  debt(account: AccountId): bigint {
+    return debts.get(this.#database, [account]) ?? 0n
+  }
+
+  putDebt(account: AccountId, amount: bigint): WriteOp {
+    return amount === 0n ? debts.delete([account]) : debts.put([account], amount)
   }
 }
