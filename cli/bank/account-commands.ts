@@ -81,7 +81,7 @@ function addCash(bank: Command, kind: 'deposit' | 'debit', about: string): void 
     .examples(`mupib bank ${kind} alice 5000`, `mupib bank ${kind} alice 5000 --reference "transfer of 12 March"`)
     .does(async (output, user: string, amount: string, options: Offline & { reference?: string }) => {
       const { accountOf } = await argumentsModule()
-      // the service would answer with the pattern of its schema
+      // Check the amount here, because the service's error would only quote the pattern of its schema.
       parseAmount(amount)
       const reference = options.reference ?? randomUUID()
       const again = options.reference === undefined ? `--reference ${reference}` : 'the same reference'

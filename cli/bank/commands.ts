@@ -48,14 +48,15 @@ function addIssue(bank: Command): void {
     )
     .does(async (output, user: string, options: { count: number; order?: string; publish?: boolean }) => {
       const { keyOf } = await argumentsModule()
-      // named here, because a call that is sent again has a new nonce
+      // The command names the order, because the service would name it by the request's nonce, which changes with each
+      // retry.
       const { count, order = randomBytes(16).toString('hex') } = options
       const request = { holder: keyOf(output.dir, user), count, order }
       const hint = () => `they may be issued all the same: repeat it with --order ${order}`
       await withBank(output, async operations => {
         if (options.publish === true) {
-          const handed = await underWay(output, hint, () => operations.issueFinal(request))
-          output.result(handed, ({ publication }) => `${options.count} tokens in publication ${publication}, final`)
+          const delivered = await underWay(output, hint, () => operations.issueFinal(request))
+          output.result(delivered, ({ publication }) => `${options.count} tokens in publication ${publication}, final`)
         } else {
           const issued = await underWay(output, hint, () => operations.issue(request))
           output.result(
@@ -88,8 +89,8 @@ function addPublish(bank: Command): void {
       const { keyOf, numberOf } = await argumentsModule()
       const holder = options.holder === undefined ? undefined : keyOf(output.dir, options.holder)
       await withBank(output, async operations => {
-        const handed = await operations.tokens(numberOf(publication, 'publication'), holder)
-        output.result(handed, ({ tokens }) => `${tokens.length} tokens; --json prints them`)
+        const delivered = await operations.tokens(numberOf(publication, 'publication'), holder)
+        output.result(delivered, ({ tokens }) => `${tokens.length} tokens; --json prints them`)
       })
     })
 }

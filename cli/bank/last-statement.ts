@@ -1,5 +1,5 @@
 // `bank last-statement`: what a bank has paid from and into an auditor's account, as a file that outlasts the bank.
-// It takes only the store, because validators no longer answer a bank that has ended.
+// It reads only the store, because validators no longer answer a bank that has ended.
 import { appendFileSync, renameSync, writeFileSync } from 'node:fs'
 import { dirname } from 'node:path'
 import type { AccountStore } from '../../node/bank/accounts/account-store.ts'
@@ -16,7 +16,7 @@ import { outputFile } from '../terminal/output-paths.ts'
 
 const line = (value: object): string => `${JSON.stringify(value)}\n`
 
-/** Yields the lines of an account's rows, page by page. That of a transfer has the `order` that the auditor signed. */
+/** Yields the lines of an account's rows, page by page. A transfer's line has the `order` that the auditor signed. */
 async function* pagesOf(accounts: AccountStore, account: AccountId): AsyncGenerator<string[]> {
   const page = (after: number) => statementOf({ accounts }, account, after)
   for (let rows = await page(0); rows.length > 0; rows = await page(rows.at(-1)!.entry))

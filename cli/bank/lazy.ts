@@ -1,7 +1,7 @@
 // Gives commands the bank's operations. They are loaded only when a command runs, so that `mupib --help` is quick.
 import type * as operations from '../../node/bank/api/operations.ts'
 
-/** Does something with the bank in a directory. Throws what the operation throws. */
+/** Runs `work` on the bank in a directory. Throws what `work` throws. */
 export const withBank: typeof operations.withBank = async (output, work) =>
   (await import('../../node/bank/api/operations.ts')).withBank(output, work)
 

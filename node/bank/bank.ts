@@ -1,6 +1,8 @@
-// The bank: holds accounts, issues tokens for their money and publishes them, takes unspent ones back, and pays
-// auditors for consumed ones and vendors on their behalf. Everything is on disk before it is submitted or answered,
-// and is found again after a crash.
+// The bank holds accounts, issues and publishes tokens for their money, refunds unspent tokens, pays auditors for
+// consumed ones, and pays vendors on the auditors' orders. It writes everything to disk before it submits or answers
+// it, so a restart finds all work that was under way.
+//
+// This file creates the parts and connects them. They reach recovery/ only through recovery-hooks.ts.
 
 import { collectAllDebts, collectDebts } from './recovery/debts.ts'
 import { createRecoveryHooks } from './recovery/hooks.ts'
@@ -45,11 +47,11 @@ import { Context } from './context.ts'
 import { noAccountError } from './errors.ts'
 import type { BankHome } from './home.ts'
 import { type RedeemedStretch, redeemEnded } from './recovery/ended-auditors.ts'
-import { beginStart, recoverIssued } from './recovery/recovery.ts'
+import { beginRecoveryOrRefuse, recoverIssued } from './recovery/recovery.ts'
 import { Expiry } from './tokens/expiry.ts'
 import { Issuer, tokensOf } from './tokens/issuer.ts'
-import type { KeptAnswer, SequenceKind } from './tokens/own-record-store.ts'
-import { type DecisionBooks, OwnRecords } from './tokens/own-records.ts'
+import type { StoredAnswer, SequenceKind } from './tokens/own-record-store.ts'
+import { type DecisionHandler, OwnRecords } from './tokens/own-records.ts'
 import { type IssuePolicy, openPolicy } from './tokens/policy.ts'
 import { Publisher } from './tokens/publisher.ts'
 import { type GivenUp, type Redeemed, type Redeemer, Redemptions } from './tokens/redemption.ts'
@@ -58,11 +60,13 @@ import { orderBytes } from './tokens/rules.ts'
 import type { Issued, PaidOrder } from './tokens/store.ts'
 import { type TokenKnown, tokenStates } from './tokens/token-state.ts'
 
-/** What an auditor gets in addition to results. */
+/** What an auditor gets with the results of redemptions and transfers. */
 interface SinceStart {
   /** Balance of its account, in minor units. */
   readonly balance: bigint
-  /** When the bank started, in milliseconds since 1970. Since then it was not restored from a copy. */
+  /**
+   * When the bank started, in milliseconds since 1970. A new time warns the auditor that the store may be an old copy.
+   */
   readonly startedAt: number
 }
 
@@ -72,22 +76,23 @@ export interface BankOptions {
   readonly policy?: IssuePolicy
   /** Continue from the ledger although the store is an old copy. */
   readonly recover?: boolean
-  /** False fills no orders and opens no channels, while the operator books what an old copy lacks. */
+  /** If false, the bank fills no orders and opens no channels, so that the operator can book what an old copy lacks. */
   readonly spending?: boolean
   /**
-   * It runs for one command. It then throws `unreachable` rather than wait for the validators for ever. Its start charges
-   * no doubted channel and fills no open order, since the operator may be in the middle of undoing a theft.
+   * True if the bank is opened for one command. It then throws `unreachable` rather than wait for the validators for
+   * ever. It also charges nobody for a doubted channel, and fills no open order at its start, because the operator may
+   * be in the middle of undoing a theft.
    */
   readonly isForCommand?: boolean
   readonly log?: PartyLog
-  /** Makes a start fail that waits for the validators. */
+  /** Aborts a start that is waiting for the validators. */
   readonly signal?: AbortSignal
   /** Used instead of the home's store. */
   readonly database?: Database
 }
 
-/** Tokens as handed out, with the proof that their publication is final. */
-export interface HandedOut {
+/** Tokens as their holder receives them, with the proof that their publication is final. */
+export interface DeliveredTokens {
   readonly publication: number
   readonly tokens: readonly LooseToken[]
   readonly proof: VerdictProof
@@ -143,7 +148,7 @@ export class Bank extends Books {
     this.#follower = follower
     this.#context = context
     this.#value = context.home.members.named('bank', context.home.name).tokenValue
-    const handler: DecisionBooks = {
+    const handler: DecisionHandler = {
       decided: (...decision) => this.#onDecided(...decision),
       voided: (...refused) => this.#onVoided(...refused),
     }
@@ -186,7 +191,7 @@ export class Bank extends Books {
   async #start({ recover = false, isForCommand }: BankOptions): Promise<void> {
     const context = this.#context
     await context.write([context.accounts.putStart(this.#startedAt, recover)])
-    await beginStart(context, recover)
+    await beginRecoveryOrRefuse(context, recover)
     const heads = await this.#records.resume(recover)
     if (recover) await recoverIssued(context, this.client, this.#returns, heads)
     this.#publisher.resume(heads.publication.number)
@@ -203,12 +208,12 @@ export class Bank extends Books {
   }
 
   /** Stores the ledger's answer to an own record. For a return, the same write refunds the holder. */
-  async #onDecided(kind: SequenceKind, number: number, kept: KeptAnswer, operations: readonly WriteOp[]): Promise<void> {
+  async #onDecided(kind: SequenceKind, number: number, stored: StoredAnswer, operations: readonly WriteOp[]): Promise<void> {
     const context = this.#context
     if (kind === 'return') {
       const { record, bytes } = context.records.record('return', number)!
-      context.shares.countAnswer(toHex(record.user), bytes.length, kept.answer)
-      await this.#returns.refund(record, kept, operations)
+      context.shares.countAnswer(toHex(record.user), bytes.length, stored.answer)
+      await this.#returns.refund(record, stored, operations)
       return this.#collectFromRefunds([record.user])
     }
     await context.write(operations)
@@ -241,29 +246,24 @@ export class Bank extends Books {
     return this.#context.failed
   }
 
-  /**
-   * Opens an account for the party of a checked certificate. Repeating it changes nothing. Throws like `openAccount`.
-   */
+  /** Opens an account for the party of a checked certificate. Idempotent. Throws like `openAccount`. */
   async openAccount(certificate: Certificate): Promise<AccountWithBalance> {
     const key = this.accountOf(certificate)
     await this.#withDebtCollection(key, () => openAccount(this.#context, certificate))
     return this.account(key)
   }
 
-  /**
-   * Does the work, and then pays what was waiting for it: tokens and channels of a lost store may need the new
-   * account or money.
-   */
+  /** Runs `work`, which opens or credits an account, and then collects what the account owes from a lost store. */
   #withDebtCollection<T>(key: AccountId, work: () => Promise<T>): Promise<T> {
     return this.#context.books.run(async () => {
       const result = await work()
-      // do this in the same turn, before the money can be spent on anything else
+      // Collect before the mutex is released, or the customer could spend the money first.
       await collectDebts(this.#context, [key])
       return result
     })
   }
 
-  /** A refund may be what tokens or channels of a lost store wait for. The sequence that brought it need not wait. */
+  /** Collects what refunded holders owe from a lost store. Runs in the background, so that no sequence waits for it. */
   #collectFromRefunds(holders: readonly Uint8Array[]): void {
     const { books } = this.#context
     books
@@ -276,7 +276,10 @@ export class Bank extends Books {
     return this.#context.accounts.accountOf(certificate)
   }
 
-  /** Throws `wrong_role` or `certificate_dead` for an operator's new order whose tokens nobody could spend or return. */
+  /**
+   * Checks the holder of a new order by the operator. Throws `wrong_role` or `certificate_dead` if the holder could
+   * neither spend nor return the tokens.
+   */
   checkHolder(key: AccountId, order = ''): void {
     if (order && this.#context.tokens.order(key, order)) return
     const role = this.#context.accounts.account(key)?.role
@@ -288,7 +291,7 @@ export class Bank extends Books {
       })
   }
 
-  /** Books money that came in, and pays what has waited for it. Throws like `bookCash`. */
+  /** Books money that came in, and collects what the account owes from a lost store. Throws like `bookCash`. */
   override async deposit(key: AccountId, amount: Amount, reference: string): Promise<CashBooked> {
     const bookedBefore = await this.#withDebtCollection(key, () =>
       bookCash(this.#context, { kind: 'deposit', key, amount, reference }),
@@ -307,14 +310,15 @@ export class Bank extends Books {
 
   /**
    * Issues and publishes tokens. Resolves once the publication is final. Repeating the order returns the same tokens.
-   * They are read within `inTurn`, because repeats that pile up while the ledger stands still are all woken at once.
+   * `inTurn` limits how many callers read tokens at once, because all repeats that piled up during an outage of the
+   * ledger resume together.
    */
   async issueFinal(
     request: IssueRequest,
     inTurn: InTurn = read => read(),
-  ): Promise<HandedOut & { readonly order: string }> {
+  ): Promise<DeliveredTokens & { readonly order: string }> {
     const { publication, order } = await this.issue(request)
-    // the order says best what became of it, also if only another caller was told of the ledger's refusal
+    // Read the outcome from the stored order, because the ledger's refusal may have been thrown to another caller only.
     await this.#publisher.publish(publication).finally(() => this.#issuer.checkRefused(request.holder, order))
     return { order, ...(await inTurn(async () => this.handOut(publication, { holder: request.holder, order }))) }
   }
@@ -325,7 +329,7 @@ export class Bank extends Books {
    */
   async ordersOf(holder: Uint8Array, inTurn: InTurn = read => read()): Promise<PaidOrder[]> {
     const { tokens, books } = this.#context
-    // the lost wallet's last order may still be on its way to the disk
+    // Wait for writes under way, because the lost wallet's last order may be among them.
     await books.settled()
     const now = Date.now()
     const isAlive = ({ publication }: PaidOrder): boolean => (tokens.tokenUse(publication)?.expiry ?? now) >= now
@@ -344,7 +348,7 @@ export class Bank extends Books {
    * Returns the tokens of a final publication: all, or those of a holder or an order. Throws `not_found`,
    * `undecided`.
    */
-  handOut(number: number, of: { readonly holder?: Uint8Array | undefined; readonly order?: string } = {}): HandedOut {
+  handOut(number: number, of: { readonly holder?: Uint8Array | undefined; readonly order?: string } = {}): DeliveredTokens {
     const issued = this.#published(number)
     return { publication: number, tokens: tokensOf(issued, of), proof: this.proof(number), record: issued.record.bytes }
   }
@@ -358,10 +362,10 @@ export class Bank extends Books {
   /** Returns the proof that a publication is final. Throws `not_found`, `undecided`. */
   proof(number: number): VerdictProof {
     this.#published(number)
-    const kept = this.#context.records.answer('publication', number)
-    if (!kept)
+    const stored = this.#context.records.answer('publication', number)
+    if (!stored)
       throw new MupibError('undecided', `publication ${number} is not final yet`, { hint: 'mupib bank publish' })
-    return createProof(kept.answer, this.home.network)
+    return createProof(stored.answer, this.home.network)
   }
 
   /** Returns a serial as people write it, with this bank's name for its own tokens. */
@@ -369,7 +373,7 @@ export class Bank extends Books {
     return serialText(this.home.members, bank, publication, index)
   }
 
-  /** Takes tokens back. Resolves with the certified verdict on each. Throws like `Returns.takeBack`. */
+  /** Refunds unspent tokens. Resolves with the certified verdict on each. Throws like `Returns.takeBack`. */
   takeBack(given: GivenBack, hungUp?: AbortSignal): Promise<Returned> {
     return this.#returns.takeBack(given, hungUp)
   }
@@ -385,12 +389,15 @@ export class Bank extends Books {
     return { ...redeemed, startedAt: this.#startedAt }
   }
 
-  /** Does the same from the ledger, for an auditor that has ended. See `redeemEnded`. */
+  /** Redeems the blocks of an auditor that has ended, reading them from the ledger. See `redeemEnded`. */
   redeemEnded(auditor: string, after: number): Promise<RedeemedStretch> {
     return redeemEnded(this.#context, this.client, this.#redemptions, { auditor, after })
   }
 
-  /** When the bank started, in milliseconds since 1970. Its store may be an old copy of one that it had before. */
+  /**
+   * When the bank started, in milliseconds since 1970. Before any start, its store may have been replaced by an old
+   * copy.
+   */
   get startedAt(): number {
     return this.#startedAt
   }
@@ -415,7 +422,7 @@ export class Bank extends Books {
     which: WhichTransfers,
     inTurn: InTurn = read => read(),
   ): Promise<SignedStatement<Transfer>[]> {
-    // the auditor takes what is missing here for unpaid
+    // Wait for writes under way, because the auditor treats a transfer that is not listed as unpaid.
     await this.#context.books.settled()
     return inTurn(() => transfersOf(this.#context, auditor, which))
   }
@@ -447,8 +454,8 @@ export class Bank extends Books {
   }
 
   /**
-   * Books what has expired unspent, as the bank's timer does. Returns the publications that had some. Time in
-   * milliseconds.
+   * Books the tokens that have expired unspent by `now` (milliseconds since 1970), as the bank's timer does. Returns
+   * the publications that had such tokens.
    */
   expireDue(now: number): Promise<number[]> {
     return this.#expiry.expireDue(now)

@@ -1,5 +1,4 @@
-// What the parts of a bank share: its home, its rows, turns for things that must not change at once, and writes whose
-// failure stops the bank.
+// What the parts of a bank share: its home, its stores, its two mutexes, and a write whose failure stops the bank.
 
 import { FailStop } from '../common/party/fail-stop.ts'
 import type { RecoveryHooks } from './recovery-hooks.ts'
@@ -40,14 +39,13 @@ export class Context {
   readonly channels: ChannelStore
   readonly reputations: ReputationStore
   readonly recovery: RecoveryHooks
-  /** What customers may have added to the ledger. */
+  /** Each customer's share of the bank's daily budget on the ledger. */
   readonly shares: LedgerShares
   /**
-   * Records get their numbers and are decided in these turns. A turn of `books` may run inside one, never the other
-   * way round.
+   * Held while an own record gets its number or its decision. Whoever needs both mutexes takes this one before `books`.
    */
   readonly sequences = new Mutex()
-  /** Balances and the use of tokens change in these turns. */
+  /** Held from reading a balance or the use of a token until the change to it is on disk. */
   readonly books = new Mutex()
   readonly #failStop = new FailStop()
   /** Rejects if the bank cannot continue because a write failed. */
@@ -73,7 +71,7 @@ export class Context {
     this.failed.catch(() => {})
   }
 
-  /** Starts changes to the books that are written together. Call it only in a turn of `books`. */
+  /** Starts changes to the books that are written together. The caller holds the `books` mutex. */
   draft(): BooksDraft {
     return new BooksDraft(this.accounts, this.tokens)
   }
@@ -83,7 +81,7 @@ export class Context {
     return verifyAnswer(decodeRecordAnswer(bytes), this.home.network, this.#keys, this.#check)
   }
 
-  /** Checks that a customer may put this much into tokens or a channel. Throws like `checkSpending` and `checkUnpledged`. */
+  /** Checks that a customer may put this much into tokens or a channel. Throws `stopped`, `insufficient_funds`. */
   checkSpendable(account: AccountId, amount: bigint): Promise<void> {
     this.checkSpending()
     return this.recovery.checkUnpledged(account, amount, 'spending')

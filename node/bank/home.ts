@@ -17,8 +17,9 @@ export interface BankSettings {
   /** Time from the expiry of tokens until unspent ones are booked as expired, in milliseconds. */
   readonly redemptionMs: number
   /**
-   * Keys that the bank had before. Only with them can a recovery find out who holds the tokens that they signed. `upTo`
-   * is the last publication that the bank made itself: a thief's must not be charged to the holders that they name.
+   * Keys that the bank had before. A recovery needs them to find out who holds the tokens that they signed. `upTo` is
+   * the last publication that the bank itself made with the key. Later ones are a thief's, and the holders that they
+   * name are not charged.
    */
   readonly formerKeys: readonly { readonly file: string; readonly key: SigningKey; readonly upTo: number }[]
   /** The auditor whose trust a user needs in order to get tokens. If absent, anybody with an account gets some. */

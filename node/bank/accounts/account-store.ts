@@ -5,12 +5,15 @@ import { type Certificate, parseCertificate } from '../../../proto/certificates.
 import type { Digest } from '../../../proto/crypto/hash.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import type { Database, WriteOp } from '../../common/storage/database.ts'
-import { type Account, accounts, accountsByName, balances, entriesByReference, heirs, journal, type KeptTransfer, lastEntry, type PartyAccountRole, partyRoles, postings, type Redemption, recalledUpTo, redemptions, starts, transfers } from './account-tables.ts'
+import { type Account, accounts, accountsByName, balances, entriesByReference, heirs, journal, type StoredTransfer, lastEntry, type PartyAccountRole, partyRoles, postings, type Redemption, recalledUpTo, redemptions, starts, transfers } from './account-tables.ts'
 import { type AccountId, type BooksView, type Entry, type EntryKind, entryKinds, isOwnAccount, type JournalDraft } from './accounts.ts'
 
 /** What a bank may have lost at some of its starts. */
 export interface Starts {
-  /** The earliest time at which the books ended, in milliseconds since 1970. An old copy lacks all later entries. */
+  /**
+   * The time of the last entry at a start, and the earliest of these over all the starts, in milliseconds since 1970.
+   * If the store was an old copy, it lacks entries after this time.
+   */
   readonly booksUpTo: number
   /** Whether one of them was a recovery, so that the store is known to be old. */
   readonly hasRecovered: boolean
@@ -66,7 +69,10 @@ export class AccountStore implements BooksView {
     return heirs.put([key], heir)
   }
 
-  /** Returns where money for a key goes: a replaced key whose account only a lost store had cannot open it again. */
+  /**
+   * Returns the account that receives money for a key: its own, or else its heir's. A replaced key has no account if
+   * only a lost store had it, and cannot open one again.
+   */
   payeeOf(key: AccountId): AccountId {
     return this.account(key) ? key : this.heirOf(key)
   }
@@ -170,17 +176,17 @@ export class AccountStore implements BooksView {
     return redemptions.put([redemption.record], redemption)
   }
 
-  transfer(auditor: AccountId, payload: Digest): KeptTransfer | undefined {
+  transfer(auditor: AccountId, payload: Digest): StoredTransfer | undefined {
     const row = transfers.get(this.#database, [auditor, payload])
     return row && { auditor, ...row }
   }
 
-  putTransfer(transfer: KeptTransfer): WriteOp {
+  putTransfer(transfer: StoredTransfer): WriteOp {
     return transfers.put([transfer.auditor, transfer.signed.statement.payload], transfer)
   }
 
   /** Returns up to `limit` paid transfers of an auditor, ordered by the digests of their payments, after `after`. */
-  async transfersOf(auditor: AccountId, after: Digest | undefined, limit: number): Promise<KeptTransfer[]> {
+  async transfersOf(auditor: AccountId, after: Digest | undefined, limit: number): Promise<StoredTransfer[]> {
     const rows = await transfers.list(this.#database, {
       under: [auditor],
       after: after === undefined ? undefined : [auditor, after],
@@ -190,16 +196,16 @@ export class AccountStore implements BooksView {
   }
 
   /** Returns the last `limit` paid transfers that an auditor signed before a time (milliseconds since 1970), newest first. */
-  async newestTransfersOf(auditor: AccountId, before: number, limit: number): Promise<KeptTransfer[]> {
+  async newestTransfersOf(auditor: AccountId, before: number, limit: number): Promise<StoredTransfer[]> {
     const few = await this.transfersOf(auditor, undefined, limit)
     // An auditor that pays its vendors at another bank only redeems here. The scan below would read all its entries.
     if (few.length < limit)
       return few.filter(({ signed }) => signed.statement.time < before).sort((a, b) => b.entry - a.entry)
-    const newest: KeptTransfer[] = []
+    const newest: StoredTransfer[] = []
     for await (const { key } of postings.scan(this.#database, { under: [auditor], reverse: true })) {
       const { kind, reference } = this.entry(key[1])!
-      const kept = kind === 'transfer' && this.transfer(auditor, reference)
-      if (kept && kept.signed.statement.time < before && newest.push(kept) === limit) break
+      const stored = kind === 'transfer' && this.transfer(auditor, reference)
+      if (stored && stored.signed.statement.time < before && newest.push(stored) === limit) break
     }
     return newest
   }

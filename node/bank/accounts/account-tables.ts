@@ -36,7 +36,7 @@ export interface Redemption {
 }
 
 /** A transfer as its auditor signed it. */
-export interface KeptTransfer {
+export interface StoredTransfer {
   readonly signed: SignedStatement<Transfer>
   readonly auditor: AccountId
   readonly entry: number
@@ -125,7 +125,7 @@ const redemptionCodec: Codec<Omit<Redemption, 'record'>> = {
   },
 }
 
-const transferCodec: Codec<Omit<KeptTransfer, 'auditor'>> = {
+const transferCodec: Codec<Omit<StoredTransfer, 'auditor'>> = {
   encode: ({ signed, entry }) =>
     new Writer(512).bytes(signed.content).fixed(signed.signature, signatureBytes).u64(entry).finish(),
   decode(row) {

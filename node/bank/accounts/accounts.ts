@@ -4,7 +4,7 @@
 //    holders of issued tokens (`tokens`), to whoever the ledger will name (`channel/…`, a channel's escrow), and, for
 //    tokens that expired unspent, to itself (`expired`).
 // BA3 Only `cash` goes below zero, and not below -(2^63 - 1). An entry that would break this is refused.
-// BA4 An event is named by kind, scope and reference, and is booked once. Repeating it changes nothing; other content
+// BA4 An event is named by kind, scope and reference, and is booked once. Booking is idempotent; other content
 //    under the same name is a conflict.
 
 import type { Digest } from '../../../proto/crypto/hash.ts'
@@ -122,11 +122,11 @@ export const issueEvent = ({ reference, time, amount }: Occasion, account: Accou
 export const lostIssueEvent = ({ reference, time, amount }: Occasion): BookedEvent =>
   event('recover', '', reference, time, ...move('cash', 'tokens', amount))
 
-/** Whoever had bought them pays, from what the books show of that money. */
+/** The buyer of a lost store's tokens pays for them, because the old copy lacks that debit. */
 export const lostPriceEvent = ({ reference, time, amount }: Occasion, payer: AccountId): BookedEvent =>
   event('recover', payer, reference, time, ...move(payer, 'cash', amount))
 
-/** A holder who had returned some of them gets their price back. */
+/** A holder gets the refund for tokens that it had returned to a lost store. */
 export const lostRefundEvent = ({ reference, time, amount }: Occasion, account: AccountId): BookedEvent =>
   event('recover', account, reference, time, ...move('cash', account, amount))
 
@@ -156,7 +156,10 @@ export const transferEvent = (
   payee: AccountId,
 ): BookedEvent => event('transfer', auditor, reference, time, ...move(auditor, payee, amount))
 
-/** An auditor pays nothing for a payment, so no later transfer can (BA4). The vendor needs no account for that. */
+/**
+ * An auditor cancels a payment with a transfer of 0. This uses up the reference, so no later transfer can pay for it
+ * (BA4). The vendor needs no account.
+ */
 export const cancelEvent = ({ reference, time }: Omit<Occasion, 'amount'>, auditor: AccountId): BookedEvent =>
   event('transfer', auditor, reference, time, { account: auditor, amount: 0n })
 

@@ -20,7 +20,7 @@ export class BooksDraft {
   readonly #accounts: AccountStore
   readonly #tokens: BankStore
   readonly #journal: JournalDraft
-  /** Changed ones, by publication. */
+  /** The uses of tokens that this draft has changed, by publication. */
   readonly #uses = new Map<number, TokenUse>()
   readonly #more: WriteOp[] = []
 
@@ -45,7 +45,10 @@ export class BooksDraft {
     return this.#journal.balanceOf(account) ?? 0n
   }
 
-  /** Returns how much each of these accounts can give of an amount, the first ones first. Together it may be less. */
+  /**
+   * Splits an amount over accounts, emptying each before it takes from the next. The parts sum to less if the money
+   * does not suffice.
+   */
   partsFrom(accounts: readonly AccountId[], amount: bigint): [account: AccountId, part: Amount][] {
     const parts: [AccountId, Amount][] = []
     let left = amount

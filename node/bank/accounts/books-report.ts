@@ -30,7 +30,9 @@ export interface BooksReport {
   readonly own: { readonly cash: bigint; readonly tokens: bigint; readonly expired: bigint; readonly escrow: bigint }
   /** Channels whose escrow has not been paid out, and its total. */
   readonly openChannels: { readonly count: number; readonly amount: bigint }
-  /** They are no faults: a thief's would hide new ones for ever. */
+  /**
+   * These do not count as faults, because a thief's channels would make the check fail for ever, and hide new faults.
+   */
   readonly doubtedChannels: readonly DoubtedChannels[]
   /** Paid, but not in a publication yet. */
   readonly openOrders: { readonly count: number; readonly amount: bigint }
@@ -57,11 +59,12 @@ export interface BooksReport {
 /** Returns the books, checked against the journal. */
 export async function reportBooks(context: Context): Promise<BooksReport> {
   const { accounts, sequences, books } = context
-  // Entries never change, so the bank goes on while they are read. The second run takes those that came during the first.
+  // Entries never change, so the bank keeps working while they are read. The second pass reads those that were added
+  // during the first.
   const replay = new Replay(accounts)
   await replay.catchUp()
   await replay.catchUp()
-  // the rest in a turn, so that nothing changes between the rows that are read
+  // Read the rest under both mutexes, so that all rows show the same moment.
   return sequences.run(() => books.run(() => readPosition(context, replay)))
 }
 
@@ -92,7 +95,7 @@ async function readPosition(context: Context, replay: Replay): Promise<BooksRepo
   const debts = [...(await tokens.debts())]
   const stolen = await checkUnclaimed(context, faults)
   const owed = debts.reduce((sum, [, amount]) => (amount < 0n ? sum - amount : sum), 0n)
-  // a thief can return its tokens under keys that will never have an account
+  // A thief can return its tokens under keys that will never have an account. Refunds up to that amount are no fault.
   const mayBeThiefs = owed <= stolen.returned
   for (const [account, amount] of debts)
     if (amount > 0n)
@@ -115,7 +118,10 @@ async function readPosition(context: Context, replay: Replay): Promise<BooksRepo
   }
 }
 
-/** Adds a fault for each publication that nobody has paid for. A known theft is none: it would hide new faults for ever. */
+/**
+ * Adds a fault for each publication that nobody has paid for. Those of a known theft are returned instead, because they
+ * would make the check fail for ever, and hide new faults.
+ */
 async function checkUnclaimed(context: Context, faults: string[]): Promise<BooksReport['stolen']> {
   const stolen = { publications: [] as number[], amount: 0n, returned: 0n }
   for (const publication of await context.tokens.unclaimed())

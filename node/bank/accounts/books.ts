@@ -23,7 +23,9 @@ export interface AccountWithBalance extends Account {
 
 /** An account after a deposit or a debit. */
 export interface CashBooked extends AccountWithBalance {
-  /** If nothing has moved, because the reference was booked already: when, in milliseconds since 1970. */
+  /**
+   * If the reference was already booked and nothing has moved: the time of that booking, in milliseconds since 1970.
+   */
   readonly bookedBefore: number | undefined
 }
 
@@ -53,17 +55,19 @@ export class Books {
       .map(key => this.account(key))
   }
 
-  /** Books money that came in. What a lost store has left unpaid waits for the next start. Throws like `bookCash`. */
+  /**
+   * Books money that came in. Debts from a lost store are collected at the bank's next start. Throws like `bookCash`.
+   */
   deposit(key: AccountId, amount: Amount, reference: string): Promise<CashBooked> {
-    return this.#book({ kind: 'deposit', key, amount, reference })
+    return this.#bookCash({ kind: 'deposit', key, amount, reference })
   }
 
-  /** Books money that goes out, or takes a deposit back. Throws like `bookCash`. */
+  /** Books money that goes out, or reverses a deposit. Throws like `bookCash`. */
   debit(key: AccountId, amount: Amount, reference: string): Promise<CashBooked> {
-    return this.#book({ kind: 'debit', key, amount, reference })
+    return this.#bookCash({ kind: 'debit', key, amount, reference })
   }
 
-  async #book(order: CashOrder): Promise<CashBooked> {
+  async #bookCash(order: CashOrder): Promise<CashBooked> {
     checkRecovered(this.#context)
     const bookedBefore = await this.#context.books.run(() => bookCash(this.#context, order))
     return { ...this.account(order.key), bookedBefore }

@@ -22,7 +22,7 @@ export interface CashOrder {
 
 /**
  * Books a deposit or a debit, once for each reference. For a repeat, returns when it was booked, in milliseconds since
- * 1970. Call it only in a turn of `books`. Throws `bad_input`, `no_account`, `conflict`, `too_large`, `insufficient_funds`.
+ * 1970. The caller holds the `books` mutex. Throws `bad_input`, `no_account`, `conflict`, `too_large`, `insufficient_funds`.
  */
 export async function bookCash(
   context: Context,
@@ -37,12 +37,12 @@ export async function bookCash(
     })
   if (!accounts.account(key)) throw noAccountError(key)
   const known = accounts.entryOf(kind, '', reference)
-  // "wire 17 " would move the money of "wire 17" a second time
+  // Refuse look-alikes: "wire 17 " would move the money of "wire 17" a second time.
   if (!known && /^ | $|\p{Cf}|[^\S ]/u.test(reference))
     throw new MupibError('bad_input', 'the reference has a space at its edge, or a character that cannot be seen', {
       field: 'reference',
     })
-  // the first attempt may have named a key that was replaced since
+  // If the first attempt named a key that has been replaced since, a repeat with the new key is the same booking.
   const first = known?.postings.find(({ account }) => account !== 'cash')
   const account = first && accounts.heirOf(first.account) === key ? first.account : key
   const draft = context.draft()

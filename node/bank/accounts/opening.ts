@@ -9,7 +9,7 @@ import { partyRoles } from './account-tables.ts'
 import { type AccountId, moveEvent } from './accounts.ts'
 
 /**
- * Opens an account, or finds it. Call it only in a turn of `books`. Throws `wrong_role`, `conflict`, and `name_taken`
+ * Opens an account, or finds it. The caller holds the `books` mutex. Throws `wrong_role`, `conflict`, and `name_taken`
  * if the name belongs to somebody whose key the certificate does not replace.
  */
 export async function openAccount(context: Context, certificate: Certificate): Promise<void> {
@@ -19,7 +19,8 @@ export async function openAccount(context: Context, certificate: Certificate): P
   if (!role) throw new MupibError('wrong_role', `a ${certificate.role} has no account`, { field: 'certificate' })
   const key = accounts.accountOf(certificate)
   if (!accounts.account(key)) {
-    // no certificate proves that its holder has the key, and an auditor's money would come to this account
+    // A certificate does not prove that its subject holds the key. Refuse an auditor's key under another name, or the
+    // auditor's money would go to this account.
     const auditor = context.home.members
       .all('auditor')
       .find(({ certificates }) => certificates.some(({ publicKey }) => toHex(publicKey) === key))
@@ -36,7 +37,7 @@ export async function openAccount(context: Context, certificate: Certificate): P
     )
     context.log({ kind: 'account_opened', account: key, name, role })
   }
-  // not for a certificate that was replaced itself
+  // Move the money only to the person's newest key. This certificate may have been replaced too.
   if (replacedKeys.length > 0 && accounts.accountNamed(role, name) === key) await moveMoney(context, replacedKeys, key)
 }
 
@@ -48,7 +49,7 @@ async function moveMoney(context: Context, earlier: readonly AccountId[], to: Ac
   const reference = `after entry ${accounts.lastEntry()}`
   let debt = tokens.debt(to)
   for (const from of earlier) {
-    // only a lost store may have had it
+    // A former key may have a debt but no account, if only a lost store had the account.
     const old = accounts.account(from)
     if (old && (old.role !== role || old.name !== name)) continue
     const balance = old ? draft.balanceOf(from) : 0n

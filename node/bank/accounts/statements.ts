@@ -43,8 +43,8 @@ export async function statementOf(
 
 /** Returns the signed order for an entry that pays a vendor. The entry may be damaged, and name anything. */
 export function orderOf(accounts: AccountStore, { number, kind, scope, reference }: Entry): Transfer | undefined {
-  const kept = kind === 'transfer' && [scope, reference].every(isDigest) && accounts.transfer(scope, reference)
-  return kept && kept.entry === number ? kept.signed.statement : undefined
+  const stored = kind === 'transfer' && [scope, reference].every(isDigest) && accounts.transfer(scope, reference)
+  return stored && stored.entry === number ? stored.signed.statement : undefined
 }
 
 /** A publication as listed. */

@@ -21,8 +21,9 @@ export interface Transferred {
 }
 
 /**
- * Returns the auditor's account from which a transfer is paid. The auditor brings it, or the vendor whom it pays, in case
- * this bank had carried it out and lost its store since. Throws `bad_signature`, `wrong_network`, `bad_input`.
+ * Verifies a transfer, and returns the auditor's account that pays it. Usually the auditor presents it. The vendor may
+ * present it too, in case this bank had paid it and lost its store since. Throws `bad_signature`, `wrong_network`,
+ * `bad_input`.
  */
 function payerOf(
   { home, accounts }: Context,
@@ -37,9 +38,10 @@ function payerOf(
   const isPayee = certifiedKeys(by).includes(toHex(payee))
   const name = by.role === 'auditor' ? by.name : isPayee ? members.ofCertificate(signer)?.name : undefined
   const certificates = (name !== undefined && members.find('auditor', name)?.certificates) || []
-  // not the caller's own if the ledger lacks it: the auditor could not check the transfer when it recovers
+  // Accept only a certificate that is on the ledger, even from its owner. A recovering auditor could not verify a
+  // transfer under any other.
   const own = certificates.find(({ fingerprint }) => fingerprint === signer)
-  // the auditor itself may bring what it signed with a retired key; from others, it could be a thief's
+  // Only the auditor may present a transfer under a retired key. From anybody else, it could be a thief's.
   const isOthers = by.role !== 'auditor' && members.isRetired(signer, Date.now())
   if (!own || isOthers || !verifyStatement({ content, statement, signature }, own.publicKey))
     throw new MupibError('bad_signature', `a transfer that no auditor signed for ${by.name}`, { field })
@@ -67,7 +69,7 @@ export async function payTransfers(
     if (!context.accounts.account(own)) throw noAccountError(own)
     const draft = context.draft()
     const results = transfers.map((signed, i) => pay(context, draft, signed, payers[i], by.role === 'auditor'))
-    // a thief of the key could otherwise recall all that the next key will ever sign
+    // Cap the time at the present, or a thief of the auditor's key could recall all that its next key will ever sign.
     const upTo = Math.min(recallUpTo ?? 0, Date.now() + clockSkewMsMax)
     if (upTo > 0 && upTo > context.accounts.recalledUpTo(own)) draft.add(context.accounts.putRecalledUpTo(own, upTo))
     await context.write(draft.operations)
@@ -96,7 +98,8 @@ function pay(
     case 'repeated':
       return { payload, amount, state: 'repeated' }
     case 'conflict':
-      // an auditor that had lost its store may have signed another one, and either pays the vendor
+      // An auditor that lost its store may have signed two transfers for one payment. The vendor is told that the
+      // payment is settled.
       if (!isAuditors) return { payload, amount, state: 'repeated' }
       throw new MupibError('conflict', `payment ${payload} was transferred with other content`, { payload })
     default:
@@ -104,10 +107,16 @@ function pay(
   }
 }
 
-/** One would not do: an old transfer that waited for its vendor's account comes after newer ones. */
+/**
+ * How many of the newest transfers are listed. The last one paid need not be the last one signed, because an old
+ * transfer may have waited for its vendor's account.
+ */
 const newestMax = 64
 
-/** Those after a payment, that of a payment, or only the newest that were signed before a time (milliseconds since 1970). */
+/**
+ * Selects transfers: those after a payment's digest, the one for a payment, or the newest that were signed before a
+ * time (milliseconds since 1970).
+ */
 export interface WhichTransfers {
   readonly after?: Digest | undefined
   readonly payment?: Digest | undefined

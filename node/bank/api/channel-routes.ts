@@ -1,5 +1,5 @@
-// A bank's HTTP routes for channels and reputations that auditors do not share. Terms and evidence are sent as hex of
-// their canonical encodings.
+// A bank's HTTP routes for channels and reputations. Those that auditors have too come from `addChannelBookRoutes`.
+// Terms and evidence are sent as hex of their canonical encodings.
 import type { FastifyInstance } from 'fastify'
 import { bytesEqual, bytesOfHex, fromHex } from '../../../proto/bytes.ts'
 import { decodeTerms } from '../../../proto/channel/terms.ts'

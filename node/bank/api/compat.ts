@@ -5,7 +5,7 @@ import { isDigest } from '../../../proto/payment/payment.ts'
 import { isoTime } from '../../../proto/time.ts'
 import type { AccountStore } from '../accounts/account-store.ts'
 
-/** The lists grow with every payment. Larger books leave them out, since a part of one would pass for the whole. */
+/** The lists grow with every payment. Books with more entries omit them, because a partial list would look complete. */
 const entriesMax = 10_000
 
 /** Returns both lists as they were at the journal's entry with this number. */
@@ -16,9 +16,9 @@ export async function formerLists(accounts: AccountStore, lastEntry: number): Pr
   for await (const { number, kind, scope: auditor, reference: payload, time } of accounts.journal(0)) {
     if (number > lastEntry) break
     // a damaged entry may name no order, which the books report as a fault
-    const kept = kind === 'transfer' && [auditor, payload].every(isDigest) && accounts.transfer(auditor, payload)
-    if (!kept) continue
-    const { payee, amount } = kept.signed.statement
+    const stored = kind === 'transfer' && [auditor, payload].every(isDigest) && accounts.transfer(auditor, payload)
+    if (!stored) continue
+    const { payee, amount } = stored.signed.statement
     transfers.push({ entry: number, time: isoTime(time), auditor, payload, payee: toHex(payee), amount })
   }
   // a redemption of no money has no entry

@@ -10,7 +10,7 @@ import { csv } from '../../common/runtime/csv.ts'
 import type { AccountWithBalance } from '../accounts/books.ts'
 import type { BooksReport } from '../accounts/books-report.ts'
 import { type PublicationSummary, type StatementRow, statementRowsMax } from '../accounts/statements.ts'
-import type { Bank, HandedOut } from '../bank.ts'
+import type { Bank, DeliveredTokens } from '../bank.ts'
 import type { Reputation } from '../channels/reputation-store.ts'
 import type { Returned } from '../tokens/returns.ts'
 
@@ -84,8 +84,8 @@ export const statementsToCsv = (statements: readonly StatementOfJson[]): string 
 
 export const proofJson = (proof: VerdictProof): unknown => JSON.parse(proofToJson(proof))
 
-/** Formats tokens as handed to their holder. */
-export const handedOutToJson = ({ publication, tokens, proof }: HandedOut) => ({
+/** Formats tokens for their holder. */
+export const deliveredToJson = ({ publication, tokens, proof }: DeliveredTokens) => ({
   publication,
   tokens: tokens.map(({ group, index, signature }) => ({
     group: groupToJson(group),

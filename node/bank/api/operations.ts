@@ -20,7 +20,7 @@ import { issuePolicyOf } from '../tokens/policy.ts'
 import {
   accountToJson,
   booksToJson,
-  handedOutToJson,
+  deliveredToJson,
   proofJson,
   publicationToJson,
   returnedToJson,
@@ -77,20 +77,21 @@ export function bankOperations(bank: Bank, checks: CertificateChecks) {
     /** Opens an account for a certificate in base64. */
     async open(certificate: string) {
       const der = certificateBytes(certificate)
-      // after the loss of a store, the vendors of an auditor that has ended are paid from its account again
+      // Accept the certificate of an auditor that has ended. After the loss of a store, its vendors are paid from its
+      // account again.
       const isOfEnded = bank.home.members.ofCertificate(sha256Hex(der))?.hasEnded
       const checked = isOfEnded ? parseCertificate(der) : checks.check(der, partyRoles, Date.now())
       return { account: accountToJson(await bank.openAccount(checked)) }
     },
     issue: async (request: IssueJson) => ({ ...(await bank.issue(orderOf(bank, request))), published: false }),
     async issueFinal(request: IssueJson): Promise<Json> {
-      const handed = await bank.issueFinal(orderOf(bank, request))
-      return { order: handed.order, ...handedOutToJson(handed) }
+      const delivered = await bank.issueFinal(orderOf(bank, request))
+      return { order: delivered.order, ...deliveredToJson(delivered) }
     },
     publish: async () => ({ published: await bank.publish() }),
     publications: async (before?: number) => (await bank.publications(before)).map(publicationToJson),
     tokens: async (publication: number, holder: string | undefined) =>
-      handedOutToJson(bank.handOut(publication, holder === undefined ? {} : { holder: bytesOfHex(holder) })),
+      deliveredToJson(bank.handOut(publication, holder === undefined ? {} : { holder: bytesOfHex(holder) })),
     takeBack: async (given: unknown) => returnedToJson(bank, await bank.takeBack(returnFromJson(given, 'return'))),
     /** Redeems certified answers to token blocks, in hex. */
     redeem: async (answers: readonly string[]) => plain(await bank.redeem(answers.map(fromHex), 'operator')),
@@ -124,7 +125,10 @@ function remoteBank(home: BankHome, base: string): BankOperations {
   }
 }
 
-/** Does something with the bank in a directory. Throws what the operation throws. */
+/**
+ * Runs `work` on the bank in a directory: through its service if that runs, and otherwise in this process. Throws what
+ * `work` throws.
+ */
 export async function withBank<T>(
   output: Invocation,
   work: (operations: BankOperations) => Promise<T>,
@@ -144,7 +148,10 @@ export async function withBank<T>(
   }
 }
 
-/** Does the same with operations that need no ledger. `offline` does without it, and throws like `withStore`. */
+/**
+ * Like `withBank`, for operations that need no ledger. With `offline`, a stopped bank's store is opened without the
+ * validators, which throws like `withStore`.
+ */
 export async function withBooks<T>(
   output: Invocation,
   { offline }: { readonly offline?: boolean },

@@ -1,5 +1,5 @@
-// Makes the refusal of a booking final. Its caller gives up, so neither a recording of that request nor an earlier attempt
-// that was held back may be booked once the money is there, not even after a restart (docs/decisions/signed-http.md).
+// Makes the refusal of a booking final. A refused caller gives up. So the bank must not book a replay of that request,
+// or a delayed earlier attempt, once the money is there, not even after a restart (docs/decisions/signed-http.md).
 import { codec, column, table } from '../../common/party/table.ts'
 import type { FastifyReply, FastifyRequest } from 'fastify'
 import { toHex } from '../../../proto/bytes.ts'
@@ -15,15 +15,18 @@ type Write = (operations: readonly WriteOp[]) => Promise<void>
 /** Caller's key → when it signed the newest request that the bank has refused, by the caller's own clock. */
 const refusedUpTo = table(0x93, [column.hex(32)], codec.number)
 
-/** Returns whether the bank noted a time while its own clock was far ahead. Nobody must be locked out until then. */
+/**
+ * Returns whether a time was noted while the bank's clock was far ahead. Such a time is ignored, or it would lock
+ * callers out.
+ */
 const wasClockWrong = (noted: number): boolean => noted > Date.now() + 2 * clockSkewMsMax
 
-/** Keeps one time for each caller, by that caller's own clock: when it signed the newest request that was refused. */
+/** Rejects every booking request that its caller signed no later than one that was refused. */
 export class Refusals {
   readonly #database: Database
   readonly #write: Write
   readonly #writing = new KeyedMutex<string>()
-  /** Attempts at one booking take turns, or an earlier one could pass while a later one is being refused. */
+  /** Attempts at one booking run one at a time, or an earlier one could pass while a later one is being refused. */
   readonly #attempts = new KeyedMutex<string>()
 
   /** `write` has to sync. */
@@ -33,9 +36,9 @@ export class Refusals {
   }
 
   /**
-   * Books what a signed request asks for. Throws what `book` throws, a refusal only once it is on disk, and
-   * `rate_limited` if the request is no newer than a refused one. An honest caller then signs again. A repeat whose caller hangs up
-   * before its turn is dropped (`stopped`), or the repeats of one outage would fill the bank.
+   * Runs `book` for a signed request. If it throws a refusal, stores the request's time before passing the refusal on.
+   * Throws `rate_limited` if the request is no newer than a refused one; an honest caller then signs it again. A
+   * waiting repeat whose caller hangs up is dropped (`stopped`), so that repeats do not pile up during an outage.
    */
   guard<T>(reply: FastifyReply, book: () => Promise<T>): Promise<T> {
     const { request } = reply
@@ -66,8 +69,9 @@ export class Refusals {
 }
 
 /**
- * Throws `rate_limited` if a request was signed before the bank's start (milliseconds since 1970). A lost store may have refused
- * it, or a command while the bank was stopped. Only for the operator, who usually has the bank's clock.
+ * Throws `rate_limited` if a request was signed before the bank's start (milliseconds since 1970). A lost store, or a
+ * command that ran while the bank was stopped, may have refused that request. Use it only for the operator's requests,
+ * because the operator usually shares the bank's clock.
  */
 export function checkSignedSince({ signed }: FastifyRequest, startedAt: number): void {
   const retryAfterMs = startedAt - signed!.facts.time

@@ -35,7 +35,7 @@ const cashOrder = object({
 })
 
 const looseToken = object({ group, index: count, signature: hex(64) })
-const handedOut = { publication: number, tokens: list(looseToken), proof }
+const delivered = { publication: number, tokens: list(looseToken), proof }
 const order = hex(16)
 const orderCount = { type: 'integer', minimum: 1, maximum: limits.publicationTokens }
 
@@ -141,7 +141,7 @@ export const bankSchemas = {
     'tokens for money of the own account; answers once their publication is final',
     object({
       order,
-      ...handedOut,
+      ...delivered,
       record: { type: 'string', description: 'the signed publication, in hex' },
       balance: amount,
     }),
@@ -218,7 +218,7 @@ export const bankSchemas = {
   publications: route('the last 20 publications, or the last before a number', list(publicationRow), {
     querystring: object({}, { before: publicationNumber }),
   }),
-  tokens: route("a final publication's tokens", object(handedOut), {
+  tokens: route("a final publication's tokens", object(delivered), {
     params: object({ number: publicationNumber }),
     querystring: object({}, { holder: hex(32) }),
   }),

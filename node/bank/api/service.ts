@@ -1,4 +1,4 @@
-// The bank's HTTP API: parties with an account ask about their own; everything else is for its operator.
+// The bank's HTTP API. Parties use their own accounts. A route without `access` is for the operator alone.
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import { bytesEqual, bytesOfHex, fromHex, toHex } from '../../../proto/bytes.ts'
 import { MupibError } from '../../../proto/errors.ts'
@@ -18,7 +18,7 @@ import type { GivenUp } from '../tokens/redemption.ts'
 import { addChannelRoutes } from './channel-routes.ts'
 import {
   accountToJson,
-  handedOutToJson,
+  deliveredToJson,
   nextPageAfter,
   returnedToJson,
   statementToCsv,
@@ -36,7 +36,7 @@ const publicationWork = 100
 
 /** Cost of requests beyond their bytes, in signature checks; signing takes half as long. */
 const workOf = {
-  /** A new order has a publication made. A repeated one may share its publication with large ones. */
+  /** A new order makes the bank sign tokens. Even a repeated one makes it read a publication, which may be large. */
   withdrawal: (body: unknown): number => (body as { count: number }).count / 2 + publicationWork,
   return: (body: unknown): number => {
     const { groups, payment } = body as { groups: readonly unknown[]; payment: { tokens: readonly unknown[] } }
@@ -101,11 +101,11 @@ function addPartyRoutes(server: FastifyInstance, bank: Bank): void {
     '/withdrawals',
     { config: { access: ['user'], work: workOf.withdrawal }, schema: withdrawal },
     async (request, reply) => {
-      const handed = await bank.refusals.guard(reply, () =>
+      const delivered = await bank.refusals.guard(reply, () =>
         bank.issueFinal({ ...request.body, holder: holderOf(request) }, read => server.scan(request, read)),
       )
       const { balance } = bank.account(accountOf(request))
-      return { order: handed.order, ...handedOutToJson(handed), record: toHex(handed.record), balance }
+      return { order: delivered.order, ...deliveredToJson(delivered), record: toHex(delivered.record), balance }
     },
   )
   server.get('/withdrawals', { config: { access: ['user'] }, schema: bankSchemas.withdrawals }, async request => {
@@ -223,7 +223,8 @@ function addTokenRoutes(server: FastifyInstance, operations: BankOperations, ban
     '/issue',
     { schema: issue },
     ({ body, query, signed }, reply) => {
-      // repeating a request repeats its order
+      // Without a name from the operator, the nonce names the order, so that a replay of the request issues nothing
+      // new.
       const order = { order: signed!.facts.nonce, ...body }
       return bank.refusals.guard<object>(reply, () =>
         query.publish === '0' ? operations.issue(order) : operations.issueFinal(order),

@@ -1,6 +1,6 @@
 // What a bank decides about channels by itself, without clock, store or network.
-// BE1 The client's money is in escrow, on disk, before the bank's signature leaves; that is what the signature says.
-//    BE2 to BE4 are in ../channel/escrow/rules.ts.
+// BE1 The client's money is in escrow, on disk, before the bank sends its signature, which promises that money.
+//    BE2 to BE4 are in node/common/channel/escrow/rules.ts.
 
 import { type ChannelSignatures, type ChannelTerms } from '../../../proto/channel/terms.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'
@@ -38,8 +38,9 @@ export function checkOpening(
 }
 
 /**
- * Returns when to ask the ledger again after asking too early, or if the answer comes another way. Times in
- * milliseconds.
+ * Returns when to ask the ledger about a channel again. If the refusing block was not past the deadline, the bank waits
+ * for the difference. Otherwise it pauses for at least `askAgainMs`. Times are in milliseconds, and `blockTime` is 0 if
+ * no block has answered.
  */
 export function askAgainAt({ terms, status }: ChannelFile, blockTime: number, now: number): number {
   const deadline = status?.windowEnd ?? terms.openBy
@@ -47,6 +48,6 @@ export function askAgainAt({ terms, status }: ChannelFile, blockTime: number, no
   return now + Math.max(askAgainMs, outagePauseMs(blockTime - deadline))
 }
 
-/** If somebody else settled the channel, the ledger has told the bank long before this. */
+/** If somebody else settles the channel, the bank learns it from the ledger long before this pause ends. */
 const askAgainMs = 60_000
 

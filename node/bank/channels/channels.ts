@@ -1,5 +1,5 @@
-// Channels at the bank: holds a client's escrow, and pays out what the ledger certifies, whoever submitted it. See
-// channel-rules.ts and ../channel/escrow/rules.ts for the rules.
+// Channels at the bank: it holds a client's escrow, and pays out what the ledger certifies, whoever submitted the
+// claim. The rules are in channel-rules.ts and node/common/channel/escrow/rules.ts.
 
 import { bytesEqual, toHex } from '../../../proto/bytes.ts'
 import type { ChannelClaim } from '../../../proto/channel/claims.ts'
@@ -37,7 +37,9 @@ import { UnsettledChannels } from './unsettled-channels.ts'
 
 const settle: ChannelClaim = { form: 'settle' }
 
-/** Due channels about which the ledger is asked at once. Each takes turns of the books, for which claims wait too. */
+/**
+ * Most due channels about which the bank asks the ledger at once. Each takes the `books` mutex, which delays claims.
+ */
 const askedAtOnce = 16
 
 export class Channels implements ChannelOwner {
@@ -47,7 +49,10 @@ export class Channels implements ChannelOwner {
   /** Channels about which the ledger is being asked, or is about to be. */
   readonly #asking = new Set<Digest>()
   readonly #asks = new KeyedMutex<'due'>(askedAtOnce)
-  /** An opening counts against its client's share only once it is submitted, so few may be past the check at once. */
+  /**
+   * Limits a client's concurrent openings, because each counts against its share of the ledger only once it is
+   * submitted.
+   */
   readonly #openings = new KeyedMutex<AccountId>(32)
   readonly #unsettled = new UnsettledChannels()
   readonly #alarm = new Alarm({
@@ -73,23 +78,24 @@ export class Channels implements ChannelOwner {
     const { channels } = this.#context
     for await (const { channel } of channels.due()) {
       const file = channels.file(channel)!
-      this.#note(file)
-      // what was refused before this start may be taken now, as under a renewed certificate
+      this.#track(file)
+      // Ask at once: the ledger may now accept what it refused before the start, for example under a renewed
+      // certificate.
       if ((file.status?.windowEnd ?? 0) < Date.now()) void this.#ask(channel)
     }
     await this.#alarm.set()
   }
 
   /**
-   * Puts the client's money into escrow, signs, and has the channel opened. Resolves once the ledger has opened it.
-   * Repeating the request returns the same answer. Throws `bad_input`, `channel_terms`, `bad_signature`, `too_late`,
-   * `no_account`, `wrong_role`, `blocked` (reputation), `insufficient_funds`, `rate_limited`, `too_many`, and the ledger's refusal.
+   * Puts the client's money into escrow, signs the terms, and submits the opening. Resolves once the ledger has opened
+   * the channel. Idempotent. Throws `bad_input`, `channel_terms`, `bad_signature`, `too_late`, `no_account`,
+   * `wrong_role`, `blocked` (reputation), `insufficient_funds`, `rate_limited`, `too_many`, and the ledger's refusal.
    */
   open(request: OpeningRequest): Promise<ChannelShown> {
-    return this.#openings.run(toHex(request.terms.client), () => this.#openInTurn(request))
+    return this.#openings.run(toHex(request.terms.client), () => this.#escrowAndOpen(request))
   }
 
-  async #openInTurn(request: OpeningRequest): Promise<ChannelShown> {
+  async #escrowAndOpen(request: OpeningRequest): Promise<ChannelShown> {
     const channel = channelDigest(request.terms)
     const isNew = !this.#context.channels.file(channel)
     const file = await this.#context.books.run(() => this.#escrow(channel, request))
@@ -98,11 +104,12 @@ export class Channels implements ChannelOwner {
         hint: 'the money went back: agree on another channel',
       })
     const client = toHex(file.terms.client)
-    // whatever comes of it, the bank may have to submit a record in its own name: the opening again, or a settlement
+    // Charge the client's share for one more record, whatever the outcome: the bank may later have to submit the
+    // opening again, or a settlement, in its own name.
     const countOwn = (): void => {
       if (isNew) this.#context.shares.count(client, encodeTerms(file.terms).length)
     }
-    if (!file.status) await this.#open(file, client).finally(countOwn)
+    if (!file.status) await this.#submitOpening(file, client).finally(countOwn)
     return this.book.show(channel)
   }
 
@@ -147,7 +154,7 @@ export class Channels implements ChannelOwner {
       throw new MupibError('wrong_role', `the ${party} of a channel is a ${role}, not a ${account.role}`, {
         field: party,
       })
-    // nothing that such a key signs can cost reputation
+    // Misconduct under a former key does not lower a reputation, so such a key gets no channel.
     if (isFormerKey(this.#context, account.key))
       throw new MupibError('blocked', `this key of the ${party} was revoked or replaced`, { field: party })
     await checkReputation(reputations, account.key, party)
@@ -159,23 +166,26 @@ export class Channels implements ChannelOwner {
   }
 
   /** Has the ledger open a channel. If it refuses, updates the books and throws the refusal. */
-  async #open(file: ChannelFile, caller?: string): Promise<void> {
+  async #submitOpening(file: ChannelFile, caller?: string): Promise<void> {
     const refused = await this.book.open(file, caller)
     if (!refused) return
-    await this.#refused(file.channel, refused)
+    await this.#onRefusal(file.channel, refused)
     throw refusedError(file.channel, refused.refusal)
   }
 
   /** Has the ledger settle a channel whose time is over. If it refuses, updates the books and throws the refusal. */
-  async #settle(channel: Digest): Promise<void> {
+  async #submitSettlement(channel: Digest): Promise<void> {
     const { verdict, time } = await this.book.submit({ channel, content: settle })
     if (verdict.refusal === undefined) return
-    await this.#refused(channel, { refusal: verdict.refusal, time })
+    await this.#onRefusal(channel, { refusal: verdict.refusal, time })
     throw refusedError(channel, verdict.refusal)
   }
 
-  /** Acts on a refusal: returns the channel's money, or asks again later. */
-  #refused(channel: Digest, { refusal, time }: OpeningRefused): Promise<void> {
+  /**
+   * Handles the ledger's refusal: refunds the escrow if the channel can never open, and otherwise schedules another
+   * attempt.
+   */
+  #onRefusal(channel: Digest, { refusal, time }: OpeningRefused): Promise<void> {
     return this.#context.books.run(async () => {
       const before = this.#context.channels.file(channel)!
       const step = openingRefused(before, refusal)
@@ -186,31 +196,32 @@ export class Channels implements ChannelOwner {
     })
   }
 
-  /** Books the settlement of channels, each once (BE2). */
+  /** Stores changes of channels, and in the same write pays out those that are settled, each once (BE2). */
   async write(changes: readonly ChannelChange[], operations: readonly WriteOp[]): Promise<void> {
     const { recovery } = this.#context
     const draft = this.#context.draft()
-    // a batch of the ledger may bring more than a call can have arguments
+    // Add them one by one, because a batch of the ledger may have more operations than a call can take as arguments.
     for (const operation of operations) draft.add(operation)
     for (const change of changes) {
       const { file, payout } = change
       const isOfLostStore = recovery.bookLostChannel(draft, change)
       if (payout && !isOfLostStore) postPayout(this.#context, draft, file, payout)
-      if (file.status?.contestedAt !== undefined) this.#contested(draft, file)
+      if (file.status?.contestedAt !== undefined) this.#recordContestedClose(draft, file)
     }
     await this.#context.write(draft.operations)
-    for (const { file } of changes) this.#note(file)
+    for (const { file } of changes) this.#track(file)
     await recovery.collectFromPayouts(changes)
     if (changes.length > 0) await this.#alarm.set()
   }
 
   /** Updates the count of a client's unsettled channels. A thief's do not count, because they may stay open for ever. */
-  #note(file: ChannelFile): void {
+  #track(file: ChannelFile): void {
     if (!this.#context.recovery.mayBeForged(file) || isPaidOut(file)) this.#unsettled.note(file)
   }
 
-  #contested(draft: BooksDraft, { channel, terms }: ChannelFile): void {
-    // a recovery does not know yet whose keys were replaced, and would blame them for their thieves
+  #recordContestedClose(draft: BooksDraft, { channel, terms }: ChannelFile): void {
+    // During a recovery the bank does not know yet whose keys were replaced, and would blame a client for a thief's
+    // close.
     if (this.#context.tokens.isRecovering() || isFormerKey(this.#context, toHex(terms.client))) return
     const finding = { kind: 'contested_close', channel, time: Date.now() } as const
     draft.add(this.#context.reputations.put(toHex(terms.client), finding))
@@ -219,7 +230,7 @@ export class Channels implements ChannelOwner {
 
   /** Returns when to ask the ledger about the next channel. */
   async #nextDue(): Promise<number | undefined> {
-    // each answer sets the alarm again
+    // No alarm is needed while all slots are taken, because each answer sets it again.
     if (this.#asking.size >= askedAtOnce) return undefined
     for await (const { due, channel } of this.#context.channels.due(askedAtOnce))
       if (!this.#asking.has(channel)) return due + 1
@@ -237,35 +248,38 @@ export class Channels implements ChannelOwner {
   /** Asks the ledger about a channel: settles it because its time is over, or proves that it never opened. */
   async #ask(channel: Digest): Promise<void> {
     this.#asking.add(channel)
-    await this.#asks.run('due', () => this.#askInTurn(channel))
+    await this.#asks.run('due', () => this.#askNow(channel))
   }
 
-  async #askInTurn(channel: Digest): Promise<void> {
+  async #askNow(channel: Digest): Promise<void> {
     if (this.#isStopped) return
     let file: ChannelFile | undefined
     try {
       file = this.#context.channels.file(channel)!
-      // it may have been paid out or opened since the list of those that are due was read
-      if (isPaidOut(file)) await this.#putOff(file)
+      // Check again, because the channel may have been paid out or opened since the bank listed it as due.
+      if (isPaidOut(file)) await this.#postpone(file)
       else if (Math.min(file.due ?? 0, file.status?.windowEnd ?? 0) < Date.now())
-        await (file.status ? this.#settle(channel) : this.#open(file))
+        await (file.status ? this.#submitSettlement(channel) : this.#submitOpening(file))
     } catch (error) {
       const code = error instanceof MupibError ? error.code : 'bug'
       if (this.#isStopped) return
       this.#context.log({ kind: 'channel_unsettled', channel, code })
-      if (file) await this.#putOff(file).catch(() => {})
+      if (file) await this.#postpone(file).catch(() => {})
     } finally {
       this.#asking.delete(channel)
       if (!this.#isStopped) await this.#alarm.set().catch(error => this.#isStopped || this.#context.stopOn(error))
     }
   }
 
-  /** Validators can turn a record away without a certified refusal. Its channel would then be due again at once. */
-  #putOff({ channel, due }: ChannelFile): Promise<void> {
+  /**
+   * Makes a channel due later. Validators can reject a record without a certified refusal, and the bank would
+   * then ask again at once.
+   */
+  #postpone({ channel, due }: ChannelFile): Promise<void> {
     return this.#context.books.run(async () => {
       const before = this.#context.channels.file(channel)!
       if (before.due !== due) return
-      // earlier versions could leave one that is paid out due for ever
+      // Stores of earlier versions may list a channel as due although it is paid out.
       const file = { ...before, due: isPaidOut(before) ? undefined : askAgainAt(before, 0, Date.now()) }
       await this.#context.write(this.#context.channels.putFile(file, before))
     })

@@ -58,7 +58,7 @@ export class ReputationStore {
     this.#accounts = accounts
   }
 
-  /** Stores a finding, once for each kind and channel. Repeating it only changes the time. */
+  /** Stores a finding. A second one of the same kind and channel only changes the time. */
   put(key: AccountId, { kind, channel, time }: Omit<Finding, 'severity'>): WriteOp {
     return findingTimes.put([key, misconducts[kind].tag, channel], time)
   }

@@ -57,7 +57,8 @@ export class Reputations {
     if (!this.#proves(evidence, channel, reporter))
       throw new MupibError('bad_proof', `this does not prove ${kind.replaceAll('_', ' ')}`)
     await this.#context.books.run(async () => {
-      // a client could report itself on invented terms without end
+      // Store nothing once the reputation is 0, or a client could fill the store with reports on channels that it
+      // invents.
       if (reputations.has(key, { kind, channel }) || (await reputations.of(key)).reputation === 0) return
       await this.#context.write([reputations.put(key, { kind, channel, time: Date.now() })])
       this.#context.log({ kind: 'misconduct', account: key, what: kind, channel })
@@ -79,8 +80,9 @@ export class Reputations {
   }
 
   /**
-   * Checking a BLS lock takes as long as a thousand signatures and blocks everything else. So only the vendor of an
-   * open or settled channel may ask for it, since only the vendor sees the locks, and not again after a false report.
+   * Limits who may report a bad lock, because checking a BLS lock blocks the bank for as long as a thousand signatures.
+   * Only the vendor sees the locks, so only the vendor may report, only for a channel that has opened, and not again
+   * after a false report.
    */
   #checkLockReport(channel: Digest, terms: ChannelTerms, reporter: Uint8Array): void {
     if (!bytesEqual(terms.vendor, reporter))

@@ -1,5 +1,6 @@
-// Limits a client's channels at all vendors together. A client can make all of them end at once, and their vendors'
-// claims pass through the same bank, auditors and ledger. What is not claimed within the window goes back to the client.
+// Limits how many channels a client has, over all vendors. A client can end all its channels at once, and the vendors'
+// claims then queue at the same bank, auditors and ledger. A vendor whose claim misses the window loses its money to
+// the client.
 import { toHex } from '../../../proto/bytes.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'
 import { MupibError } from '../../../proto/errors.ts'
@@ -7,7 +8,10 @@ import { type ChannelFile, isPaidOut } from '../../common/channel/escrow/rules.t
 
 /** Most channels of one client that are not paid out. Two slow cores take some six seconds for their claims. */
 const ofClientMax = 256
-/** And once the bank has so many in all, so that it takes over a hundred clients to fill a window of a minute. */
+/**
+ * A lower limit for each client once the bank has this many channels in all. It then takes over a hundred clients to
+ * keep the bank busy for a window of a minute.
+ */
 const crowded = { channels: 1_024, ofClientMax: 16 } as const
 
 export class UnsettledChannels {

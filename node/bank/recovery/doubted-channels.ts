@@ -1,12 +1,15 @@
-// Channels without escrow that a revoked key of the bank has signed. A lost store may have done that, or a thief, who
-// checks neither money nor certificates. See docs/decisions/doubted-channels.md.
+// A channel is doubted if it has no escrow and a revoked key of the bank has signed it. The signer may be a lost store,
+// or a thief, who checks neither money nor certificates. See docs/decisions/doubted-channels.md.
 import { channelEscrow } from '../../../proto/channel/terms.ts'
 import { toHex } from '../../../proto/bytes.ts'
 import { type ChannelFile, isPaidOut, payoutOf } from '../../common/channel/escrow/rules.ts'
 import { isFormerKey } from '../channels/reputation.ts'
 import type { Context } from '../context.ts'
 
-/** Only a user's `present` key is charged. An `unknown` one may become that with an account, a `barred` one never. */
+/**
+ * The bank charges a doubted channel only to a user's `present` key. An `unknown` key has no account yet, and may
+ * become `present`. A `barred` key was revoked or replaced, or is no user's.
+ */
 type ClientKey = 'present' | 'unknown' | 'barred'
 
 /** The doubted channels between two parties, by name. */
@@ -16,14 +19,17 @@ export interface DoubtedChannels {
   /** Undefined for all keys that have no vendor's account. */
   readonly vendor: string | undefined
   readonly channels: number
-  /** What the open ones could carry, and what the others were settled for, in minor units. Both can exceed what books can hold. */
+  /**
+   * The escrow that the open channels promise, and what the settled ones have paid, in minor units. A thief can make
+   * either sum larger than the books can hold.
+   */
   readonly open: bigint
   readonly claimed: bigint
 }
 
 /**
- * Returns what a channel of a lost store takes from its client, in minor units. What a settled one gave back may have
- * been spent since, so only its payments count.
+ * Returns what the client has to pay for a channel of a lost store, in minor units. For a settled channel that is only
+ * the vendor's part, because the client may have spent the rest since.
  */
 export const neededFor = (file: ChannelFile): bigint => payoutOf(file)?.paid ?? channelEscrow(file.terms)
 
@@ -38,7 +44,10 @@ export function clientKeyOf(context: Context, { terms }: ChannelFile): ClientKey
   return account.key === key && account.role === 'user' && !isFormerKey(context, key) ? 'present' : 'barred'
 }
 
-/** Returns whether its client has to pay for a channel without escrow. The thief may have a former key of anybody. */
+/**
+ * Returns whether the client has to pay for a channel without escrow. It does not if the channel is doubted and the
+ * client's key is not `present`, because the thief of the bank's key may hold anybody's former key too.
+ */
 export const isOwed = (context: Context, file: ChannelFile): boolean =>
   !isDoubted(context, file) || clientKeyOf(context, file) === 'present'
 

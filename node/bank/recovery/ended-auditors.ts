@@ -1,5 +1,6 @@
-// An auditor that has ended repeats nothing for a bank that has lost its store. So the operator has the bank redeem
-// that auditor's blocks from the ledger: its vendors are paid from that money, and restored wallets ask which tokens are used.
+// After a bank has lost its store, auditors present their token blocks again. An auditor that has ended does not, so
+// the operator has the bank redeem its blocks from the ledger. That money pays the auditor's vendors, and the bank can
+// again tell restored wallets which tokens are used.
 
 import { MupibError } from '../../../proto/errors.ts'
 import { verifyPayload } from '../../../proto/token.ts'
@@ -10,7 +11,7 @@ import type { Redemptions } from '../tokens/redemption.ts'
 
 /** A stretch of the ledger that was searched, and what was paid in it for the first time. */
 export interface RedeemedStretch {
-  /** Its last height, and the ledger's. */
+  /** The last height that was searched. The search is complete once it equals the ledger's `height`. */
   readonly reached: number
   readonly height: number
   readonly blocks: number
@@ -39,7 +40,7 @@ function isDue(
 }
 
 /**
- * Redeems an ended auditor's token blocks above a height, for some seconds. Repeating it pays nothing twice. Throws
+ * Redeems an ended auditor's token blocks above a height, for some seconds. Idempotent. Throws
  * `not_admitted`, `bad_input` if the auditor has not ended, and like `Redemptions.redeem`.
  */
 export async function redeemEnded(

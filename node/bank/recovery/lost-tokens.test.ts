@@ -19,7 +19,7 @@ import { admit, decideBlock, identify, openAccount, revoke } from '../../testing
 import { payWith, returnWith, userKey, writeHome } from '../../testing/parties/homes.ts'
 import { dyingAt, kept } from '../../testing/parties/stores.ts'
 import { eventually, until } from '../../testing/waiting.ts'
-import { Bank, type BankOptions, type HandedOut } from '../bank.ts'
+import { Bank, type BankOptions, type DeliveredTokens } from '../bank.ts'
 import { openBankHome } from '../home.ts'
 import { OwnRecords } from '../tokens/own-records.ts'
 import { BankStore } from '../tokens/store.ts'
@@ -501,7 +501,7 @@ it('also from escrow that comes back to a replaced key', async () => {
 
 describe('with a key that was replaced', () => {
   const rekey = () => identify(net, 'user', 'alice', userKey('next'), [toHex(alice.publicKey)])
-  const giveBack = ({ tokens }: HandedOut) => bank.takeBack(returnWith(net.ledger.network, alice, tokens))
+  const giveBack = ({ tokens }: DeliveredTokens) => bank.takeBack(returnWith(net.ledger.network, alice, tokens))
 
   /** Alice buys tokens for all her 50, and gets a new key. */
   async function rekeyed() {
@@ -615,7 +615,7 @@ describe('with a key that was replaced', () => {
 
 describe('with a record that is undecided here', () => {
   const bob = userKey('bob')
-  const spend = (holder: SigningKey, { tokens }: HandedOut): Uint8Array =>
+  const spend = (holder: SigningKey, { tokens }: DeliveredTokens): Uint8Array =>
     decideBlock(net.ledger, holder, [payWith(net.ledger.network, holder, tokens)])
 
   /** Stops the bank once it has submitted a record, which the validators keep to themselves. Returns the record. */

@@ -1,5 +1,5 @@
-// Gives the tokens that a lost store had issued back to their holders, and makes these pay: at once from what the old
-// copy has in the account, and later from what is booked again. Otherwise the same money would buy tokens twice.
+// Finds the holders of tokens that a lost store had issued, and charges them. The old copy lacks those debits, so the
+// same money could otherwise buy tokens twice. What a holder's account cannot cover stays a debt (debts.ts).
 import { bytesEqual, bytesOfHex, toHex } from '../../../proto/bytes.ts'
 import { digestOf } from '../../../proto/crypto/hash.ts'
 import type { SigningKey } from '../../../proto/crypto/keys.ts'
@@ -29,8 +29,9 @@ export function isDisowned(context: Context, publication: number): boolean {
 }
 
 /**
- * Restores the orders of lost publications, each publication in one write, and notes what their holders owe. One stays
- * unclaimed if the bank cannot read its orders, or if signing these again does not give the published hashes.
+ * Restores the orders of lost publications, each publication in one write, and stores what their holders owe. A
+ * publication stays unclaimed if the bank cannot unseal its orders, or if signing them again does not give the
+ * published hashes.
  */
 export async function claimLostTokens(context: Context): Promise<void> {
   for (const publication of await context.tokens.unclaimed()) {
@@ -57,7 +58,10 @@ function claim(context: Context, issued: Issued, key: SigningKey): Promise<void>
   return context.write([...draft.operations, context.tokens.dropUnclaimed(issued.record.record.number)])
 }
 
-/** Returns a second name for an order: the same at every recovery, and one that its holder cannot take beforehand. */
+/**
+ * Returns a second name for an order. Every recovery derives the same name, and the holder cannot predict it and use it
+ * first.
+ */
 const aliasOf = ({ record }: Issued, { holder }: HolderShare, key: SigningKey): string =>
   digestOf('orderAlias', key.secret(), bytesOfHex(record.digest), holder).slice(0, 2 * orderBytes)
 
@@ -74,14 +78,15 @@ function restoreOrder(
   const amount = value * BigInt(share.count)
   const known = tokens.order(account, share.order)
   const stands = known !== undefined && known.refusal === undefined
-  // the copy has the order as paid but unpublished
+  // The old copy has the order as paid but unpublished, so the holder owes nothing.
   if (stands && known.publication === 0 && known.count === share.count) {
     const occasion = { reference: `${account}/${share.order}`, time: Date.now(), amount: createAmount(amount) }
     draft.mustPost(lostPriceEvent(occasion, 'tokens'))
     draft.add(...tokens.putOrder({ ...known, publication }))
     return { ...share, owed: 0n }
   }
-  // it was filled a second time while the key for this publication was missing
+  // If this store has filled the order again, while it lacked the key to unseal this publication, the lost order needs
+  // another name.
   const order = stands ? aliasOf(issued, share, key) : share.order
   draft.add(
     ...tokens.putOrder({ ...share, order, amount, entry: 0, publication, refusal: undefined, isRenamed: stands }),
@@ -90,8 +95,8 @@ function restoreOrder(
 }
 
 /**
- * Makes somebody pay what is owed for lost tokens, from the accounts of all keys of that person and as far as possible,
- * or pays what the bank owes. `debtor` is the newest key.
+ * Collects a debt for lost tokens from the accounts of all keys of a person, as far as they have money. If the debt is
+ * negative, the bank pays it. `debtor` is the person's newest key.
  */
 export function collectTokenDebt({ tokens, accounts }: Context, draft: BooksDraft, debtor: AccountId): void {
   const debt = tokens.debt(debtor)

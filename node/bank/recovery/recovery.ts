@@ -1,5 +1,10 @@
-// `bank serve --recover`: restores publications and returns that only a lost store knew from the ledger, oldest
-// first, each in one write.
+// `bank serve --recover` continues from an old copy of the store. The ledger has every publication, return and channel
+// that the lost store got decided, so `Bank.open` restores them from there:
+// 1. `OwnRecords.resume` moves the bank's sequences to the ledger's last records.
+// 2. `recoverIssued`, in this file, stores the missing publications and returns, oldest first, each in one write.
+// 3. lost-tokens.ts finds the holders of those tokens, and lost-channels.ts restores the channels.
+// 4. debts.ts charges the customers for both, at once or when their money arrives.
+// Auditors present their redemptions and transfers again. Only the operator can book lost accounts and deposits again.
 
 import { MupibError } from '../../../proto/errors.ts'
 import { createAmount } from '../../../proto/money.ts'
@@ -8,14 +13,14 @@ import type { LedgerClient } from '../../common/ledger-client/types.ts'
 import { lostRecords } from '../../common/party/decided-records.ts'
 import { lostIssueEvent } from '../accounts/accounts.ts'
 import type { Context } from '../context.ts'
-import type { KeptAnswer, SequenceKind } from '../tokens/own-record-store.ts'
+import type { StoredAnswer, SequenceKind } from '../tokens/own-record-store.ts'
 import { payloadOfReturn, type Returns } from '../tokens/returns.ts'
 import { createTokenUse } from '../tokens/token-use.ts'
 import { claimLostTokens } from './lost-tokens.ts'
 
 interface LostRecord<T extends Publication | Return> {
   readonly signed: SignedRecord<T>
-  readonly kept: KeptAnswer
+  readonly stored: StoredAnswer
 }
 
 /** Goes back from the newest record of a kind to the first one that the store has. */
@@ -27,13 +32,14 @@ async function missingRecords<T extends Publication | Return>(
 ): Promise<LostRecord<T>[]> {
   const lost: LostRecord<T>[] = []
   for await (const { signed, decided } of lostRecords<T>(client, kind, newest, number => !records.record(kind, number)))
-    lost.push({ signed, kept: decided })
+    lost.push({ signed, stored: decided })
   return lost.reverse()
 }
 
 /**
- * Restores lost publications and returns, and finds out who holds the tokens. `heads` are those from which the sequences
- * go on. A record that was decided later must stay unknown, or the next one would take its number and its answer.
+ * Restores lost publications and returns up to `heads`, from which the sequences continue, and finds out who holds the
+ * tokens. A record that the ledger decided after `heads` must not be stored: the bank's next record gets the same
+ * number, and would be mistaken for decided.
  */
 export async function recoverIssued(
   context: Context,
@@ -50,7 +56,7 @@ export async function recoverIssued(
     context.log({ kind: 'recovered', publications: publications.length, returns: given.length })
 }
 
-function restorePublication(context: Context, { signed, kept }: LostRecord<Publication>): Promise<void> {
+function restorePublication(context: Context, { signed, stored }: LostRecord<Publication>): Promise<void> {
   return context.books.run(() => {
     const { tokens, records } = context
     const { signer: bank, number, value, expiry, hashes } = signed.record
@@ -63,7 +69,7 @@ function restorePublication(context: Context, { signed, kept }: LostRecord<Publi
       tokens.putTokenUse(number, createTokenUse(count, { bank, value, expiry })),
       tokens.putExpiring(expiry, number),
       tokens.putUnclaimed(number),
-      records.putAnswer('publication', number, kept),
+      records.putAnswer('publication', number, stored),
     )
     return context.write(draft.operations)
   })
@@ -73,23 +79,23 @@ function restorePublication(context: Context, { signed, kept }: LostRecord<Publi
 function restoreReturn(
   { home, tokens, records }: Context,
   returns: Returns,
-  { signed, kept }: LostRecord<Return>,
+  { signed, stored }: LostRecord<Return>,
 ): Promise<void> {
   const { number } = signed.record
   const payload = payloadOfReturn(home, signed.record)
-  return returns.refund(signed.record, kept, [
+  return returns.refund(signed.record, stored, [
     records.putReturn(signed),
-    records.putAnswer('return', number, kept),
+    records.putAnswer('return', number, stored),
     // A thief of the bank's key may have submitted the same payment again. The first return with it counts.
     tokens.putReturnOf(payload, tokens.returnOf(payload) ?? number),
   ])
 }
 
 /**
- * Notes that a recovery begins. Without one, throws `store_behind` if the last one was interrupted, because what it had
- * not restored would be lost once more records follow.
+ * With `recover`, stores that a recovery is under way. Without it, throws `store_behind` if the last recovery was
+ * interrupted, because the records that it had not restored could not be found once newer ones follow.
  */
-export async function beginStart(context: Context, recover: boolean): Promise<void> {
+export async function beginRecoveryOrRefuse(context: Context, recover: boolean): Promise<void> {
   if (recover) await context.write([context.tokens.putRecovering(true)])
   else if (context.tokens.isRecovering())
     throw new MupibError('store_behind', 'the recovery of this store did not finish', {

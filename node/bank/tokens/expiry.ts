@@ -27,7 +27,7 @@ export class Expiry {
       const booked: number[] = []
       for await (const { expiry, publication } of tokens.expiring()) {
         if (expiry + home.own.redemptionMs > now) break
-        // not on the ledger, and its tokens may never be
+        // Skip a publication that the ledger has not decided, because the ledger may still refuse it.
         if (!records.answer('publication', publication)) continue
         draft.add(tokens.dropExpiring(expiry, publication))
         const count = draft.expire(publication, now)

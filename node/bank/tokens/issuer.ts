@@ -33,9 +33,11 @@ export class Issuer {
   readonly #policy: IssuePolicy
   /** Value of each token, in minor units. */
   readonly #value: bigint
-  readonly #making = new SingleFlight<string, void>()
-  /** A holder's orders take turns, so that others wait for at most one of them. */
-  readonly #turns = new KeyedMutex<AccountId>()
+  readonly #filling = new SingleFlight<string, void>()
+  /**
+   * Admits one order of each holder to the `books` mutex, so that a holder with many orders cannot delay the others.
+   */
+  readonly #holders = new KeyedMutex<AccountId>()
   #orders: readonly Waiter[] = []
   #isIssuing = false
 
@@ -52,12 +54,12 @@ export class Issuer {
    */
   async resume(): Promise<void> {
     if (!this.#context.allowsSpending) return
-    await Promise.all((await this.#context.tokens.openOrders()).map(order => this.#make(order)))
+    await Promise.all((await this.#context.tokens.openOrders()).map(order => this.#fill(order)))
   }
 
   /**
    * Debits the holder's account and issues the tokens. Resolves with the number of their publication once both are
-   * stored. Repeating the order changes nothing. Throws `bad_input`, `too_large`, `no_account`, `insufficient_funds`,
+   * stored. Idempotent. Throws `bad_input`, `too_large`, `no_account`, `insufficient_funds`,
    * `conflict`, `rate_limited`, `stopped`, and the policy's refusal.
    */
   async issue(order: TokenOrder): Promise<number> {
@@ -68,8 +70,8 @@ export class Issuer {
       const refusal = await this.#policy.refusalOf(account)
       if (refusal) throw refusal
     }
-    const paid = await this.#turns.run(account, () => this.#context.books.run(() => this.#pay(order)))
-    if (paid.publication === 0) await this.#make(paid)
+    const paid = await this.#holders.run(account, () => this.#context.books.run(() => this.#debit(order)))
+    if (paid.publication === 0) await this.#fill(paid)
     return this.checkRefused(order.holder, order.order).publication
   }
 
@@ -81,7 +83,7 @@ export class Issuer {
     throw new MupibError(paid.refusal, `order ${order} was refused: ${paid.refusal}`, { hint, refunded: true })
   }
 
-  async #pay(order: TokenOrder): Promise<PaidOrder> {
+  async #debit(order: TokenOrder): Promise<PaidOrder> {
     const account = toHex(order.holder)
     const known = this.#context.tokens.order(account, order.order)
     if (known) {
@@ -103,19 +105,21 @@ export class Issuer {
     return paid
   }
 
-  /** Orders that arrive while a publication is being made share the next one. */
-  #make(order: PaidOrder): Promise<void> {
+  /**
+   * Resolves once the order is in a stored publication. Orders that arrive while one is being made share the next one.
+   */
+  #fill(order: PaidOrder): Promise<void> {
     this.#context.checkSpending()
-    return this.#making.run(`${toHex(order.holder)}/${order.order}`, () => {
+    return this.#filling.run(`${toHex(order.holder)}/${order.order}`, () => {
       const made = new Promise<void>((resolve, reject) => {
         this.#orders = [...this.#orders, { ...order, resolve, reject }]
       })
-      void this.#makeWaiting()
+      void this.#fillWaiting()
       return made
     })
   }
 
-  async #makeWaiting(): Promise<void> {
+  async #fillWaiting(): Promise<void> {
     if (this.#isIssuing) return
     this.#isIssuing = true
     try {
@@ -136,7 +140,7 @@ export class Issuer {
 
   async #makePublication(waiting: readonly PaidOrder[]): Promise<void> {
     const { tokens: store, home } = this.#context
-    // an order requested again meanwhile is already in a publication
+    // A repeated request may have put an order into an earlier publication meanwhile.
     const open = waiting.filter(({ holder, order }) => store.order(toHex(holder), order)!.publication === 0)
     if (open.length === 0) return
     const { taken: shares, tokens } = nextPublication(open)
@@ -155,7 +159,8 @@ export class Issuer {
       store.putExpiring(times.expiry, number),
       ...shares.flatMap(share => store.putOrder({ ...share, publication: number })),
     ])
-    // if store and key are lost before the ledger's answer, only this tells it from a thief's (`formerKeys`)
+    // If the store is lost and the key stolen before the ledger answers, only this log entry lets the operator tell the
+    // publication from a thief's (`formerKeys`).
     this.#context.log({ kind: 'publication_signed', number, digest: record.digest })
     this.#records.append('publication', record)
   }
@@ -182,7 +187,7 @@ export class Issuer {
   }
 }
 
-/** Signs and hashes the tokens of a publication's shares, and lets others work in between. Throws `stopped`. */
+/** Signs and hashes the tokens of a publication's shares, and yields to the event loop in between. Throws `stopped`. */
 export async function signTokens(
   { sequences }: Pick<Context, 'sequences'>,
   { network, signer: bank, number: publication, value, issuedAt, payBy, expiry }: Omit<Publication, 'kind' | 'hashes'>,

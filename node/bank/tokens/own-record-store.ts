@@ -11,7 +11,7 @@ import type { Database, WriteOp } from '../../common/storage/database.ts'
 import { decodeIssued, publications } from './store.ts'
 
 /** An answer that was verified on arrival. */
-export interface KeptAnswer {
+export interface StoredAnswer {
   readonly digest: Digest
   readonly answer: RecordAnswer
 }
@@ -22,13 +22,13 @@ export type SequenceKind = (typeof sequenceKinds)[number]
 
 type RecordOf<K extends RecordKind> = SignedRecord<Extract<LedgerRecord, { kind: K }>>
 
-const answerCodec: Codec<KeptAnswer> = {
+const answerCodec: Codec<StoredAnswer> = {
   encode: ({ digest, answer }) => new Writer(256).digest(digest).bytes(encodeRecordAnswer(answer)).finish(),
   decode(row) {
     const reader = new Reader(row)
-    const kept = { digest: reader.digest(), answer: decodeRecordAnswer(reader.bytes(limits.clientFrameBytes)) }
+    const stored = { digest: reader.digest(), answer: decodeRecordAnswer(reader.bytes(limits.clientFrameBytes)) }
     reader.end()
-    return kept
+    return stored
   },
 }
 
@@ -60,12 +60,12 @@ export class OwnRecordStore {
     return records.return.put([record.number], bytes)
   }
 
-  answer(kind: SequenceKind, number: number): KeptAnswer | undefined {
+  answer(kind: SequenceKind, number: number): StoredAnswer | undefined {
     return answers[kind].get(this.#database, [number])
   }
 
-  putAnswer(kind: SequenceKind, number: number, kept: KeptAnswer): WriteOp {
-    return answers[kind].put([number], kept)
+  putAnswer(kind: SequenceKind, number: number, stored: StoredAnswer): WriteOp {
+    return answers[kind].put([number], stored)
   }
 
   /** Deletes a record that the ledger refused. Its number is used again. */
@@ -73,7 +73,7 @@ export class OwnRecordStore {
     return records[kind].delete([number])
   }
 
-  /** Returns the highest numbers below one, ascending. */
+  /** Returns the numbers of the last `limit` records below `before`, ascending. */
   async numbersBefore(kind: SequenceKind, before: number, limit: number): Promise<number[]> {
     const numbers: number[] = []
     for await (const { key } of records[kind].scan(this.#database, { before: [before], reverse: true, limit }))

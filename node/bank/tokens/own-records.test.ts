@@ -11,7 +11,7 @@ import type { WriteOp } from '../../common/storage/database.ts'
 import { createMemoryDatabase } from '../../common/storage/memory-database.ts'
 import { createTestNetwork, seedOfName } from '../../testing/client.ts'
 import { OwnRecordStore } from './own-record-store.ts'
-import { type DecisionBooks, OwnRecords } from './own-records.ts'
+import { type DecisionHandler, OwnRecords } from './own-records.ts'
 import { BankStore } from './store.ts'
 
 /** Opens a bank's publications on a network of scripted validators. */
@@ -25,7 +25,7 @@ async function openRecords() {
   const store = new OwnRecordStore(database)
   const voided: number[][] = []
   const stops: string[] = []
-  const books: DecisionBooks = {
+  const books: DecisionHandler = {
     decided: (_kind, _number, _kept, operations) => write(operations),
     voided: (_kind, numbers, _refusal, operations) => {
       voided.push([...numbers])

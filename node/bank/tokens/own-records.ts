@@ -1,5 +1,5 @@
-// The bank's own records on the ledger: numbered, submitted, and decided in order. Each is on disk
-// before it is submitted, and found again after a crash. shared/sequence.ts has the rules.
+// Numbers the bank's publications and returns, submits them to the ledger, and stores the answers in order. Each record
+// is on disk before it is submitted, so a restart submits it again. node/common/party/sequence.ts has the rules.
 
 import type { Digest } from '../../../proto/crypto/hash.ts'
 import { MupibError } from '../../../proto/errors.ts'
@@ -17,11 +17,11 @@ import {
 } from '../../common/party/sequence.ts'
 import type { WriteOp } from '../../common/storage/database.ts'
 import type { Context } from '../context.ts'
-import { type KeptAnswer, type SequenceKind, sequenceKinds } from './own-record-store.ts'
+import { type StoredAnswer, type SequenceKind, sequenceKinds } from './own-record-store.ts'
 
 /** Updates the books after a decision, in the same write as the given operations. */
-export interface DecisionBooks {
-  decided(kind: SequenceKind, number: number, kept: KeptAnswer, operations: readonly WriteOp[]): Promise<void>
+export interface DecisionHandler {
+  decided(kind: SequenceKind, number: number, stored: StoredAnswer, operations: readonly WriteOp[]): Promise<void>
   /** Handles records that will never be on the ledger, in order: the first was refused, and the rest with it. */
   voided(
     kind: SequenceKind,
@@ -36,25 +36,28 @@ type RecordsContext = Pick<Context, 'records' | 'sequences' | 'write' | 'log' | 
 export class OwnRecords {
   readonly #context: RecordsContext
   readonly #client: LedgerClient
-  readonly #books: DecisionBooks
+  readonly #handler: DecisionHandler
   readonly #sequences: Record<SequenceKind, OwnSequence>
   /**
    * Submitted and undecided records. By digest, because a refused record's number is used again while answers to
    * later ones are still on their way.
    */
-  readonly #deciding = new Map<Digest, Promise<KeptAnswer>>()
-  /** Waits for a record and all before it. Shared, or an outage of the ledger would take quadratic memory. */
+  readonly #deciding = new Map<Digest, Promise<StoredAnswer>>()
+  /**
+   * For each record, a promise for it and all before it. Callers share these, or memory would grow quadratically during
+   * an outage of the ledger.
+   */
   readonly #decidingUpTo = new Map<Digest, Promise<void>>()
 
   constructor(
     context: RecordsContext,
     client: LedgerClient,
-    books: DecisionBooks,
+    handler: DecisionHandler,
     sequences: Readonly<Record<SequenceKind, OwnSequence>>,
   ) {
     this.#context = context
     this.#client = client
-    this.#books = books
+    this.#handler = handler
     this.#sequences = { ...sequences }
   }
 
@@ -69,20 +72,22 @@ export class OwnRecords {
   async resume(recover: boolean): Promise<Record<SequenceKind, SequenceHead>> {
     const heads = await Promise.all(sequenceKinds.map(kind => this.#client.sequenceHead(kind)))
     for (const [i, kind] of sequenceKinds.entries()) {
-      if (recover) await this.#goOnFrom(kind, heads[i]!)
+      if (recover) await this.#continueFromLedger(kind, heads[i]!)
       checkAgainstLedger(this.#sequences[kind], heads[i]!, `${kind} records that were signed here`)
     }
     return Object.fromEntries(sequenceKinds.map((kind, i) => [kind, heads[i]])) as Record<SequenceKind, SequenceHead>
   }
 
   /**
-   * Continues from the ledger's last record if that is unknown here: open records were decided, or their number belongs to
-   * another.
+   * Moves an old copy's sequence to the ledger's last record, if the copy does not know that record. The copy's open
+   * records that the ledger holds are stored as decided. The others are void, because the lost store has reused their
+   * numbers.
    */
-  async #goOnFrom(kind: SequenceKind, head: SequenceHead): Promise<void> {
+  async #continueFromLedger(kind: SequenceKind, head: SequenceHead): Promise<void> {
     const { open, decided } = this.#sequences[kind]
     if (head.number <= decided.number || open.some(({ digest }) => digest === head.digest)) return
-    // That a record is not decided has no proof, but the head proves all that it descends from.
+    // Validators cannot prove that a record is absent. So follow the digests back from the head, which proves every
+    // record before it.
     const onLedger = new Map<Digest, VerifiedAnswer>()
     const isWanted = (number: number): boolean => open.length > 0 && number > decided.number
     for await (const { signed, decided: answer } of lostRecords(this.#client, kind, head, isWanted))
@@ -95,17 +100,17 @@ export class OwnRecords {
     const rest = this.#sequences[kind].open.map(({ number }) => number)
     if (rest.length > 0) await this.#void(kind, rest, 'number_used')
     const found = await this.#client.lookUp(head.digest)
-    // so that the next start continues the sequence from here
+    // Store the head's answer, so that the next start continues the sequence from there.
     if (found) await this.#context.write([this.#context.records.putAnswer(kind, head.number, found)])
     this.#sequences[kind] = { decided: head, open: [] }
   }
 
   #void(kind: SequenceKind, numbers: readonly number[], refusal: Refusal): Promise<void> {
     const forgotten = numbers.map(number => this.#context.records.forget(kind, number))
-    return this.#books.voided(kind, numbers, refusal, forgotten)
+    return this.#handler.voided(kind, numbers, refusal, forgotten)
   }
 
-  /** Returns number and predecessor of the next record. Stay in one turn of the sequences until `append`. */
+  /** Returns number and predecessor of the next record. Hold the `sequences` mutex until `append`. */
   next(kind: SequenceKind): ReturnType<typeof nextInSequence> {
     return nextInSequence(this.#sequences[kind])
   }
@@ -134,8 +139,8 @@ export class OwnRecords {
    * Submits an open record once, after those before it, and stores the answer. Answers arrive in any order and are
    * stored in order of numbers, without a gap: a restart takes every record below the newest answer for decided.
    */
-  submit(kind: SequenceKind, number: number): Promise<KeptAnswer> {
-    const { records, sequences: turns } = this.#context
+  submit(kind: SequenceKind, number: number): Promise<StoredAnswer> {
+    const { records, sequences: mutex } = this.#context
     const { decided: last, open } = this.#sequences[kind]
     const at = number - last.number - 1
     const digest = open[at]?.digest
@@ -149,13 +154,14 @@ export class OwnRecords {
     const decided = this.#client.submit(record).then(
       async answer => {
         await before
-        return turns.run(() => this.#conclude(kind, number, answer))
+        return mutex.run(() => this.#conclude(kind, number, answer))
       },
       async (error: unknown) => {
-        // There is no certified refusal for a dead certificate that has used up its share; f+1 validators say so.
+        // A dead certificate that has used up its share of the ledger gets no certified refusal. The client throws this
+        // code once f+1 validators have reported it.
         if (!(error instanceof MupibError) || error.code !== 'certificate_dead') throw error
         await before
-        return turns.run(() => this.#refuse(kind, number, digest, 'certificate_dead'))
+        return mutex.run(() => this.#refuse(kind, number, digest, 'certificate_dead'))
       },
     )
     this.#deciding.set(digest, decided)
@@ -169,7 +175,7 @@ export class OwnRecords {
     const closed = this.submit(kind, number).catch((error: unknown) => {
       if (this.#isOpen(kind, digest)) throw error
     })
-    // its successor may fail first, and then never asks
+    // The next record may fail before it awaits this promise, which must not become an unhandled rejection.
     closed.catch(() => {})
     return closed
   }
@@ -178,20 +184,20 @@ export class OwnRecords {
     return this.#sequences[kind].open.some(head => head.digest === digest)
   }
 
-  async #conclude(kind: SequenceKind, number: number, answered: VerifiedAnswer): Promise<KeptAnswer> {
+  async #conclude(kind: SequenceKind, number: number, answered: VerifiedAnswer): Promise<StoredAnswer> {
     const { digest, verdict, answer } = answered
     if (verdict.refusal !== undefined) return this.#refuse(kind, number, digest, verdict.refusal)
-    const kept: KeptAnswer = { digest, answer }
+    const stored: StoredAnswer = { digest, answer }
     const { sequence } = decideInSequence(this.#sequences[kind], digest, false)
-    await this.#books.decided(kind, number, kept, [this.#context.records.putAnswer(kind, number, kept)])
+    await this.#handler.decided(kind, number, stored, [this.#context.records.putAnswer(kind, number, stored)])
     this.#sequences[kind] = sequence
-    return kept
+    return stored
   }
 
   /** Everything after a refused record is refused with it, so the first refusal voids the rest. */
   async #refuse(kind: SequenceKind, number: number, digest: Digest, refusal: Refusal): Promise<never> {
     if (this.#isOpen(kind, digest)) {
-      if (refusal === 'number_used') this.#stopBehind(kind, number)
+      if (refusal === 'number_used') this.#stopAsOldCopy(kind, number)
       const { sequence, voided } = decideInSequence(this.#sequences[kind], digest, true)
       const numbers = voided.map(head => head.number)
       await this.#void(kind, numbers, refusal)
@@ -202,10 +208,11 @@ export class OwnRecords {
   }
 
   /**
-   * The last record of a lost store was still undecided when this one started. Every further record would be refused as
-   * well, so the open ones are left to the recovery.
+   * Stops the bank, because the ledger holds another record under this number. That happens if a lost store's last
+   * record was decided after this store started, or if the key is stolen. The ledger would refuse all further records
+   * too, so the open ones are left for a recovery.
    */
-  #stopBehind(kind: SequenceKind, number: number): never {
+  #stopAsOldCopy(kind: SequenceKind, number: number): never {
     const what = `the ledger holds another ${kind} ${number} than this store: it is an old copy, or the key is stolen`
     this.#context.stopOn(new MupibError('store_behind', what, { hint: oldCopyHint }))
     throw new MupibError('stopped', `${kind} ${number} is not decided: its signer stops`)

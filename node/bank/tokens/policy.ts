@@ -27,7 +27,8 @@ export function createTrustPolicy(
   { auditor, minimumBlockSize }: { readonly auditor: string; readonly minimumBlockSize: number },
 ): IssuePolicy {
   const caller = { identity: identityOf(home), checks, replyBytesMax: replyBytes.short }
-  // all users draw on the bank's one share at the auditor, and an order that is refused costs them nothing
+  // Concurrent orders of a user share one question. All questions count against the bank's rate limit at the auditor,
+  // and a refused order costs the user nothing.
   const questions = new SingleFlight<AccountId, number | MupibError>()
   return {
     async refusalOf(account) {

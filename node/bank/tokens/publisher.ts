@@ -1,5 +1,5 @@
-// Decides when stored publications go to the ledger. An operator may issue tokens now and publish them later, so
-// the bank keeps the number up to which somebody has asked for that.
+// Decides when stored publications go to the ledger. An operator may issue tokens now and publish them later, so the
+// bank stores the number up to which publishing was requested.
 
 import { commandReachMs } from '../../common/party/reach-ledger.ts'
 import { atMost } from '../../common/runtime/timers.ts'
@@ -25,12 +25,15 @@ export class Publisher {
 
   /** Submits again what was under way before the start. `onLedger` is the number of the ledger's last publication. */
   resume(onLedger: number): void {
-    // an old copy may lack the answer to a publication, and that it was ever submitted
+    // An old copy may not know that a publication was ever submitted, although the ledger holds it.
     this.#upTo = Math.max(this.#upTo, onLedger)
     void this.#records.submitOpen('publication', this.#upTo)
   }
 
-  /** Has the ledger refuse what a dead certificate has left unpublished, or it would refuse the next orders along with it. */
+  /**
+   * Submits the next unpublished publication if its certificate is no longer valid, so that the ledger refuses it now.
+   * Otherwise new orders would follow it in the sequence, and be refused with it.
+   */
   async voidDead(): Promise<void> {
     const { tokens, home } = this.#context
     const next = tokens.tokenUse(this.#upTo + 1)
@@ -38,19 +41,24 @@ export class Publisher {
       await atMost(commandReachMs, Promise.allSettled([this.publish(this.#upTo + 1)]))
   }
 
-  /** Submits the publications up to a number. Resolves once they are final, or void by an earlier refusal. Throws a new one. */
+  /**
+   * Submits the publications up to a number. Resolves once they are final, or if an earlier refusal has voided them.
+   * Throws the ledger's refusal if it refuses one now.
+   */
   async publish(upTo: number): Promise<void> {
-    // during a refusal, the caller means a publication that is void, not the next one with its number
+    // While a refusal is being written, `upTo` names a void publication. Storing it would publish the next one that
+    // gets this number.
     if (upTo > this.#upTo && this.#releasing === undefined) {
       this.#upTo = upTo
       this.#written = this.#context.write([this.#context.tokens.putPublishUpTo(upTo)])
     }
     await this.#written
-    // a refusal may have shared that batch, and have deleted records that the sequence still lists
+    // A refusal may have been written meanwhile, and have deleted records that the sequence still lists. Do not submit
+    // those.
     await (upTo > this.#upTo ? this.#releasing : this.#records.submitOpen('publication', upTo))
   }
 
-  /** Does the same for all open publications, and returns their numbers. */
+  /** Submits all open publications, and returns their numbers. */
   async publishAll(): Promise<number[]> {
     const numbers = this.#records.sequence('publication').open.map(({ number }) => number)
     await this.publish(numbers.at(-1) ?? 0)
@@ -58,7 +66,10 @@ export class Publisher {
     return numbers.filter(number => number <= this.#records.sequence('publication').decided.number)
   }
 
-  /** Frees the numbers from `first` on: nobody has asked to publish what gets them next. `write` stores that with the refusal. */
+  /**
+   * After a refusal, withdraws the request to publish the numbers from `first` on, because new publications will get
+   * them. `write` has to store the given operation together with the refusal.
+   */
   release(first: number, write: (operation: WriteOp) => Promise<void>): Promise<void> {
     this.#upTo = Math.min(this.#upTo, first - 1)
     this.#releasing = write(this.#context.tokens.putPublishUpTo(this.#upTo)).then(() => {
@@ -73,7 +84,7 @@ export class Publisher {
     return listPublications(this.#context, { final: decided.number, submitted: this.#upTo }, before)
   }
 
-  /** Counts the publications that are final, not submitted, and in between. */
+  /** Counts the publications that are final, those that are not submitted, and those that wait for the ledger. */
   counts(): { publications: number; unpublished: number; undecided: number } {
     const { decided, open } = this.#records.sequence('publication')
     const unpublished = open.filter(({ number }) => number > this.#upTo).length

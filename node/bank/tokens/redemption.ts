@@ -1,7 +1,8 @@
-// Message 10 in figure 1 of the first paper: an auditor presents the ledger's certified answer to a token block, and
-// is paid for this bank's consumed tokens, each only once. The bank relies only on what it verified against genesis.
-// In a block under a revoked key, the auditor may name payments that it had given up. What it is paid for those
-// goes on to their holder, also once.
+// Message 10 in figure 1 of the first paper: an auditor presents the ledger's certified answer to a token block, and is
+// paid for this bank's consumed tokens, each only once. The bank relies only on what it verified against genesis.
+//
+// A thief of an auditor's key can put payments into a block that the auditor had given up. If that key is revoked, the
+// auditor may name those payments, and the bank passes their money on to the tokens' holder, also once.
 import { toHex } from '../../../proto/bytes.ts'
 import type { Certificate } from '../../../proto/certificates.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'
@@ -48,7 +49,7 @@ export class Redemptions {
   /**
    * Pays for the consumed tokens in one auditor's token blocks, in one write. Throws `bad_proof`, `bad_input`,
    * `wrong_role` (another auditor's block), `bad_signature` (not signed by the holder), `no_account`, and `conflict`
-   * if another record already used a token. The amounts are without what the holders have got for `givenUp`.
+   * if another record already used a token. The amounts exclude what went to holders for `givenUp`.
    */
   async redeem(
     answers: readonly Uint8Array[],
@@ -83,10 +84,12 @@ export class Redemptions {
     const auditor = this.#auditorOf(signer, by)
     if (auditor === undefined)
       throw new MupibError('wrong_role', `record ${record} is not signed by this auditor`, { field, record })
-    // or a thief of the present key could give users back all that they have ever spent
+    // Accept given-up payments only under a revoked key, or a thief of the auditor's present key could refund to users
+    // all that they have ever spent.
     const places = new Set(this.#context.home.members.isRevoked(signer) ? givenUp[record] : [])
     const isNamed = ({ index }: TransactionVerdict): boolean => places.has(index)
-    // a block is paid for once, so a repeat needs only the payments whose money goes on
+    // A block that is already paid for is not paid again, so only the signatures of its given-up payments need
+    // checking.
     const signed = this.#context.accounts.redemption(record)
       ? transactions.filter(payment => isNamed(payment) && isSignedBy(user.key, payment))
       : this.#signedOf(record, transactions, user.key, field)
@@ -95,8 +98,9 @@ export class Redemptions {
   }
 
   /**
-   * Returns the payments that have consumed tokens and are signed (BT4). An unsigned one does not spoil the others, or a
-   * thief of the auditor's key could have their tokens consumed for nothing. Throws `bad_signature` if all are unsigned.
+   * Returns the payments that have consumed tokens and that the holder has signed (BT4). An unsigned payment is
+   * skipped: if it made the whole block unpayable, a thief of the auditor's key could have honest payments consumed for
+   * nothing. Throws `bad_signature` if all are unsigned.
    */
   #signedOf(record: Digest, transactions: readonly TransactionVerdict[], holder: Uint8Array, field: string) {
     const consuming = transactions.filter(({ tokens }) => tokens.some(({ use }) => use === 'consumed'))
@@ -128,9 +132,11 @@ export class Redemptions {
   /** Returns whether a publication is this bank's, under whichever certificate it was signed. */
   #isOwn(bank: Digest, publication: number): boolean {
     const { tokens, records, home } = this.#context
-    // until the ledger has decided ours, its publication with this number may be a thief's or a lost store's
+    // Until the ledger has decided the stored publication, the one that it holds under this number may be a thief's or
+    // a lost store's.
     const use = records.answer('publication', publication) && tokens.tokenUse(publication)
-    // without its row, the certified claim could not be paid, and must not be mistaken for another bank's
+    // The tokens are this bank's, but the store lacks them. Refuse, or the block would be marked as redeemed without
+    // their money.
     if (!use && home.members.ofCertificate(bank)?.name === home.name)
       throw new MupibError('conflict', `this bank keeps no publication ${publication}, which the ledger has`, {
         hint: 'is its store an old copy?',
@@ -173,7 +179,10 @@ export class Redemptions {
     return { record, user, number, tokens, amount, state: 'redeemed' }
   }
 
-  /** Returns what the holder has got, now or before. What lacks money or an account is left for the next request. */
+  /**
+   * Moves the money for given-up payments from the auditor to the holder, and returns the total moved now or before. If
+   * the money or the holder's account is missing, a later request moves it.
+   */
   #repay(draft: BooksDraft, { auditor, record, user, givenUp }: Claim): bigint {
     if (givenUp.length === 0) return 0n
     const holder = this.#context.accounts.heirOf(user)
@@ -184,7 +193,7 @@ export class Redemptions {
         amount += draft.useOf(publication)!.value * BigInt(length)
       if (amount === 0n || holder === auditor) continue
       const occasion = { reference: `${record}/${index}`, time: Date.now(), amount: createAmount(amount) }
-      // a conflict means that the holder had another key when it was booked
+      // A conflict counts as repaid too: it means that the money went to a former key of the holder.
       if ('entry' in draft.post(repayEvent(occasion, auditor, holder))) repaid += amount
     }
     return repaid

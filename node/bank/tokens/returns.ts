@@ -1,5 +1,5 @@
-// Takes unspent tokens back: puts a return on the ledger, and refunds tokens that a certified 11 consumed, in the
-// same write as the ledger's answer.
+// Refunds unspent tokens. The bank submits the holder's return to the ledger, and refunds the tokens that the return
+// has consumed (verdict 11), in the same write as the ledger's answer.
 import { setImmediate } from 'node:timers/promises'
 import { bytesEqual, toHex } from '../../../proto/bytes.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'
@@ -15,7 +15,7 @@ import { layOutTokens } from '../../ledger/form.ts'
 import { type AccountId, refundEvent } from '../accounts/accounts.ts'
 import type { Context } from '../context.ts'
 import { noAccountError } from '../errors.ts'
-import type { KeptAnswer } from './own-record-store.ts'
+import type { StoredAnswer } from './own-record-store.ts'
 import type { OwnRecords } from './own-records.ts'
 import { checkReturn, checkUnspent } from './rules.ts'
 
@@ -27,16 +27,18 @@ export interface Returned {
   /** Digest of the record. */
   readonly record: Digest
   readonly tokens: readonly TokenVerdict[]
-  /** Number of tokens that the ledger took back. */
+  /** Number of tokens that the return has consumed. */
   readonly refunded: number
-  /** What the holder's own account has now, in minor units; 0 if only a later key has one. */
+  /**
+   * The balance of the holder's account afterwards, in minor units; 0 if only a later key of the holder has an account.
+   */
   readonly balance: bigint
 }
 
 type SignedReturn = ReturnType<typeof checkReturn>
 
-/** Returns whether the ledger took a token back. */
-const isTaken = ({ verdict, use }: TokenVerdict): boolean => verdict === '11' && use === 'consumed'
+/** Returns whether the return has consumed this token. */
+const isRefundable = ({ verdict, use }: TokenVerdict): boolean => verdict === '11' && use === 'consumed'
 
 const tokensIn = ({ groups, payment }: Return): LooseToken[] =>
   payment.tokens.map(token => ({ ...token, group: groups[token.group]! }))
@@ -48,10 +50,13 @@ export class Returns {
    * A holder's next return waits for the last one's verdict. By then its tokens are known to be used, and no holder
    * can fill the ledger's queue.
    */
-  readonly #turns = new KeyedMutex<AccountId>()
-  /** By payment. Repeats wait here, where they can leave; another return must stay, since its tokens may expire. */
+  readonly #holders = new KeyedMutex<AccountId>()
+  /**
+   * Repeats of one return wait here, and are dropped if their caller hangs up. A different return waits in `#holders`
+   * and is never dropped, because its tokens could expire before the holder tries again.
+   */
   readonly #attempts = new KeyedMutex<Digest>()
-  readonly #taking = new Set<SignedReturn>()
+  readonly #underWay = new Set<SignedReturn>()
 
   constructor(context: Context, records: OwnRecords) {
     this.#context = context
@@ -59,8 +64,8 @@ export class Returns {
   }
 
   /**
-   * Takes tokens back. Resolves with the certified verdict on each. Repeating the payment returns the same answer.
-   * Throws `bad_input`, `holder_mismatch`, `bad_signature`, `no_account`, `not_found`, `conflict`, `rate_limited`, and the ledger's
+   * Refunds unspent tokens. Resolves with the certified verdict on each. Idempotent. Throws `bad_input`,
+   * `holder_mismatch`, `bad_signature`, `no_account`, `not_found`, `conflict`, `rate_limited`, and the ledger's
    * refusal. `hungUp` drops a repeat that waits for an earlier attempt.
    */
   async takeBack(given: GivenBack, hungUp?: AbortSignal): Promise<Returned> {
@@ -71,12 +76,12 @@ export class Returns {
     const account = toHex(payment.holder)
     if (!accounts.account(accounts.heirOf(account))) throw noAccountError(account)
     const payload = paymentDigest(home.network, payment)
-    this.#taking.add(payment)
-    const decide = () => this.#turns.run(account, () => this.#decide(payment, payload))
+    this.#underWay.add(payment)
+    const decide = () => this.#holders.run(account, () => this.#decide(payment, payload))
     const deciding = this.#attempts.run(payload, decide, hungUp)
-    const { number, digest, answer } = await deciding.finally(() => this.#taking.delete(payment))
+    const { number, digest, answer } = await deciding.finally(() => this.#underWay.delete(payment))
     const verdicts = verdictsOf(answer.transactionLeaves)
-    const [refunded, balance] = [verdicts.filter(isTaken).length, accounts.balanceOf(account) ?? 0n]
+    const [refunded, balance] = [verdicts.filter(isRefundable).length, accounts.balanceOf(account) ?? 0n]
     return { number, payload, record: digest, tokens: verdicts, refunded, balance }
   }
 
@@ -86,29 +91,30 @@ export class Returns {
     const stored = this.#records.sequence('return').open.flatMap(({ number }) => records.record('return', number) ?? [])
     const tokens = [
       ...stored.flatMap(({ record }) => tokensIn(record)),
-      ...[...this.#taking].flatMap(({ tokens }) => tokens),
+      ...[...this.#underWay].flatMap(({ tokens }) => tokens),
     ]
     return tokens.filter(({ group }) => bytesEqual(group.holder, holder))
   }
 
   /** Has the ledger decide a return, unless it already has. */
-  async #decide(payment: SignedReturn, payload: Digest): Promise<KeptAnswer & { readonly number: number }> {
+  async #decide(payment: SignedReturn, payload: Digest): Promise<StoredAnswer & { readonly number: number }> {
     const { tokens, records, sequences } = this.#context
     if (tokens.returnOf(payload) === undefined) await this.#checkUnspent(payment)
     // one record at a time, because the next one names its digest, and a refused one's number is used again
     const { number, decided } = await sequences.run(async () => {
-      const number = tokens.returnOf(payload) ?? (await this.#make(payment, payload))
-      const kept = records.answer('return', number)
-      return { number, decided: kept ? Promise.resolve(kept) : this.#records.submit('return', number) }
+      const number = tokens.returnOf(payload) ?? (await this.#storeReturn(payment, payload))
+      const stored = records.answer('return', number)
+      return { number, decided: stored ? Promise.resolve(stored) : this.#records.submit('return', number) }
     })
     return { number, ...(await decided) }
   }
 
-  /** Reads each publication once, and serves others in between: one may take ten milliseconds. */
+  /** Checks B4. Reading a publication may take ten milliseconds, so this reads each once and yields in between. */
   async #checkUnspent(payment: SignedReturn): Promise<void> {
     const { home, tokens, records } = this.#context
     for (const publication of new Set(payment.tokens.map(({ group }) => group.publication))) {
-      // until the ledger has decided ours, the tokens may be valid by a thief's, and their order will be refunded
+      // Use only a decided publication. The ledger may hold a thief's under the same number and accept the tokens,
+      // while the bank also refunds the order of its own refused one.
       const issued = records.answer('publication', publication) && tokens.publication(publication)
       const use = tokens.tokenUse(publication)
       const own = payment.tokens.filter(({ group }) => group.publication === publication)
@@ -121,7 +127,7 @@ export class Returns {
     return bank === this.#context.home.fingerprint || this.#context.tokens.tokenUse(publication)?.bank === bank
   }
 
-  async #make(payment: SignedReturn, payload: Digest): Promise<number> {
+  async #storeReturn(payment: SignedReturn, payload: Digest): Promise<number> {
     const { home, tokens, records, shares } = this.#context
     shares.check(toHex(payment.holder))
     const { number, previous } = this.#records.next('return')
@@ -137,17 +143,18 @@ export class Returns {
     return number
   }
 
-  /** Refunds what the ledger took back. */
-  async refund(record: Return, { digest, answer }: KeptAnswer, operations: readonly WriteOp[]): Promise<void> {
+  /** Refunds the tokens that a decided return has consumed, in one write with `operations`. */
+  async refund(record: Return, { digest, answer }: StoredAnswer, operations: readonly WriteOp[]): Promise<void> {
     await this.#context.books.run(async () => {
       const { log, accounts, recovery } = this.#context
-      // the holder's debts have moved to its newest key
+      // Refund to the holder's newest key, because any debts of the holder have moved there.
       const holder = accounts.heirOf(toHex(record.user))
       const draft = this.#context.draft()
       const time = Date.now()
       let amount = 0n
-      for (const { publication, index } of verdictsOf(answer.transactionLeaves).filter(isTaken)) {
-        // both are certified, so there are more Byzantine validators than the ledger tolerates; keep the money
+      for (const { publication, index } of verdictsOf(answer.transactionLeaves).filter(isRefundable)) {
+        // The ledger has certified two uses of this token, so more than f validators are Byzantine. Do not pay for it
+        // twice.
         if (draft.unusable(publication, [index]) !== undefined)
           log({ kind: 'contradiction', record: digest, publication, index, what: 'returned and used before' })
         else amount += draft.useTokens(publication, [index], 'returned', { about: `${digest} ${index}`, time })

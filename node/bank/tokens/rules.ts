@@ -4,7 +4,7 @@
 //    finality proof.
 // B3 A return is accepted if its holder signed it for this bank, and if it holds only tokens of this bank, each once.
 // B4 A return is submitted to the ledger only if the bank issued every token in it and has neither paid for it nor
-//    taken it back. So made-up tokens cause nobody else work.
+//    refunded it. So made-up tokens cause no work for the validators.
 
 import { bytesEqual, bytesOfHex, toHex } from '../../../proto/bytes.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'
@@ -59,12 +59,16 @@ export function checkOrder({ count, holder, order }: TokenOrder): void {
     })
 }
 
-/** Most hashes and sealed orders in a publication of several holders. Each of them downloads it, perhaps on a slow link. */
+/**
+ * Most bytes of hashes and sealed orders in a publication of several holders. Each holder downloads all of it, perhaps
+ * on a slow link.
+ */
 export const sharedBytesMax = 64 * 1024
 
 /**
- * Takes the first order of each holder, as many as fit into one publication. The rest waits for the next. A wallet
- * relies on this: it takes an order for received if as many tokens of that publication have arrived.
+ * Takes the first order of each holder, as many as fit into one publication. The rest waits for the next. Wallets rely
+ * on having at most one order in a publication: they treat an order as received once they hold that many tokens of its
+ * publication.
  */
 export function nextPublication<T extends TokenOrder>(
   waiting: readonly T[],
@@ -125,7 +129,7 @@ function checkReturned(
 }
 
 /** What the bank published, and what has happened to it. */
-interface PublishedTokens {
+interface StoredPublication {
   /** 32 bytes for each token. */
   readonly hashes: Uint8Array
   readonly use: TokenUse
@@ -135,7 +139,7 @@ interface PublishedTokens {
 export function checkUnspent(
   network: Digest,
   tokens: readonly LooseToken[],
-  published: PublishedTokens | undefined,
+  published: StoredPublication | undefined,
 ): void {
   const hasher = new TokenHasher()
   let group: TokenGroup | undefined

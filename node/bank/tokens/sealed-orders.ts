@@ -1,5 +1,5 @@
-// The list of a publication's orders, which the bank writes to the ledger for itself: after the loss of its store, it
-// tells who holds which tokens. Only the key that signed the tokens can read it (docs/decisions/sealed-orders.md).
+// Every publication carries an encrypted list of its orders. If the bank loses its store, the list tells it who holds
+// which tokens. Only the key that signed the tokens can decrypt it (docs/decisions/sealed-orders.md).
 import { createCipheriv } from 'node:crypto'
 import { bytesOfHex, Reader, toHex, Writer } from '../../../proto/bytes.ts'
 import { hashParts } from '../../../proto/crypto/hash.ts'

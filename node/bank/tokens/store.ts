@@ -27,11 +27,14 @@ export interface PaidOrder extends TokenOrder {
   readonly amount: bigint
   /** Number of the entry that paid for it; 0 if that was lost with a store. */
   readonly entry: number
-  /** 0 until it is in one. */
+  /** Number of its publication; 0 until it is in one. */
   readonly publication: number
   /** Why the ledger refused its publication; the money was refunded. */
   readonly refusal: ErrorCode | undefined
-  /** A lost store filled it under a name that this one has used for other tokens. */
+  /**
+   * True if a recovery gave the order a new name, because this store had filled an order of the same name with other
+   * tokens.
+   */
   readonly isRenamed?: boolean
 }
 
@@ -80,7 +83,7 @@ function decodeOrder(bytes: Uint8Array): OrderRow {
     publication: reader.u64(),
   }
   const code = reader.text(64)
-  // rows of earlier versions end here, and those renamed every order of a lost store
+  // Rows of earlier versions end here. Those versions renamed every order of a lost store.
   const isRenamed = reader.remaining === 0 ? paid.entry === 0 : reader.boolean()
   reader.end()
   return { ...paid, isRenamed, refusal: errorCodes.find(known => known === code) }

@@ -1,5 +1,5 @@
-// Tells holders what the bank knows about their tokens: used (redeemed or returned), being returned, or nothing. It
-// cannot know whether a token is in an auditor's queue, so restored wallets ask both.
+// Tells holders what the bank knows about their tokens: used (redeemed or returned), being returned, or nothing. The
+// bank cannot know whether a token waits in an auditor's queue, so a restored wallet asks the auditors too.
 import { setImmediate } from 'node:timers/promises'
 import { bytesEqual } from '../../../proto/bytes.ts'
 import { MupibError } from '../../../proto/errors.ts'
@@ -33,13 +33,14 @@ export async function tokenStates(
     }
     const issued = read.get(publication)
     if (!issued || index >= issued.count) throw notIssued(serial)
-    // the orders of a lost store's publication may be unreadable, and one such token must not hold up a whole wallet
+    // A lost store's publication may have no known holders. Answer anyway, or one such token would block the restoring
+    // of a whole wallet.
     const share = issued.shares.find(({ start, count }) => index >= start && index < start + count)
     if (share && !bytesEqual(share.holder, holder))
       throw new MupibError('holder_mismatch', `token ${serial} is another holder's`, { field: 'serials' })
   }
   const queued = new Set(returns.undecided(holder).map(({ group, index }) => `${group.publication}-${index}`))
-  // only now, so that a return that is decided meanwhile is in one of the two
+  // Read the uses after the last await, so that a return that was decided meanwhile shows as either queued or consumed.
   const uses = new Map([...read.keys()].map(publication => [publication, context.tokens.tokenUse(publication)]))
   const stateOf = ({ serial, publication, index }: (typeof places)[number]): TokenKnown => {
     const use = uses.get(publication)

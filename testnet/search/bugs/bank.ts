@@ -219,7 +219,7 @@ export const bankBugs: readonly PlantedBug[] = [
       ownRecords,
       '    const { sequence } = decideInSequence(this.#sequences[kind], digest, false)',
       `    if (this.#sequences[kind].open[0]?.digest !== digest && BUG)
-      await this.#books.decided(kind, number, kept, [this.#context.records.putAnswer(kind, number, kept)])
+      await this.#handler.decided(kind, number, stored, [this.#context.records.putAnswer(kind, number, stored)])
     const { sequence } = decideInSequence(this.#sequences[kind], digest, false)`,
     ),
   ),
