@@ -4,8 +4,6 @@
 //
 // This file creates the parts and connects them. They reach recovery/ only through recovery-hooks.ts.
 
-import { collectAllDebts, collectDebts } from './recovery/debts.ts'
-import { createRecoveryHooks } from './recovery/hooks.ts'
 import { randomBytes } from 'node:crypto'
 import { bytesOfHex, toHex } from '../../proto/bytes.ts'
 import type { Certificate } from '../../proto/certificates.ts'
@@ -46,11 +44,13 @@ import type { Reputation } from './channels/reputation-store.ts'
 import { Context } from './context.ts'
 import { noAccountError } from './errors.ts'
 import type { BankHome } from './home.ts'
+import { collectAllDebts, collectDebts } from './recovery/debts.ts'
 import { type RedeemedStretch, redeemEnded } from './recovery/ended-auditors.ts'
+import { createRecoveryHooks } from './recovery/hooks.ts'
 import { beginRecoveryOrRefuse, recoverIssued } from './recovery/recovery.ts'
 import { Expiry } from './tokens/expiry.ts'
 import { Issuer, tokensOf } from './tokens/issuer.ts'
-import type { StoredAnswer, SequenceKind } from './tokens/own-record-store.ts'
+import type { SequenceKind, StoredAnswer } from './tokens/own-record-store.ts'
 import { type DecisionHandler, OwnRecords } from './tokens/own-records.ts'
 import { type IssuePolicy, openPolicy } from './tokens/policy.ts'
 import { Publisher } from './tokens/publisher.ts'
@@ -208,7 +208,12 @@ export class Bank extends Books {
   }
 
   /** Stores the ledger's answer to an own record. For a return, the same write refunds the holder. */
-  async #onDecided(kind: SequenceKind, number: number, stored: StoredAnswer, operations: readonly WriteOp[]): Promise<void> {
+  async #onDecided(
+    kind: SequenceKind,
+    number: number,
+    stored: StoredAnswer,
+    operations: readonly WriteOp[],
+  ): Promise<void> {
     const context = this.#context
     if (kind === 'return') {
       const { record, bytes } = context.records.record('return', number)!
@@ -348,7 +353,10 @@ export class Bank extends Books {
    * Returns the tokens of a final publication: all, or those of a holder or an order. Throws `not_found`,
    * `undecided`.
    */
-  handOut(number: number, of: { readonly holder?: Uint8Array | undefined; readonly order?: string } = {}): DeliveredTokens {
+  handOut(
+    number: number,
+    of: { readonly holder?: Uint8Array | undefined; readonly order?: string } = {},
+  ): DeliveredTokens {
     const issued = this.#published(number)
     return { publication: number, tokens: tokensOf(issued, of), proof: this.proof(number), record: issued.record.bytes }
   }

@@ -1,12 +1,11 @@
 // What the parts of a bank share: its home, its stores, its two mutexes, and a write whose failure stops the bank.
 
-import { FailStop } from '../common/party/fail-stop.ts'
-import type { RecoveryHooks } from './recovery-hooks.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { validatorKeys } from '../../proto/genesis.ts'
 import { verifyAnswer } from '../../proto/proof.ts'
 import { decodeRecordAnswer } from '../../proto/wire/client-messages.ts'
 import { ChannelStore } from '../common/channel/escrow/store.ts'
+import { FailStop } from '../common/party/fail-stop.ts'
 import { LedgerShares } from '../common/party/ledger-shares.ts'
 import type { PartyLog } from '../common/party/party-log.ts'
 import { createSignatureCheck } from '../common/runtime/checked-signatures.ts'
@@ -17,6 +16,7 @@ import type { AccountId } from './accounts/accounts.ts'
 import { BooksDraft } from './accounts/books-draft.ts'
 import { ReputationStore } from './channels/reputation-store.ts'
 import type { BankHome } from './home.ts'
+import type { RecoveryHooks } from './recovery-hooks.ts'
 import { OwnRecordStore } from './tokens/own-record-store.ts'
 import { BankStore } from './tokens/store.ts'
 

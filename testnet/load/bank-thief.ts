@@ -1,9 +1,9 @@
 // What a thief does with the key of a bank: it acts as the operator while the bank runs, and signs records in its name.
 import { randomBytes } from 'node:crypto'
 import type { AccountJson } from '../../node/bank/api/json.ts'
-import { sealOrders } from '../../node/bank/tokens/sealed-orders.ts'
 import { signTokens, tokensOf } from '../../node/bank/tokens/issuer.ts'
 import { orderBytes } from '../../node/bank/tokens/rules.ts'
+import { sealOrders } from '../../node/bank/tokens/sealed-orders.ts'
 import { Mutex } from '../../node/common/runtime/mutex.ts'
 import { layOutTokens } from '../../node/ledger/form.ts'
 import { toHex } from '../../proto/bytes.ts'

@@ -5,8 +5,34 @@ import { type Certificate, parseCertificate } from '../../../proto/certificates.
 import type { Digest } from '../../../proto/crypto/hash.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import type { Database, WriteOp } from '../../common/storage/database.ts'
-import { type Account, accounts, accountsByName, balances, entriesByReference, heirs, journal, type StoredTransfer, lastEntry, type PartyAccountRole, partyRoles, postings, type Redemption, recalledUpTo, redemptions, starts, transfers } from './account-tables.ts'
-import { type AccountId, type BooksView, type Entry, type EntryKind, entryKinds, isOwnAccount, type JournalDraft } from './accounts.ts'
+import {
+  type Account,
+  accounts,
+  accountsByName,
+  balances,
+  entriesByReference,
+  heirs,
+  journal,
+  lastEntry,
+  type PartyAccountRole,
+  partyRoles,
+  postings,
+  type Redemption,
+  recalledUpTo,
+  redemptions,
+  type StoredTransfer,
+  starts,
+  transfers,
+} from './account-tables.ts'
+import {
+  type AccountId,
+  type BooksView,
+  type Entry,
+  type EntryKind,
+  entryKinds,
+  isOwnAccount,
+  type JournalDraft,
+} from './accounts.ts'
 
 /** What a bank may have lost at some of its starts. */
 export interface Starts {
@@ -84,7 +110,11 @@ export class AccountStore implements BooksView {
 
   putAccount(account: Account): WriteOp[] {
     const { key, name, role } = account
-    return [accounts.put([key], account), accountsByName.put([partyRoles.indexOf(role), name], key), balances.put([key], 0n)]
+    return [
+      accounts.put([key], account),
+      accountsByName.put([partyRoles.indexOf(role), name], key),
+      balances.put([key], 0n),
+    ]
   }
 
   balanceOf(account: AccountId): bigint | undefined {
@@ -107,7 +137,8 @@ export class AccountStore implements BooksView {
 
   /** Yields the journal after the entry with this number, in order. */
   async *journal(after: number): AsyncIterable<Entry> {
-    for await (const { key, value } of journal.scan(this.#database, { from: [after + 1] })) yield { number: key[0], ...value }
+    for await (const { key, value } of journal.scan(this.#database, { from: [after + 1] }))
+      yield { number: key[0], ...value }
   }
 
   /** Returns up to `limit` entries that change an account's balance, in order, after the entry with number `after`. */
@@ -123,7 +154,10 @@ export class AccountStore implements BooksView {
     const operations = [...draft.balances].map(([account, balance]) => balances.put([account], balance))
     for (const entry of draft.entries) {
       const { number, kind, scope, reference } = entry
-      operations.push(journal.put([number], entry), entriesByReference.put([entryKinds[kind], scope, reference], number))
+      operations.push(
+        journal.put([number], entry),
+        entriesByReference.put([entryKinds[kind], scope, reference], number),
+      )
       for (const { account } of entry.postings)
         if (!isOwnAccount(account)) operations.push(postings.put([account, number], true))
     }

@@ -167,4 +167,3 @@ export const starts = table(0x39, [column.number], startCodec)
 export const heirs = table(0x90, [column.hex(32)], codec.hex)
 /** Auditor's account → a time. Only the auditor itself may present transfers that it signed up to then. */
 export const recalledUpTo = table(0x94, [column.hex(32)], codec.number)
-

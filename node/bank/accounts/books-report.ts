@@ -215,4 +215,3 @@ class Replay {
     if (sum !== 0n) faults.push(`the postings of entry ${number} (${kind}) sum to ${sum}`)
   }
 }
-

@@ -1,7 +1,5 @@
 // What a bank's operator can do with the store alone: read accounts and books, and book cash.
 
-import { createRecoveryHooks } from '../recovery/hooks.ts'
-import { type BooksReport, reportBooks } from './books-report.ts'
 import { bytesOfHex } from '../../../proto/bytes.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import type { Json } from '../../../proto/formatting.ts'
@@ -12,8 +10,10 @@ import { formerLists } from '../api/compat.ts'
 import { Context } from '../context.ts'
 import { noAccountError } from '../errors.ts'
 import type { BankHome } from '../home.ts'
+import { createRecoveryHooks } from '../recovery/hooks.ts'
 import { type Account, partyRoles } from './account-tables.ts'
 import type { AccountId } from './accounts.ts'
+import { type BooksReport, reportBooks } from './books-report.ts'
 import { bookCash, type CashOrder } from './cash.ts'
 import { type StatementRow, statementOf } from './statements.ts'
 

@@ -1,11 +1,12 @@
 // The bank's listings: the statement of an account, and the publications.
-import type { AccountId, Entry, EntryKind } from './accounts.ts'
+
 import { toHex } from '../../../proto/bytes.ts'
 import { isDigest } from '../../../proto/payment/payment.ts'
 import type { Transfer } from '../../../proto/statements.ts'
 import type { Context } from '../context.ts'
 import { noAccountError } from '../errors.ts'
 import type { AccountStore } from './account-store.ts'
+import type { AccountId, Entry, EntryKind } from './accounts.ts'
 
 /** Rows in one page of a statement. An account gets one for each payment, so all of them may not fit into memory. */
 export const statementRowsMax = 1_024

@@ -1,12 +1,13 @@
 // Makes the refusal of a booking final. A refused caller gives up. So the bank must not book a replay of that request,
 // or a delayed earlier attempt, once the money is there, not even after a restart (docs/decisions/signed-http.md).
-import { codec, column, table } from '../../common/party/table.ts'
+
 import type { FastifyReply, FastifyRequest } from 'fastify'
 import { toHex } from '../../../proto/bytes.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import { hangUpOf } from '../../common/http/rate-limit.ts'
 import { callerOf, requestError } from '../../common/http/server.ts'
 import { clockSkewMsMax } from '../../common/http/signed-http.ts'
+import { codec, column, table } from '../../common/party/table.ts'
 import { KeyedMutex } from '../../common/runtime/mutex.ts'
 import type { Database, WriteOp } from '../../common/storage/database.ts'
 

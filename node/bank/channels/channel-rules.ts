@@ -50,4 +50,3 @@ export function askAgainAt({ terms, status }: ChannelFile, blockTime: number, no
 
 /** If somebody else settles the channel, the bank learns it from the ledger long before this pause ends. */
 const askAgainMs = 60_000
-

@@ -2,10 +2,10 @@
 // on evidence that anybody can check, by the table below, once for each kind and channel, and never rises. Both
 // parties of a channel need more than 50.
 
-import { codec, column, table } from '../../common/party/table.ts'
 import { parseCertificate } from '../../../proto/certificates.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'
 import { MupibError } from '../../../proto/errors.ts'
+import { codec, column, table } from '../../common/party/table.ts'
 import type { Database, WriteOp } from '../../common/storage/database.ts'
 import type { AccountStore } from '../accounts/account-store.ts'
 import type { AccountId } from '../accounts/accounts.ts'

@@ -1,7 +1,8 @@
 // A channel is doubted if it has no escrow and a revoked key of the bank has signed it. The signer may be a lost store,
 // or a thief, who checks neither money nor certificates. See docs/decisions/doubted-channels.md.
-import { channelEscrow } from '../../../proto/channel/terms.ts'
+
 import { toHex } from '../../../proto/bytes.ts'
+import { channelEscrow } from '../../../proto/channel/terms.ts'
 import { type ChannelFile, isPaidOut, payoutOf } from '../../common/channel/escrow/rules.ts'
 import { isFormerKey } from '../channels/reputation.ts'
 import type { Context } from '../context.ts'

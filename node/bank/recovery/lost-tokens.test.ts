@@ -1,5 +1,5 @@
 // After `bank serve --recover`, whoever got tokens or channels from the lost store pays for them, once.
-import { codec, column, table } from '../../common/party/table.ts'
+
 import * as fs from 'node:fs'
 import * as path from 'node:path'
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
@@ -11,6 +11,7 @@ import { decodeRecord, type Return, signRecord } from '../../../proto/records.ts
 import { createTestChannel, openingOf, type TestChannel } from '../../../proto/testing/channel.ts'
 import { keyOf } from '../../../proto/testing/fixtures.ts'
 import { ChannelStore } from '../../common/channel/escrow/store.ts'
+import { codec, column, table } from '../../common/party/table.ts'
 import { writeKeyFile } from '../../common/runtime/files.ts'
 import type { Database } from '../../common/storage/database.ts'
 import { createMemoryDatabase, type MemoryDatabase } from '../../common/storage/memory-database.ts'
@@ -22,8 +23,8 @@ import { eventually, until } from '../../testing/waiting.ts'
 import { Bank, type BankOptions, type DeliveredTokens } from '../bank.ts'
 import { openBankHome } from '../home.ts'
 import { OwnRecords } from '../tokens/own-records.ts'
-import { BankStore } from '../tokens/store.ts'
 import { sealOrders } from '../tokens/sealed-orders.ts'
+import { BankStore } from '../tokens/store.ts'
 
 const [alice, shop] = [userKey('alice'), userKey('shop')]
 

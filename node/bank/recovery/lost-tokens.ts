@@ -9,8 +9,8 @@ import type { BooksDraft } from '../accounts/books-draft.ts'
 import type { Context } from '../context.ts'
 import { signTokens } from '../tokens/issuer.ts'
 import { type HolderShare, orderBytes } from '../tokens/rules.ts'
-import type { Issued } from '../tokens/store.ts'
 import { unsealOrders } from '../tokens/sealed-orders.ts'
+import type { Issued } from '../tokens/store.ts'
 
 /** Returns the key with which the bank itself has signed a publication, if it still has it. */
 function keyOf({ home, tokens }: Context, publication: number): SigningKey | undefined {

@@ -1,12 +1,12 @@
 // Stores the bank's own sequences: each record by its number, and the ledger's answer.
 
-import { type Codec, codec, column, table } from '../../common/party/table.ts'
 import { Reader, Writer } from '../../../proto/bytes.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'
 import { limits } from '../../../proto/limits.ts'
 import { decodeRecord, type LedgerRecord, type RecordKind, type SignedRecord } from '../../../proto/records.ts'
 import { decodeRecordAnswer, encodeRecordAnswer, type RecordAnswer } from '../../../proto/wire/client-messages.ts'
 import { emptySequence, type OwnSequence } from '../../common/party/sequence.ts'
+import { type Codec, codec, column, table } from '../../common/party/table.ts'
 import type { Database, WriteOp } from '../../common/storage/database.ts'
 import { decodeIssued, publications } from './store.ts'
 

@@ -17,7 +17,7 @@ import {
 } from '../../common/party/sequence.ts'
 import type { WriteOp } from '../../common/storage/database.ts'
 import type { Context } from '../context.ts'
-import { type StoredAnswer, type SequenceKind, sequenceKinds } from './own-record-store.ts'
+import { type SequenceKind, type StoredAnswer, sequenceKinds } from './own-record-store.ts'
 
 /** Updates the books after a decision, in the same write as the given operations. */
 export interface DecisionHandler {

@@ -1,12 +1,12 @@
 // The bank's stored tokens: orders, publications with signatures and uses of their tokens, and returns.
 
-import { codec, column, table } from '../../common/party/table.ts'
 import { bytesOfHex, Reader, toHex, Writer } from '../../../proto/bytes.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'
 import { signatureBytes } from '../../../proto/crypto/keys.ts'
 import { type ErrorCode, errorCodes } from '../../../proto/errors.ts'
 import { limits } from '../../../proto/limits.ts'
 import { decodeRecord, type Publication, type SignedRecord } from '../../../proto/records.ts'
+import { codec, column, table } from '../../common/party/table.ts'
 import type { Database, WriteOp } from '../../common/storage/database.ts'
 import { signedAmount } from '../accounts/account-tables.ts'
 import type { AccountId } from '../accounts/accounts.ts'
@@ -170,13 +170,17 @@ export class BankStore {
   putOrder(paid: PaidOrder): WriteOp[] {
     const { holder, order, entry, publication, refusal } = paid
     const isOpen = publication === 0 && refusal === undefined
-    return [orders.put([toHex(holder), order], paid), isOpen ? openOrders.put([entry], paid) : openOrders.delete([entry])]
+    return [
+      orders.put([toHex(holder), order], paid),
+      isOpen ? openOrders.put([entry], paid) : openOrders.delete([entry]),
+    ]
   }
 
   /** Returns paid orders that are not in a publication, oldest first. */
   async openOrders(): Promise<PaidOrder[]> {
     const open: PaidOrder[] = []
-    for await (const { value } of openOrders.scan(this.#database)) open.push(this.order(toHex(value.holder), value.order)!)
+    for await (const { value } of openOrders.scan(this.#database))
+      open.push(this.order(toHex(value.holder), value.order)!)
     return open
   }
 

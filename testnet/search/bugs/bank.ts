@@ -154,11 +154,7 @@ export const bankBugs: readonly PlantedBug[] = [
   bug(
     'made-up-channel-a-fault',
     'the books ask for a deposit for a thief’s channel, for ever',
-    change(
-      report,
-      'isUnbacked && isDoubted(context, file)',
-      'isUnbacked && isDoubted(context, file) && !BUG',
-    ),
+    change(report, 'isUnbacked && isDoubted(context, file)', 'isUnbacked && isDoubted(context, file) && !BUG'),
   ),
   bug(
     'made-up-holder-owed',
