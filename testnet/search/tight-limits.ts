@@ -42,10 +42,10 @@ const values: Readonly<Record<string, Readonly<Record<string, number>>>> = {
   'node/common/runtime/parts.ts': { 'transfersPerPage =': 3 },
   'node/common/http/shared-key.ts': { 'knownMax =': 2 },
   'node/till/auditors.ts': { 'smallOfUserMax =': 2, 'waitsOfUserMax =': 1 },
-  'node/till/recovery/lost-sales.ts': { 'broughtAtOnce =': 2 },
+  'node/till/recovery/lost-sales.ts': { 'replayedAtOnce =': 2 },
   'node/till/home.ts': { 'salesPageMax =': 5 },
   'node/till/recovery/lost-transfers.ts': { 'transfersMax =': 3 },
-  'node/till/till.ts': { 'resumedAtOnce =': 2 },
+  'node/till/sales.ts': { 'resumedAtOnce =': 2 },
   'node/wallet/recovery/restored.ts': { 'askedMax =': 5 },
 }
 
