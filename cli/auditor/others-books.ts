@@ -3,6 +3,7 @@ import { dirname, join } from 'node:path'
 import { openAuditorHome } from '../../node/auditor/home.ts'
 import { hasLastStatement, lastRows } from '../../node/auditor/recovery/last-statement.ts'
 import type { Partitioned, Partitions } from '../../node/auditor/reports/partitions.ts'
+import { type BookedRedemption, debitOf, redeemedIn, referenceOf } from '../../node/auditor/reports/statement-rows.ts'
 import { statementRowsMax } from '../../node/bank/api/json.ts'
 import { signedCall } from '../../node/common/http/client.ts'
 import { CertificateChecks } from '../../node/common/http/identity.ts'
@@ -14,14 +15,10 @@ import { statOf } from '../../node/common/runtime/files.ts'
 import { createMemoryDatabase } from '../../node/common/storage/memory-database.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { FieldReader } from '../../proto/field-reader.ts'
-import { limits } from '../../proto/limits.ts'
 import { withBank } from '../bank/lazy.ts'
 import type { Output } from '../terminal/output.ts'
 
 export type BookedTransfer = Readonly<Record<'payload' | 'payee' | 'amount', string>>
-
-/** What went on to a holder has a row of its own, with a negative amount. */
-export type BookedRedemption = Readonly<Record<'record' | 'amount', string>>
 
 /** What a bank has paid from and into the auditor's account. */
 interface BankBooks {
@@ -82,20 +79,6 @@ async function remoteBooks(output: Output, { rows }: Extent, bank: string, parti
 
 const fieldsOf = (bank: string, value: unknown): FieldReader =>
   new FieldReader(value, `the statement of ${bank}`, 'malformed')
-
-/** It should be a digest. But a row that fits no order is a difference, and no reason to compare nothing. */
-const referenceOf = (row: FieldReader): string =>
-  /^[ -~]{1,256}$/.exec(row.text('reference'))?.[0] ?? row.fail('reference', 'a short text')
-
-const debitOf = (row: FieldReader): string =>
-  /^(?:-|(?=0$))(\d{1,19})$/.exec(row.text('amount'))?.[1] ?? row.fail('amount', 'a debit')
-
-/** Returns what a row of a statement pays for a block, if anything. Throws `malformed`. */
-export function redeemedIn(row: FieldReader): BookedRedemption | undefined {
-  const kind = row.raw('kind')
-  if (kind === 'redeem') return { record: referenceOf(row), amount: String(row.amount('amount', limits.amount)) }
-  return kind === 'repay' ? { record: referenceOf(row).split('/')[0]!, amount: `-${debitOf(row)}` } : undefined
-}
 
 /** Picks transfers and redemptions from the rows of a statement. Throws `malformed`. */
 async function paidIn(rows: AsyncIterable<FieldReader>, partitions: Partitions): Promise<BankBooks> {

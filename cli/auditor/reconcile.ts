@@ -14,16 +14,10 @@ import {
   wholeAudit,
 } from '../../node/auditor/reports/audit.ts'
 import { Partitions } from '../../node/auditor/reports/partitions.ts'
+import type { BookedRedemption } from '../../node/auditor/reports/statement-rows.ts'
 import type { Output } from '../terminal/output.ts'
 import { withAuditor } from './lazy.ts'
-import {
-  type BookedRedemption,
-  type BookedTransfer,
-  type Extent,
-  type OthersBooks,
-  othersBooks,
-  type Sale,
-} from './others-books.ts'
+import { type BookedTransfer, type Extent, type OthersBooks, othersBooks, type Sale } from './others-books.ts'
 
 export interface Reconciled {
   readonly checks: readonly Check[]

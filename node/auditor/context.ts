@@ -4,14 +4,14 @@
 import { MupibError } from '../../proto/errors.ts'
 import type { PresentedPayment } from '../../proto/payment/payment.ts'
 import type { TrustTerms } from '../../proto/records.ts'
+import { FailStop } from '../common/party/fail-stop.ts'
 import { LedgerShares } from '../common/party/ledger-shares.ts'
 import type { ActorHome } from '../common/party/party-home.ts'
 import type { PartyLog } from '../common/party/party-log.ts'
-import { withResolvers } from '../common/runtime/with-resolvers.ts'
 import type { Database, WriteOp } from '../common/storage/database.ts'
 import type { EarlyChecking } from './authorization/rules.ts'
 import { SalesWindow } from './recovery/sales-window.ts'
-import { Newest } from './reports/purchases.ts'
+import { Newest } from './reports/newest.ts'
 import { MoneyStore } from './settlement/money-store.ts'
 import { AuditorStore } from './store.ts'
 import { TrustStore } from './trust/trust-store.ts'
@@ -51,15 +51,14 @@ export class Context {
   readonly shares: LedgerShares
   readonly salesWindow: SalesWindow
   readonly #begun = performance.now()
-  readonly #failure = withResolvers<never>()
+  readonly #failStop = new FailStop()
   /** Rejects if the auditor cannot continue. */
-  readonly failed = this.#failure.promise
+  readonly failed = this.#failStop.failed
   /**
    * Until the bank has said otherwise, the store may be an old copy that lacks answers to payments up to this time, in
    * milliseconds since 1970; 0 from then on.
    */
   uncheckedUpTo = 0
-  #hasFailed = false
   #isClosing = false
   #lastWrite: Promise<void> = Promise.resolve()
 
@@ -106,17 +105,17 @@ export class Context {
   }
 
   get hasFailed(): boolean {
-    return this.#hasFailed
+    return this.#failStop.hasFailed
   }
 
   stopOn(error: unknown): void {
-    this.#hasFailed = true
-    if (!this.#isClosing) this.#failure.reject(error)
+    this.#failStop.stop(error)
   }
 
   /** The auditor is stopping, so nothing may stop it any more. */
   beginClosing(): void {
     this.#isClosing = true
+    this.#failStop.beginClosing()
     this.salesWindow.close()
   }
 }

@@ -24,7 +24,7 @@ import { presentedMaterial } from './evidence/findings.ts'
 import { openAuditorHome } from './home.ts'
 import type { Ruling } from './recovery/frozen-transfers.ts'
 import type { AuditPosition } from './reports/audit.ts'
-import type { Settlement } from './settlement/money-store.ts'
+import type { Settlement } from './settlement/money-tables.ts'
 
 /** The answer to a payment. Only the authorization counts; the rest is for people. */
 export interface Told {

@@ -1,7 +1,7 @@
 // The auditor's stored queues: each user's state, payments that no block has decided, and every block with the
 // ledger's answer.
 
-import { bytesOfHex, Reader, toHex, Writer } from '../../proto/bytes.ts'
+import { Reader, Writer } from '../../proto/bytes.ts'
 import type { Digest } from '../../proto/crypto/hash.ts'
 import { limits } from '../../proto/limits.ts'
 import type { PresentedPayment } from '../../proto/payment/payment.ts'
@@ -9,8 +9,7 @@ import type { SequenceHead } from '../../proto/records.ts'
 import { decodeRecord, type SignedRecord, type TokenBlock, type TrustTerms } from '../../proto/records.ts'
 import { decodeTransactionVerdict, type TransactionVerdict } from '../../proto/verdict.ts'
 import { decodeRecordAnswer, encodeRecordAnswer, type RecordAnswer } from '../../proto/wire/client-messages.ts'
-import { drop, listRows, put, putNumber } from '../common/party/rows.ts'
-import { actorKey, actorPrefixes, actorRange, numberOfKey } from '../common/party/store-keys.ts'
+import { type Codec, codec, column, table } from '../common/party/table.ts'
 import type { Database, WriteOp } from '../common/storage/database.ts'
 import { PaymentStore } from './authorization/payment-store.ts'
 import type { OpenPayment } from './authorization/rules.ts'
@@ -69,6 +68,104 @@ export interface TakenPayment {
 /** An open payment as stored; its facts follow from it. */
 export type KeptOpenPayment = Omit<OpenPayment<TakenPayment>, 'facts'>
 
+const userCodec: Codec<KeptUser> = {
+  encode: ({ last, lastSequence, terms }) =>
+    writeTerms(new Writer(64).u64(last.number).digest(last.digest).u64(lastSequence).boolean(false), terms).finish(),
+  decode(row) {
+    const reader = new Reader(row)
+    const last = { number: reader.u64(), digest: reader.digest() }
+    const lastSequence = reader.u64()
+    // An unused flag, which is part of the stored format.
+    reader.boolean()
+    const terms = readTerms(reader)
+    reader.end()
+    return { last, lastSequence, terms }
+  },
+}
+
+const openPaymentCodec: Codec<Omit<TakenPayment, 'payment'> & { readonly digest: Digest }> = {
+  encode: ({ digest, vendor, worth }) => new Writer(80).digest(digest).fixed(vendor, 32).u64(worth).finish(),
+  decode(row) {
+    const reader = new Reader(row)
+    const open = { digest: reader.digest(), vendor: reader.fixed(32), worth: reader.amount(limits.amount) }
+    reader.end()
+    return open
+  },
+}
+
+const blockCodec: Codec<KeptBlock> = {
+  encode({ record, sequences }) {
+    const writer = new Writer(record.bytes.length + 16 + sequences.length * 8).bytes(record.bytes).u32(sequences.length)
+    for (const sequence of sequences) writer.u64(sequence)
+    return writer.finish()
+  },
+  decode(row) {
+    const reader = new Reader(row)
+    const record = decodeRecord(reader.bytes(limits.recordBytes)) as SignedRecord<TokenBlock>
+    const sequences: number[] = []
+    for (let count = reader.count(limits.blockTransactions); count > 0; count--) sequences.push(reader.u64())
+    reader.end()
+    return { record, sequences }
+  },
+}
+
+const blockAnswerCodec: Codec<KeptBlockAnswer> = {
+  encode({ answer, latencyMs, unsigned = [], givenUp = [] }) {
+    const writer = new Writer(256).u64(Math.round(latencyMs * 1_000)).bytes(encodeRecordAnswer(answer))
+    for (const place of unsigned) writer.u32(place)
+    for (const place of givenUp) writer.u32(givenUpBit + place)
+    return writer.finish()
+  },
+  decode(row) {
+    const reader = new Reader(row)
+    const latencyMs = reader.u64() / 1_000
+    const answer = decodeRecordAnswer(reader.bytes(limits.clientFrameBytes))
+    const places: number[] = []
+    while (reader.remaining > 0) places.push(reader.u32())
+    const givenUp = places.filter(place => place >= givenUpBit).map(place => place - givenUpBit)
+    return { latencyMs, answer, unsigned: places.filter(place => place < givenUpBit), givenUp }
+  },
+}
+
+const recoveryCodec: Codec<Recovery> = {
+  encode: ({ at, isComplete }) => new Writer(9).u64(at).boolean(isComplete).finish(),
+  decode(row) {
+    const reader = new Reader(row)
+    return { at: reader.u64(), isComplete: reader.boolean() }
+  },
+}
+
+/** Stores of earlier versions have an empty row in place of the time. */
+const unaskedCodec: Codec<{ readonly upTo: number | undefined }> = {
+  encode: ({ upTo }) => (upTo === undefined ? new Uint8Array(0) : codec.number.encode(upTo)),
+  decode: row => ({ upTo: row.length > 0 ? codec.number.decode(row) : undefined }),
+}
+
+const userKey = column.hex(32)
+
+/** user → the auditor's terms for the user, and its last decided block. */
+const users = table(0x20, [userKey], userCodec)
+/** user, sequence → a payment that no block has decided. */
+const openPayments = table(0x21, [userKey, column.number], openPaymentCodec)
+/** user, block number → a token block and the sequences of its payments. */
+const blocks = table(0x23, [userKey, column.number], blockCodec)
+/** user, block number → the ledger's answer to the block. */
+const blockAnswers = table(0x24, [userKey, column.number], blockAnswerCodec)
+/** bank certificate, publication, user, block number: the block has tokens of the publication. */
+const blocksByPublication = table(0x25, [column.hex(32), column.number, userKey, column.number], codec.flag)
+/** user, block number → the digest of a block of this auditor that the ledger holds and this store lacks. */
+const lostBlocks = table(0x44, [userKey, column.number], codec.hex)
+/** When the auditor last continued without the contents of an earlier store, and whether that recovery is complete. */
+const lastRecovery = table(0x45, [], recoveryCodec)
+/** Since when the auditor has run without its bank's confirmation that the store is current. */
+const uncheckedSince = table(0x49, [], codec.number)
+/** user → the time of the recovery after which the auditor told the user that tokens are unused. */
+const vouched = table(0x4a, [userKey], codec.number)
+/** Present until the auditor has served for a whole sales window after its last recovery. */
+const awaitsSales = table(0x4c, [], codec.flag)
+/** bank name → the time up to which the bank has not told the auditor whom it has paid. */
+const unaskedBanks = table(0xa2, [column.text], unaskedCodec)
+
 export class AuditorStore {
   readonly database: Database
   readonly payments: PaymentStore
@@ -88,114 +185,95 @@ export class AuditorStore {
   }
 
   user(user: string): KeptUser | undefined {
-    const row = this.database.get(actorKey(actorPrefixes.user, user))
-    if (!row) return undefined
-    const reader = new Reader(row)
-    const last = { number: reader.u64(), digest: reader.digest() }
-    const lastSequence = reader.u64()
-    // a flag of earlier versions, whose stores stay readable
-    reader.boolean()
-    const terms = readTerms(reader)
-    reader.end()
-    return { last, lastSequence, terms }
+    return users.get(this.database, [user])
   }
 
-  putUser(user: string, { last, lastSequence, terms }: KeptUser): WriteOp {
-    const writer = new Writer(64).u64(last.number).digest(last.digest).u64(lastSequence).boolean(false)
-    return put(actorKey(actorPrefixes.user, user), writeTerms(writer, terms).finish())
+  putUser(user: string, state: KeptUser): WriteOp {
+    return users.put([user], state)
   }
 
-  block(user: string, number: number): KeptBlock | undefined {
-    const row = this.database.get(actorKey(actorPrefixes.block, user, number))
-    if (!row) return undefined
-    const reader = new Reader(row)
-    const record = decodeRecord(reader.bytes(limits.recordBytes)) as SignedRecord<TokenBlock>
-    const sequences: number[] = []
-    for (let count = reader.count(limits.blockTransactions); count > 0; count--) sequences.push(reader.u64())
-    reader.end()
-    return { record, sequences }
+  /** Returns all users who have ever paid here. */
+  async users(): Promise<string[]> {
+    return (await users.list(this.database)).map(({ key: [user] }) => user)
   }
 
-  blockAnswer(user: string, number: number): KeptBlockAnswer | undefined {
-    const row = this.database.get(actorKey(actorPrefixes.blockAnswer, user, number))
-    if (!row) return undefined
-    const reader = new Reader(row)
-    const kept = { latencyMs: reader.u64() / 1_000, answer: decodeRecordAnswer(reader.bytes(limits.clientFrameBytes)) }
-    const places: number[] = []
-    while (reader.remaining > 0) places.push(reader.u32())
-    const givenUp = places.filter(place => place >= givenUpBit).map(place => place - givenUpBit)
-    return { ...kept, unsigned: places.filter(place => place < givenUpBit), givenUp }
-  }
-
-  putOpenPayment(user: string, { sequence, digest, payment }: KeptOpenPayment): WriteOp {
-    const value = new Writer(80).digest(digest).fixed(payment.vendor, 32).u64(payment.worth).finish()
-    return put(actorKey(actorPrefixes.openPayment, user, sequence), value)
+  putOpenPayment(user: string, { sequence, digest, payment: { vendor, worth } }: KeptOpenPayment): WriteOp {
+    return openPayments.put([user, sequence], { digest, vendor, worth })
   }
 
   dropOpenPayment(user: string, sequence: number): WriteOp {
-    return drop(actorKey(actorPrefixes.openPayment, user, sequence))
+    return openPayments.delete([user, sequence])
   }
 
-  /** Returns the users with open payments. To look for those of any other, LevelDB skips every deleted row that follows. */
+  /**
+   * Returns the users with open payments. Ask this before `openPayments` for many users: a scan for a user without any is
+   * slow, because LevelDB skips over every deleted row that follows.
+   */
   async usersWithOpenPayments(): Promise<Set<string>> {
-    const range = actorRange(actorPrefixes.openPayment)
-    return new Set(await listRows(this.database, range, key => toHex(key.subarray(1, -8))))
+    return new Set((await openPayments.list(this.database)).map(({ key: [user] }) => user))
   }
 
   /** Returns a user's payments that no block has decided, in order. */
   async openPayments(user: string): Promise<KeptOpenPayment[]> {
     const open: KeptOpenPayment[] = []
-    for await (const [key, row] of this.database.iterate(actorRange(actorPrefixes.openPayment, user))) {
-      const reader = new Reader(row)
-      const digest = reader.digest()
-      const [vendor, worth] = [reader.fixed(32), reader.amount(limits.amount)]
-      reader.end()
+    for await (const { key, value } of openPayments.scan(this.database, { under: [user] })) {
+      const { digest, vendor, worth } = value
       const { payment } = this.payments.presented(digest)!
-      open.push({ sequence: numberOfKey(key), digest, payment: { payment, vendor, worth } })
+      open.push({ sequence: key[1], digest, payment: { payment, vendor, worth } })
     }
     return open
   }
 
-  /** Stores the block, and where to find each publication's tokens. */
-  putBlock(user: string, { record, sequences }: KeptBlock): WriteOp[] {
-    const { number, groups } = record.record
-    const writer = new Writer(record.bytes.length + 16 + sequences.length * 8).bytes(record.bytes).u32(sequences.length)
-    for (const sequence of sequences) writer.u64(sequence)
-    const names = new Set(groups.map(({ bank, publication }) => `${bank}/${publication}`))
-    return [
-      put(actorKey(actorPrefixes.block, user, number), writer.finish()),
-      ...[...names].map(name => put(this.#publicationKey(name, user, number))),
-    ]
+  block(user: string, number: number): KeptBlock | undefined {
+    return blocks.get(this.database, [user, number])
   }
 
-  #publicationKey(name: string, user: string, number: number): Uint8Array {
-    const [bank, publication] = name.split('/')
-    return actorKey(actorPrefixes.blockByPublication, bank!, Number(publication), user, number)
+  /** Stores the block, and indexes it by the publications of its tokens. */
+  putBlock(user: string, block: KeptBlock): WriteOp[] {
+    const { number, groups } = block.record.record
+    const publications = new Map(groups.map(group => [`${group.bank}/${group.publication}`, group]))
+    const index = [...publications.values()].map(({ bank, publication }) =>
+      blocksByPublication.put([bank, publication, user, number], true),
+    )
+    return [blocks.put([user, number], block), ...index]
+  }
+
+  /** Deletes a block that the ledger refused. Its number is used again. */
+  dropBlock(user: string, number: number): WriteOp {
+    return blocks.delete([user, number])
+  }
+
+  /** Returns users and numbers of the blocks with tokens of a publication. */
+  async blocksWith(bank: Digest, publication: number): Promise<{ user: string; number: number }[]> {
+    const rows = await blocksByPublication.list(this.database, { under: [bank, publication] })
+    return rows.map(({ key: [, , user, number] }) => ({ user, number }))
+  }
+
+  blockAnswer(user: string, number: number): KeptBlockAnswer | undefined {
+    return blockAnswers.get(this.database, [user, number])
+  }
+
+  putBlockAnswer(user: string, number: number, answer: KeptBlockAnswer): WriteOp {
+    return blockAnswers.put([user, number], answer)
   }
 
   putLostBlock(user: string, number: number, digest: Digest): WriteOp {
-    return put(actorKey(actorPrefixes.lostBlock, user, number), bytesOfHex(digest))
+    return lostBlocks.put([user, number], digest)
   }
 
   dropLostBlock({ user, number }: LostBlock): WriteOp {
-    return drop(actorKey(actorPrefixes.lostBlock, user, number))
+    return lostBlocks.delete([user, number])
   }
 
-  /** Returns own blocks that the ledger has and this store lacks, by user and number. */
-  lostBlocks(): Promise<LostBlock[]> {
-    const range = actorRange(actorPrefixes.lostBlock)
-    return listRows(this.database, range, (key, digest) => ({
-      user: toHex(key.subarray(1, 33)),
-      number: numberOfKey(key),
-      digest: toHex(digest),
-    }))
+  /** Returns this auditor's blocks that the ledger has and this store lacks, ordered by user and number. */
+  async lostBlocks(): Promise<LostBlock[]> {
+    const rows = await lostBlocks.list(this.database)
+    return rows.map(({ key: [user, number], value: digest }) => ({ user, number, digest }))
   }
 
-  /** Returns when the auditor last started without all that an earlier store held; undefined before its first start. */
+  /** Returns the last recovery. A new store counts as one, so this is undefined only before the first complete start. */
   recovery(): Recovery | undefined {
-    const row = this.database.get(actorKey(actorPrefixes.recovery))
-    const reader = row && new Reader(row)
-    return reader && { at: reader.u64(), isComplete: reader.boolean() }
+    return lastRecovery.get(this.database, [])
   }
 
   /** Returns the time, in milliseconds since 1970, up to which an earlier store may have answered payments. */
@@ -203,75 +281,52 @@ export class AuditorStore {
     return this.recovery()?.at ?? 0
   }
 
-  putRecovery({ at, isComplete }: Recovery): WriteOp {
-    return put(actorKey(actorPrefixes.recovery), new Writer(9).u64(at).boolean(isComplete).finish())
+  putRecovery(recovery: Recovery): WriteOp {
+    return lastRecovery.put([], recovery)
   }
 
   /** Returns the time, in milliseconds since 1970, up to which a bank may have paid for payments that this store lacks. */
   unaskedUpTo(bank: string): number {
-    const row = this.database.get(actorKey(actorPrefixes.unaskedBank, Buffer.from(bank)))
-    if (!row) return 0
-    // stores of earlier versions have no time there
-    return row.length > 0 ? new Reader(row).u64() : this.recoveredAt()
+    const row = unaskedBanks.get(this.database, [bank])
+    return row ? (row.upTo ?? this.recoveredAt()) : 0
   }
 
-  /** It stays even if the bank answers a later recovery, which passes over payments that have a final answer by then. */
+  /**
+   * The mark is never removed. Even if the bank answers a later recovery, that recovery skips the payments that have a
+   * final answer by then.
+   */
   putUnasked(bank: string, upTo: number): WriteOp {
-    return putNumber(actorKey(actorPrefixes.unaskedBank, Buffer.from(bank)), Math.max(upTo, this.unaskedUpTo(bank)))
+    return unaskedBanks.put([bank], { upTo: Math.max(upTo, this.unaskedUpTo(bank)) })
   }
 
-  /** Returns whether tills have not had their time yet after the last recovery (sales-window.ts). */
+  /** Returns whether the sales window of the last recovery has yet to be served in full (sales-window.ts). */
   awaitsSales(): boolean {
-    return this.database.has(actorKey(actorPrefixes.awaitsSales))
+    return awaitsSales.has(this.database, [])
   }
 
   putAwaitsSales(awaits: boolean): WriteOp {
-    return (awaits ? put : drop)(actorKey(actorPrefixes.awaitsSales))
+    return awaits ? awaitsSales.put([], true) : awaitsSales.delete([])
   }
 
-  /** Returns when the auditor first started without an answer of its bank, if none has come since. In milliseconds since 1970. */
+  /**
+   * Returns when the auditor first started without an answer from its bank, in milliseconds since 1970. Undefined once the
+   * bank has answered.
+   */
   uncheckedSince(): number | undefined {
-    const row = this.database.get(actorKey(actorPrefixes.uncheckedSince))
-    return row && new Reader(row).u64()
+    return uncheckedSince.get(this.database, [])
   }
 
   putUncheckedSince(time: number | undefined): WriteOp {
-    const key = actorKey(actorPrefixes.uncheckedSince)
-    return time === undefined ? drop(key) : put(key, new Writer(8).u64(time).finish())
+    return time === undefined ? uncheckedSince.delete([]) : uncheckedSince.put([], time)
   }
 
   /** Returns the time of the last recovery after which this user was told that tokens are unused; 0 if there was none. */
   vouchedUpTo(user: string): number {
-    const row = this.database.get(actorKey(actorPrefixes.vouched, user))
-    return row ? new Reader(row).u64() : 0
+    return vouched.get(this.database, [user]) ?? 0
   }
 
   putVouchedFor(user: string): WriteOp {
-    return put(actorKey(actorPrefixes.vouched, user), new Writer(8).u64(this.recoveredAt()).finish())
-  }
-
-  /** Deletes a block that the ledger refused. Its number is used again. */
-  dropBlock(user: string, number: number): WriteOp {
-    return drop(actorKey(actorPrefixes.block, user, number))
-  }
-
-  putBlockAnswer(user: string, number: number, kept: KeptBlockAnswer): WriteOp {
-    const { answer, latencyMs, unsigned = [], givenUp = [] } = kept
-    const value = new Writer(256).u64(Math.round(latencyMs * 1_000)).bytes(encodeRecordAnswer(answer))
-    for (const place of unsigned) value.u32(place)
-    for (const place of givenUp) value.u32(givenUpBit + place)
-    return put(actorKey(actorPrefixes.blockAnswer, user, number), value.finish())
-  }
-
-  /** Returns all users who have ever paid here. */
-  users(): Promise<string[]> {
-    return listRows(this.database, actorRange(actorPrefixes.user), key => toHex(key.subarray(1)))
-  }
-
-  /** Returns users and numbers of the blocks with tokens of a publication. */
-  blocksWith(bank: Digest, publication: number): Promise<{ user: string; number: number }[]> {
-    const range = actorRange(actorPrefixes.blockByPublication, bytesOfHex(bank), publication)
-    return listRows(this.database, range, key => ({ user: toHex(key.subarray(41, 73)), number: numberOfKey(key) }))
+    return vouched.put([user], this.recoveredAt())
   }
 }
 

@@ -1,7 +1,7 @@
 // The auditor's permanent record of payments: each as presented, with both certificates and the vendor's signature,
 // and its last authorization. These rows answer whoever asks for the signed payment behind a consumed token.
 
-import { Reader, toHex, Writer } from '../../../proto/bytes.ts'
+import { Reader, Writer } from '../../../proto/bytes.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'
 import { signatureBytes } from '../../../proto/crypto/keys.ts'
 import { limits } from '../../../proto/limits.ts'
@@ -15,8 +15,7 @@ import {
   type StatementKind,
 } from '../../../proto/statements.ts'
 import { readGroup, type TokenGroup, writeGroup } from '../../../proto/token.ts'
-import { drop, put } from '../../common/party/rows.ts'
-import { actorKey, actorPrefixes, actorRange, numberOfKey } from '../../common/party/store-keys.ts'
+import { type Codec, codec, column, table } from '../../common/party/table.ts'
 import type { Database, WriteOp } from '../../common/storage/database.ts'
 
 /** A payment as a vendor sends it. */
@@ -99,34 +98,21 @@ function readPayment(reader: Reader): PresentedPayment {
   return { holder, auditor, time, information, signature, details, tokens }
 }
 
-export class PaymentStore {
-  readonly #database: Database
+const authorizationCodec: Codec<SignedStatement<Authorization>> = {
+  encode: authorization => writeStatement(new Writer(256), authorization).finish(),
+  decode: row => readStatement(new Reader(row), 'authorization'),
+}
 
-  constructor(database: Database) {
-    this.#database = database
-  }
-
-  authorization(payment: Digest): SignedStatement<Authorization> | undefined {
-    const row = this.#database.get(actorKey(actorPrefixes.authorization, payment))
-    return row && readStatement(new Reader(row), 'authorization')
-  }
-
-  hasFinalAnswer(payload: Digest): boolean {
-    return (this.authorization(payload)?.statement.answer ?? 'pending') !== 'pending'
-  }
-
-  putAuthorization(authorization: SignedStatement<Authorization>): WriteOp {
-    const key = actorKey(actorPrefixes.authorization, authorization.statement.payload)
-    return put(key, writeStatement(new Writer(256), authorization).finish())
-  }
-
-  dropAuthorization(payment: Digest): WriteOp {
-    return drop(actorKey(actorPrefixes.authorization, payment))
-  }
-
-  presented(payment: Digest): KeptPayment | undefined {
-    const row = this.#database.get(actorKey(actorPrefixes.presented, payment))
-    if (!row) return undefined
+const paymentCodec: Codec<KeptPayment> = {
+  encode({ takenAt, certificate, vendorCertificate, presentation, payment }) {
+    const writer = new Writer(2_048 + payment.tokens.length * 72)
+      .u64(takenAt)
+      .bytes(certificate)
+      .bytes(vendorCertificate)
+    writePayment(writeStatement(writer, presentation), payment)
+    return writer.finish()
+  },
+  decode(row) {
     const reader = new Reader(row)
     const kept = {
       takenAt: reader.u64(),
@@ -137,40 +123,65 @@ export class PaymentStore {
     }
     reader.end()
     return kept
+  },
+}
+
+/** payment digest → the auditor's last signed authorization. */
+const authorizations = table(0x22, [column.hex(32)], authorizationCodec)
+/** payment digest → the payment as it was presented, with the vendor's presentation and both certificates. */
+const payments = table(0x26, [column.hex(32)], paymentCodec)
+/** user, time of signing, payment digest → the user's signature. */
+const marks = table(0x43, [column.bytes(32), column.number, column.hex(32)], codec.bytes)
+
+export class PaymentStore {
+  readonly #database: Database
+
+  constructor(database: Database) {
+    this.#database = database
+  }
+
+  authorization(payment: Digest): SignedStatement<Authorization> | undefined {
+    return authorizations.get(this.#database, [payment])
+  }
+
+  hasFinalAnswer(payload: Digest): boolean {
+    return (this.authorization(payload)?.statement.answer ?? 'pending') !== 'pending'
+  }
+
+  putAuthorization(authorization: SignedStatement<Authorization>): WriteOp {
+    return authorizations.put([authorization.statement.payload], authorization)
+  }
+
+  dropAuthorization(payment: Digest): WriteOp {
+    return authorizations.delete([payment])
+  }
+
+  presented(payment: Digest): KeptPayment | undefined {
+    return payments.get(this.#database, [payment])
   }
 
   /** Yields a user's payments, the most recently signed first. */
   async *marksOf(user: Uint8Array): AsyncGenerator<PaymentMark> {
-    const range = actorRange(actorPrefixes.paymentByUser, user)
-    // one row at a time: the first nearly always does, and a scan would read a thousand ahead
-    for (let lt: Uint8Array | undefined = range.lt; lt; ) {
-      const rows: AsyncIterable<[Uint8Array, Uint8Array]> = this.#database.iterate({
-        ...range,
-        lt,
-        reverse: true,
-        limit: 1,
-      })
-      lt = undefined
-      for await (const [key, signature] of rows) {
-        lt = key
-        yield { time: numberOfKey(key.subarray(0, -32)), digest: toHex(key.subarray(-32)), signature }
-      }
+    // Read one row at a time. Callers nearly always stop after the first, and a scan would read a thousand ahead.
+    const newestBefore = async (before?: [Uint8Array, number, Digest]) =>
+      (await marks.list(this.#database, { under: [user], before, reverse: true, limit: 1 }))[0]
+    for (let row = await newestBefore(); row; row = await newestBefore(row.key)) {
+      const [, time, digest] = row.key
+      yield { time, digest, signature: row.value }
     }
   }
 
-  /** `auditor` is the own name. A payment for another one does not become its holder's newest: any vendor can show one. */
+  /**
+   * `auditor` is this auditor's name. A payment that names another auditor gets no mark: any vendor can present one here,
+   * and it must not become its holder's newest payment.
+   */
   putPresented(digest: Digest, kept: KeptPayment, auditor: string): WriteOp[] {
-    const writer = new Writer(2_048 + kept.payment.tokens.length * 72)
-      .u64(kept.takenAt)
-      .bytes(kept.certificate)
-      .bytes(kept.vendorCertificate)
-    writePayment(writeStatement(writer, kept.presentation), kept.payment)
     const { holder, time, signature } = kept.payment
-    const marks = kept.payment.auditor === auditor ? [this.putMark(holder, { digest, time, signature })] : []
-    return [put(actorKey(actorPrefixes.presented, digest), writer.finish()), ...marks]
+    const mark = kept.payment.auditor === auditor ? [this.putMark(holder, { digest, time, signature })] : []
+    return [payments.put([digest], kept), ...mark]
   }
 
   putMark(holder: Uint8Array, { digest, time, signature }: PaymentMark): WriteOp {
-    return put(actorKey(actorPrefixes.paymentByUser, holder, time, digest), signature)
+    return marks.put([holder, time, digest], signature)
   }
 }

@@ -7,6 +7,8 @@ import { FieldReader } from '../../../proto/field-reader.ts'
 import { limits } from '../../../proto/limits.ts'
 import { banksOf } from '../../../proto/payment/serial.ts'
 import { parseSerial } from '../../../proto/serial.ts'
+import { tokenStateRoute } from '../../common/http/payment-schemas.ts'
+import { text } from '../../common/http/schemas.ts'
 import { bodyLimits, callerOf } from '../../common/http/server.ts'
 import type { Auditor } from '../auditor.ts'
 import type { Context } from '../context.ts'
@@ -90,7 +92,10 @@ function work(body: unknown): number {
 export function addTokenStateRoute(server: FastifyInstance, auditor: Auditor): void {
   server.post(
     '/tokens/state',
-    { config: { access: ['user'], work, isScan: true }, bodyLimit: bodyLimits.payment },
+    {
+      config: { access: ['user'], work, isScan: true, description: tokenStateRoute(text, 'auditor') },
+      bodyLimit: bodyLimits.payment,
+    },
     async request => {
       const fields = new FieldReader(request.body, 'request', 'bad_input')
       const serials = fields.array('serials', limits.blockTokens)

@@ -7,7 +7,6 @@ import { MupibError } from '../../../proto/errors.ts'
 import type { Claim } from '../../../proto/evidence/claims.ts'
 import { paymentIn, statementsIn, vendorCertificateIn } from '../../../proto/evidence/material.ts'
 import { createFinding } from '../../../proto/evidence/verify.ts'
-import { toJson } from '../../../proto/formatting.ts'
 import { statementFromJson } from '../../../proto/payment/authorization.ts'
 import { type PresentedPayment, paymentDigest } from '../../../proto/payment/payment.ts'
 import { createProof, type VerdictProof } from '../../../proto/proof.ts'
@@ -18,9 +17,8 @@ import { signedCall } from '../../common/http/client.ts'
 import type { CertificateChecks } from '../../common/http/identity.ts'
 import type { LedgerClient } from '../../common/ledger-client/types.ts'
 import { identityOf } from '../../common/party/party-home.ts'
-import { decodeJson, put } from '../../common/party/rows.ts'
 import { serviceNamed } from '../../common/party/services.ts'
-import { actorKey, actorPrefixes } from '../../common/party/store-keys.ts'
+import { codec, column, table } from '../../common/party/table.ts'
 import { isBanksFault } from '../authorization/exposure.ts'
 import type { KeptPayment } from '../authorization/payment-store.ts'
 import type { Context } from '../context.ts'
@@ -39,6 +37,9 @@ interface Made {
   readonly evidence: readonly string[]
   readonly isComplete: boolean
 }
+
+/** id of a finding → the evidence made from it, once that is complete. */
+const madeEvidence = table(0x42, [column.hex(32)], codec.json<readonly string[]>())
 
 const none: Made = { evidence: [], isComplete: true }
 const owed: Made = { evidence: [], isComplete: false }
@@ -104,7 +105,7 @@ export class Accusations {
     const pieces = new Set<string>()
     const listing: Listing = { waited: new Map(), signers: new Map() }
     const lengths = new Map<unknown, number>()
-    for await (const { id, finding } of this.#findings.kept()) {
+    for await (const { id, finding } of this.#findings.all()) {
       const party = finding.vendor ?? finding.user
       if ((lengths.get(party) ?? 0) > partyLengthMax) continue
       for (const json of await this.#of(id, finding, listing)) {
@@ -118,12 +119,10 @@ export class Accusations {
 
   /** A finding never changes, and neither does the evidence made from it. */
   async #of(id: Digest, finding: Finding, listing: Listing): Promise<readonly string[]> {
-    const key = actorKey(actorPrefixes.accusation, id)
-    const row = this.#context.store.database.get(key)
-    if (row) return decodeJson<string[]>(row)
+    const stored = madeEvidence.get(this.#context.store.database, [id])
+    if (stored) return stored
     const { evidence, isComplete } = await this.#make(finding, listing)
-    const value = new TextEncoder().encode(toJson(evidence))
-    if (isComplete) await this.#context.write([{ operations: [put(key, value)] }])
+    if (isComplete) await this.#context.write([{ operations: [madeEvidence.put([id], evidence)] }])
     return evidence
   }
 

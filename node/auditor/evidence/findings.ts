@@ -1,15 +1,14 @@
 // What an auditor noticed that may prove misconduct, stored as received, with statements and payments. accusations.ts
 // decides whether it proves anything.
 
-import { toBase64, toHex } from '../../../proto/bytes.ts'
+import { toBase64 } from '../../../proto/bytes.ts'
 import { type Digest, sha256Hex } from '../../../proto/crypto/hash.ts'
 import { toJson } from '../../../proto/formatting.ts'
 import { userPaymentToJson } from '../../../proto/payment/payment.ts'
 import { type SignedStatement, statementToJson } from '../../../proto/statements.ts'
 import { isoTime } from '../../../proto/time.ts'
 import type { TransactionVerdict } from '../../../proto/verdict.ts'
-import { decodeJson, put } from '../../common/party/rows.ts'
-import { actorKey, actorPrefixes, actorRange } from '../../common/party/store-keys.ts'
+import { codec, column, table } from '../../common/party/table.ts'
 import { readInPages } from '../../common/storage/database.ts'
 import type { KeptPayment } from '../authorization/payment-store.ts'
 import type { Change, Context } from '../context.ts'
@@ -33,6 +32,9 @@ export interface Finding {
   readonly payload: Digest
   readonly [field: string]: unknown
 }
+
+/** SHA-256 of the finding as JSON → the finding, and when it was made. */
+const findings = table(0x2f, [column.hex(32)], codec.json<{ readonly time: string; readonly finding: Finding }>())
 
 /** Findings of one kind kept about one party. With one count for all kinds, those that prove nothing would hide others. */
 const perPartyMax = 1_000
@@ -90,15 +92,14 @@ export class Findings {
     const content = toJson(finding)
     this.#counts.set(party, count + Math.ceil(content.length / usualLength))
     this.#context.log({ kind: 'finding', finding: finding.kind, payload: finding.payload, faults: finding.faults })
-    const value = new TextEncoder().encode(toJson({ time: isoTime(Date.now()), finding }))
-    return { operations: [put(actorKey(actorPrefixes.finding, sha256Hex(Buffer.from(content))), value)] }
+    return { operations: [findings.put([sha256Hex(Buffer.from(content))], { time: isoTime(Date.now()), finding })] }
   }
 
   /** Yields everything stored, in no particular order, with its id. */
-  async *kept(): AsyncGenerator<{ readonly id: Digest; readonly finding: Finding }> {
-    for await (const [key, row] of readInPages(this.#context.store.database, actorRange(actorPrefixes.finding))) {
-      const { finding } = decodeJson<{ finding: Finding }>(row)
-      yield { id: toHex(key.subarray(1)), finding }
+  async *all(): AsyncGenerator<{ readonly id: Digest; readonly finding: Finding }> {
+    for await (const row of readInPages(this.#context.store.database, findings.range())) {
+      const { key, value } = findings.decodeRow(...row)
+      yield { id: key[0], finding: value.finding }
     }
   }
 }

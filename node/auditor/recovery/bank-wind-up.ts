@@ -5,6 +5,7 @@ import type { Digest } from '../../../proto/crypto/hash.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import { Mutex } from '../../common/runtime/mutex.ts'
 import type { Context } from '../context.ts'
+import { redeemedIn } from '../reports/statement-rows.ts'
 import type { Confirmed } from '../settlement/money-store.ts'
 import type { IsShown, Outbox } from '../settlement/outbox.ts'
 import type { Fate, FrozenTransfers } from './frozen-transfers.ts'
@@ -76,8 +77,6 @@ export class BankWindUp {
 
   /** Checks a whole statement, so that a bad one changes nothing. Returns its payments, each with whether the vendor got the money. */
   async #read(bank: string): Promise<{ payments: ReadonlyMap<Digest, boolean>; isShown: IsShown }> {
-    // no auditor needs the code for reconciling at its start
-    const { redeemedIn } = await import('../../../cli/auditor/others-books.ts')
     const { home, store, money } = this.#context
     const payments = new Map<Digest, boolean>()
     const redeemed = new Map<Digest, bigint>()

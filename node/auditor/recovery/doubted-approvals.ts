@@ -9,7 +9,7 @@ import type { PresentedPayment } from '../../../proto/payment/payment.ts'
 import { isoTime } from '../../../proto/time.ts'
 import type { Authorizations } from '../authorization/authorizations.ts'
 import type { Change, Context } from '../context.ts'
-import type { BlockOf, DoubtedApproval } from '../settlement/money-store.ts'
+import type { BlockOf, DoubtedApproval } from '../settlement/money-tables.ts'
 import type { Settlements } from '../settlement/settlements.ts'
 import type { Paid } from './paid-transfers.ts'
 

@@ -13,7 +13,7 @@ import { serviceNamed } from '../../common/party/services.ts'
 import { toMupibError } from '../../common/runtime/errors.ts'
 import { transfersPerPage } from '../../common/runtime/parts.ts'
 import type { AuditorHome } from '../context.ts'
-import type { Settlement } from '../settlement/money-store.ts'
+import type { Settlement } from '../settlement/money-tables.ts'
 import { isRoundedShare } from '../settlement/rules.ts'
 
 export type Paid = SignedStatement<Transfer>

@@ -11,7 +11,8 @@ import { clockSkewMsMax } from '../../common/http/signed-http.ts'
 import { KeyedMutex } from '../../common/runtime/mutex.ts'
 import type { WriteOp } from '../../common/storage/database.ts'
 import type { Context } from '../context.ts'
-import type { Confirmed, TimeSpan } from '../settlement/money-store.ts'
+import type { Confirmed } from '../settlement/money-store.ts'
+import type { TimeSpan } from '../settlement/money-tables.ts'
 
 /** Orders that one write opens again, and how many of those may be open at a bank before the rest waits. Each takes about 3 kB. */
 export const repeatLimits = { page: 10_000, open: 100_000 }

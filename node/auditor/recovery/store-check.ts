@@ -8,8 +8,8 @@ import { storeLost, type Transfer } from '../../../proto/statements.ts'
 import type { CallerIdentity } from '../../common/http/client.ts'
 import type { CertificateChecks } from '../../common/http/identity.ts'
 import { identityOf } from '../../common/party/party-home.ts'
-import { createBackoff } from '../../common/runtime/backoff.ts'
 import { toMupibError } from '../../common/runtime/errors.ts'
+import { retryUntil } from '../../common/runtime/retry.ts'
 import type { WriteOp } from '../../common/storage/database.ts'
 import type { Context } from '../context.ts'
 import { isUnbooked, ownStatement } from './lost-payments.ts'
@@ -67,13 +67,8 @@ export class StoreCheck {
   }
 
   #keepAsking(capMs: number, ask: () => Promise<boolean>): void {
-    const { signal } = this.#closing
-    const backoff = createBackoff({ firstMs: 200, capMs })
-    const untilAnswered = async (): Promise<void> => {
-      do await backoff.pause(signal)
-      while (!signal.aborted && !(await ask()))
-    }
-    this.#asking.push(untilAnswered().catch(error => this.#context.stopOn(error)))
+    const asking = retryUntil(ask, { firstMs: 200, capMs, signal: this.#closing.signal, pausesFirst: true })
+    this.#asking.push(asking.catch(error => this.#context.stopOn(error)))
   }
 
   async #askOwnBank(): Promise<boolean> {

@@ -6,7 +6,8 @@ import { validatorKeys } from '../../../proto/genesis.ts'
 import { verifyAnswer } from '../../../proto/proof.ts'
 import { storeLost } from '../../../proto/statements.ts'
 import type { Auditor } from '../auditor.ts'
-import type { BlockOf, OpenRedemption, TransferAt } from '../settlement/money-store.ts'
+import type { TransferAt } from '../settlement/money-store.ts'
+import type { BlockOf, OpenRedemption } from '../settlement/money-tables.ts'
 import { bookedOf } from '../store.ts'
 
 /** One thing that must hold; amounts in minor units. */

@@ -6,33 +6,6 @@ import { MupibError } from '../../../proto/errors.ts'
 import { serialText } from '../../../proto/payment/serial.ts'
 import type { Auditor } from '../auditor.ts'
 
-/** A watcher keeps asking and only needs the newest ones; the rest is in the books. */
-const keptMax = 24
-
-/** The latest answers, and how long verdicts took. Kept in memory only. */
-export class Newest {
-  #number = 0
-  #payments: { readonly number: number; readonly digest: Digest }[] = []
-  #verdicts: { readonly number: number; readonly latencyMs: number }[] = []
-
-  payment(digest: Digest): void {
-    this.#payments = [...this.#payments, { number: ++this.#number, digest }].slice(-keptMax)
-  }
-
-  /** `latencyMs`: from submitting a token block to its verified verdict. */
-  verdict(latencyMs: number): void {
-    this.#verdicts = [...this.#verdicts, { number: ++this.#number, latencyMs }].slice(-keptMax)
-  }
-
-  /** Returns what has come since an answer with this `next`. */
-  since(number: number): { next: number; payments: Digest[]; verdictsMs: number[] } {
-    const isNew = (entry: { readonly number: number }): boolean => entry.number > number
-    const payments = new Set(this.#payments.filter(isNew).map(({ digest }) => digest))
-    const verdictsMs = this.#verdicts.filter(isNew).map(({ latencyMs }) => latencyMs)
-    return { next: this.#number, payments: [...payments], verdictsMs }
-  }
-}
-
 function purchaseJson({ book, context }: Auditor, digest: Digest): Record<string, unknown> | undefined {
   const kept = context.store.payments.presented(digest)
   const authorization = context.store.payments.authorization(digest)

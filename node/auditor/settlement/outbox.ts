@@ -12,8 +12,8 @@ import { type CallerIdentity, replyBytes } from '../../common/http/client.ts'
 import type { CertificateChecks } from '../../common/http/identity.ts'
 import { identityOf } from '../../common/party/party-home.ts'
 import { serviceNamed } from '../../common/party/services.ts'
-import { createBackoff } from '../../common/runtime/backoff.ts'
 import { partsOf, sendParts } from '../../common/runtime/parts.ts'
+import { retryUntil } from '../../common/runtime/retry.ts'
 import { atMost } from '../../common/runtime/timers.ts'
 import type { WriteOp } from '../../common/storage/database.ts'
 import type { BankExposure } from '../authorization/exposure.ts'
@@ -21,7 +21,8 @@ import type { Change, Context } from '../context.ts'
 import { type Paid, paidTransfer, recallTransfers } from '../recovery/paid-transfers.ts'
 import { Redelivery } from '../recovery/redelivery.ts'
 import type { KeptBlockAnswer } from '../store.ts'
-import type { Confirmed, OpenRedemption, Settlement } from './money-store.ts'
+import type { Confirmed } from './money-store.ts'
+import type { OpenRedemption, Settlement } from './money-tables.ts'
 import type { Sender } from './settlements.ts'
 import { type Done, retry, Workers } from './worker.ts'
 
@@ -131,15 +132,10 @@ export class Outbox implements Sender {
       const revoked = this.#context.home.members.revokedCount(bank)
       const before = this.#asking.get(bank)
       if (before?.revoked === revoked) continue
-      const asked = this.#untilAnswered(bank).catch(error => this.#context.stopOn(error))
+      const asking = retryUntil(() => this.#askBank(bank), { ...retry, signal: this.#closing.signal })
+      const asked = asking.catch(error => this.#context.stopOn(error))
       this.#asking.set(bank, { revoked, done: Promise.all([before?.done, asked]) })
     }
-  }
-
-  async #untilAnswered(bank: string): Promise<void> {
-    const { signal } = this.#closing
-    const backoff = createBackoff(retry)
-    while (!signal.aborted && !(await this.#askBank(bank))) await backoff.pause(signal)
   }
 
   addTransfer(number: number, settlement: Settlement): void {

@@ -13,7 +13,8 @@ import type { OpenPayment } from '../authorization/rules.ts'
 import type { Change, Context } from '../context.ts'
 import { unaskedAbout } from '../recovery/unasked-banks.ts'
 import { bookedOf, type TakenPayment } from '../store.ts'
-import type { BlockOf, MoneyStore, OpenRedemption, Settlement, VendorShare } from './money-store.ts'
+import type { MoneyStore } from './money-store.ts'
+import type { BlockOf, OpenRedemption, Settlement, VendorShare } from './money-tables.ts'
 import { blockRisk } from './risk.ts'
 import {
   blockBooks,

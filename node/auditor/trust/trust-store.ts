@@ -1,12 +1,11 @@
 // The users' stored trust: γ and W of each, and the certified answers from which they follow.
 
-import { Reader, toHex, Writer } from '../../../proto/bytes.ts'
+import { Reader, Writer } from '../../../proto/bytes.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import { limits } from '../../../proto/limits.ts'
 import { type Rounding, roundings, type TrustModel, type TrustTerms, trustModels } from '../../../proto/records.ts'
 import { decodeRecordAnswer, encodeRecordAnswer, type RecordAnswer } from '../../../proto/wire/client-messages.ts'
-import { listRows, numberAt, put, putNumber } from '../../common/party/rows.ts'
-import { actorKey, actorPrefixes, actorRange } from '../../common/party/store-keys.ts'
+import { type Codec, codec, column, table } from '../../common/party/table.ts'
 import type { Database, WriteOp } from '../../common/storage/database.ts'
 
 /** A user's γ and W after `sequence` blocks. */
@@ -29,8 +28,8 @@ export interface Person {
 export const writeTerms = (writer: Writer, { w0, model, rounding }: TrustTerms): Writer =>
   writer.u32(w0).u8(trustModels[model]).u8(roundings[rounding])
 
-function named<T extends string>(table: Readonly<Record<T, number>>, number: number): T {
-  for (const [name, tag] of Object.entries(table)) if (tag === number) return name as T
+function named<T extends string>(tags: Readonly<Record<T, number>>, number: number): T {
+  for (const [name, tag] of Object.entries(tags)) if (tag === number) return name as T
   throw new MupibError('store_corrupt', 'terms of an unknown kind in the store')
 }
 
@@ -40,7 +39,42 @@ export const readTerms = (reader: Reader): TrustTerms => ({
   rounding: named<Rounding>(roundings, reader.u8()),
 })
 
-const heightKey = actorKey(actorPrefixes.verdictsHeight)
+const trustCodec: Codec<KeptTrust> = {
+  encode: ({ sequence, gamma, blockSize, terms }) =>
+    writeTerms(new Writer(32).u64(sequence).u64(gamma).u32(blockSize), terms).finish(),
+  decode(row) {
+    const reader = new Reader(row)
+    const trust = { sequence: reader.u64(), gamma: reader.u64(), blockSize: reader.u32(), terms: readTerms(reader) }
+    reader.end()
+    return trust
+  },
+}
+
+const personCodec: Codec<Person> = {
+  encode({ name, replacedKeys }) {
+    const writer = new Writer(64 + 32 * replacedKeys.length).text(name).u32(replacedKeys.length)
+    for (const key of replacedKeys) writer.digest(key)
+    return writer.finish()
+  },
+  decode(row) {
+    const reader = new Reader(row)
+    const name = reader.text(limits.nameBytes)
+    const replacedKeys = Array.from({ length: reader.count(row.length / 32) }, () => reader.digest())
+    reader.end()
+    return { name, replacedKeys }
+  },
+}
+
+const answerCodec: Codec<RecordAnswer> = { encode: encodeRecordAnswer, decode: decodeRecordAnswer }
+
+/** user → γ and W after the user's blocks at all auditors. */
+const trustStates = table(0x27, [column.hex(32)], trustCodec)
+/** user, position among the user's blocks at all auditors → the ledger's certified answer to that block. */
+const steps = table(0x28, [column.hex(32), column.number], answerCodec)
+/** The ledger's height up to which trust is known. */
+const knownHeight = table(0x40, [], codec.number)
+/** user → the name in the user's certificate, and the keys that this key replaces. */
+const people = table(0x41, [column.hex(32)], personCodec)
 
 export class TrustStore {
   readonly #database: Database
@@ -51,65 +85,47 @@ export class TrustStore {
 
   /** Returns the trust of a user with a decided block. */
   trustState(user: string): KeptTrust | undefined {
-    const row = this.#database.get(actorKey(actorPrefixes.trust, user))
-    if (!row) return undefined
-    const reader = new Reader(row)
-    const [sequence, gamma, blockSize] = [reader.u64(), reader.u64(), reader.u32()]
-    const terms = readTerms(reader)
-    reader.end()
-    return { sequence, gamma, blockSize, terms }
+    return trustStates.get(this.#database, [user])
   }
 
-  /** Returns at most so many users with a decided block. */
-  users(limit: number): Promise<string[]> {
-    return listRows(this.#database, { ...actorRange(actorPrefixes.trust), limit }, key => toHex(key.subarray(1)))
+  /** Returns up to `limit` users with a decided block. */
+  async users(limit: number): Promise<string[]> {
+    return (await trustStates.list(this.#database, { limit })).map(({ key: [user] }) => user)
   }
 
-  putTrustState(user: string, { sequence, gamma, blockSize, terms }: KeptTrust): WriteOp {
-    const writer = writeTerms(new Writer(32).u64(sequence).u64(gamma).u32(blockSize), terms)
-    return put(actorKey(actorPrefixes.trust, user), writer.finish())
+  putTrustState(user: string, trust: KeptTrust): WriteOp {
+    return trustStates.put([user], trust)
   }
 
   /** Returns what the ledger certified about a user's blocks, in order, without the payments. */
-  steps(user: string): Promise<RecordAnswer[]> {
-    return listRows(this.#database, actorRange(actorPrefixes.trustStep, user), (_, row) => decodeRecordAnswer(row))
+  async steps(user: string): Promise<RecordAnswer[]> {
+    return (await steps.list(this.#database, { under: [user] })).map(({ value }) => value)
   }
 
-  /** Returns one of those; it must be stored. */
+  /** Returns one step, which must be in the store. */
   step(user: string, sequence: number): RecordAnswer {
-    return decodeRecordAnswer(this.#database.get(actorKey(actorPrefixes.trustStep, user, sequence))!)
+    return steps.get(this.#database, [user, sequence])!
   }
 
   putStep(user: string, sequence: number, answer: RecordAnswer): WriteOp {
-    // a proof about the record as a whole needs none of its payments
-    const value = encodeRecordAnswer({ ...answer, transactionLeaves: [] })
-    return put(actorKey(actorPrefixes.trustStep, user, sequence), value)
+    // A proof about the record as a whole needs none of its payments.
+    return steps.put([user, sequence], { ...answer, transactionLeaves: [] })
   }
 
-  /** By public key in hex. */
+  /** Returns all known people, by public key in hex. */
   async people(): Promise<Map<string, Person>> {
-    const people = new Map<string, Person>()
-    for await (const [key, row] of this.#database.iterate(actorRange(actorPrefixes.person))) {
-      const reader = new Reader(row)
-      const name = reader.text(limits.nameBytes)
-      const replacedKeys = Array.from({ length: reader.count(row.length / 32) }, () => reader.digest())
-      reader.end()
-      people.set(toHex(key.subarray(1)), { name, replacedKeys })
-    }
-    return people
+    return new Map((await people.list(this.#database)).map(({ key: [user], value }) => [user, value]))
   }
 
-  putPerson(user: string, { name, replacedKeys }: Person): WriteOp {
-    const writer = new Writer(64 + 32 * replacedKeys.length).text(name).u32(replacedKeys.length)
-    for (const key of replacedKeys) writer.digest(key)
-    return put(actorKey(actorPrefixes.person, user), writer.finish())
+  putPerson(user: string, person: Person): WriteOp {
+    return people.put([user], person)
   }
 
   height(): number {
-    return numberAt(this.#database, heightKey) ?? 0
+    return knownHeight.get(this.#database, []) ?? 0
   }
 
   putHeight(height: number): WriteOp {
-    return putNumber(heightKey, height)
+    return knownHeight.put([], height)
   }
 }
