@@ -94,7 +94,7 @@ it('an auditor that recovers keeps the terms that it has signed for a user', asy
     configure({ trust: { w0: 500 } })
     wipe(store)
   }, true)
-  expect(recovered.book.trustState(toHex(wallet.home.key.publicKey)).blockSize).toBe(5)
+  expect(recovered.trustTracker.trustState(toHex(wallet.home.key.publicKey)).blockSize).toBe(5)
 })
 
 it.each(['http://127.0.0.1:410000', 'https://example.org/bank'])(

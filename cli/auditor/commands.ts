@@ -51,8 +51,8 @@ function addSubmit(auditor: Command): void {
       const { readBlockFile, submitAll } = await import('../../node/auditor/operations.ts')
       const payments = readBlockFile(file)
       await withAuditor(output, async operations => {
-        output.result(await submitAll(operations, payments), told =>
-          table(told, [
+        output.result(await submitAll(operations, payments), answers =>
+          table(answers, [
             { head: 'payment', cell: row => short(row.digest) },
             { head: 'answer', cell: row => row.answer },
             { head: 'reason', cell: row => row.reason ?? '' },

@@ -125,12 +125,12 @@ export function auditIn(output: Output, take: (rows: AuditRows) => void): Promis
   )
 }
 
-interface KeptAudit extends Audit {
+interface StoredAudit extends Audit {
   readonly extent: Extent
   readonly in: (partition: number) => AuditRows
 }
 
-async function keepAudit(auditNow: Auditing, partitions: Partitions): Promise<KeptAudit> {
+async function storeAudit(auditNow: Auditing, partitions: Partitions): Promise<StoredAudit> {
   const settlements = partitions.list<SettledRow>()
   const strays = partitions.list<StrayRow>()
   const redemptions = partitions.list<RedeemedRow>()
@@ -159,13 +159,13 @@ async function keepAudit(auditNow: Auditing, partitions: Partitions): Promise<Ke
 export async function reconcile(output: Output, auditNow: Auditing, heldMax?: number): Promise<Reconciled> {
   const partitions = new Partitions(heldMax)
   try {
-    const audit = await keepAudit(auditNow, partitions)
+    const audit = await storeAudit(auditNow, partitions)
     const others = await othersBooks(output, audit.extent, partitions)
     // it would pass for the fault of whoever was being read
     if (partitions.failure) throw partitions.failure
     const reconciled = compareAll(partitions, audit, others)
     if (reconciled.checks.slice(audit.checks.length).every(({ holds }) => holds)) return reconciled
-    return compareAll(partitions, audit, others, await keepAudit(auditNow, partitions))
+    return compareAll(partitions, audit, others, await storeAudit(auditNow, partitions))
   } finally {
     partitions.close()
   }
@@ -195,7 +195,7 @@ function comparePartition(at: number, audit: AuditRows, { banks, vendors }: Othe
   return { checks, sales, transfers, redemptions }
 }
 
-function compareAll(partitions: Partitions, audit: KeptAudit, others: OthersBooks, later?: KeptAudit): Reconciled {
+function compareAll(partitions: Partitions, audit: StoredAudit, others: OthersBooks, later?: StoredAudit): Reconciled {
   const { banks, vendors, unchecked } = others
   const parts = partitions.used().map(at => comparePartition(at, audit.in(at), others, later?.in(at)))
   const ofBanks = [...banks].flatMap(([bank, { check }]) =>

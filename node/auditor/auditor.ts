@@ -22,14 +22,14 @@ import { Channels } from './channels.ts'
 import { type AuditorHome, Context } from './context.ts'
 import { Accusations } from './evidence/accusations.ts'
 import { Findings } from './evidence/findings.ts'
-import { BankWindUp } from './recovery/bank-wind-up.ts'
-import { DoubtedApprovals } from './recovery/doubted-approvals.ts'
-import { FrozenTransfers } from './recovery/frozen-transfers.ts'
-import { takeUpLost } from './recovery/recovery.ts'
+import type { BankWindUp } from './recovery/bank-wind-up.ts'
+import type { FrozenTransfers } from './recovery/frozen-transfers.ts'
+import { Recovery } from './recovery/hooks.ts'
+import { recoverStore } from './recovery/recovery.ts'
 import { StoreCheck } from './recovery/store-check.ts'
 import { Outbox } from './settlement/outbox.ts'
 import { Settlements } from './settlement/settlements.ts'
-import type { KeptBlockAnswer } from './store.ts'
+import type { StoredBlockAnswer } from './store.ts'
 import { TrustTracker } from './trust/trust-tracker.ts'
 
 export interface AuditorOptions {
@@ -56,7 +56,7 @@ export class Auditor {
   readonly home: AuditorHome
   readonly context: Context
   readonly checks: CertificateChecks
-  readonly book: TrustTracker
+  readonly trustTracker: TrustTracker
   readonly banks: BankExposure
   readonly outbox: Outbox
   readonly accusations: Accusations
@@ -66,19 +66,19 @@ export class Auditor {
   readonly members: MemberRegistry
   readonly storeCheck: StoreCheck
   readonly frozen: FrozenTransfers
-  readonly windingUp: BankWindUp
+  readonly bankWindUp: BankWindUp
   readonly client: LedgerClient
   readonly #parts: Parts
 
   private constructor(parts: Parts) {
     this.#parts = parts
     this.storeCheck = new StoreCheck(parts.context, parts.checks)
-    this.frozen = new FrozenTransfers(parts.context, parts.outbox, parts.settling, parts.doubted)
-    this.windingUp = new BankWindUp(parts.context, parts.outbox, this.frozen)
+    this.frozen = parts.recovery.frozen
+    this.bankWindUp = parts.recovery.bankWindUp
     this.home = parts.context.home
     this.context = parts.context
     this.checks = parts.checks
-    this.book = parts.book
+    this.trustTracker = parts.trustTracker
     this.banks = parts.banks
     this.outbox = parts.outbox
     this.accusations = parts.accusations
@@ -113,12 +113,13 @@ export class Auditor {
   }
 
   async #resume(recover: boolean, without: readonly string[]): Promise<void> {
-    const { context, client, book, queues, outbox, channels } = this.#parts
-    await book.catchUp()
-    await (recover ? takeUpLost(context, client, this.#parts, without) : this.storeCheck.run())
+    const { context, client, trustTracker, queues, outbox, channels, recovery } = this.#parts
+    await trustTracker.catchUp()
+    const recoveryParts = { ...this.#parts, corrections: recovery.corrections }
+    await (recover ? recoverStore(context, client, recoveryParts, without) : this.storeCheck.run())
     await queues.load()
-    await this.#parts.doubted.load()
-    book.onChange((user, isLost) => (isLost ? queues.noteLost(user) : queues.noteTrust(user)))
+    await recovery.doubted.load()
+    trustTracker.onChange((user, isLost) => (isLost ? recovery.restoreLostBlocks(user) : queues.noteTrust(user)))
     // a revocation may lower the W0 of users whose queue is in memory
     const countRevoked = (): number => context.home.members.revokedCount(context.home.name)
     let revoked = countRevoked()
@@ -129,8 +130,8 @@ export class Auditor {
     })
     queues.resume()
     // those that were decided during the recovery
-    for (const { user } of await context.store.lostBlocks()) queues.noteLost(user)
-    outbox.start((open, paid) => this.frozen.bookInstead(open, paid))
+    for (const { user } of await context.store.lostBlocks()) recovery.restoreLostBlocks(user)
+    outbox.start()
     this.members.onChange(() => outbox.noteMembers())
     await channels.book.resume()
     context.salesWindow.start(() => void context.write([{ operations: [context.store.putAwaitsSales(false)] }]))
@@ -146,17 +147,17 @@ export class Auditor {
     return this.#parts.authorizations.after(payment, waitMsMax)
   }
 
-  blockAnswer(user: string, number: number): KeptBlockAnswer | undefined {
+  blockAnswer(user: string, number: number): StoredBlockAnswer | undefined {
     return this.context.store.blockAnswer(user, number)
   }
 
   /** Yields the books of one user's blocks, or of all. */
   blockBooks(...which: Parameters<Settlements['blockBooks']>): ReturnType<Settlements['blockBooks']> {
-    return this.#parts.settling.blockBooks(...which)
+    return this.#parts.settlements.blockBooks(...which)
   }
 
   status(): Record<string, unknown> {
-    const { queues, intake, outbox, channels, client } = this.#parts
+    const { queues, intake, outbox, channels, client, recovery } = this.#parts
     const states = [...queues.states().values()]
     const count = (of: (state: (typeof states)[number]) => number): number =>
       states.reduce((sum, state) => sum + of(state), 0)
@@ -175,8 +176,8 @@ export class Auditor {
       blocks: queues.decidedBlocks,
       blocked: count(({ blockSize }) => (blockSize === 0 ? 1 : 0)),
       refused: count(({ refusal }) => (refusal === undefined ? 0 : 1)),
-      isStoreChecked: this.context.uncheckedUpTo === 0,
-      doubted: this.#parts.doubted.count,
+      isStoreChecked: recovery.isStoreChecked,
+      doubted: recovery.doubted.count,
       outbox: outbox.status(),
       channels: channels.book.status(),
       peers: client.connections(),
@@ -206,13 +207,19 @@ export class Auditor {
 
   /** Closes ledger and store. The next start continues with what is open. */
   async close(): Promise<void> {
-    const { context, queues, authorizations, outbox, book, members, follower, channels, client } = this.#parts
+    const { context, queues, authorizations, outbox, trustTracker, members, follower, channels, client } = this.#parts
     context.beginClosing()
     queues.close()
     authorizations.close()
     await shutDown(
       () =>
-        Promise.all([this.storeCheck.close(), outbox.close(), follower.close(), book.close(), channels.book.stop()]),
+        Promise.all([
+          this.storeCheck.close(),
+          outbox.close(),
+          follower.close(),
+          trustTracker.close(),
+          channels.book.stop(),
+        ]),
       () => members.close(),
       () => client.close(),
       () => channels.close(),
@@ -236,20 +243,33 @@ async function openParts(context: Context, client: LedgerClient, members: Member
 async function openOnLedger(context: Context, client: LedgerClient) {
   const { home } = context
   const checks = new CertificateChecks(home.roots, home.members)
-  const book = await TrustTracker.open(context, client)
+  const trustTracker = await TrustTracker.open(context, client)
   // it may be admitted later; but if its name is misspelt, the bank that was meant has no limit
   for (const bank of home.own.bankLimits.keys())
     if (!home.members.find('bank', bank)) context.log({ kind: 'limit_of_unknown_bank', bank })
   const banks = new BankExposure(home.own.bank, home.own.bankLimits, home.members)
   for await (const { bank, amount } of context.money.bankLosses()) banks.add(bank, amount)
   const outbox = await Outbox.open(context, checks, banks)
-  const settling = new Settlements(context, outbox, banks, await context.money.vendorTotals())
+  const settlements = new Settlements(context, outbox, banks, await context.money.vendorTotals())
   const authorizations = new Authorizations(context)
   const findings = new Findings(context)
-  const queues = new Queues(context, { client, book, banks, settling, authorizations, findings })
-  const doubted = new DoubtedApprovals(context, settling, authorizations)
-  const intake = new Intake(context, { checks, queues, authorizations, findings, settling, doubted })
+  const queues = new Queues(context, { client, trustTracker, banks, settlements, authorizations, findings })
+  const intake = new Intake(context, { checks, queues, authorizations, findings, settlements })
   const accusations = new Accusations(context, findings, client, checks)
   const channels = new Channels(context, client)
-  return { checks, book, banks, outbox, settling, doubted, authorizations, accusations, queues, intake, channels }
+  const recovery = new Recovery(context, { client, authorizations, queues, settlements, outbox })
+  context.recovery = recovery
+  return {
+    checks,
+    trustTracker,
+    banks,
+    outbox,
+    settlements,
+    recovery,
+    authorizations,
+    accusations,
+    queues,
+    intake,
+    channels,
+  }
 }

@@ -1,8 +1,6 @@
 // What the parts of an auditor share: its home, its rows, and its log. Changes are collected and written at once;
 // whatever must follow a write happens once it is on disk.
 
-import { MupibError } from '../../proto/errors.ts'
-import type { PresentedPayment } from '../../proto/payment/payment.ts'
 import type { TrustTerms } from '../../proto/records.ts'
 import { FailStop } from '../common/party/fail-stop.ts'
 import { LedgerShares } from '../common/party/ledger-shares.ts'
@@ -11,6 +9,7 @@ import type { PartyLog } from '../common/party/party-log.ts'
 import type { Database, WriteOp } from '../common/storage/database.ts'
 import type { EarlyChecking } from './authorization/rules.ts'
 import { SalesWindow } from './recovery/sales-window.ts'
+import type { RecoveryHooks } from './recovery-hooks.ts'
 import { Newest } from './reports/newest.ts'
 import { MoneyStore } from './settlement/money-store.ts'
 import { AuditorStore } from './store.ts'
@@ -50,6 +49,8 @@ export class Context {
   /** What customers may have added to the ledger. */
   readonly shares: LedgerShares
   readonly salesWindow: SalesWindow
+  /** Set once by auditor.ts, after it has created the parts that recovery works on and before any of them runs. */
+  recovery!: RecoveryHooks
   readonly #begun = performance.now()
   readonly #failStop = new FailStop()
   /** Rejects if the auditor cannot continue. */
@@ -89,14 +90,6 @@ export class Context {
   /** Resolves once everything written so far is on disk, so that it can be read there as well. */
   written(): Promise<void> {
     return this.#lastWrite
-  }
-
-  /** Throws `too_early` if a lost store may have approved the payment, so that its tokens must not be freed. */
-  checkUnanswered({ time }: PresentedPayment): void {
-    if (time <= this.uncheckedUpTo)
-      throw new MupibError('too_early', "the payment is not known here, and the auditor's store may be an old copy", {
-        hint: `ask again when ${this.home.own.bank} is back`,
-      })
   }
 
   /** In milliseconds since 1970, by the clock as it is now: it may have been wrong then. */

@@ -27,7 +27,7 @@ import type { AuditPosition } from './reports/audit.ts'
 import type { Settlement } from './settlement/money-tables.ts'
 
 /** The answer to a payment. Only the authorization counts; the rest is for people. */
-export interface Told {
+export interface AnswerJson {
   readonly digest: Digest
   readonly authorization: StatementJson
   readonly answer: string
@@ -49,7 +49,7 @@ function transferToShow({ transfer, shownUnder, perhapsPaidAt }: Settlement): Se
 }
 
 /** Returns an authorization as JSON, with the transfer that it caused. */
-export function toldJson(auditor: Auditor, authorization: SignedAuthorization): Told {
+export function answerJson(auditor: Auditor, authorization: SignedAuthorization): AnswerJson {
   const { payload, answer, reason, block } = authorization.statement
   const settlement = answer === 'approved' ? auditor.context.money.settlement(payload) : undefined
   const transfer = settlement && transferToShow(settlement)
@@ -82,8 +82,8 @@ export async function auditorOperations(auditor: Auditor) {
     import('./reports/token-proof.ts'),
     import('./reports/audit.ts'),
   ])
-  const { context, queues, intake, checks, book } = auditor
-  const { people } = book
+  const { context, queues, intake, checks, trustTracker } = auditor
+  const { people } = trustTracker
   const selected = (user: string | undefined) => {
     const name = user === undefined ? undefined : people.keyOf(user)
     return [...queues.states()].filter(([other]) => name === undefined || other === name)
@@ -93,13 +93,13 @@ export async function auditorOperations(auditor: Auditor) {
     async submit(payment: unknown) {
       const { vendorCertificate, ...body } = (payment ?? {}) as Json
       const vendor: Certificate = checks.check(certificateBytes(String(vendorCertificate)), ['vendor'], Date.now())
-      return withFormerNames(toldJson(auditor, await intake.present(presentedOf(auditor, body), vendor)))
+      return withFormerNames(answerJson(auditor, await intake.present(presentedOf(auditor, body), vendor)))
     },
     /** Returns the answer to a payment, waiting up to half a minute for a verdict. */
     async settled(digest: string) {
       const authorization = await auditor.authorization(digest)
       if (!authorization) throw new MupibError('not_found', `no payment ${digest} was presented here`)
-      return withFormerNames(toldJson(auditor, authorization))
+      return withFormerNames(answerJson(auditor, authorization))
     },
     /** Returns the newest payments in brief, after the answer with this `next`. */
     purchases: async (since: number) => plain(newestPurchases(auditor, since)),
@@ -112,7 +112,7 @@ export async function auditorOperations(auditor: Auditor) {
     blocks: async (user?: string, after?: string) => reports.blocksJson(auditor, selected(user), after),
     queue: async (user?: string) => selected(user).map(([name, state]) => reports.queueJson(auditor, name, state)),
     trust: async () => {
-      const users = new Set([...(await book.users()), ...queues.states().keys()])
+      const users = new Set([...(await trustTracker.users()), ...queues.states().keys()])
       return [...users].map(user => reports.trustJson(auditor, user))
     },
     trustOf: (user: string) => reports.trustHistoryJson(auditor, people.keyOf(user)),
@@ -127,10 +127,10 @@ export async function auditorOperations(auditor: Auditor) {
       payment,
       ruled: await auditor.frozen.rule(checkDigest(payment), ruling, anyway),
     }),
-    windUp: (bank: string, pay: boolean) => auditor.windingUp.run(bank, pay),
+    windUp: (bank: string, pay: boolean) => auditor.bankWindUp.run(bank, pay),
     audit: (at: AuditPosition) => auditPage(auditor, at),
     /** Returns a payment as stored, for a dispute. */
-    payload: async (digest: string) => presentedMaterial(intake.kept(checkDigest(digest))),
+    payload: async (digest: string) => presentedMaterial(intake.storedPayment(checkDigest(digest))),
     proof: (serial: string, payload?: string) => tokenProof(auditor, serial, payload),
     status: async () => plain({ ...withFormerNames(auditor.status()), bank: context.home.own.bank }),
   }
@@ -209,21 +209,21 @@ export function readBlockFile(file: string): readonly unknown[] {
 }
 
 /** Presents the payments in order, flushes the queue, and collects the final answers. */
-export async function submitAll(operations: AuditorOperations, payments: readonly unknown[]): Promise<Told[]> {
-  const told: Told[] = []
+export async function submitAll(operations: AuditorOperations, payments: readonly unknown[]): Promise<AnswerJson[]> {
+  const answers: AnswerJson[] = []
   const holders = new Set<string>()
   for (const payment of payments) {
-    told.push(await operations.submit(payment))
+    answers.push(await operations.submit(payment))
     holders.add((payment as { holder: string }).holder)
   }
   for (const holder of holders) await operations.flush(holder)
-  return Promise.all(told.map(answer => lastWord(operations, answer)))
+  return Promise.all(answers.map(answer => finalAnswer(operations, answer)))
 }
 
-async function lastWord(operations: AuditorOperations, first: Told): Promise<Told> {
-  let told = first
-  while (told.answer === 'pending') told = await operations.settled(told.digest)
-  return told
+async function finalAnswer(operations: AuditorOperations, first: AnswerJson): Promise<AnswerJson> {
+  let last = first
+  while (last.answer === 'pending') last = await operations.settled(last.digest)
+  return last
 }
 
 /** Returns whether the key, in hex, is the caller's. */

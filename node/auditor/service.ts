@@ -18,7 +18,7 @@ import { addMemberRoutes } from '../common/party/members/member-routes.ts'
 import type { Auditor } from './auditor.ts'
 import { addTokenStateRoute } from './authorization/token-state.ts'
 import { presentedMaterial } from './evidence/findings.ts'
-import { type AuditorOperations, isOwnKey, presentedOf, toldJson } from './operations.ts'
+import { type AuditorOperations, answerJson, isOwnKey, presentedOf } from './operations.ts'
 import { addOperatorRoutes } from './operator-routes.ts'
 import { trustJson } from './reports/reports.ts'
 import {
@@ -44,7 +44,8 @@ export function createAuditorServer(
   const server = createServer(options)
   server.setSchemaErrorFormatter(schemaFault)
   server.addHook<{ Querystring: { newest?: unknown } }>('preHandler', async ({ caller, query: { newest } }) => {
-    if (caller?.role === 'vendor' && typeof newest === 'string') await auditor.storeCheck.hear(caller.name, newest)
+    if (caller?.role === 'vendor' && typeof newest === 'string')
+      await auditor.storeCheck.checkNewest(caller.name, newest)
   })
   addOpenApiRoute(server, `auditor ${auditor.home.name}`)
   addStatusRoute(server, operations)
@@ -97,7 +98,7 @@ function addPaymentRoutes(server: FastifyInstance, auditor: Auditor): void {
     request =>
       answerEach(request.body, async payment => {
         const presented = { ...presentedOf(auditor, payment), askedAt: request.signed!.facts.time }
-        return toldJson(auditor, await intake.present(presented, callerOf(request)))
+        return answerJson(auditor, await intake.present(presented, callerOf(request)))
       }),
   )
   server.get(
@@ -124,7 +125,7 @@ function addPaymentRoutes(server: FastifyInstance, auditor: Auditor): void {
     },
     async request => {
       const digest = checkDigest(request.params.digest)
-      return toldJson(auditor, await intake.authorization(digest, request.query.wait === '1', callerOf(request)))
+      return answerJson(auditor, await intake.authorization(digest, request.query.wait === '1', callerOf(request)))
     },
   )
   server.post(
@@ -140,7 +141,7 @@ function addPaymentRoutes(server: FastifyInstance, auditor: Auditor): void {
     },
     async request => {
       const payment = presentedFromJson(request.body, home.network)
-      return toldJson(auditor, await intake.inquire(payment, callerOf(request)))
+      return answerJson(auditor, await intake.inquire(payment, callerOf(request)))
     },
   )
 }
@@ -156,7 +157,7 @@ function addDisputeRoutes(server: FastifyInstance, auditor: Auditor): void {
       },
     },
     async request => {
-      const user = auditor.book.people.keyOf(request.params.user)
+      const user = auditor.trustTracker.people.keyOf(request.params.user)
       const caller = callerOf(request)
       if (caller.role === 'user' && !isOwnKey(user, caller))
         throw new MupibError('wrong_role', 'a user asks about the own trust only')

@@ -16,14 +16,14 @@ import type { OpenPayment } from './authorization/rules.ts'
 import { readTerms, writeTerms } from './trust/trust-store.ts'
 
 /** A token block as it was closed. */
-export interface KeptBlock {
+export interface StoredBlock {
   readonly record: SignedRecord<TokenBlock>
   /** Sequences of its payments. */
   readonly sequences: readonly number[]
 }
 
 /** The ledger's answer to a block, and the milliseconds since its submission. */
-export interface KeptBlockAnswer {
+export interface StoredBlockAnswer {
   readonly answer: RecordAnswer
   readonly latencyMs: number
   /** Places of the payments that lack their holder's signature. Only a thief's block has any. */
@@ -36,7 +36,7 @@ export interface KeptBlockAnswer {
 const givenUpBit = 2 ** 31
 
 /** An auditor's state for one user. */
-export interface KeptUser {
+export interface StoredUser {
   readonly terms: TrustTerms
   readonly last: SequenceHead
   /** Position of this auditor's last block among the user's blocks of all auditors; 0 if there is none. */
@@ -66,9 +66,9 @@ export interface TakenPayment {
 }
 
 /** An open payment as stored; its facts follow from it. */
-export type KeptOpenPayment = Omit<OpenPayment<TakenPayment>, 'facts'>
+export type StoredOpenPayment = Omit<OpenPayment<TakenPayment>, 'facts'>
 
-const userCodec: Codec<KeptUser> = {
+const userCodec: Codec<StoredUser> = {
   encode: ({ last, lastSequence, terms }) =>
     writeTerms(new Writer(64).u64(last.number).digest(last.digest).u64(lastSequence).boolean(false), terms).finish(),
   decode(row) {
@@ -93,7 +93,7 @@ const openPaymentCodec: Codec<Omit<TakenPayment, 'payment'> & { readonly digest:
   },
 }
 
-const blockCodec: Codec<KeptBlock> = {
+const blockCodec: Codec<StoredBlock> = {
   encode({ record, sequences }) {
     const writer = new Writer(record.bytes.length + 16 + sequences.length * 8).bytes(record.bytes).u32(sequences.length)
     for (const sequence of sequences) writer.u64(sequence)
@@ -109,7 +109,7 @@ const blockCodec: Codec<KeptBlock> = {
   },
 }
 
-const blockAnswerCodec: Codec<KeptBlockAnswer> = {
+const blockAnswerCodec: Codec<StoredBlockAnswer> = {
   encode({ answer, latencyMs, unsigned = [], givenUp = [] }) {
     const writer = new Writer(256).u64(Math.round(latencyMs * 1_000)).bytes(encodeRecordAnswer(answer))
     for (const place of unsigned) writer.u32(place)
@@ -184,11 +184,11 @@ export class AuditorStore {
     return this.database.close()
   }
 
-  user(user: string): KeptUser | undefined {
+  user(user: string): StoredUser | undefined {
     return users.get(this.database, [user])
   }
 
-  putUser(user: string, state: KeptUser): WriteOp {
+  putUser(user: string, state: StoredUser): WriteOp {
     return users.put([user], state)
   }
 
@@ -197,7 +197,7 @@ export class AuditorStore {
     return (await users.list(this.database)).map(({ key: [user] }) => user)
   }
 
-  putOpenPayment(user: string, { sequence, digest, payment: { vendor, worth } }: KeptOpenPayment): WriteOp {
+  putOpenPayment(user: string, { sequence, digest, payment: { vendor, worth } }: StoredOpenPayment): WriteOp {
     return openPayments.put([user, sequence], { digest, vendor, worth })
   }
 
@@ -214,8 +214,8 @@ export class AuditorStore {
   }
 
   /** Returns a user's payments that no block has decided, in order. */
-  async openPayments(user: string): Promise<KeptOpenPayment[]> {
-    const open: KeptOpenPayment[] = []
+  async openPayments(user: string): Promise<StoredOpenPayment[]> {
+    const open: StoredOpenPayment[] = []
     for await (const { key, value } of openPayments.scan(this.database, { under: [user] })) {
       const { digest, vendor, worth } = value
       const { payment } = this.payments.presented(digest)!
@@ -224,12 +224,12 @@ export class AuditorStore {
     return open
   }
 
-  block(user: string, number: number): KeptBlock | undefined {
+  block(user: string, number: number): StoredBlock | undefined {
     return blocks.get(this.database, [user, number])
   }
 
   /** Stores the block, and indexes it by the publications of its tokens. */
-  putBlock(user: string, block: KeptBlock): WriteOp[] {
+  putBlock(user: string, block: StoredBlock): WriteOp[] {
     const { number, groups } = block.record.record
     const publications = new Map(groups.map(group => [`${group.bank}/${group.publication}`, group]))
     const index = [...publications.values()].map(({ bank, publication }) =>
@@ -249,11 +249,11 @@ export class AuditorStore {
     return rows.map(({ key: [, , user, number] }) => ({ user, number }))
   }
 
-  blockAnswer(user: string, number: number): KeptBlockAnswer | undefined {
+  blockAnswer(user: string, number: number): StoredBlockAnswer | undefined {
     return blockAnswers.get(this.database, [user, number])
   }
 
-  putBlockAnswer(user: string, number: number, answer: KeptBlockAnswer): WriteOp {
+  putBlockAnswer(user: string, number: number, answer: StoredBlockAnswer): WriteOp {
     return blockAnswers.put([user, number], answer)
   }
 
@@ -331,19 +331,22 @@ export class AuditorStore {
 }
 
 /** Decodes the verdicts in a block's answer. */
-export const transactionsOf = ({ answer }: KeptBlockAnswer) => answer.transactionLeaves.map(decodeTransactionVerdict)
+export const transactionsOf = ({ answer }: StoredBlockAnswer) => answer.transactionLeaves.map(decodeTransactionVerdict)
 
 /** Returns those of them that their holder has signed. The others bring no money, and their tokens can be used again. */
 export function signedOf(
-  kept: KeptBlockAnswer,
-  transactions: readonly TransactionVerdict[] = transactionsOf(kept),
+  stored: StoredBlockAnswer,
+  transactions: readonly TransactionVerdict[] = transactionsOf(stored),
 ): TransactionVerdict[] {
-  const unsigned = new Set(kept.unsigned)
+  const unsigned = new Set(stored.unsigned)
   return transactions.filter((_, place) => !unsigned.has(place))
 }
 
 /** Returns those whose tokens bring the auditor money. */
-export function bookedOf(kept: KeptBlockAnswer, transactions?: readonly TransactionVerdict[]): TransactionVerdict[] {
-  const givenUp = new Set(kept.givenUp)
-  return signedOf(kept, transactions).filter(({ index }) => !givenUp.has(index))
+export function bookedOf(
+  stored: StoredBlockAnswer,
+  transactions?: readonly TransactionVerdict[],
+): TransactionVerdict[] {
+  const givenUp = new Set(stored.givenUp)
+  return signedOf(stored, transactions).filter(({ index }) => !givenUp.has(index))
 }

@@ -43,20 +43,20 @@ export class Authorizations {
   }
 
   /** Returns the last authorization once it is on disk. */
-  async told(payment: Digest): Promise<SignedAuthorization | undefined> {
+  async whenStored(payment: Digest): Promise<SignedAuthorization | undefined> {
     await this.#recent.get(payment)?.stored
     return this.#context.store.payments.authorization(payment)
   }
 
   /** Signs an authorization. It counts at once, and may be sent once it is on disk. */
-  rule(payload: Digest, { answer, reason = '', block = 0, notBefore = 0 }: AuthorizationParts): Change {
+  sign(payload: Digest, { answer, reason = '', block = 0, notBefore = 0 }: AuthorizationParts): Change {
     const { network, fingerprint: signer, key } = this.#context.home
     const heading = { network, signer, payload, time: Math.max(Date.now(), notBefore) }
-    return this.keep(signStatement({ kind: 'authorization', ...heading, answer, reason, block }, key))
+    return this.put(signStatement({ kind: 'authorization', ...heading, answer, reason, block }, key))
   }
 
   /** Takes up an authorization that a lost store had signed; otherwise as `rule`. */
-  keep(authorization: SignedAuthorization): Change {
+  put(authorization: SignedAuthorization): Change {
     const { payload, answer } = authorization.statement
     const { promise: stored, resolve: isStored } = withResolvers()
     this.#recent.set(payload, { authorization, stored })
@@ -74,8 +74,8 @@ export class Authorizations {
 
   /** Returns the last authorization. If that is `pending`, waits for the next one, up to `forMs`. */
   async after(payment: Digest, forMs: number): Promise<SignedAuthorization | undefined> {
-    const told = await this.told(payment)
-    if (told?.statement.answer !== 'pending') return told
+    const last = await this.whenStored(payment)
+    if (last?.statement.answer !== 'pending') return last
     return new Promise(resolve => {
       const waiters = this.#waiters.get(payment) ?? new Set()
       this.#waiters.set(payment, waiters)
@@ -84,7 +84,7 @@ export class Authorizations {
         waiters.delete(tell)
         resolve(authorization)
       }
-      const timer = setTimeout(() => tell(told), forMs)
+      const timer = setTimeout(() => tell(last), forMs)
       waiters.add(tell)
     })
   }

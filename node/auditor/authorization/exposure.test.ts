@@ -112,7 +112,7 @@ describe('a bank that was admitted after genesis', () => {
       await auditor.flush(user.key)
     }
     expect(answers).toEqual(['approved', 'approved', 'declined bank_limit', 'declined bank_limit'])
-    expect(auditor.book.trustState(user.key)).toMatchObject({ gamma: 0 })
+    expect(auditor.trustTracker.trustState(user.key)).toMatchObject({ gamma: 0 })
     expect(before - balance(publicKey)).toBe(320n)
     await auditor.close()
     auditor = await world.auditorAt(auditor.home)

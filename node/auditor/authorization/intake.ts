@@ -26,14 +26,13 @@ import { CertificateChecks } from '../../common/http/identity.ts'
 import { UnpaidStorage } from '../../common/party/unpaid-storage.ts'
 import type { Change, Context } from '../context.ts'
 import type { FindingKind, Findings } from '../evidence/findings.ts'
-import type { DoubtedApprovals } from '../recovery/doubted-approvals.ts'
-import { LostPayments } from '../recovery/lost-payments.ts'
+import type { LostPayment } from '../recovery-hooks.ts'
 import type { Settlements } from '../settlement/settlements.ts'
 import { transactionsOf } from '../store.ts'
 import type { Authorizations, SignedAuthorization } from './authorizations.ts'
 import { factsOf, staticRefusal } from './check.ts'
 import { totalOf } from './exposure.ts'
-import type { KeptPayment, PaymentMark, Presented } from './payment-store.ts'
+import type { PaymentMark, Presented, StoredPayment } from './payment-store.ts'
 import type { Queues } from './queues.ts'
 import { timeRefusal } from './rules.ts'
 import { openPaymentsIn } from './user-queue.ts'
@@ -46,8 +45,7 @@ export interface IntakeParts {
   readonly queues: Queues
   readonly authorizations: Authorizations
   readonly findings: Findings
-  readonly settling: Settlements
-  readonly doubted: DoubtedApprovals
+  readonly settlements: Settlements
 }
 
 const refuse = (
@@ -64,23 +62,25 @@ function checkHolder({ tokens, holder }: PresentedPayment): void {
     refuse('holder_mismatch', 'the payment holds tokens of another holder', 'holder')
 }
 
+/** Throws `holder_mismatch` unless the certificate and all tokens belong to the payment's holder. */
+function checkPayer(payment: PresentedPayment, user: Certificate): void {
+  if (!bytesEqual(user.facts.publicKey, payment.holder))
+    refuse('holder_mismatch', `the payment is not of ${user.name}, whose certificate is beside it`, 'certificate')
+  checkHolder(payment)
+}
+
+const isSigned = (digest: Digest, { holder, signature }: PresentedPayment): boolean =>
+  verifyPayload(digest, holder, signature)
+
 export class Intake {
   readonly #context: Context
   readonly #parts: IntakeParts
-  readonly #lost: LostPayments
-  /**
-   * Checks certificates as of the time of a payment: a party that paid before the store was lost may have been
-   * revoked since.
-   */
-  readonly #formerChecks: CertificateChecks
   readonly #unpaid = new UnpaidStorage()
   #payments = 0
 
   constructor(context: Context, parts: IntakeParts) {
     this.#context = context
     this.#parts = parts
-    this.#lost = new LostPayments(context, parts)
-    this.#formerChecks = new CertificateChecks(context.home.roots)
     parts.authorizations.onDeclined(digest => {
       const payment = context.store.payments.presented(digest)?.payment
       if (payment) this.#unpaid.count(this.#senderOf(payment), payment.tokens)
@@ -104,32 +104,49 @@ export class Intake {
    */
   async present(presented: Presented, vendor: Certificate): Promise<SignedAuthorization> {
     const { payment, presentation } = presented
-    const digest = paymentDigest(this.#context.home.network, payment)
+    const { home, recovery } = this.#context
+    const { authorizations, checks } = this.#parts
+    const digest = paymentDigest(home.network, payment)
     this.#checkPresentation(presentation, digest, payment, vendor)
     if (payment.details.vendor !== vendor.name) return this.#turnAway('stolen_payload', digest, presented, vendor)
-    // look it up and accept it in one turn, so that a payment that arrives twice at once counts once
-    const lost = this.#lost.find(digest, presented, vendor)
-    if (!lost && this.#parts.authorizations.known(digest)) return this.#again(digest, presented, vendor)
-    // nobody knows any more when a lost payment was taken, and its own date is the user's choice
-    const user = lost
-      ? this.#formerChecks.check(presented.certificate, ['user'], undefined)
-      : this.#parts.checks.check(presented.certificate, ['user'], Date.now())
-    if (!bytesEqual(user.facts.publicKey, payment.holder))
-      refuse('holder_mismatch', `the payment is not of ${user.name}, whose certificate is beside it`, 'certificate')
-    checkHolder(payment)
-    if (!verifyPayload(digest, payment.holder, payment.signature))
-      return this.#turnAway('forged_holder_signature', digest, presented, vendor)
-    if (!lost?.approval) {
-      this.#checkNew(payment)
-      this.#checkNotRecorded(presented, lost !== undefined)
-    }
-    // with an answer in the store, the bank's transfer would no longer reveal an old copy
-    if (lost?.isDoubted && payment.time > this.#context.store.recoveredAt()) this.#context.checkUnanswered(payment)
-    // a revoked certificate may have been issued in error, and must not block the keys that it claims to replace
+
+    // There is no await from here to `#take`, so a payment that arrives twice at the same time is taken only once.
+    const lost = recovery.findLost(digest, presented, vendor)
+    if (lost) return this.#presentLost(lost, digest, presented, vendor)
+    if (authorizations.known(digest)) return this.#repeatAnswer(digest, presented, vendor)
+
+    const user = checks.check(presented.certificate, ['user'], Date.now())
+    checkPayer(payment, user)
+    if (!isSigned(digest, payment)) return this.#turnAway('forged_holder_signature', digest, presented, vendor)
+    this.#checkNew(payment)
+    recovery.checkNotReplayed(presented)
+
+    this.#introduce(user)
+    this.#take(digest, presented, vendor)
+    return (await authorizations.whenStored(digest))!
+  }
+
+  /** Answers a payment that an earlier store may have answered. It is attributed to its user like any other. */
+  async #presentLost(
+    lost: LostPayment,
+    digest: Digest,
+    presented: Presented,
+    vendor: Certificate,
+  ): Promise<SignedAuthorization> {
+    const { payment } = presented
+    const user = lost.checkUser()
+    checkPayer(payment, user)
+    if (!isSigned(digest, payment)) return this.#turnAway('forged_holder_signature', digest, presented, vendor)
+    if (!lost.isApproved) this.#checkNew(payment)
+    lost.checkAnswerable()
+    this.#introduce(user)
+    lost.restore(this.#toStored(presented, vendor))
+    return (await this.#parts.authorizations.whenStored(digest))!
+  }
+
+  #introduce(user: Certificate): void {
+    // A revoked certificate may have been issued in error, so it must not block the keys that it claims to replace.
     if (!this.#context.home.members.isDead(user.facts.fingerprint)) this.#parts.queues.introduce(user)
-    if (lost) this.#lost.take(digest, lost, presented, this.#keptOf(presented, vendor), vendor)
-    else this.#take(digest, presented, vendor)
-    return (await this.#parts.authorizations.told(digest))!
   }
 
   /** Checks that the vendor signed this presentation of this payment for this auditor. */
@@ -150,7 +167,7 @@ export class Intake {
       refuse('bad_signature', "the presentation has another holder's signature than the payment", 'presentation')
   }
 
-  #keptOf({ certificate, payment, presentation }: Presented, vendor: Certificate): KeptPayment {
+  #toStored({ certificate, payment, presentation }: Presented, vendor: Certificate): StoredPayment {
     return { certificate, vendorCertificate: vendor.der, presentation, payment, takenAt: Date.now() }
   }
 
@@ -162,9 +179,9 @@ export class Intake {
   ): Promise<never> {
     // without the holder's signature it is nobody's payment, and anybody could have made it up
     const { payment } = presented
-    if (kind === 'forged_holder_signature' || verifyPayload(digest, payment.holder, payment.signature))
+    if (kind === 'forged_holder_signature' || isSigned(digest, payment))
       await this.#context.write([
-        this.#parts.findings.presented(kind, digest, vendor.name, this.#keptOf(presented, vendor)),
+        this.#parts.findings.presented(kind, digest, vendor.name, this.#toStored(presented, vendor)),
       ])
     return kind === 'stolen_payload'
       ? refuse('wrong_role', `the payment is for ${payment.details.vendor}, not for ${vendor.name}`, 'vendor')
@@ -172,12 +189,18 @@ export class Intake {
   }
 
   /** Answers a payment that already has an authorization. */
-  async #again(digest: Digest, presented: Presented, vendor: Certificate): Promise<SignedAuthorization> {
-    const authorization = (await this.#parts.authorizations.told(digest))!
+  async #repeatAnswer(digest: Digest, presented: Presented, vendor: Certificate): Promise<SignedAuthorization> {
+    const authorization = (await this.#parts.authorizations.whenStored(digest))!
     const before = this.#context.store.payments.presented(digest)?.presentation
     if (before && !isRepeat(before.statement, presented.presentation.statement))
       await this.#context.write([
-        this.#parts.findings.presented('double_selling', digest, vendor.name, this.#keptOf(presented, vendor), before),
+        this.#parts.findings.presented(
+          'double_selling',
+          digest,
+          vendor.name,
+          this.#toStored(presented, vendor),
+          before,
+        ),
       ])
     return authorization
   }
@@ -192,36 +215,25 @@ export class Intake {
       throw new MupibError('too_early', "the payment is dated ahead of this auditor's clock", { field: 'time' })
   }
 
-  /**
-   * Throws `too_early` for a request from before this start, if an earlier store could have answered its payment. Anybody
-   * may have recorded it, and any answer could contradict the lost one. A vendor that has no answer asks again.
-   */
-  #checkNotRecorded({ payment, askedAt = Number.POSITIVE_INFINITY }: Presented, isLost: boolean): void {
-    const { startedAt, home } = this.#context
-    // for later payments, a vendor whose clock is behind need not wait
-    if (askedAt < startedAt && (isLost || payment.time <= startedAt + home.genesis.timing.driftMs))
-      throw new MupibError('too_early', 'the request is from before the auditor started', { hint: 'ask again' })
-  }
-
   #take(digest: Digest, presented: Presented, vendor: Certificate): void {
     const { payment } = presented
-    const { store, home } = this.#context
+    const { store, home, recovery } = this.#context
     const facts = factsOf(payment, home.members)
-    if (timeRefusal(facts, Date.now())) this.#context.checkUnanswered(payment)
+    if (timeRefusal(facts, Date.now())) recovery.checkUnanswered(payment)
     const { findings, authorizations, queues } = this.#parts
-    const kept = this.#keptOf(presented, vendor)
-    const keep: Change = { operations: store.payments.putPresented(digest, kept, home.name) }
+    const stored = this.#toStored(presented, vendor)
+    const putPayment: Change = { operations: store.payments.putPresented(digest, stored, home.name) }
     const reason = staticRefusal(payment, home) ?? (this.#hasAccount(payment) ? undefined : 'no_account')
     // a lost store may have known the user
-    if (reason === 'no_account') this.#context.checkUnanswered(payment)
+    if (reason === 'no_account') recovery.checkUnanswered(payment)
     if (reason !== undefined) {
-      const changes = [keep, authorizations.rule(digest, { answer: 'declined', reason })]
-      if (reason === 'wrong_auditor') changes.push(findings.presented(reason, digest, vendor.name, kept))
+      const changes = [putPayment, authorizations.sign(digest, { answer: 'declined', reason })]
+      if (reason === 'wrong_auditor') changes.push(findings.presented(reason, digest, vendor.name, stored))
       void this.#context.write(changes)
       return
     }
     const taken = { payment, vendor: vendor.facts.publicKey, worth: totalOf(facts.worth) }
-    queues.place(toHex(payment.holder), { digest, facts, payment: taken }, () => [keep])
+    queues.place(toHex(payment.holder), { digest, facts, payment: taken }, () => [putPayment])
     this.#payments += 1
   }
 
@@ -253,25 +265,25 @@ export class Intake {
     if (!bytesEqual(caller.facts.publicKey, payment.holder))
       refuse('holder_mismatch', 'only its holder asks about a payment', 'holder')
     checkHolder(payment)
-    if (!verifyPayload(digest, payment.holder, payment.signature))
-      refuse('bad_signature', 'the payment is not signed by its holder', 'signature')
+    if (!isSigned(digest, payment)) refuse('bad_signature', 'the payment is not signed by its holder', 'signature')
     if (auditor !== this.#context.home.name) refuse('bad_input', `the payment is for ${auditor}`, 'auditor')
     if (!this.#parts.authorizations.known(digest)) {
+      const { recovery } = this.#context
       this.#checkNew(payment)
-      this.#context.checkUnanswered(payment)
-      const { store, salesWindow } = this.#context
-      // its vendor may have it from a store that is lost
-      const isLost = payment.time <= store.recoveredAt()
-      const until = isLost ? Math.max(details.deadline, salesWindow.end()) : details.deadline
+      recovery.checkUnanswered(payment)
+      // If the payment is from before a recovery, its vendor may still bring back an approval from the lost store.
+      const windowEnd = recovery.salesWindowEnd(payment)
+      const isLost = windowEnd !== undefined
+      const until = isLost ? Math.max(details.deadline, windowEnd) : details.deadline
       if (Date.now() <= until)
         throw new MupibError('too_early', 'the payment is not known here, and may still be presented', {
           hint: `ask again after ${isoTime(until)}`,
         })
       const answer = isLost ? ({ answer: 'declined', reason: storeLost } as const) : ({ answer: 'not_queued' } as const)
       this.#unpaid.count(toHex(payment.holder), [])
-      await this.#context.write([this.#parts.authorizations.rule(digest, answer)])
+      await this.#context.write([this.#parts.authorizations.sign(digest, answer)])
     }
-    return (await this.#parts.authorizations.told(digest))!
+    return (await this.#parts.authorizations.whenStored(digest))!
   }
 
   /** Returns a user's most recently signed payment among those known here. */
@@ -302,8 +314,8 @@ export class Intake {
     const { block = 0 } = this.#parts.authorizations.known(digest)?.statement ?? {}
     const { groups = [], transactions = [] } = store.block(user, block)?.record.record ?? {}
     // not by its signature, which a thief of the key can copy to any other
-    const kept = store.blockAnswer(user, block)
-    const verdicts = kept ? transactionsOf(kept) : []
+    const stored = store.blockAnswer(user, block)
+    const verdicts = stored ? transactionsOf(stored) : []
     const payment = transactions[verdicts.findIndex(({ payload }) => payload === digest)]
     return (
       payment && {
@@ -322,33 +334,33 @@ export class Intake {
     const time = Date.now()
     const { authorizations } = this.#parts
     // one that was accepted a moment ago is still being written
-    const told = await authorizations.told(digest)
-    const kept = this.#presentedTo(digest, caller)
-    const authorization = kept && (wait ? await authorizations.after(digest, waitMsMax) : told)
+    const last = await authorizations.whenStored(digest)
+    const stored = this.#presentedTo(digest, caller)
+    const authorization = stored && (wait ? await authorizations.after(digest, waitMsMax) : last)
     // a vendor has to present what only the ledger or a bank has shown: a thief of the key may have prepared it
-    const isApproved = (authorization ?? told)?.statement.answer === 'approved'
-    const mustPresent = isApproved && caller.role === 'vendor' && this.#parts.settling.isUnclaimed(digest)
+    const isApproved = (authorization ?? last)?.statement.answer === 'approved'
+    const mustPresent = isApproved && caller.role === 'vendor' && this.#parts.settlements.isUnclaimed(digest)
     if (authorization && !mustPresent) return authorization
     // After a recovery, nobody knows whose an approved payment is until its till has presented it again.
-    const isUncertain = isApproved || this.#context.uncheckedUpTo > 0
+    const isUncertain = isApproved || !this.#context.recovery.isStoreChecked
     const denial = isUncertain ? {} : { time }
     throw new MupibError('not_found', `no payment ${digest} was presented here`, denial)
   }
 
   /** Returns the payment as presented, if the caller is a party to it. */
-  #presentedTo(digest: Digest, { role, name, facts }: Certificate): KeptPayment | undefined {
-    const kept = this.#context.store.payments.presented(digest)
-    if (!kept) return undefined
-    const { holder, details } = kept.payment
+  #presentedTo(digest: Digest, { role, name, facts }: Certificate): StoredPayment | undefined {
+    const stored = this.#context.store.payments.presented(digest)
+    if (!stored) return undefined
+    const { holder, details } = stored.payment
     const isOwn = role === 'vendor' ? details.vendor === name : bytesEqual(holder, facts.publicKey)
-    return isOwn ? kept : undefined
+    return isOwn ? stored : undefined
   }
 
   /**
    * Returns the payment as presented, for a dispute: to its vendor, its holder, and any bank or auditor. Throws
    * `not_found`.
    */
-  payload(digest: Digest, caller: Certificate): KeptPayment {
+  payload(digest: Digest, caller: Certificate): StoredPayment {
     const isParty = caller.role === 'bank' || caller.role === 'auditor'
     return this.#found(
       digest,
@@ -357,12 +369,12 @@ export class Intake {
   }
 
   /** Does the same for the operator. */
-  kept(digest: Digest): KeptPayment {
+  storedPayment(digest: Digest): StoredPayment {
     return this.#found(digest, this.#context.store.payments.presented(digest))
   }
 
-  #found(digest: Digest, kept: KeptPayment | undefined): KeptPayment {
-    if (!kept) throw new MupibError('not_found', `no payment ${digest} is kept here`)
-    return kept
+  #found(digest: Digest, stored: StoredPayment | undefined): StoredPayment {
+    if (!stored) throw new MupibError('not_found', `no payment ${digest} is kept here`)
+    return stored
   }
 }

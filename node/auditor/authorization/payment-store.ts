@@ -28,7 +28,7 @@ export interface Presented extends UserPayment {
 }
 
 /** A payment as it was presented. Certificates in DER. */
-export interface KeptPayment {
+export interface StoredPayment {
   /** The user's. */
   readonly certificate: Uint8Array
   readonly vendorCertificate: Uint8Array
@@ -103,7 +103,7 @@ const authorizationCodec: Codec<SignedStatement<Authorization>> = {
   decode: row => readStatement(new Reader(row), 'authorization'),
 }
 
-const paymentCodec: Codec<KeptPayment> = {
+const paymentCodec: Codec<StoredPayment> = {
   encode({ takenAt, certificate, vendorCertificate, presentation, payment }) {
     const writer = new Writer(2_048 + payment.tokens.length * 72)
       .u64(takenAt)
@@ -114,7 +114,7 @@ const paymentCodec: Codec<KeptPayment> = {
   },
   decode(row) {
     const reader = new Reader(row)
-    const kept = {
+    const stored = {
       takenAt: reader.u64(),
       certificate: reader.bytes(limits.certificateBytes),
       vendorCertificate: reader.bytes(limits.certificateBytes),
@@ -122,7 +122,7 @@ const paymentCodec: Codec<KeptPayment> = {
       payment: readPayment(reader),
     }
     reader.end()
-    return kept
+    return stored
   },
 }
 
@@ -156,7 +156,7 @@ export class PaymentStore {
     return authorizations.delete([payment])
   }
 
-  presented(payment: Digest): KeptPayment | undefined {
+  presented(payment: Digest): StoredPayment | undefined {
     return payments.get(this.#database, [payment])
   }
 
@@ -175,10 +175,10 @@ export class PaymentStore {
    * `auditor` is this auditor's name. A payment that names another auditor gets no mark: any vendor can present one here,
    * and it must not become its holder's newest payment.
    */
-  putPresented(digest: Digest, kept: KeptPayment, auditor: string): WriteOp[] {
-    const { holder, time, signature } = kept.payment
-    const mark = kept.payment.auditor === auditor ? [this.putMark(holder, { digest, time, signature })] : []
-    return [payments.put([digest], kept), ...mark]
+  putPresented(digest: Digest, stored: StoredPayment, auditor: string): WriteOp[] {
+    const { holder, time, signature } = stored.payment
+    const mark = stored.payment.auditor === auditor ? [this.putMark(holder, { digest, time, signature })] : []
+    return [payments.put([digest], stored), ...mark]
   }
 
   putMark(holder: Uint8Array, { digest, time, signature }: PaymentMark): WriteOp {

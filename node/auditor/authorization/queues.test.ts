@@ -179,7 +179,9 @@ it('each queue is sent when it is due, however busy the auditor is', async () =>
 
 /** Returns whether the user gets credit for a token under a key that replaces the first. */
 async function hasCreditWithNewKey(auditor: Auditor, successor: TestUser): Promise<boolean> {
-  vi.spyOn(auditor.book.people, 'replacedBy').mockImplementation(key => (key === successor.key ? [user.key] : []))
+  vi.spyOn(auditor.trustTracker.people, 'replacedBy').mockImplementation(key =>
+    key === successor.key ? [user.key] : [],
+  )
   return (await world.buy(auditor, successor, successor.tokens)).said === 'approved'
 }
 
@@ -319,7 +321,9 @@ it('an unchecked copy does not contradict the approval of a payment that it hold
   await first.close()
   first = await world.auditorAt(first.home, kept(copy))
   expect(await lastAnswer(first, held.digest)).toBe('declined store_lost')
-  await expect(first.storeCheck.hear('vendor-1', statementToText(approval))).rejects.toMatchObject({ code: 'stopped' })
+  await expect(first.storeCheck.checkNewest('vendor-1', statementToText(approval))).rejects.toMatchObject({
+    code: 'stopped',
+  })
 
   world.address('bank', url)
   const auditor = await recoverWith(copy)

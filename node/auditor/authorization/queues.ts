@@ -1,6 +1,5 @@
 // Runs the users' queues: events go through the rules, the decisions are stored in one write, and then blocks go to
 // the ledger. After a restart, queues are restored from the store, and the ledger is asked first.
-import { setTimeout as pause } from 'node:timers/promises'
 import { bytesOfHex } from '../../../proto/bytes.ts'
 import { type Certificate, certifiedKeys } from '../../../proto/certificates.ts'
 import { decodeHeader } from '../../../proto/chain.ts'
@@ -9,17 +8,13 @@ import { assert, MupibError } from '../../../proto/errors.ts'
 import type { SignedRecord, TokenBlock } from '../../../proto/records.ts'
 import { storeLost } from '../../../proto/statements.ts'
 import type { Refusal } from '../../../proto/verdict.ts'
-import { clientSettings } from '../../common/ledger-client/settings.ts'
 import type { LedgerClient, VerifiedAnswer } from '../../common/ledger-client/types.ts'
 import { checkAgainstLedger } from '../../common/party/sequence.ts'
-import { toMupibError } from '../../common/runtime/errors.ts'
-import { KeyedMutex } from '../../common/runtime/mutex.ts'
 import { timerMsUntil } from '../../common/runtime/timers.ts'
 import type { Change, Context } from '../context.ts'
 import type { Findings } from '../evidence/findings.ts'
-import { recoverBlock } from '../recovery/recovery.ts'
 import type { Settlements } from '../settlement/settlements.ts'
-import type { LostBlock, TakenPayment } from '../store.ts'
+import type { StoredOpenPayment, TakenPayment } from '../store.ts'
 import type { TrustTracker } from '../trust/trust-tracker.ts'
 import type { AuthorizationParts, Authorizations } from './authorizations.ts'
 import { type Debtor, mustWait } from './credit.ts'
@@ -33,9 +28,9 @@ const checkedAtOnce = 256
 /** What queues need from the other parts. */
 export interface QueueParts {
   readonly client: LedgerClient
-  readonly book: TrustTracker
+  readonly trustTracker: TrustTracker
   readonly banks: BankExposure
-  readonly settling: Settlements
+  readonly settlements: Settlements
   readonly authorizations: Authorizations
   readonly findings: Findings
 }
@@ -53,11 +48,8 @@ export class Queues {
   readonly #context: Context
   readonly #parts: QueueParts
   readonly #users = new Map<string, User>()
-  /** Users whose next block has a number that a lost store had used. They wait until that block is taken up. */
-  readonly #overtaken = new Map<string, User | undefined>()
-  /** Users with a lost block that is taken up once their open block has its answer. */
-  readonly #deferred = new Set<string>()
-  readonly #takingUp = new KeyedMutex<string>()
+  /** Users whose queue is out of use while recovery restores a lost block of theirs; each with the queue as it was. */
+  readonly #suspended = new Map<string, User | undefined>()
   /** Tokens of each queue that a flush would send, by user, oldest first; and their sum. */
   readonly #waiting = new Map<string, number>()
   #waitingTokens = 0
@@ -76,7 +68,7 @@ export class Queues {
     const [names, withOpen] = [await store.users(), await store.usersWithOpenPayments()]
     for (const name of names) {
       const open = withOpen.has(name) ? await store.openPayments(name) : []
-      const user = restoreUser(this.#context, name, this.#parts.book.trustState(name), open)
+      const user = restoreUser(this.#context, name, this.#parts.trustTracker.trustState(name), open)
       this.#users.set(name, user)
       this.#parts.banks.replace(noWorth, user.state.worth)
     }
@@ -100,7 +92,7 @@ export class Queues {
   #user(name: string): User {
     const known = this.#users.get(name)
     if (known) return known
-    const trustState = this.#parts.book.trustState(name)
+    const trustState = this.#parts.trustTracker.trustState(name)
     const state = newQueue(this.#context.home, { number: 0, digest: zeroDigest }, trustState)
     const { terms } = trustState
     const user: User = { name, terms, state, lastSequence: 0, record: undefined, flushes: [] }
@@ -115,60 +107,38 @@ export class Queues {
     checkAgainstLedger({ decided: last, open }, head, `blocks of user ${name}`)
   }
 
-  /**
-   * The ledger has decided a block that a lost store had submitted. Takes it up, and continues with what is in the
-   * store.
-   */
-  noteLost(name: string): void {
-    this.#takingUp.run(name, () => this.#takeUp(name)).catch(error => this.#context.stopOn(error))
+  /** Returns a user's queue, even if it is suspended. */
+  find(name: string): Readonly<User> | undefined {
+    return this.#users.get(name) ?? this.#suspended.get(name)
   }
 
-  async #takeUp(name: string): Promise<void> {
-    const { store } = this.#context
-    const noted = (await store.lostBlocks()).filter(({ user }) => user === name)
-    const before = this.#users.get(name) ?? this.#overtaken.get(name)
-    // an old copy closes the same block as its lost store if it has the same payments
-    const own = noted.filter(({ number }) => number <= (before?.state.last.number ?? 0))
-    if (own.length > 0) void this.#context.write([{ operations: own.map(block => store.dropLostBlock(block)) }])
-    const lost = noted.slice(own.length)
-    if (lost.length === 0) return
-    // the open block may be refused, or be the lost one, or one that this follows
-    if (before?.state.block && !this.#overtaken.has(name)) return void this.#deferred.add(name)
-    this.#setAside(name)
-    await this.#context.written()
-    for (const block of lost) await this.#context.write([await this.#recovered(block)])
-    const open = await store.openPayments(name)
-    const user = restoreUser(this.#context, name, this.#parts.book.trustState(name), open)
+  isSuspended(name: string): boolean {
+    return this.#suspended.has(name)
+  }
+
+  /** Takes a user's queue out of use until `reload`, because the ledger has a block that the queue does not know. */
+  suspend(name: string): void {
+    this.#suspended.set(name, this.find(name))
+    this.#users.delete(name)
+    this.#noteWaiting(name, 0)
+  }
+
+  /** Replaces a suspended queue with what the store now has, and continues any flush that was under way. */
+  reload(name: string, open: readonly StoredOpenPayment[]): void {
+    const before = this.#suspended.get(name)
+    const user = restoreUser(this.#context, name, this.#parts.trustTracker.trustState(name), open)
     this.#parts.banks.replace(before?.state.worth ?? noWorth, user.state.worth)
     user.flushes = before?.flushes ?? []
     this.#users.set(name, user)
-    this.#overtaken.delete(name)
-    this.#context.log({ kind: 'recovered', user: name, blocks: lost.length })
+    this.#suspended.delete(name)
     this.noteTrust(name)
     if (before?.state.flushBefore || user.flushes.length > 0) this.#step(user, { type: 'flush', now: Date.now() })
     this.#planFlush(user)
   }
 
-  /** Validators that are a moment behind do not know yet that the block is decided, so it asks until they do. */
-  async #recovered(block: LostBlock): Promise<Change> {
-    for (;;)
-      try {
-        return await recoverBlock(this.#context, this.#parts.client, this.#parts, new Map(), block)
-      } catch (error) {
-        if (toMupibError(error).code !== 'unreachable') throw error
-        await pause(clientSettings.retryFirstMs)
-      }
-  }
-
-  #setAside(name: string): void {
-    this.#overtaken.set(name, this.#users.get(name) ?? this.#overtaken.get(name))
-    this.#users.delete(name)
-    this.#noteWaiting(name, 0)
-  }
-
   /** Throws `rate_limited` while a user's queue is unknown, because a lost block is being taken up. */
   checkKnown(name: string): void {
-    if (this.#overtaken.has(name))
+    if (this.#suspended.has(name))
       throw new MupibError('rate_limited', 'the ledger has just decided a lost block of this user', {
         hint: 'try again',
       })
@@ -192,10 +162,10 @@ export class Queues {
     const effects = this.#apply(user, { type, ...payment, now: Date.now() })
     // such a refusal has not changed the queue
     if (effects.some(effect => effect.type === 'answer' && effect.refused === payment.payment))
-      this.#context.checkUnanswered(payment.payment.payment)
+      this.#context.recovery.checkUnanswered(payment.payment.payment)
     const isFull = effects.some(effect => effect.type === 'full')
     const isNew = nextSequence === 0 && user.state.nextSequence > 0 && user.state.last.number === 0
-    this.#perform(user, [...(isFull ? [] : more()), ...(isNew ? [this.#keepUser(user)] : [])], effects)
+    this.#perform(user, [...(isFull ? [] : more()), ...(isNew ? [this.#putUser(user)] : [])], effects)
     if (isFull)
       throw new MupibError('rate_limited', 'too many payments of this user wait for a verdict', {
         hint: 'present it again after the verdict',
@@ -206,7 +176,7 @@ export class Queues {
     }
   }
 
-  #keepUser({ name, terms, state, lastSequence }: User, last = state.last): Change {
+  #putUser({ name, terms, state, lastSequence }: User, last = state.last): Change {
     return { operations: [this.#context.store.putUser(name, { terms, last, lastSequence })] }
   }
 
@@ -225,12 +195,12 @@ export class Queues {
   }
 
   #debtor({ name, state }: User): Debtor {
-    const { book } = this.#parts
-    const hasEarlierRisk = book.people.replacedBy(name).some(key => {
+    const { trustTracker } = this.#parts
+    const hasEarlierRisk = trustTracker.people.replacedBy(name).some(key => {
       const other = this.#users.get(key)?.state
-      return other ? other.worth.size > 0 || other.awaitsTrust : this.#overtaken.has(key)
+      return other ? other.worth.size > 0 || other.awaitsTrust : this.#suspended.has(key)
     })
-    return { gamma: book.trustState(name).gamma, limit: state.limit.amount, hasEarlierRisk }
+    return { gamma: trustTracker.trustState(name).gamma, limit: state.limit.amount, hasEarlierRisk }
   }
 
   #step(user: User, event: UserEvent<TakenPayment>): void {
@@ -266,9 +236,9 @@ export class Queues {
       case 'drop':
         return { operations: [store.dropOpenPayment(user.name, effect.payment.sequence)] }
       case 'answer':
-        return this.#parts.authorizations.rule(effect.digest, { ...this.#safeAnswer(effect), notBefore })
+        return this.#parts.authorizations.sign(effect.digest, { ...this.#safeAnswer(effect), notBefore })
       case 'settle':
-        return this.#parts.settling.settle(effect.payment)
+        return this.#parts.settlements.settle(effect.payment)
       case 'submit': {
         const record = recordOf(this.#context.home, user, effect.block)
         user.record = record
@@ -280,7 +250,7 @@ export class Queues {
         }
       }
       case 'advance':
-        return this.#keepUser(user, effect.last)
+        return this.#putUser(user, effect.last)
       case 'discard':
         return { operations: [store.dropBlock(user.name, effect.block.number)] }
       case 'full':
@@ -293,8 +263,7 @@ export class Queues {
    * any other reason would be evidence beside that approval.
    */
   #safeAnswer({ answer, refused }: Effect<TakenPayment> & { type: 'answer' }): AuthorizationParts {
-    const { uncheckedUpTo } = this.#context
-    const mayBeApproved = refused && uncheckedUpTo > 0 && refused.payment.time <= uncheckedUpTo
+    const mayBeApproved = refused && this.#context.recovery.mayBeApproved(refused.payment)
     return mayBeApproved ? { ...answer, reason: storeLost } : answer
   }
 
@@ -312,7 +281,7 @@ export class Queues {
         this.#refused(user, record.record.number, record.digest, error.code)
       else this.#context.stopOn(error)
     }
-    if (this.#deferred.delete(user.name)) this.noteLost(user.name)
+    this.#context.recovery.noteBlockAnswered(user.name)
   }
 
   #refused(user: User, number: number, record: Digest, refusal: Refusal): void {
@@ -321,8 +290,8 @@ export class Queues {
     this.#context.log({ kind: 'block_refused', user: user.name, number, record, refusal })
     if (refusal === 'number_used') {
       // a lost store had used it, and the ledger tells about that block as well
-      this.#setAside(user.name)
-      this.noteLost(user.name)
+      this.suspend(user.name)
+      this.#context.recovery.restoreLostBlocks(user.name)
       return
     }
     this.#step(user, { type: 'refused', refusal, now: Date.now() })
@@ -341,20 +310,20 @@ export class Queues {
     user.record = undefined
     this.#blocks += 1
     user.lastSequence = verdict.user!.sequence
-    const trust = this.#parts.book.take(decided)
+    const trust = this.#parts.trustTracker.take(decided)
     const now = Date.now()
     const effects = this.#apply(user, { type: 'decided', digest, transactions, now })
     // the pending payment is settled before the block is booked, and the banks' debts are known before held payments
     // are placed
     const { time } = decodeHeader(answer.header)
     const settled = effects.map(effect => this.#changeOf(user, effect, time))
-    const books = this.#parts.settling.book({ user: user.name, number, record: digest, height, transactions })
+    const books = this.#parts.settlements.book({ user: user.name, number, record: digest, height, transactions })
     const findings = this.#parts.findings.inVerdicts(user.name, number, transactions)
-    const kept = { operations: [store.putBlockAnswer(user.name, number, { answer, latencyMs })] }
-    const { sequence, blockSize } = this.#parts.book.trustState(user.name)
+    const answered = { operations: [store.putBlockAnswer(user.name, number, { answer, latencyMs })] }
+    const { sequence, blockSize } = this.#parts.trustTracker.trustState(user.name)
     const placed = sequence >= user.lastSequence ? this.#apply(user, { type: 'trust', blockSize, now }) : []
-    this.#perform(user, [kept, trust, ...settled, books, findings], placed)
-    const successor = this.#parts.book.people.successorOf(user.name)
+    this.#perform(user, [answered, trust, ...settled, books, findings], placed)
+    const successor = this.#parts.trustTracker.people.successorOf(user.name)
     if (successor !== undefined) this.noteTrust(successor)
     this.#context.newest.verdict(latencyMs)
     log({ kind: 'block_decided', user: user.name, number, height, latencyMs: Math.round(latencyMs * 10) / 10 })
@@ -362,7 +331,7 @@ export class Queues {
 
   /** Learns from a certificate who a user is, which may change how far the user's keys are trusted. */
   introduce(certificate: Certificate): void {
-    const change = this.#parts.book.people.learn(certificate)
+    const change = this.#parts.trustTracker.people.learn(certificate)
     if (!change) return
     void this.#context.write([change])
     for (const key of certifiedKeys(certificate)) this.noteTrust(key)
@@ -373,11 +342,11 @@ export class Queues {
    * only once that is reached.
    */
   noteTrust(name: string): void {
-    const { book } = this.#parts
-    for (let key: string | undefined = name; key !== undefined; key = book.people.successorOf(key)) {
+    const { trustTracker } = this.#parts
+    for (let key: string | undefined = name; key !== undefined; key = trustTracker.people.successorOf(key)) {
       const user = this.#users.get(key)
       if (!user) continue
-      const { sequence, blockSize } = book.trustState(key)
+      const { sequence, blockSize } = trustTracker.trustState(key)
       if (sequence >= user.lastSequence) this.#step(user, { type: 'trust', blockSize, now: Date.now() })
     }
   }
@@ -387,9 +356,9 @@ export class Queues {
    * something.
    */
   async flush(name?: string): Promise<number> {
-    const names = name === undefined ? [...this.#users.keys(), ...this.#overtaken.keys()] : [name]
+    const names = name === undefined ? [...this.#users.keys(), ...this.#suspended.keys()] : [name]
     const busy = names
-      .flatMap(key => this.#users.get(key) ?? this.#overtaken.get(key) ?? [])
+      .flatMap(key => this.find(key) ?? [])
       .filter(({ state }) => openIn(state).length > 0 || state.awaitsTrust || state.refusal)
     const decided = busy.map(
       ({ flushes, state }) => new Promise<void>(end => flushes.push({ payments: new Set(openIn(state)), end })),

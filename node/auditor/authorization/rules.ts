@@ -435,11 +435,11 @@ function refused<P>(state: UserState<P>, { refusal }: UserEvent<P> & { type: 're
   const { block } = state
   assert(block !== undefined, 'a refusal of the open block')
   const effects: Effect<P>[] = [{ type: 'discard', block }]
-  const kept = block.pending ? block.payments.slice(0, -1) : block.payments
+  const delivered = block.pending ? block.payments.slice(0, -1) : block.payments
   const pending = block.pending ? block.payments.at(-1) : undefined
   if (pending) effects.push(...rejection(pending, 'block_refused'))
   // held payments wait until the next flush, because the ledger would refuse the next block for the same reason
-  const queue = [...kept, ...state.queue]
+  const queue = [...delivered, ...state.queue]
   const refusedState = { ...state, block: undefined, queue, queuedTokens: tokensOf(queue), worth: worthOfAll(queue) }
   return { state: { ...refusedState, flushBefore: 0, refusal }, effects }
 }

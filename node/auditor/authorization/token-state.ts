@@ -11,7 +11,6 @@ import { tokenStateRoute } from '../../common/http/payment-schemas.ts'
 import { text } from '../../common/http/schemas.ts'
 import { bodyLimits, callerOf } from '../../common/http/server.ts'
 import type { Auditor } from '../auditor.ts'
-import type { Context } from '../context.ts'
 import { signedOf } from '../store.ts'
 
 type TokenKnown = 'unknown' | 'unsure' | 'queued' | 'consumed'
@@ -33,23 +32,12 @@ function queuedTokens(auditor: Auditor, user: string): Set<string> {
 async function consumedTokens(auditor: Auditor, user: string, bank: string, publication: number): Promise<Set<string>> {
   const consumed = new Set<string>()
   for (const { user: payer, number } of await auditor.context.store.blocksWith(bank, publication)) {
-    const kept = payer === user ? auditor.blockAnswer(user, number) : undefined
-    for (const { tokens } of kept ? signedOf(kept) : [])
+    const stored = payer === user ? auditor.blockAnswer(user, number) : undefined
+    for (const { tokens } of stored ? signedOf(stored) : [])
       for (const { bank: of, publication: from, index, use, verdict } of tokens)
         if (use === 'consumed' || verdict === '10') consumed.add(placeOf(of, from, index))
   }
   return consumed
-}
-
-/**
- * Returns whether the auditor stands by its word that a token is unknown. The user may spend it then, so no till can get a
- * lost payment of this user into a block any more.
- */
-async function vouchFor(context: Context, user: string): Promise<boolean> {
-  const { store, salesWindow, uncheckedUpTo } = context
-  if (uncheckedUpTo > 0 || Date.now() <= salesWindow.end()) return false
-  if (store.vouchedUpTo(user) < store.recoveredAt()) await context.write([{ operations: [store.putVouchedFor(user)] }])
-  return true
 }
 
 /** Returns the states of a user's tokens by serial. Throws `usage`, `not_found`, `rate_limited`. */
@@ -62,7 +50,7 @@ export async function tokenStates(
     const of = parseSerial(serial)
     return { serial, of, banks: banksOf(auditor.home.members, of) }
   })
-  const isSure = await vouchFor(auditor.context, user)
+  const isSure = await auditor.context.recovery.vouchFor(user)
   auditor.queues.checkKnown(user)
   const queued = queuedTokens(auditor, user)
   // a decided block leaves the queue before its answer can be read from the store

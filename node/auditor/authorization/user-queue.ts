@@ -6,8 +6,8 @@ import type { SequenceHead } from '../../../proto/records.ts'
 import { type SignedRecord, signRecord, type TokenBlock, type TrustTerms } from '../../../proto/records.ts'
 import { layOutTokens } from '../../ledger/form.ts'
 import type { AuditorHome, Context } from '../context.ts'
-import type { KeptOpenPayment, TakenPayment } from '../store.ts'
-import type { KeptTrust } from '../trust/trust-store.ts'
+import type { StoredOpenPayment, TakenPayment } from '../store.ts'
+import type { StoredTrust } from '../trust/trust-store.ts'
 import { factsOf } from './check.ts'
 import type { UserLimit } from './exposure.ts'
 import { createUserState, type OpenBlock, type OpenPayment, tokensOf, type UserState, worthOfAll } from './rules.ts'
@@ -44,7 +44,7 @@ export function endFlushes(user: User): void {
 export function newQueue(
   { members, own }: AuditorHome,
   last: SequenceHead,
-  { blockSize, terms }: KeptTrust,
+  { blockSize, terms }: StoredTrust,
 ): QueueState {
   const { tokenValue = 1n } = members.find('bank', own.bank) ?? {}
   const limit: UserLimit = { amount: own.userLimit ?? BigInt(terms.w0) * tokenValue, w0: terms.w0 }
@@ -58,16 +58,16 @@ export function newQueue(
 export function restoreUser(
   { store, home }: Context,
   name: string,
-  trustState: KeptTrust,
-  open: readonly KeptOpenPayment[],
+  trustState: StoredTrust,
+  open: readonly StoredOpenPayment[],
 ): User {
   const { members } = home
-  const kept = store.user(name)!
+  const stored = store.user(name)!
   const payments = open.map((each): OpenPayment<TakenPayment> => {
     const facts = factsOf(each.payment.payment, members)
     return { ...each, facts }
   })
-  const number = kept.last.number + 1
+  const number = stored.last.number + 1
   const block = store.block(name, number)
   const inBlock = new Set(block?.sequences)
   const authorizations = new Map(
@@ -78,22 +78,22 @@ export function restoreUser(
   const queue = outside.filter(({ digest }) => authorizations.get(digest)?.answer === 'approved')
   const held = outside.filter(({ digest }) => authorizations.get(digest)?.answer === 'pending')
   const state: QueueState = {
-    ...newQueue(home, kept.last, trustState),
+    ...newQueue(home, stored.last, trustState),
     queue,
     queuedTokens: tokensOf(queue),
     worth: worthOfAll([...queue, ...blocked]),
     held,
     block: block && {
       number,
-      previous: kept.last.digest,
+      previous: stored.last.digest,
       pending: block.record.record.pending,
       tokens: tokensOf(blocked),
       payments: blocked,
     },
-    awaitsTrust: trustState.sequence < kept.lastSequence,
+    awaitsTrust: trustState.sequence < stored.lastSequence,
     nextSequence: (payments.at(-1)?.sequence ?? -1) + 1,
   }
-  const { terms, lastSequence } = kept
+  const { terms, lastSequence } = stored
   return { name, terms, state, lastSequence, record: block?.record, flushes: [] }
 }
 

@@ -20,7 +20,7 @@ import { identityOf } from '../../common/party/party-home.ts'
 import { serviceNamed } from '../../common/party/services.ts'
 import { codec, column, table } from '../../common/party/table.ts'
 import { isBanksFault } from '../authorization/exposure.ts'
-import type { KeptPayment } from '../authorization/payment-store.ts'
+import type { StoredPayment } from '../authorization/payment-store.ts'
 import type { Context } from '../context.ts'
 import type { Finding, Findings } from './findings.ts'
 
@@ -141,9 +141,9 @@ export class Accusations {
         return accuse({ kind: 'forgery', presentation, payment })
       case 'double_selling': {
         const before = statementFromJson('presentation', finding.other)
-        const kept = this.#context.store.payments.presented(finding.payload)
+        const stored = this.#context.store.payments.presented(finding.payload)
         const claim = { kind: 'double_selling', presentations: [before, presentation] } as const
-        return accuse(claim, ...(kept ? [kept.vendorCertificate] : []))
+        return accuse(claim, ...(stored ? [stored.vendorCertificate] : []))
       }
       case 'wrong_auditor': {
         // the vendor sold it twice if the auditor named by the payment has it too
@@ -158,15 +158,15 @@ export class Accusations {
   /** Makes evidence from what a block's certified answer says about one payment. */
   async #ofVerdict({ payload, user, block, transaction }: Finding, listing: Listing): Promise<Made> {
     const { store, home } = this.#context
-    const kept = store.payments.presented(payload)
+    const stored = store.payments.presented(payload)
     const answer = store.blockAnswer(String(user), Number(block))?.answer
-    if (!kept || !answer) return none
+    if (!stored || !answer) return none
     const place = Number(transaction)
     const { tokens } = decodeTransactionVerdict(answer.transactionLeaves[place]!)
     const prove = (token: number): VerdictProof => createProof(answer, home.network, { transaction: place, token })
-    const spent = await this.#doubleSpendings({ payload, user: String(user), kept, tokens, prove, listing })
-    const { payment } = kept
-    const certificates = [kept.certificate]
+    const spent = await this.#doubleSpendings({ payload, user: String(user), stored, tokens, prove, listing })
+    const { payment } = stored
+    const certificates = [stored.certificate]
     const unpublished = firstOfEach(tokens, token => (isBanksFault(token) ? token.bank : undefined)).map(token =>
       this.#against(tokens[token]!.bank, { kind: 'bank_unpublished', payment, proof: prove(token) }, certificates),
     )
@@ -207,12 +207,12 @@ export class Accusations {
   async #doubleSpendings(about: {
     readonly payload: Digest
     readonly user: string
-    readonly kept: KeptPayment
+    readonly stored: StoredPayment
     readonly tokens: readonly TokenVerdict[]
     readonly prove: (token: number) => VerdictProof
     readonly listing: Listing
   }): Promise<Made> {
-    const { payload, user, kept, tokens, prove, listing } = about
+    const { payload, user, stored, tokens, prove, listing } = about
     const evidence: string[] = []
     let isComplete = true
     const spentIn = ({ charged, firstUse }: TokenVerdict): Digest | undefined =>
@@ -229,11 +229,11 @@ export class Accusations {
       const claim = {
         kind: 'double_spending',
         first: first.payment,
-        second: kept.payment,
+        second: stored.payment,
         proof: prove(token),
       } as const
       // only pieces count, since the user chooses the tokens, and may begin with uses that nobody can show
-      if (evidence.push(...this.#prove(claim, [kept.certificate])) >= firstUsesMax) return { ...none, evidence }
+      if (evidence.push(...this.#prove(claim, [stored.certificate])) >= firstUsesMax) return { ...none, evidence }
     }
     return { evidence, isComplete }
   }

@@ -10,7 +10,7 @@ import { isoTime } from '../../../proto/time.ts'
 import type { TransactionVerdict } from '../../../proto/verdict.ts'
 import { codec, column, table } from '../../common/party/table.ts'
 import { readInPages } from '../../common/storage/database.ts'
-import type { KeptPayment } from '../authorization/payment-store.ts'
+import type { StoredPayment } from '../authorization/payment-store.ts'
 import type { Change, Context } from '../context.ts'
 
 export type FindingKind =
@@ -42,11 +42,11 @@ const perPartyMax = 1_000
 const usualLength = 8 * 1024
 
 /** Returns a stored payment as it was presented, to show it to others. */
-export const presentedMaterial = (kept: KeptPayment): Record<string, unknown> => ({
-  ...userPaymentToJson(kept),
-  presentation: statementToJson(kept.presentation),
-  vendorCertificate: toBase64(kept.vendorCertificate),
-  takenAt: isoTime(kept.takenAt),
+export const presentedMaterial = (stored: StoredPayment): Record<string, unknown> => ({
+  ...userPaymentToJson(stored),
+  presentation: statementToJson(stored.presentation),
+  vendorCertificate: toBase64(stored.vendorCertificate),
+  takenAt: isoTime(stored.takenAt),
 })
 
 export class Findings {
@@ -62,15 +62,15 @@ export class Findings {
     kind: Exclude<FindingKind, 'invalid_tokens'>,
     payload: Digest,
     vendor: string,
-    kept: KeptPayment,
+    stored: StoredPayment,
     other?: SignedStatement,
   ): Change {
     const more = other ? { other: statementToJson(other) } : {}
-    return this.#keep(`vendor ${vendor} ${kind}`, {
+    return this.#record(`vendor ${vendor} ${kind}`, {
       kind,
       payload,
       vendor,
-      presented: presentedMaterial(kept),
+      presented: presentedMaterial(stored),
       ...more,
     })
   }
@@ -81,12 +81,12 @@ export class Findings {
       const faults = tokens.filter(({ reason }) => reason !== 'valid').map(({ reason }) => reason)
       if (faults.length === 0) return []
       const finding = { kind: 'invalid_tokens', payload, user, block, transaction: index, faults } as const
-      return this.#keep(`user ${user}`, finding).operations
+      return this.#record(`user ${user}`, finding).operations
     })
     return { operations: found }
   }
 
-  #keep(party: string, finding: Finding): Change {
+  #record(party: string, finding: Finding): Change {
     const count = this.#counts.get(party) ?? 0
     if (count >= perPartyMax) return { operations: [] }
     const content = toJson(finding)

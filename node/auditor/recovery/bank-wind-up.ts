@@ -7,10 +7,11 @@ import { Mutex } from '../../common/runtime/mutex.ts'
 import type { Context } from '../context.ts'
 import { redeemedIn } from '../reports/statement-rows.ts'
 import type { Confirmed } from '../settlement/money-store.ts'
-import type { IsShown, Outbox } from '../settlement/outbox.ts'
+import type { Outbox } from '../settlement/outbox.ts'
 import type { Fate, FrozenTransfers } from './frozen-transfers.ts'
 import { lastRows, orderIn } from './last-statement.ts'
 import { standsFor } from './paid-transfers.ts'
+import { reopenOrders } from './redelivery.ts'
 
 /** Returns a number of orders, and their sum in minor units. */
 const tally = (orders: readonly { readonly amount: bigint }[]) => ({
@@ -20,12 +21,15 @@ const tally = (orders: readonly { readonly amount: bigint }[]) => ({
 
 export type WoundUp = Record<Fate | 'denied' | 'lost', ReturnType<typeof tally>>
 
+/** Tells whether a bank's last statement shows an order. */
+type IsShown = (order: Confirmed['order']) => boolean
+
 export class BankWindUp {
   readonly #context: Context
   readonly #outbox: Outbox
   readonly #frozen: FrozenTransfers
   /** Two at once would open the same transfer twice. */
-  readonly #turn = new Mutex()
+  readonly #mutex = new Mutex()
 
   constructor(context: Context, outbox: Outbox, frozen: FrozenTransfers) {
     this.#context = context
@@ -39,7 +43,7 @@ export class BankWindUp {
    * bank was not removed, or for `pay` if any are denied; and what `lastRows` and a ruling throw.
    */
   run(bank: string, pay: boolean): Promise<WoundUp> {
-    return this.#turn.run(async () => {
+    return this.#mutex.run(async () => {
       const { endedAt } = this.#context.home.members.named('bank', bank)
       if (endedAt === undefined) throw new MupibError('conflict', `${bank} has not been removed`)
       this.#frozen.checkOwnBank()
@@ -49,7 +53,7 @@ export class BankWindUp {
         throw new MupibError('conflict', `the statement lacks ${denied.length} transfers that ${bank} had confirmed`, {
           hint: 'get one from its newest store, or rule on one transfer at a time: docs/operators.md, "A bank joins or leaves"',
         })
-      await this.#outbox.correctAt(bank, endedAt, isShown)
+      await this.#correctOrders(bank, endedAt, isShown)
       const { confirmed, released, unpaid, left } = await this.#frozen.ruleByStatement(bank, pay)
       const lost = this.#outbox.strandedRedemptions().filter(redemption => redemption.bank === bank)
       return {
@@ -61,6 +65,20 @@ export class BankWindUp {
         lost: tally(lost),
       }
     })
+  }
+
+  /**
+   * Reopens the orders that the auditor only presumed to be paid, unless the last statement shows them, and ends the open
+   * redemptions that it shows. Whatever the bank confirmed before `endedAt` stays paid: the bank cannot withdraw its word.
+   */
+  async #correctOrders(bank: string, endedAt: number, isShown: IsShown): Promise<void> {
+    const [context, outbox] = [this.#context, this.#outbox]
+    await Promise.all([outbox.whenRedeemedAt(bank), outbox.whenSentTo(bank)])
+    const which = { limit: Number.POSITIVE_INFINITY, skips: isShown }
+    const presumed = await context.money.confirmedIn(bank, { from: endedAt }, which, outbox.caller.signal)
+    await reopenOrders(context, outbox, bank, presumed, { wereConfirmed: false })
+    const shown = outbox.openRedemptions().filter(redemption => redemption.bank === bank && isShown(redemption))
+    await context.write([{ operations: shown.flatMap(redemption => outbox.markRedeemed(redemption)) }])
   }
 
   /** Returns the payments whose transfers the bank had confirmed, although its statement has not `listed` them. */

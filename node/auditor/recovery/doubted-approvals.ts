@@ -11,6 +11,7 @@ import type { Authorizations } from '../authorization/authorizations.ts'
 import type { Change, Context } from '../context.ts'
 import type { BlockOf, DoubtedApproval } from '../settlement/money-tables.ts'
 import type { Settlements } from '../settlement/settlements.ts'
+import type { Corrections } from './corrections.ts'
 import type { Paid } from './paid-transfers.ts'
 
 /** A thief's vendor must not make the list too long to be sent. */
@@ -26,22 +27,30 @@ export const signingMsMax = 5_000
 export const isBelated = ({ time }: { readonly time: number }, { details }: PresentedPayment): boolean =>
   time > details.deadline + signingMsMax
 
+interface DoubtedApprovalParts {
+  readonly settlements: Settlements
+  readonly corrections: Corrections
+  readonly authorizations: Authorizations
+}
+
 export class DoubtedApprovals {
   readonly #context: Context
-  readonly #settling: Settlements
+  readonly #settlements: Settlements
+  readonly #corrections: Corrections
   readonly #authorizations: Authorizations
   /** Payments without a ruling, including those that are being written. */
   readonly #awaiting = new Set<Digest>()
 
-  constructor(context: Context, settling: Settlements, authorizations: Authorizations) {
+  constructor(context: Context, { settlements, corrections, authorizations }: DoubtedApprovalParts) {
     this.#context = context
-    this.#settling = settling
+    this.#settlements = settlements
+    this.#corrections = corrections
     this.#authorizations = authorizations
   }
 
   async load(): Promise<void> {
     for await (const { payload, isCancelled } of this.#context.money.doubtedApprovals())
-      if (!isCancelled && !this.#settling.isSettled(payload)) this.#awaiting.add(payload)
+      if (!isCancelled && !this.#settlements.isSettled(payload)) this.#awaiting.add(payload)
   }
 
   /** How many await a ruling. */
@@ -52,7 +61,7 @@ export class DoubtedApprovals {
   /** Returns whether there is anything to note about an approval of this payment. */
   isNew(payload: Digest): boolean {
     const isNoted = this.#awaiting.has(payload) || this.#context.money.doubtedApproval(payload) !== undefined
-    return !isNoted && !this.#settling.isSettled(payload)
+    return !isNoted && !this.#settlements.isSettled(payload)
   }
 
   /** `worth` is the payment's, in minor units. */
@@ -69,7 +78,7 @@ export class DoubtedApprovals {
   }
 
   /** Ends the wait for a ruling. Returns false if there was none. */
-  takeOut(payload: Digest): boolean {
+  stopAwaiting(payload: Digest): boolean {
     return this.#awaiting.delete(payload)
   }
 
@@ -98,8 +107,8 @@ export class DoubtedApprovals {
     // any other bank is asked again, because it may have lost the transfer since
     const isPaid = !!paid && this.#context.home.members.hasEnded('bank', paid.statement.bank)
     return [
-      this.#authorizations.rule(doubted.payload, { answer: 'approved' }),
-      this.#settling.restore({ ...doubted, transfer: paid, isPaid, perhapsPaidAt: undefined }),
+      this.#authorizations.sign(doubted.payload, { answer: 'approved' }),
+      this.#corrections.restore({ ...doubted, transfer: paid, isPaid, perhapsPaidAt: undefined }),
       { operations: blocks.map(({ user, number }) => this.#context.money.putStaleBooks(user, number, true)) },
     ]
   }

@@ -20,7 +20,7 @@ import { eventually } from '../../testing/waiting.ts'
 import { Auditors, readRuled } from '../../till/auditors.ts'
 import { LostSales } from '../../till/recovery/lost-sales.ts'
 import type { Auditor } from '../auditor.ts'
-import { toldJson } from '../operations.ts'
+import { answerJson } from '../operations.ts'
 import { booksJson } from '../reports/reports.ts'
 import { DoubtedApprovals } from './doubted-approvals.ts'
 import { unaskedAbout } from './unasked-banks.ts'
@@ -191,7 +191,7 @@ async function expectFrozen(): Promise<Digest> {
   const rows = await auditor.frozen.list()
   expect(rows).toMatchObject([{ amount: 7n, perhapsPaidAt: ['bank'] }])
   // its vendor could take it to the bank
-  expect(toldJson(auditor, (await auditor.authorization(rows[0]!.payment))!).transfer).toBeUndefined()
+  expect(answerJson(auditor, (await auditor.authorization(rows[0]!.payment))!).transfer).toBeUndefined()
   return rows[0]!.payment
 }
 
@@ -397,7 +397,7 @@ describe('with the last statement of the removed bank', () => {
 
   /** Returns the sums that are not 0. */
   async function windUp(pay = false): Promise<Record<string, number>> {
-    const tallies = Object.entries(await auditor.windingUp.run('bank', pay)).filter(([, { count }]) => count > 0)
+    const tallies = Object.entries(await auditor.bankWindUp.run('bank', pay)).filter(([, { count }]) => count > 0)
     return Object.fromEntries(tallies.map(([kind, { amount }]) => [kind, Number(amount)]))
   }
 

@@ -7,15 +7,16 @@
 import { toHex } from '../../../proto/bytes.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'
 import { MupibError } from '../../../proto/errors.ts'
-import type { Context } from '../context.ts'
+import type { AuditorHome, Context } from '../context.ts'
 import type { BlockOf, DoubtedApproval, Settlement } from '../settlement/money-tables.ts'
 import type { Outbox } from '../settlement/outbox.ts'
 import { wholeShareOf } from '../settlement/rules.ts'
 import type { Settlements } from '../settlement/settlements.ts'
 import { bookedOf, signedOf, transactionsOf } from '../store.ts'
+import type { Corrections } from './corrections.ts'
 import type { DoubtedApprovals } from './doubted-approvals.ts'
 import { type LastPaid, lastPaid } from './last-statement.ts'
-import { isShare, type Paid, standsFor } from './paid-transfers.ts'
+import { isShare, type Paid, paidTransfer, recallTransfers, standsFor } from './paid-transfers.ts'
 import { unaskedAbout } from './unasked-banks.ts'
 
 /** A frozen transfer for people. Amounts in minor units. */
@@ -66,18 +67,41 @@ type Claim = Pick<
   readonly amount: bigint
 }
 
+/** Returns whether a transfer is owed only because of something signed under a key that has been revoked since. */
+const mayBeThiefs = ({ members }: AuditorHome, { shownUnder }: Settlement): boolean =>
+  shownUnder !== undefined && members.isRevoked(shownUnder)
+
+/** Returns whether an open transfer must wait for the operator's ruling. */
+export function isFrozen(home: AuditorHome, settlement: Settlement): boolean {
+  const { transfer, vendorName, perhapsPaidAt } = settlement
+  if (perhapsPaidAt) return true
+  // A ruling needs the payment, and the auditor has that only once its vendor has presented it.
+  if (home.members.hasEnded('bank', transfer!.statement.bank) && vendorName !== '') return true
+  // Otherwise a thief could order more than the account holds, and be paid the rest after the revocation.
+  return mayBeThiefs(home, settlement)
+}
+
+interface FrozenTransferParts {
+  readonly outbox: Outbox
+  readonly settlements: Settlements
+  readonly corrections: Corrections
+  readonly doubted: DoubtedApprovals
+}
+
 export class FrozenTransfers {
   readonly #context: Context
   readonly #outbox: Outbox
-  readonly #settling: Settlements
+  readonly #settlements: Settlements
+  readonly #corrections: Corrections
   readonly #doubted: DoubtedApprovals
   /** Orders made by `bookInstead`. A bank that refuses each and shows another must not keep the auditor busy forever. */
   readonly #rebooked = new WeakSet<Paid>()
 
-  constructor(context: Context, outbox: Outbox, settling: Settlements, doubted: DoubtedApprovals) {
+  constructor(context: Context, { outbox, settlements, corrections, doubted }: FrozenTransferParts) {
     this.#context = context
     this.#outbox = outbox
-    this.#settling = settling
+    this.#settlements = settlements
+    this.#corrections = corrections
     this.#doubted = doubted
   }
 
@@ -157,7 +181,7 @@ export class FrozenTransfers {
     if (!shown) throw new MupibError('not_found', `the last statement of ${bank} is gone`)
     const fateOf = async (row: Row): Promise<Fate> => {
       const paid = shown.get(row.payload)
-      if (!paid && (!isBooked(row) || this.#outbox.mayBeThiefs(row))) return 'left'
+      if (!paid && (!isBooked(row) || mayBeThiefs(this.#context.home, row))) return 'left'
       if (!paid && !pay) return 'unpaid'
       try {
         const ruled = await this.#rule(row, { ruling: 'pay', anyway: false, stated, believed: bank })
@@ -195,8 +219,8 @@ export class FrozenTransfers {
     if (store.payments.presented(open.payload)!.payment.time > store.recoveredAt()) return false
     this.#rebooked.add(paid)
     const blocks = await this.#blocksOf(open.payload)
-    const taken = this.#outbox.takeOut(open)
-    if (taken) await this.#context.write([taken, this.#settling.replace(open, paid, blocks)])
+    const removed = this.#outbox.removeTransfer(open)
+    if (removed) await this.#context.write([removed, this.#corrections.replace(open, paid, blocks)])
     return true
   }
 
@@ -209,11 +233,11 @@ export class FrozenTransfers {
     const isAsBooked = paid && toHex(paid.statement.payee) === claim.vendor && paid.statement.amount === claim.amount
     const blocks = ruled === 'released' || isAsBooked ? [] : await this.#blocksOf(payload)
     // another ruling may have come first
-    const taken = this.#outbox.takeOut(settlement)
-    if (!taken) throw notFrozen(payload)
+    const removed = this.#outbox.removeTransfer(settlement)
+    if (!removed) throw notFrozen(payload)
     const change =
-      ruled === 'released' ? this.#settling.release(settlement) : this.#settling.replace(settlement, paid, blocks)
-    await this.#context.write([taken, change])
+      ruled === 'released' ? this.#corrections.release(settlement) : this.#corrections.replace(settlement, paid, blocks)
+    await this.#context.write([removed, change])
     return ruled
   }
 
@@ -223,7 +247,7 @@ export class FrozenTransfers {
     const paid = ruling === 'cancel' ? undefined : await this.#checkPayable(this.#claimOf(doubted), given)
     const blocks = ruling === 'cancel' ? undefined : await this.#blocksOf(payment)
     // another ruling may have come first
-    if (!this.#doubted.takeOut(payment)) throw notFrozen(payment)
+    if (!this.#doubted.stopAwaiting(payment)) throw notFrozen(payment)
     await this.#context.write(blocks ? this.#doubted.pay(doubted, paid, blocks) : [this.#doubted.cancel(doubted)])
     return this.#outcome(ruling, paid)
   }
@@ -254,7 +278,7 @@ export class FrozenTransfers {
     if (ruling === 'confirm') {
       if (ended.length === 0)
         throw new MupibError('conflict', 'no removed bank can have paid for this', { hint: 'pay or cancel it' })
-      return this.#settling.sign(
+      return this.#settlements.sign(
         claim.payload,
         claim.vendor,
         claim.amount,
@@ -278,7 +302,7 @@ export class FrozenTransfers {
     let doubt: MupibError | undefined
     for (const bank of new Set([...ordered, ...others]))
       try {
-        const paid = stated?.get(bank)?.get(claim.payload) ?? (await this.#outbox.paidAt(bank, claim.payload))
+        const paid = stated?.get(bank)?.get(claim.payload) ?? (await this.paidAt(bank, claim.payload))
         if (paid && ((ordered.includes(bank) && !stated?.has(bank)) || this.#isCredible(paid, claim))) return paid
         if (paid) doubt ??= new MupibError('conflict', paidText(paid), { hint })
       } catch (error) {
@@ -287,6 +311,16 @@ export class FrozenTransfers {
       }
     if (doubt && !anyway) throw doubt
     return undefined
+  }
+
+  /** Returns what one bank has paid for a payment, after the recall that a recovery has left out. Throws what asking throws. */
+  async paidAt(bank: string, payment: Digest): Promise<Settlement['transfer']> {
+    const { home, store } = this.#context
+    // a thief can name any
+    if (!home.members.find('bank', bank) || home.members.hasEnded('bank', bank)) return undefined
+    const unaskedUpTo = store.unaskedUpTo(bank)
+    if (unaskedUpTo > 0) await recallTransfers(this.#outbox.caller, home, bank, unaskedUpTo)
+    return paidTransfer(this.#outbox.caller, home, bank, payment)
   }
 
   /** A bank that was not ordered to pay, or was removed, can show whatever a thief has signed. */
@@ -315,13 +349,13 @@ export class FrozenTransfers {
     const found = new Map(payments.map((payment): [Digest, Decided[]] => [payment, []]))
     for (const user of new Set(payments.map(payment => this.#userOf(payment))))
       for await (const { number } of money.blockBooks(user)) {
-        const kept = store.blockAnswer(user, number)!
-        const transactions = transactionsOf(kept)
-        const paidFor = new Set(bookedOf(kept, transactions))
-        for (const verdict of signedOf(kept, transactions))
+        const stored = store.blockAnswer(user, number)!
+        const transactions = transactionsOf(stored)
+        const paidFor = new Set(bookedOf(stored, transactions))
+        for (const verdict of signedOf(stored, transactions))
           found
             .get(verdict.payload)
-            ?.push({ user, number, received: paidFor.has(verdict) ? this.#settling.consumedIn(verdict) : 0n })
+            ?.push({ user, number, received: paidFor.has(verdict) ? this.#settlements.consumedIn(verdict) : 0n })
       }
     return found
   }

@@ -8,28 +8,33 @@ import { MupibError } from '../../../proto/errors.ts'
 import { readAuditorStatement, statementFromJson } from '../../../proto/payment/authorization.ts'
 import type { PresentedPayment } from '../../../proto/payment/payment.ts'
 import { storeLost, type Transfer } from '../../../proto/statements.ts'
+import { CertificateChecks } from '../../common/http/identity.ts'
 import type { Authorizations, SignedAuthorization } from '../authorization/authorizations.ts'
 import { factsOf, staticRefusal } from '../authorization/check.ts'
 import { totalOf } from '../authorization/exposure.ts'
-import type { KeptPayment, Presented } from '../authorization/payment-store.ts'
+import type { Presented, StoredPayment } from '../authorization/payment-store.ts'
 import type { Queues } from '../authorization/queues.ts'
 import type { AuditorHome, Change, Context } from '../context.ts'
+import type { LostPayment } from '../recovery-hooks.ts'
 import { wholeShareOf } from '../settlement/rules.ts'
 import type { Settlements } from '../settlement/settlements.ts'
 import { signedOf } from '../store.ts'
+import type { Corrections } from './corrections.ts'
 import { type DoubtedApprovals, isBelated } from './doubted-approvals.ts'
+import { checkNotReplayed, checkUnanswered } from './guards.ts'
 import { hasLastStatement } from './last-statement.ts'
 import { unaskedAbout } from './unasked-banks.ts'
 
 interface LostPaymentParts {
   readonly queues: Queues
   readonly authorizations: Authorizations
-  readonly settling: Settlements
+  readonly settlements: Settlements
+  readonly corrections: Corrections
   readonly doubted: DoubtedApprovals
 }
 
 /** What happens to a payment of a lost store. */
-export interface LostPayment {
+interface Outcome {
   /** Undefined if the tokens are given up. */
   readonly approval: SignedAuthorization | undefined
   /** True if its tokens are in no block yet and may go into one. */
@@ -84,10 +89,10 @@ export function paysVendor(
 /** Returns whether a lost store has paid for a payment that this one has given up, and has not booked. */
 export function isUnbooked({ home, store, money }: Context, { payload, signer, amount }: Transfer): boolean {
   if (store.payments.authorization(payload)?.statement.reason !== storeLost || money.settlement(payload)) return false
-  const kept = store.payments.presented(payload)
+  const stored = store.payments.presented(payload)
   // anything else may be a thief's, and must not pass for a settlement
-  if (!kept || home.members.isRetired(signer, Date.now())) return false
-  return amount <= totalOf(factsOf(kept.payment, home.members).worth)
+  if (!stored || home.members.isRetired(signer, Date.now())) return false
+  return amount <= totalOf(factsOf(stored.payment, home.members).worth)
 }
 
 /** Without a last statement, a removed bank is taken to have paid, unless only a thief would have signed so much. */
@@ -101,22 +106,40 @@ const isApproval = (shown: unknown): boolean =>
 export class LostPayments {
   readonly #context: Context
   readonly #parts: LostPaymentParts
+  /** Knows of no revocations: a user who paid before the store was lost may have been revoked since. */
+  readonly #formerChecks: CertificateChecks
 
   constructor(context: Context, parts: LostPaymentParts) {
     this.#context = context
     this.#parts = parts
+    this.#formerChecks = new CertificateChecks(context.home.roots)
   }
 
-  /**
-   * Returns what happens to a payment that a lost store may have answered and whose vendor has not presented it again
-   * yet; undefined for all others. Throws `rate_limited`.
-   */
-  find(digest: Digest, { payment, shown }: Presented, vendor: Certificate): LostPayment | undefined {
-    const { authorizations, settling, queues } = this.#parts
+  /** See `RecoveryHooks.findLost`. */
+  find(digest: Digest, presented: Presented, vendor: Certificate): LostPayment | undefined {
+    const outcome = this.#outcomeOf(digest, presented, vendor)
+    if (!outcome) return undefined
+    const context = this.#context
+    const { payment, certificate } = presented
+    return {
+      isApproved: outcome.approval !== undefined,
+      // Validity in time is not checked: the time of acceptance is lost, and the user chooses the payment's own date.
+      checkUser: () => this.#formerChecks.check(certificate, ['user'], undefined),
+      checkAnswerable() {
+        if (!outcome.approval) checkNotReplayed(context, presented, true)
+        // Once the store has an answer to this payment, the bank's transfer for it would no longer reveal an old copy.
+        if (outcome.isDoubted && payment.time > context.store.recoveredAt()) checkUnanswered(context, payment)
+      },
+      restore: stored => this.#restore(digest, outcome, presented, stored, vendor),
+    }
+  }
+
+  #outcomeOf(digest: Digest, { payment, shown }: Presented, vendor: Certificate): Outcome | undefined {
+    const { authorizations, settlements, queues } = this.#parts
     const known = authorizations.known(digest)
     // the ledger or the bank has shown this
     if (known?.statement.answer === 'approved') {
-      if (!settling.isUnclaimed(digest)) return undefined
+      if (!settlements.isUnclaimed(digest)) return undefined
       // what follows reads the store, which lacks a lost block until it is taken up
       queues.checkKnown(toHex(payment.holder))
       // a vendor that has delivered must not lose its claim, and one that only says so is not paid by that
@@ -189,18 +212,17 @@ export class LostPayments {
     }
   }
 
-  /** Restores a payment as `find` returned it. Throws `rate_limited`. */
-  take(
+  #restore(
     digest: Digest,
-    { approval, isOpen, isDoubted }: LostPayment,
+    { approval, isOpen, isDoubted }: Outcome,
     { shown }: Presented,
-    kept: KeptPayment,
+    stored: StoredPayment,
     vendor: Certificate,
   ): void {
-    const { authorizations, settling, queues, doubted } = this.#parts
-    const { payment } = kept
+    const { authorizations, corrections, queues, doubted } = this.#parts
+    const { payment } = stored
     const { store, money, home } = this.#context
-    const keep: Change = { operations: store.payments.putPresented(digest, kept, home.name) }
+    const putPayment: Change = { operations: store.payments.putPresented(digest, stored, home.name) }
     const facts = factsOf(payment, home.members)
     const worth = totalOf(facts.worth)
     const known = authorizations.known(digest)
@@ -208,17 +230,17 @@ export class LostPayments {
     if (!approval) {
       const declined =
         known?.statement.answer === 'declined'
-          ? authorizations.keep(known)
-          : authorizations.rule(digest, { answer: 'declined', reason: storeLost })
+          ? authorizations.put(known)
+          : authorizations.sign(digest, { answer: 'declined', reason: storeLost })
       void this.#context.write([
-        keep,
+        putPayment,
         declined,
         ...(isDoubted ? [doubted.note(digest, vendor, worth, perhapsPaidAt)] : []),
       ])
       return
     }
     this.#context.salesWindow.noteSale()
-    doubted.takeOut(digest)
+    doubted.stopAwaiting(digest)
     const user = toHex(payment.holder)
     const payee = { vendor: toHex(vendor.facts.publicKey), vendorName: vendor.name, replacedKeys: vendor.replacedKeys }
     const { transfer, perhapsPaid } = this.#readTransfer(digest, shown?.transfer, vendor, perhapsPaidAt)
@@ -226,9 +248,18 @@ export class LostPayments {
     const isKnown = known?.statement.answer === 'approved'
     const shownUnder = (transfer ?? (isKnown ? undefined : approval))?.statement.signer
     const changes = (): Change[] => [
-      keep,
-      authorizations.keep(approval),
-      settling.restore({ payload: digest, ...payee, worth, transfer, perhapsPaid, perhapsPaidAt, isPaid, shownUnder }),
+      putPayment,
+      authorizations.put(approval),
+      corrections.restore({
+        payload: digest,
+        ...payee,
+        worth,
+        transfer,
+        perhapsPaid,
+        perhapsPaidAt,
+        isPaid,
+        shownUnder,
+      }),
     ]
     if (!isOpen) {
       const stale = { operations: [money.putStaleBooks(user, approval.statement.block, true)] }

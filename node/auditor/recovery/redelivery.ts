@@ -11,8 +11,10 @@ import { clockSkewMsMax } from '../../common/http/signed-http.ts'
 import { KeyedMutex } from '../../common/runtime/mutex.ts'
 import type { WriteOp } from '../../common/storage/database.ts'
 import type { Context } from '../context.ts'
+import type { BankLink, Reply } from '../recovery-hooks.ts'
 import type { Confirmed } from '../settlement/money-store.ts'
-import type { TimeSpan } from '../settlement/money-tables.ts'
+import type { OpenRedemption, TimeSpan } from '../settlement/money-tables.ts'
+import type { OpenTransfer, Outbox } from '../settlement/outbox.ts'
 
 /** Orders that one write opens again, and how many of those may be open at a bank before the rest waits. Each takes about 3 kB. */
 export const repeatLimits = { page: 10_000, open: 100_000 }
@@ -20,43 +22,55 @@ export const repeatLimits = { page: 10_000, open: 100_000 }
 /** After a bank's history was read, it waits so many times as long before it can have that done again. */
 const rest = { factor: 20, msMost: 120_000 } as const
 
-export interface Reply<Result> {
-  /** When the bank started, in milliseconds since 1970. */
-  readonly startedAt: number
-  /** The bank's start as it was known when the request left. */
-  readonly expected: number
-  /** How many of the bank's certificates were revoked when the request left. */
-  readonly revoked: number
-  readonly results: readonly Result[]
-}
-
-interface OpenOrders {
-  /** Counts those that were opened again since the start. Others could be a vendor's who has no account on purpose. */
-  countAt(bank: string): Record<'transfers' | 'redemptions', number>
-  /** Opens orders again, in one write with these operations. */
-  reopen(bank: string, orders: readonly Confirmed[], operations: readonly WriteOp[]): Promise<void>
-}
-
 const isTransfer = (order: Confirmed['order']): boolean => typeof order === 'string'
 
 const fieldsOf = (reply: unknown): FieldReader => new FieldReader(reply, "the bank's reply", 'malformed')
 
-export class Redelivery {
+/**
+ * Opens confirmed orders again, in one write with the operations in `also`, and passes them to the outbox.
+ * @param wereConfirmed false if the auditor had only presumed that the bank had paid them
+ */
+export async function reopenOrders(
+  context: Context,
+  outbox: Outbox,
+  bank: string,
+  orders: readonly Confirmed[],
+  { also = [], wereConfirmed }: { readonly also?: readonly WriteOp[]; readonly wereConfirmed: boolean },
+): Promise<void> {
+  const { money, log } = context
+  const transfers: OpenTransfer[] = []
+  const redemptions: (readonly [number, OpenRedemption])[] = []
+  const reopening = orders.flatMap(({ order, forget }) => {
+    const isTransfer = typeof order === 'string'
+    const number = outbox.next(isTransfer ? 'transfer' : 'redemption')
+    if (isTransfer) transfers.push([number, money.settlement(order)!])
+    else redemptions.push([number, order])
+    return [
+      forget,
+      isTransfer ? money.putOpenTransfer(number, order, wereConfirmed) : money.putOpenRedemption(number, order),
+    ]
+  })
+  await context.write([{ operations: [...also, ...reopening] }])
+  if (orders.length === 0) return
+  log({ kind: 'orders_repeated', bank, transfers: transfers.length, redemptions: redemptions.length })
+  outbox.addRepeats(transfers, redemptions)
+}
+
+export class Redelivery implements BankLink {
   readonly #context: Context
   readonly #caller: CallerIdentity
-  readonly #orders: OpenOrders
+  readonly #outbox: Outbox
   /** Replies take turns, or a start could be noticed between a reply and its write. */
   readonly #replies = new KeyedMutex<string>()
   /** When each bank's history may be read again, by the monotonic clock. */
   readonly #restsUntil = new Map<string, number>()
 
-  constructor(context: Context, caller: CallerIdentity, orders: OpenOrders) {
+  constructor(context: Context, outbox: Outbox) {
     this.#context = context
-    this.#caller = caller
-    this.#orders = orders
+    this.#caller = outbox.caller
+    this.#outbox = outbox
   }
 
-  /** Sends orders. Give the reply to `heard`. Throws what calling throws, and `malformed`. */
   async order<Result>(peer: Peer, path: string, body: object): Promise<Reply<Result>> {
     const expected = this.#context.money.bankStart(peer.name) ?? 0
     // a thief's reply may still wait for its turn after the revocation, and must not count as the first one since
@@ -74,8 +88,7 @@ export class Redelivery {
     return Math.max(Date.now(), this.#context.money.unrepeated(bank)?.before ?? 0)
   }
 
-  /** Stores what a bank has confirmed in a reply, and then has `end` close these orders. Throws `unreachable` if it has started again since. */
-  heard(
+  confirm(
     peer: Peer,
     { startedAt, expected, revoked }: Reply<unknown>,
     operations: readonly WriteOp[],
@@ -96,7 +109,6 @@ export class Redelivery {
     })
   }
 
-  /** Returns a text that changes with every loss of a bank. */
   markOf(bank: string): string {
     const { money } = this.#context
     return `${money.bankStart(bank)} ${money.bankRevocations(bank)}`
@@ -138,8 +150,9 @@ export class Redelivery {
     this.#restsUntil.set(bank, Math.min(from + rest.factor * (now - begun), now + rest.msMost))
   }
 
+  /** Counts only redelivered orders. Otherwise a vendor could fill the room by having no account on purpose. */
   #hasRoom(bank: string): boolean {
-    const { transfers, redemptions } = this.#orders.countAt(bank)
+    const { transfers, redemptions } = this.#outbox.repeatsAt(bank)
     return transfers + redemptions < repeatLimits.open
   }
 
@@ -159,13 +172,14 @@ export class Redelivery {
     const { money } = this.#context
     const { page } = repeatLimits
     const span = money.unrepeated(bank)
-    if (!span?.before || span.redemptionsFrom === span.before || this.#orders.countAt(bank).redemptions >= page) return
+    if (!span?.before || span.redemptionsFrom === span.before || this.#outbox.repeatsAt(bank).redemptions >= page)
+      return
     const left = { ...span, from: Math.max(span.from, span.redemptionsFrom ?? 0) }
     const begun = performance.now()
     const orders = await money.confirmedIn(bank, left, { limit: page + 1, skips: isTransfer }, this.#caller.signal)
     this.#addRest(bank, begun)
     const noted = money.putUnrepeated(bank, { ...span, redemptionsFrom: orders[page]?.time ?? span.before })
-    await this.#orders.reopen(bank, orders.slice(0, page), [noted])
+    await this.#reopen(bank, orders.slice(0, page), [noted])
   }
 
   /** Opens the oldest orders of a span again, if there is room, and stores what is left of it. Returns how many it has read. */
@@ -175,8 +189,14 @@ export class Redelivery {
     const orders = await money.confirmedIn(bank, span, { limit: count + 1 })
     const next = orders[count]
     const left = next && { ...span, from: next.time, before: span.before ?? (await this.#endOf(bank, span)) }
-    await this.#orders.reopen(bank, orders.slice(0, count), [...operations, money.putUnrepeated(bank, left)])
+    await this.#reopen(bank, orders.slice(0, count), [...operations, money.putUnrepeated(bank, left)])
     return orders.length
+  }
+
+  #reopen(bank: string, orders: readonly Confirmed[], also: readonly WriteOp[]): Promise<void> {
+    const reopened = reopenOrders(this.#context, this.#outbox, bank, orders, { also, wereConfirmed: true })
+    // This write may be the one that makes the bank known to the outbox, and its key may have been revoked meanwhile.
+    return reopened.then(() => this.#outbox.noteMembers())
   }
 
   async #endOf(bank: string, span: TimeSpan): Promise<number> {

@@ -26,7 +26,7 @@ import type { Auditor } from '../auditor.ts'
 import { tokenStates } from '../authorization/token-state.ts'
 import type { AuditorHome } from '../context.ts'
 import { openAuditorHome } from '../home.ts'
-import { toldJson } from '../operations.ts'
+import { answerJson } from '../operations.ts'
 import { booksJson, trustFileJson } from '../reports/reports.ts'
 import { TrustTracker } from '../trust/trust-tracker.ts'
 import { paysVendor } from './lost-payments.ts'
@@ -164,7 +164,7 @@ it('reconciles after it has taken back such an approval, and is not stopped by w
   await auditor.close()
   const restarted = await world.auditorAt(auditor.home, store)
   world.onClose(() => restarted.close())
-  await restarted.storeCheck.hear('vendor-1', statementToText(approval))
+  await restarted.storeCheck.checkNewest('vendor-1', statementToText(approval))
 })
 
 async function differences(auditor: Auditor): Promise<string[]> {
@@ -232,10 +232,10 @@ it.for(['forges', 'withholds'])('pays other transfers while its bank %s the one 
 
 it('pays a vendor without another order if its bank is restored just after a conflict', async () => {
   const { world, auditor, comeBack } = await paidAfterRecovery(2, 2n)
-  const { outbox } = auditor
-  vi.spyOn(outbox, 'paidAt').mockImplementationOnce(async (...asked) => {
+  const { outbox, frozen } = auditor
+  vi.spyOn(frozen, 'paidAt').mockImplementationOnce(async (...asked) => {
     await world.restartBank(restoreCopy)
-    return outbox.paidAt(...asked)
+    return frozen.paidAt(...asked)
   })
   await comeBack()
   await until(() => outbox.openTransfers().length === 0)
@@ -757,7 +757,7 @@ it('freezes what it owes for forged tokens in a block that it had taken for a lo
   world.onClose(() => auditor.close())
   const approval = await auditor.intake.present(withApproval(world, auditor, user, payment), world.vendor.certificate)
   // the bank would take it from the vendor
-  expect(toldJson(auditor, approval).transfer).toBeUndefined()
+  expect(answerJson(auditor, approval).transfer).toBeUndefined()
   await auditor.flush()
   expect(await auditor.frozen.list()).toMatchObject([{ amount: 1n, received: 0n }])
 })
@@ -786,7 +786,7 @@ it.for(['at its start', 'while it runs'])('drops the W0 that a thief has named i
   const user = await world.user(1)
   decideBlock(world.net.ledger, user.identity.key, [world.pay(user, user.tokens, { time: 0 })])
   await until(() => robbed.blockAnswer(user.key, 1))
-  expect(robbed.book.trustState(user.key).terms.w0).toBe(100)
+  expect(robbed.trustTracker.trustState(user.key).terms.w0).toBe(100)
   await robbed.close()
 
   const isLater = when === 'while it runs'

@@ -243,7 +243,7 @@ describe('while it is writing down that its store is old', () => {
   /** Shows the auditor an approval that its store lacks. */
   function hearOf({ authorization }: PaymentEntry): Promise<void> {
     const statement = { ...authorization!.statement, payload: 'ab'.repeat(32) }
-    const heard = auditor.storeCheck.hear('kiosk', statementToText(signStatement(statement, auditor.home.key)))
+    const heard = auditor.storeCheck.checkNewest('kiosk', statementToText(signStatement(statement, auditor.home.key)))
     return expect(heard).rejects.toMatchObject({ code: 'stopped' })
   }
 
@@ -310,7 +310,7 @@ describe('with a till as the only witness', () => {
     const earlier = { ...sale.authorization!.statement, payload: 'ab'.repeat(32), time: 1 }
     await store.putStatus({ ...sale, authorization: signStatement(earlier, auditor.home.key) })
     await holdAgain(entry)
-    await expect(auditor.storeCheck.hear('kiosk', store.newestOf('auditor')!)).rejects.toMatchObject({
+    await expect(auditor.storeCheck.checkNewest('kiosk', store.newestOf('auditor')!)).rejects.toMatchObject({
       code: 'stopped',
     })
   })
@@ -338,7 +338,7 @@ describe('with a till as the only witness', () => {
     const { statement } = auditor.context.store.payments.authorization(digest)!
     auditor = await world.restartAuditor(wipe, true)
     const ahead = { ...statement, payload: 'ab'.repeat(32), time: Date.now() + 500 }
-    await later(() => auditor.storeCheck.hear('kiosk', statementToText(signStatement(ahead, auditor.home.key))))
+    await later(() => auditor.storeCheck.checkNewest('kiosk', statementToText(signStatement(ahead, auditor.home.key))))
   })
 
   it('goes on after a forged authorization, and after one that no recovery would cover', async () => {
@@ -346,7 +346,7 @@ describe('with a till as the only witness', () => {
     const { statement } = auditor.context.store.payments.authorization(digest)!
     const show = (changes: Partial<Authorization>, key = auditor.home.key): Promise<void> => {
       const shown = signStatement({ ...statement, payload: 'ab'.repeat(32), ...changes }, key)
-      return auditor.storeCheck.hear('kiosk', statementToText(shown))
+      return auditor.storeCheck.checkNewest('kiosk', statementToText(shown))
     }
     await show({}, kiosk.till.home.key)
     await show({ time: auditor.context.store.recoveredAt() })

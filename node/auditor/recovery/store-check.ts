@@ -126,7 +126,7 @@ export class StoreCheck {
    * Checks the newest authorization that a vendor holds, as `statementToText` writes it. If it proves a loss, the auditor
    * stops, and this throws `stopped`. Throws `malformed`.
    */
-  async hear(vendor: string, newest: string): Promise<void> {
+  async checkNewest(vendor: string, newest: string): Promise<void> {
     if (!this.#isInDoubt) return
     const context = this.#context
     const { store, home } = context
@@ -135,11 +135,12 @@ export class StoreCheck {
     // only what a recovery would cover counts, or the same authorization would stop the auditor again after it
     const isCovered = time > store.recoveredAt() && time <= Date.now() + home.genesis.timing.driftMs
     // a copy may hold as pending what was approved later, and may even have declined it since
-    const { answer: kept, reason } = store.payments.authorization(payload)?.statement ?? {}
+    const { answer: storedAnswer, reason } = store.payments.authorization(payload)?.statement ?? {}
     // the settlement stays if an approval is taken back because it rests on a revoked key
-    const isApproved = kept === 'approved' || (reason === storeLost && context.money.settlement(payload) !== undefined)
-    const isKept = answer === 'approved' ? isApproved : kept !== undefined
-    if (!isCovered || isKept || !ownStatement(home, 'authorization', shown, payload)) return
+    const isApproved =
+      storedAnswer === 'approved' || (reason === storeLost && context.money.settlement(payload) !== undefined)
+    const isStored = answer === 'approved' ? isApproved : storedAnswer !== undefined
+    if (!isCovered || isStored || !ownStatement(home, 'authorization', shown, payload)) return
     context.stopOn(await this.#noteBehind(`${vendor} holds an authorization of this auditor that its store lacks`))
     throw new MupibError('stopped', 'the auditor stops, because its store is an old copy')
   }

@@ -5,7 +5,7 @@ import { toHex } from '../../../proto/bytes.ts'
 import type { Member } from '../../../proto/payment/members.ts'
 import { clockSkewMsMax } from '../../common/http/signed-http.ts'
 import type { AuditorHome, Change, Context } from '../context.ts'
-import type { Settlements } from '../settlement/settlements.ts'
+import type { Corrections } from './corrections.ts'
 import { isShare, type Paid } from './paid-transfers.ts'
 
 /** Returns all banks but the one that pays for the auditor now, which pays only once for a payment anyway. */
@@ -37,7 +37,11 @@ export function isRoundedUp({ store, money }: Context, paid: Paid): boolean {
 }
 
 /** Books those of the transfers that are `isRoundedUp`, and has their users' books made again. */
-export async function bookRoundedUp(context: Context, settling: Settlements, all: readonly Paid[]): Promise<Change[]> {
+export async function bookRoundedUp(
+  context: Context,
+  corrections: Corrections,
+  all: readonly Paid[],
+): Promise<Change[]> {
   const { store, money } = context
   const found = new Map(all.filter(paid => isRoundedUp(context, paid)).map(paid => [paid.statement.payload, paid]))
   const stale: Change[] = []
@@ -46,5 +50,5 @@ export async function bookRoundedUp(context: Context, settling: Settlements, all
   ))
     for await (const { number } of money.blockBooks(user))
       stale.push({ operations: [money.putStaleBooks(user, number, true)] })
-  return [...stale, ...[...found].map(([payload, paid]) => settling.replace(money.settlement(payload)!, paid, []))]
+  return [...stale, ...[...found].map(([payload, paid]) => corrections.replace(money.settlement(payload)!, paid, []))]
 }

@@ -186,18 +186,18 @@ async function auditBlocks(auditor: Auditor, after: BlockOf | undefined, rowsMax
     for (const { bank, amount } of due) redemptions.push({ record, bank, amount: amount.toString(), state: 'open' })
   }
   const owed = sumOf(redemptions.map(({ amount }) => amount))
-  const kept = unsold.reduce((sum, { amount }) => sum + amount, 0n)
+  const unsoldAmount = unsold.reduce((sum, { amount }) => sum + amount, 0n)
   const last = blocks[rowsMax - 1]
   return {
     checks: [
       checkOf('every kept verdict is certified by the validators of genesis', sums.blocks, sums.proved, unproved),
       checkOf('block by block: paid + margin = received + covered losses', sums.settled, sums.accounted, unbalanced),
       checkOf('received is what the verdicts consumed', sums.consumed, sums.received, []),
-      checkOf('banks have paid or owe what was received', sums.received + kept, owed, []),
+      checkOf('banks have paid or owe what was received', sums.received + unsoldAmount, owed, []),
       checkOf(
         nothingUnsold,
         0n,
-        kept,
+        unsoldAmount,
         unsold.map(({ label, amount }) => `${label}: ${amount}`),
       ),
     ],
@@ -212,16 +212,16 @@ async function auditBlocks(auditor: Auditor, after: BlockOf | undefined, rowsMax
  * certify it for this block.
  */
 function consumedOf(auditor: Auditor, user: string, number: number, keys: readonly Uint8Array[]) {
-  const kept = auditor.blockAnswer(user, number)
+  const stored = auditor.blockAnswer(user, number)
   const block = auditor.context.store.block(user, number)
-  if (!kept || !block) return undefined
+  if (!stored || !block) return undefined
   try {
-    const { digest, verdict, transactions } = verifyAnswer(kept.answer, auditor.home.network, keys)
+    const { digest, verdict, transactions } = verifyAnswer(stored.answer, auditor.home.network, keys)
     if (digest !== block.record.digest) return undefined
     // of a thief's block, only what was settled is in the books
     const mayBeThiefs = auditor.home.members.isRevoked(verdict.signer)
     const { money, store, home } = auditor.context
-    return bookedOf(kept, transactions).map(({ payload, tokens }) => ({
+    return bookedOf(stored, transactions).map(({ payload, tokens }) => ({
       payload,
       amount: tokens
         .filter(({ use }) => use === 'consumed')

@@ -6,14 +6,14 @@ import { MupibError } from '../../../proto/errors.ts'
 import { serialText } from '../../../proto/payment/serial.ts'
 import type { Auditor } from '../auditor.ts'
 
-function purchaseJson({ book, context }: Auditor, digest: Digest): Record<string, unknown> | undefined {
-  const kept = context.store.payments.presented(digest)
+function purchaseJson({ trustTracker, context }: Auditor, digest: Digest): Record<string, unknown> | undefined {
+  const stored = context.store.payments.presented(digest)
   const authorization = context.store.payments.authorization(digest)
-  if (!kept || !authorization) return undefined
-  const { holder, details, tokens } = kept.payment
+  if (!stored || !authorization) return undefined
+  const { holder, details, tokens } = stored.payment
   const { answer, reason, time } = authorization.statement
   const { vendor, item, price } = details
-  const user = book.people.nameOf(toHex(holder)) ?? toHex(holder)
+  const user = trustTracker.people.nameOf(toHex(holder)) ?? toHex(holder)
   return {
     digest,
     user,
@@ -23,7 +23,7 @@ function purchaseJson({ book, context }: Auditor, digest: Digest): Record<string
     tokens: tokens.length,
     answer,
     reason,
-    takenAt: kept.takenAt,
+    takenAt: stored.takenAt,
     answeredAt: time,
   }
 }
@@ -38,10 +38,10 @@ export function newestPurchases(auditor: Auditor, since: number): Record<string,
 /** `GET /purchases/:digest`, with the serials of its tokens. Throws `not_found`. */
 export function purchaseOf(auditor: Auditor, digest: Digest): Record<string, unknown> {
   const purchase = purchaseJson(auditor, digest)
-  const kept = auditor.context.store.payments.presented(digest)
-  if (!purchase || !kept) throw new MupibError('not_found', `no payment ${digest} was presented here`)
+  const stored = auditor.context.store.payments.presented(digest)
+  if (!purchase || !stored) throw new MupibError('not_found', `no payment ${digest} was presented here`)
   const { members } = auditor.home
-  const serials = kept.payment.tokens.map(({ group, index }) =>
+  const serials = stored.payment.tokens.map(({ group, index }) =>
     serialText(members, group.bank, group.publication, index),
   )
   return { ...purchase, serials }

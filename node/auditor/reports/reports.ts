@@ -14,13 +14,13 @@ import type { Auditor } from '../auditor.ts'
 import { limitAt, totalOf } from '../authorization/exposure.ts'
 import { tokensOf, worthOfAll } from '../authorization/rules.ts'
 import type { QueueState } from '../authorization/user-queue.ts'
-import type { KeptBlockBooks } from '../settlement/money-tables.ts'
+import type { StoredBlockBooks } from '../settlement/money-tables.ts'
 import { unitsText } from '../settlement/risk.ts'
 import { transactionsOf } from '../store.ts'
 import { sameTerms } from '../trust/trust-tracker.ts'
 
 /** Returns a user's key, with the name from the certificate. */
-function personJson({ book: { people } }: Auditor, user: string): Json {
+function personJson({ trustTracker: { people } }: Auditor, user: string): Json {
   const [name, replacedBy, replaces] = [people.nameOf(user), people.successorOf(user), people.replacedBy(user)]
   return {
     user,
@@ -32,7 +32,7 @@ function personJson({ book: { people } }: Auditor, user: string): Json {
 
 /** `GET /trust/:user`. */
 export function trustJson(auditor: Auditor, user: string) {
-  const { gamma, blockSize, sequence, terms } = auditor.book.trustState(user)
+  const { gamma, blockSize, sequence, terms } = auditor.trustTracker.trustState(user)
   const trust = trustOf(terms, gamma)
   const person = personJson(auditor, user)
   return { ...person, gamma, trust, blockSize, ...terms, blocks: sequence, blocked: blockSize === 0 }
@@ -40,9 +40,9 @@ export function trustJson(auditor: Auditor, user: string) {
 
 /** Adds every block of the history, each with its proof from the ledger. */
 export async function trustHistoryJson(auditor: Auditor, user: string): Promise<Json> {
-  const { terms, sequence } = auditor.book.trustState(user)
+  const { terms, sequence } = auditor.trustTracker.trustState(user)
   const trustState = trustJson(auditor, user)
-  const steps = (await auditor.book.history(user)).slice(0, sequence)
+  const steps = (await auditor.trustTracker.history(user)).slice(0, sequence)
   const rows = explain(
     terms,
     steps.map(({ charged }) => charged),
@@ -72,7 +72,10 @@ function exposureOf({ queue, block, blockSize, limit }: QueueState) {
 const zeroSums = { paid: 0n, margin: 0n, received: 0n, covered: 0n, risk: 0n, grossLoss: 0n }
 const zeroCounts = { blocks: 0, payments: 0, settled: 0, tokens: 0, invalid: 0 }
 
-function addBooks(to: typeof zeroSums & typeof zeroCounts, books: KeptBlockBooks): typeof zeroSums & typeof zeroCounts {
+function addBooks(
+  to: typeof zeroSums & typeof zeroCounts,
+  books: StoredBlockBooks,
+): typeof zeroSums & typeof zeroCounts {
   const { payments, settled, tokens, invalid, paid, margin, received, covered, risk, grossLoss } = books
   return {
     blocks: to.blocks + 1,
@@ -102,7 +105,7 @@ export async function riskJson(auditor: Auditor): Promise<Json[]> {
     sums.set(user, addBooks(sums.get(user) ?? { ...zeroCounts, ...zeroSums }, books))
   return [...auditor.queues.states()].map(([user, state]) => ({
     ...personJson(auditor, user),
-    gamma: auditor.book.trustState(user).gamma,
+    gamma: auditor.trustTracker.trustState(user).gamma,
     blockSize: state.blockSize,
     exposure: exposureOf(state),
     ...shown(sums.get(user) ?? { ...zeroCounts, ...zeroSums }),
@@ -131,7 +134,7 @@ export async function userRiskJson(auditor: Auditor, user: string): Promise<Json
     const paidBy = redeemed.map(({ bank, amount, time }) => ({ bank, amount, time: isoTime(time) }))
     blocks.push({ number, ...shown(books), riskSum: unitsText(total.risk), redeemed: paidBy })
   }
-  const { gamma } = auditor.book.trustState(user)
+  const { gamma } = auditor.trustTracker.trustState(user)
   const exposure = exposureOf(state)
   return { ...personJson(auditor, user), gamma, blockSize: state.blockSize, exposure, ...shown(total), history: blocks }
 }
@@ -205,9 +208,9 @@ export function blocksJson(auditor: Auditor, users: readonly (readonly [string, 
 }
 
 function blockJson(auditor: Auditor, user: string, number: number) {
-  const kept = auditor.context.store.block(user, number)
-  if (!kept) return undefined
-  const { record, digest } = kept.record
+  const stored = auditor.context.store.block(user, number)
+  if (!stored) return undefined
+  const { record, digest } = stored.record
   const answer = auditor.blockAnswer(user, number)
   const { pending, transactions } = record
   const tokenCount = transactions.reduce((sum, payment) => sum + payment.tokens.length, 0)
@@ -245,10 +248,10 @@ export function queueJson(auditor: Auditor, user: string, state: QueueState): Js
  */
 export async function trustFileJson(auditor: Auditor, user: string): Promise<Json> {
   const first = auditor.context.store.block(user, 1)
-  const history = await auditor.book.history(user)
+  const history = await auditor.trustTracker.history(user)
   if (!first || !history.some(({ record }) => record === first.record.digest))
     throw new MupibError('not_found', `no block of user ${user} was decided for this auditor`)
-  const { terms } = auditor.book.trustState(user)
+  const { terms } = auditor.trustTracker.trustState(user)
   if (!sameTerms(first.record.record.terms!, terms))
     throw new MupibError('conflict', `the first block of user ${user} has other terms, under a key that was revoked`, {
       hint: 'the auditor uses its own terms, which no file can prove; "mupib auditor trust USER" shows the result',

@@ -16,15 +16,15 @@ export async function tokenProof(auditor: Auditor, serial: string, payload: stri
   let found: (Place & { readonly answer: Parameters<typeof createProof>[0] }) | undefined
   for (const bank of banksOf(members, named))
     for (const { user, number } of await auditor.context.store.blocksWith(bank, publication)) {
-      const kept = auditor.blockAnswer(user, number)
+      const stored = auditor.blockAnswer(user, number)
       const isNamed = (token: TokenVerdict, of: TransactionVerdict): boolean =>
         token.bank === bank &&
         token.publication === publication &&
         token.index === index &&
         (payload ?? of.payload) === of.payload
-      const place = kept && placeOf(transactionsOf(kept), isNamed)
-      if (!kept || !place || found?.isConsumed) continue
-      if (found === undefined || place.isConsumed) found = { answer: kept.answer, ...place }
+      const place = stored && placeOf(transactionsOf(stored), isNamed)
+      if (!stored || !place || found?.isConsumed) continue
+      if (found === undefined || place.isConsumed) found = { answer: stored.answer, ...place }
     }
   if (!found)
     throw new MupibError('not_found', `no decided block of this auditor holds token ${serial}`, {

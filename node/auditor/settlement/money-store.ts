@@ -8,10 +8,10 @@ import type { Database, WriteOp } from '../../common/storage/database.ts'
 import type {
   BlockOf,
   DoubtedApproval,
-  KeptBlockBooks,
   OpenRedemption,
   Redeemed,
   Settlement,
+  StoredBlockBooks,
   TimeSpan,
 } from './money-tables.ts'
 import * as tables from './money-tables.ts'
@@ -212,7 +212,7 @@ export class MoneyStore {
     return tables.bankRevocations.put([bank], count)
   }
 
-  putBlockBooks(user: string, number: number, books: KeptBlockBooks): WriteOp {
+  putBlockBooks(user: string, number: number, books: StoredBlockBooks): WriteOp {
     return tables.blockBooks.put([user, number], books)
   }
 
@@ -226,7 +226,7 @@ export class MoneyStore {
   }
 
   /** Yields the books of one user's blocks or of all, ordered by user and block number. */
-  async *blockBooks(user?: string, after?: BlockOf): AsyncGenerator<BlockOf & { books: KeptBlockBooks }> {
+  async *blockBooks(user?: string, after?: BlockOf): AsyncGenerator<BlockOf & { books: StoredBlockBooks }> {
     const rows = tables.blockBooks.scan(this.#database, {
       under: user === undefined ? [] : [user],
       after: after && [after.user, after.number],

@@ -54,7 +54,7 @@ export interface VendorShare {
 }
 
 /** Books and risk of a decided block. In minor units; risk and gross loss in ten-thousandths of them. */
-export interface KeptBlockBooks {
+export interface StoredBlockBooks {
   readonly record: Digest
   readonly height: number
   readonly payments: number
@@ -148,8 +148,8 @@ const redeemedCodec = codec.json<Redeemed, AsJson<Redeemed>>({
 })
 
 const booksCodec = codec.json<
-  KeptBlockBooks,
-  AsJson<Omit<KeptBlockBooks, 'vendors'>> & { vendors: AsJson<VendorShare>[] }
+  StoredBlockBooks,
+  AsJson<Omit<StoredBlockBooks, 'vendors'>> & { vendors: AsJson<VendorShare>[] }
 >({
   from: ({ paid, margin, received, covered, risk, grossLoss, vendors, ...rest }) => ({
     ...rest,

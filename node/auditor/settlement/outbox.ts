@@ -18,10 +18,8 @@ import { atMost } from '../../common/runtime/timers.ts'
 import type { WriteOp } from '../../common/storage/database.ts'
 import type { BankExposure } from '../authorization/exposure.ts'
 import type { Change, Context } from '../context.ts'
-import { type Paid, paidTransfer, recallTransfers } from '../recovery/paid-transfers.ts'
-import { Redelivery } from '../recovery/redelivery.ts'
-import type { KeptBlockAnswer } from '../store.ts'
-import type { Confirmed } from './money-store.ts'
+import type { BankLink } from '../recovery-hooks.ts'
+import type { StoredBlockAnswer } from '../store.ts'
 import type { OpenRedemption, Settlement } from './money-tables.ts'
 import type { Sender } from './settlements.ts'
 import { type Done, retry, Workers } from './worker.ts'
@@ -44,13 +42,13 @@ interface Redeemed {
 }
 
 export class Outbox implements Sender {
+  /** Calls banks in the auditor's name, until the outbox closes. */
+  readonly caller: CallerIdentity
   readonly #context: Context
-  readonly #caller: CallerIdentity
   readonly #banks: BankExposure
   readonly #closing = new AbortController()
   readonly #transfers: Workers<Settlement>
   readonly #redemptions: Workers<OpenRedemption>
-  readonly #repeats: Redelivery
   /** How often orders were opened again. */
   #reopenings = 0
   /** Vendors whose last transfer failed for want of an account, as `payeeOf` names them. */
@@ -61,7 +59,6 @@ export class Outbox implements Sender {
   readonly #asking = new Map<string, { readonly revoked: number; readonly done: Promise<unknown> }>()
   /** The last numbers given out. */
   readonly #last: Record<'transfer' | 'redemption', number>
-  #bookInstead: BookInstead = async () => false
 
   private constructor(
     context: Context,
@@ -73,7 +70,7 @@ export class Outbox implements Sender {
     this.#context = context
     this.#banks = banks
     const { signal } = this.#closing
-    this.#caller = { identity: identityOf(context.home), checks, signal, replyBytesMax: replyBytes.short }
+    this.caller = { identity: identityOf(context.home), checks, signal, replyBytesMax: replyBytes.short }
     const failed = (kind: string) => (error: MupibError) =>
       context.log({ kind, code: error.code, message: error.message })
     this.#transfers = new Workers({
@@ -90,15 +87,11 @@ export class Outbox implements Sender {
       send: (bank, items, done) => this.#send(bank, this.#partsOf(items), part => this.#redeem(bank, part, done)),
       onFailure: failed('redemptions_failed'),
     })
-    this.#repeats = new Redelivery(context, this.#caller, {
-      countAt: bank => ({
-        transfers: this.#transfers.of(bank).repeats.size,
-        redemptions: this.#redemptions.of(bank).repeats.size,
-      }),
-      // a bank is known from this write on, and its key may have been revoked meanwhile
-      reopen: (...given) => this.#reopen(...given).then(() => this.noteMembers()),
-    })
     this.#last = { transfer: this.#transfers.newest, redemption: this.#redemptions.newest }
+  }
+
+  get #link(): BankLink {
+    return this.#context.recovery.bankLink
   }
 
   next(kind: 'transfer' | 'redemption'): number {
@@ -116,8 +109,7 @@ export class Outbox implements Sender {
     return new Outbox(context, checks, banks, transfers, redemptions)
   }
 
-  start(bookInstead: BookInstead): void {
-    this.#bookInstead = bookInstead
+  start(): void {
     this.#redemptions.start()
     this.#transfers.start()
     this.noteMembers()
@@ -161,21 +153,7 @@ export class Outbox implements Sender {
 
   /** Returns the open transfers that are not sent (frozen-transfers.ts). */
   frozen(): Settlement[] {
-    return this.openTransfers().filter(settlement => this.#isFrozen(settlement))
-  }
-
-  #isFrozen(settlement: Settlement): boolean {
-    const { transfer, vendorName, perhapsPaidAt } = settlement
-    if (perhapsPaidAt) return true
-    // a ruling needs the payment, which is not known until its vendor has presented it
-    if (this.#isStranded(transfer!.statement) && vendorName !== '') return true
-    // a thief could otherwise order more than the account holds, and be paid after the revocation
-    return this.mayBeThiefs(settlement)
-  }
-
-  /** Returns whether a transfer rests on the word of a key that is revoked by now. */
-  mayBeThiefs({ shownUnder }: Settlement): boolean {
-    return shownUnder !== undefined && this.#context.home.members.isRevoked(shownUnder)
+    return this.openTransfers().filter(settlement => this.#context.recovery.isFrozen(settlement))
   }
 
   /** Returns whether an order is for a bank that was removed. */
@@ -188,40 +166,39 @@ export class Outbox implements Sender {
     return this.#transfers.of(bank).settled()
   }
 
-  /** Returns what one bank has paid for a payment, after the recall that a recovery has left out. Throws what asking throws. */
-  async paidAt(bank: string, payment: Digest): Promise<Settlement['transfer']> {
-    const { home, store } = this.#context
-    // a thief can name any
-    if (!home.members.find('bank', bank) || home.members.hasEnded('bank', bank)) return undefined
-    const unaskedUpTo = store.unaskedUpTo(bank)
-    if (unaskedUpTo > 0) await recallTransfers(this.#caller, home, bank, unaskedUpTo)
-    return paidTransfer(this.#caller, home, bank, payment)
+  /** Resolves once the redemptions that are on their way to a bank have been tried. */
+  whenRedeemedAt(bank: string): Promise<void> {
+    return this.#redemptions.of(bank).settled()
   }
 
   /** Ends a transfer without sending it; undefined if it is not open any more. */
-  takeOut(settlement: Settlement): Change | undefined {
+  removeTransfer(settlement: Settlement): Change | undefined {
     const worker = this.#transfers.of(settlement.transfer!.statement.bank)
     const number = worker.remove(settlement)
     // it may have held up others
-    if (!this.#isFrozen(settlement)) worker.retry()
+    if (!this.#context.recovery.isFrozen(settlement)) worker.retry()
     return number === undefined ? undefined : { operations: [this.#context.money.dropOpenTransfer(number)] }
   }
 
-  /**
-   * Opens the orders that were only presumed to be paid by a removed bank, unless its last statement shows them, and ends
-   * the redemptions that it shows. What the bank had confirmed before `endedAt` stays paid: it cannot take back its word.
-   */
-  async correctAt(bank: string, endedAt: number, isShown: IsShown): Promise<void> {
+  /** Ends an open redemption without sending it, and returns the rows that book it as paid. */
+  markRedeemed(redemption: OpenRedemption): WriteOp[] {
     const { money } = this.#context
-    const worker = this.#redemptions.of(bank)
-    await Promise.all([worker.settled(), this.whenSentTo(bank)])
-    const which = { limit: Number.POSITIVE_INFINITY, skips: isShown }
-    await this.#reopen(bank, await money.confirmedIn(bank, { from: endedAt }, which, this.#closing.signal), [], false)
-    const operations = [...worker.open.values()].filter(isShown).flatMap(redemption => {
-      if (!redemption.wasPaid) this.#banks.add(bank, -redemption.amount)
-      return [money.dropOpenRedemption(worker.remove(redemption)!), ...money.putRedeemed(redemption, Date.now())]
-    })
-    await this.#context.write([{ operations }])
+    const { bank, amount, wasPaid } = redemption
+    if (!wasPaid) this.#banks.add(bank, -amount)
+    const number = this.#redemptions.of(bank).remove(redemption)!
+    return [money.dropOpenRedemption(number), ...money.putRedeemed(redemption, Date.now())]
+  }
+
+  /** Sends orders again that a bank had confirmed. They must be stored as open already. */
+  addRepeats(transfers: readonly OpenTransfer[], redemptions: readonly (readonly [number, OpenRedemption])[]): void {
+    this.#reopenings += 1
+    for (const [number, redemption] of redemptions) this.#redemptions.add(number, redemption, true)
+    for (const [number, settlement] of transfers) this.#transfers.add(number, settlement, true)
+  }
+
+  /** Counts the orders from `addRepeats` that are still open at a bank. */
+  repeatsAt(bank: string): Record<'transfers' | 'redemptions', number> {
+    return { transfers: this.#transfers.of(bank).repeats.size, redemptions: this.#redemptions.of(bank).repeats.size }
   }
 
   status() {
@@ -262,7 +239,7 @@ export class Outbox implements Sender {
     if (members.hasEnded('bank', name)) return true
     try {
       const peer = serviceNamed(servicesFile, name, 'bank')
-      await this.#repeats.heard(peer, await this.#repeats.order(peer, '/transfers', { transfers: [] }), [])
+      await this.#link.confirm(peer, await this.#link.order(peer, '/transfers', { transfers: [] }), [])
       this.#forgottenBy.delete(name)
       return true
     } catch (error) {
@@ -293,7 +270,9 @@ export class Outbox implements Sender {
   /** Asks the banks, and settles. Returns how many orders stay open, except new ones and those at a removed bank that await no ruling. */
   async flush(): Promise<number> {
     const open = (): object[] => [
-      ...this.openTransfers().filter(order => this.#isFrozen(order) || !this.#isStranded(order.transfer!.statement)),
+      ...this.openTransfers().filter(
+        order => this.#context.recovery.isFrozen(order) || !this.#isStranded(order.transfer!.statement),
+      ),
       ...this.openRedemptions().filter(order => !this.#isStranded(order)),
     ]
     const before = open()
@@ -310,7 +289,7 @@ export class Outbox implements Sender {
     const tried = new Set<string>()
     const [first, later]: [OpenTransfer[], OpenTransfer[]] = [[], []]
     for (const item of items) {
-      if (this.#isFrozen(item[1])) continue
+      if (this.#context.recovery.isFrozen(item[1])) continue
       const payee = payeeOf(item)
       if (tried.has(payee)) later.push(item)
       else first.push(item)
@@ -334,16 +313,18 @@ export class Outbox implements Sender {
   async #pay(bank: string, part: readonly OpenTransfer[], done: Done): Promise<void> {
     const transfers = part.map(([, { transfer }]) => statementToJson(transfer!))
     const peer = serviceNamed(this.#context.home.servicesFile, bank, 'bank')
-    const known = this.#repeats.markOf(bank)
-    const reply = await this.#repeats
+    const mark = this.#link.markOf(bank)
+    const reply = await this.#link
       .order<Transferred>(peer, '/transfers', { transfers })
       .catch(async (error: unknown) => {
         // the same code without a payment means that the auditor's key has somebody else's account
         const isAboutIt = error instanceof MupibError && error.code === 'conflict' && error.fields.payload !== undefined
         if (part.length > 1 || !isAboutIt) throw error
+        const [number, settlement] = part[0]!
         // a failure counts as a refusal of this transfer, or it would hold up the others
-        if (!(await this.#endConflict(bank, part[0]!, known))) throw error
-        done(part[0]![0])
+        if (!(await this.#context.recovery.endConflict(bank, settlement, mark, () => this.#putPaid(bank, part))))
+          throw error
+        done(number)
       })
     if (!reply) return
     const states = new Map(reply.results.map(({ payload, state }) => [payload, state]))
@@ -356,24 +337,14 @@ export class Outbox implements Sender {
     if (failed)
       this.#transfers.of(bank).lastFailure =
         errorCodes.find(code => code === states.get(failed[1].payload)) ?? 'malformed'
-    await this.#repeats.heard(peer, reply, this.#putPaid(bank, paid), () => {
+    await this.#link.confirm(peer, reply, this.#putPaid(bank, paid), () => {
       for (const [number] of paid) done(number)
     })
   }
 
-  /** Ends a transfer in whose place the bank has paid another. False if it stays open. `known`: `markOf` when it was sent. */
-  async #endConflict(bank: string, open: OpenTransfer, known: string): Promise<boolean> {
-    const [, settlement] = open
-    const paid = await this.paidAt(bank, settlement.payload).catch(() => undefined)
-    if (!paid) return false
-    if (await this.#bookInstead(settlement, paid)) return true
-    // a thief came first: repeating the order would not help, and reconciling shows it
-    return this.#repeats.confirmUnlessLost(bank, known, this.#putPaid(bank, [open]))
-  }
-
   #putPaid(bank: string, paid: readonly OpenTransfer[]): WriteOp[] {
     const { money } = this.#context
-    const time = this.#repeats.confirmedAt(bank)
+    const time = this.#link.confirmedAt(bank)
     return paid.flatMap(([number, { payload }]) => [
       money.dropOpenTransfer(number),
       money.putTransferred(payload, bank, time),
@@ -386,15 +357,15 @@ export class Outbox implements Sender {
     let chars = 0
     for (const [number, redemption] of items) {
       const { user, number: block } = redemption
-      const kept = this.#context.store.blockAnswer(user, block)!
-      const answer = toHex(encodeRecordAnswer(kept.answer))
+      const stored = this.#context.store.blockAnswer(user, block)!
+      const answer = toHex(encodeRecordAnswer(stored.answer))
       if (part.length === ordersMax || chars + answer.length > answersCharsMax) {
         yield part
         part = []
         chars = 0
       }
       chars += answer.length
-      part.push({ number, redemption, answer, kept })
+      part.push({ number, redemption, answer, stored })
     }
     yield part
   }
@@ -402,13 +373,13 @@ export class Outbox implements Sender {
   async #redeem(bank: string, part: readonly Answered[], done: Done): Promise<void> {
     const peer = serviceNamed(this.#context.home.servicesFile, bank, 'bank')
     const answers = part.map(({ answer }) => answer)
-    const owing = part.flatMap(({ kept: { answer, givenUp } }) =>
+    const owing = part.flatMap(({ stored: { answer, givenUp } }) =>
       givenUp?.length ? [[decodeRecordVerdict(answer.recordLeaf).record, givenUp]] : [],
     )
     const body = { answers, ...(owing.length > 0 && { givenUp: Object.fromEntries(owing) }) }
-    const reply = await this.#repeats.order<Redeemed>(peer, '/redemptions', body)
+    const reply = await this.#link.order<Redeemed>(peer, '/redemptions', body)
     const { results } = reply
-    const time = this.#repeats.confirmedAt(bank)
+    const time = this.#link.confirmedAt(bank)
     const { money, log } = this.#context
     const redeemed: Answered[] = []
     const operations = part.flatMap(({ number, redemption }, at) => {
@@ -425,40 +396,13 @@ export class Outbox implements Sender {
       redeemed.push(part[at]!)
       return [money.dropOpenRedemption(number), ...money.putRedeemed(redemption, time)]
     })
-    await this.#repeats.heard(peer, reply, operations, () => {
+    await this.#link.confirm(peer, reply, operations, () => {
       for (const { number, redemption } of redeemed) {
         if (!redemption.wasPaid) this.#banks.add(bank, -redemption.amount)
         done(number)
       }
     })
     if (redeemed.length > 0) this.#transfers.retry()
-  }
-
-  async #reopen(
-    bank: string,
-    orders: readonly Confirmed[],
-    also: readonly WriteOp[],
-    wereConfirmed = true,
-  ): Promise<void> {
-    const { money, log } = this.#context
-    const transfers: OpenTransfer[] = []
-    const redemptions: (readonly [number, OpenRedemption])[] = []
-    const reopening = orders.flatMap(({ order, forget }) => {
-      const isTransfer = typeof order === 'string'
-      const number = this.next(isTransfer ? 'transfer' : 'redemption')
-      if (isTransfer) transfers.push([number, money.settlement(order)!])
-      else redemptions.push([number, order])
-      return [
-        forget,
-        isTransfer ? money.putOpenTransfer(number, order, wereConfirmed) : money.putOpenRedemption(number, order),
-      ]
-    })
-    await this.#context.write([{ operations: [...also, ...reopening] }])
-    if (orders.length === 0) return
-    this.#reopenings += 1
-    log({ kind: 'orders_repeated', bank, transfers: transfers.length, redemptions: redemptions.length })
-    for (const [number, redemption] of redemptions) this.#redemptions.add(number, redemption, true)
-    for (const [number, settlement] of transfers) this.#transfers.add(number, settlement, true)
   }
 
   async close(): Promise<void> {
@@ -468,13 +412,7 @@ export class Outbox implements Sender {
   }
 }
 
-/** Ends an open transfer by booking another one that its bank has paid. Returns false if that one does not count. */
-type BookInstead = (open: Settlement, paid: Paid) => Promise<boolean>
-
-/** Tells whether a bank's last statement shows an order. */
-export type IsShown = (order: Confirmed['order']) => boolean
-
-type OpenTransfer = readonly [number, Settlement]
+export type OpenTransfer = readonly [number, Settlement]
 
 /** A cancellation pays nobody, so it must not wait for its vendor's account. */
 function payeeOf([, { transfer }]: OpenTransfer): string {
@@ -487,5 +425,5 @@ interface Answered {
   readonly redemption: OpenRedemption
   /** The ledger's certified answer to the block, in hex. */
   readonly answer: string
-  readonly kept: KeptBlockAnswer
+  readonly stored: StoredBlockAnswer
 }

@@ -11,20 +11,17 @@ import type { WriteOp } from '../../common/storage/database.ts'
 import { type BankExposure, isBanksFault, type Worth } from '../authorization/exposure.ts'
 import type { OpenPayment } from '../authorization/rules.ts'
 import type { Change, Context } from '../context.ts'
-import { unaskedAbout } from '../recovery/unasked-banks.ts'
 import { bookedOf, type TakenPayment } from '../store.ts'
 import type { MoneyStore } from './money-store.ts'
-import type { BlockOf, OpenRedemption, Settlement, VendorShare } from './money-tables.ts'
+import type { OpenRedemption, Settlement, VendorShare } from './money-tables.ts'
 import { blockRisk } from './risk.ts'
 import {
   blockBooks,
   type DecidedPayment,
   emptyTotals,
   exactShareOf,
-  isRoundedShare,
   settlePayment,
   type VendorTotals,
-  wholeShareOf,
 } from './rules.ts'
 
 /** Accepts orders for banks once they are on disk. */
@@ -46,28 +43,8 @@ interface DecidedBlock {
   readonly givenUp?: readonly TransactionVerdict[]
 }
 
-/** What is known about a payment that a lost store had settled. */
-interface RestoredPayment {
-  readonly payload: Digest
-  /** Public key in hex. */
-  readonly vendor?: string
-  readonly vendorName?: string
-  readonly replacedKeys?: Settlement['replacedKeys']
-  readonly worth: bigint
-  readonly transfer?: SignedStatement<Transfer> | undefined
-  /** A transfer that its bank may have paid. A new one goes to the same bank, which pays once for a payment. */
-  readonly perhapsPaid?: Transfer | undefined
-  /** True if the bank has carried out the transfer. */
-  readonly isPaid?: boolean
-  readonly shownUnder?: Settlement['shownUnder']
-  readonly perhapsPaidAt?: Settlement['perhapsPaidAt']
-}
-
 /** Blocks whose books are made again in one write. */
 const bookedAtOnce = 8
-
-/** What a ruling clears in a settlement. */
-const undoubted = { shownUnder: undefined, perhapsPaidAt: undefined }
 
 export class Settlements {
   readonly #context: Context
@@ -89,106 +66,37 @@ export class Settlements {
     const { worth, payment } = taken
     const { withholdingBp } = this.#context.home.own
     const vendor = toHex(taken.vendor)
-    const { totals, transfer: amount } = settlePayment(this.#totals.get(vendor) ?? emptyTotals, worth, withholdingBp)
+    const { totals, transfer: amount } = settlePayment(this.totalsOf(vendor), worth, withholdingBp)
     const due = exactShareOf(worth, withholdingBp)
     const transfer = amount > 0n ? this.sign(payload, vendor, amount) : undefined
     const about = { payload, vendor, vendorName: payment.details.vendor, worth, withholdingBp, due, time: Date.now() }
     // an old copy holds payments that the lost store went on to settle
-    const perhapsPaidAt = transfer && unaskedAbout(this.#context, payment.time)
+    const perhapsPaidAt = transfer && this.#context.recovery.perhapsPaidAt(payment)
     return this.#put({ ...about, transfer, perhapsPaidAt }, totals, transfer !== undefined)
-  }
-
-  /**
-   * Restores a payment that a lost store had settled, from what is known: the ledger and the bank answer first, the
-   * vendor later. The vendor is due the amount of the transfer that the auditor signed. If nobody has this transfer,
-   * it is due the payment's value in whole units, because the running total that rounded it is lost.
-   */
-  restore(restored: RestoredPayment): Change {
-    const { payload, vendor = '', vendorName = '', worth, transfer: shown, isPaid = false } = restored
-    const { withholdingBp } = this.#context.home.own
-    const before = this.#settlement(payload)
-    const transfer = before?.transfer ?? shown ?? this.#signAgain(restored)
-    const amount = transfer?.statement.amount ?? 0n
-    const payee = transfer ? toHex(transfer.statement.payee) : vendor
-    const isNew = transfer !== undefined && before?.transfer === undefined
-    const due = amount * 10_000n
-    const about = { payload, vendor: payee, vendorName, worth, withholdingBp, due, time: Date.now() }
-    const shownUnder = before?.transfer ? undefined : (restored.shownUnder ?? before?.shownUnder)
-    const others = restored.perhapsPaidAt?.filter(bank => bank !== transfer?.statement.bank) ?? []
-    const perhapsPaidAt = isNew && !shown && !isPaid && others.length > 0 ? others : undefined
-    const settlement = { ...about, transfer, shownUnder, perhapsPaidAt, replacedKeys: restored.replacedKeys }
-    const { operations, done } = this.#putLate(
-      settlement,
-      isNew ? this.#totalsWith(payee, amount) : undefined,
-      isNew && !isPaid,
-    )
-    const paid =
-      isNew && isPaid ? [this.#context.money.putTransferred(payload, transfer.statement.bank, Date.now())] : []
-    return { operations: [...operations, ...paid], done }
-  }
-
-  /** Signs a transfer in place of a lost one, unless its vendor is not known yet or gets nothing. */
-  #signAgain({ payload, vendor, worth, perhapsPaid }: RestoredPayment): Settlement['transfer'] {
-    const { withholdingBp } = this.#context.home.own
-    const isFair = perhapsPaid && isRoundedShare(perhapsPaid.amount, worth, withholdingBp)
-    const amount = isFair ? perhapsPaid.amount : wholeShareOf(worth, withholdingBp)
-    if (!vendor || amount === 0n) return undefined
-    return this.sign(payload, perhapsPaid ? toHex(perhapsPaid.payee) : vendor, amount, perhapsPaid?.bank)
-  }
-
-  /** Orders a frozen transfer again, as one that the auditor stands by: at its present bank if the other was removed. */
-  release(frozen: Settlement): Change {
-    const { bank, amount } = frozen.transfer!.statement
-    const isStranded = this.#context.home.members.hasEnded('bank', bank)
-    const transfer = isStranded ? this.sign(frozen.payload, frozen.vendor, amount) : frozen.transfer
-    return this.#putLate({ ...frozen, ...undoubted, transfer }, undefined, true)
-  }
-
-  /**
-   * Takes a settlement's open transfer, if it has one, out of the books, and of those of these blocks. The vendor is due what a bank has `paid` for
-   * the payment, which is ordered again because the bank may have lost it since, unless it was removed. Otherwise a
-   * transfer of nothing is ordered, which the bank remembers even if this store is lost.
-   */
-  replace(open: Settlement, paid: Settlement['transfer'], blocks: readonly BlockOf[]): Change {
-    const { home, money } = this.#context
-    const transfer = paid ?? this.sign(open.payload, open.vendor, 0n)
-    const { bank, amount, payee } = transfer.statement
-    const vendor = toHex(payee)
-    const ordered = open.transfer?.statement.amount ?? 0n
-    const less = this.#totalsWith(open.vendor, -ordered)
-    this.#totals.set(open.vendor, less)
-    // the fraction stays, because later transfers may have paid it
-    const due = open.due + (amount - ordered) * 10_000n
-    const settlement = { ...open, vendor, due, transfer, ...undoubted }
-    const isOpen = !home.members.hasEnded('bank', bank)
-    const { operations, done } = this.#putLate(settlement, this.#totalsWith(vendor, amount), isOpen)
-    return {
-      operations: [
-        money.putVendorTotals(open.vendor, less),
-        ...operations,
-        ...blocks.map(({ user, number }) => money.putStaleBooks(user, number, true)),
-      ],
-      done,
-    }
-  }
-
-  /** Returns a vendor's totals with a transfer of whole minor units. */
-  #totalsWith(vendor: string, amount: bigint): VendorTotals {
-    const { due, paid } = this.#totals.get(vendor) ?? emptyTotals
-    return { due: due + amount * 10_000n, paid: paid + amount }
   }
 
   /** Returns whether a lost store had settled the payment and its vendor has not presented it again yet. */
   isUnclaimed(payload: Digest): boolean {
-    return this.#settlement(payload)?.vendorName === ''
+    return this.find(payload)?.vendorName === ''
   }
 
   isSettled(payload: Digest): boolean {
-    return this.#settlement(payload) !== undefined
+    return this.find(payload) !== undefined
   }
 
-  #settlement(payload: Digest): Settlement | undefined {
+  /** Returns a payment's settlement, which may not be on disk yet. */
+  find(payload: Digest): Settlement | undefined {
     return this.#recent.get(payload) ?? this.#context.money.settlement(payload)
+  }
+
+  totalsOf(vendor: string): VendorTotals {
+    return this.#totals.get(vendor) ?? emptyTotals
+  }
+
+  /** Changes a vendor's totals in memory, and returns the row to write. */
+  putTotals(vendor: string, totals: VendorTotals): WriteOp {
+    this.#totals.set(vendor, totals)
+    return this.#context.money.putVendorTotals(vendor, totals)
   }
 
   /** Signs a transfer of minor units to a key in hex. It is neither stored nor ordered. */
@@ -204,10 +112,7 @@ export class Settlements {
     const { payload, vendor } = settlement
     this.#recent.set(payload, settlement)
     const operations = [money.putSettlement(settlement)]
-    if (totals) {
-      this.#totals.set(vendor, totals)
-      operations.push(money.putVendorTotals(vendor, totals))
-    }
+    if (totals) operations.push(this.putTotals(vendor, totals))
     if (!isOpen) return { operations }
     const number = this.#sender.next('transfer')
     operations.push(money.putOpenTransfer(number, payload))
@@ -215,7 +120,7 @@ export class Settlements {
   }
 
   /** Does the same for a payment whose block may be booked already, or never be. */
-  #putLate(settlement: Settlement, totals: VendorTotals | undefined, isOpen: boolean): Required<Change> {
+  amend(settlement: Settlement, totals: VendorTotals | undefined, isOpen: boolean): Required<Change> {
     const { operations, done } = this.#put(settlement, totals, isOpen)
     return {
       operations,
@@ -266,26 +171,26 @@ export class Settlements {
   async *blockBooks(...which: Parameters<MoneyStore['blockBooks']>): ReturnType<MoneyStore['blockBooks']> {
     const { money } = this.#context
     for (const part of partsOf(await money.staleBooks(), bookedAtOnce))
-      await this.#context.write(part.map(stale => this.#bookAgain(stale.user, stale.number)))
+      await this.#context.write(part.map(stale => this.#recomputeBooks(stale.user, stale.number)))
     yield* money.blockBooks(...which)
   }
 
-  #bookAgain(user: string, number: number): Change {
+  #recomputeBooks(user: string, number: number): Change {
     const { store, money } = this.#context
     const operations = [money.putStaleBooks(user, number, false)]
-    const kept = store.blockAnswer(user, number)
+    const stored = store.blockAnswer(user, number)
     // the verdict on an open block may be on its way to the disk, with books from before the change
-    if (!kept) return { operations: store.block(user, number) ? [] : operations }
-    const { header, recordLeaf } = kept.answer
+    if (!stored) return { operations: store.block(user, number) ? [] : operations }
+    const { header, recordLeaf } = stored.answer
     const { record } = decodeRecordVerdict(recordLeaf)
-    const transactions = bookedOf(kept)
+    const transactions = bookedOf(stored)
     const { height } = decodeHeader(header)
     return { operations: [...operations, this.#putBooks({ user, number, record, height, transactions })] }
   }
 
   #putBooks({ user, number, record, height, transactions }: DecidedBlock): WriteOp {
     const settled = transactions.flatMap(verdict => {
-      const settlement = this.#settlement(verdict.payload)
+      const settlement = this.find(verdict.payload)
       return settlement ? [{ settlement, verdict }] : []
     })
     const decided = settled.map(({ settlement, verdict }) => this.#decidedPayment(settlement, verdict))
@@ -332,7 +237,7 @@ export class Settlements {
 
   /** Counts what was delivered for tokens that their bank had not published against the bank's limit. */
   #putLosses({ user, number, transactions }: DecidedBlock): WriteOp[] {
-    const delivered = transactions.filter(({ payload }) => this.#settlement(payload))
+    const delivered = transactions.filter(({ payload }) => this.find(payload))
     const lost = this.#worthByBank(delivered, isBanksFault)
     return [...lost].map(([bank, amount]) => {
       this.#banks.add(bank, amount)

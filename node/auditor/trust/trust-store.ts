@@ -9,7 +9,7 @@ import { type Codec, codec, column, table } from '../../common/party/table.ts'
 import type { Database, WriteOp } from '../../common/storage/database.ts'
 
 /** A user's γ and W after `sequence` blocks. */
-export interface KeptTrust {
+export interface StoredTrust {
   /** Number of the user's blocks at all auditors. */
   readonly sequence: number
   readonly gamma: number
@@ -39,7 +39,7 @@ export const readTerms = (reader: Reader): TrustTerms => ({
   rounding: named<Rounding>(roundings, reader.u8()),
 })
 
-const trustCodec: Codec<KeptTrust> = {
+const trustCodec: Codec<StoredTrust> = {
   encode: ({ sequence, gamma, blockSize, terms }) =>
     writeTerms(new Writer(32).u64(sequence).u64(gamma).u32(blockSize), terms).finish(),
   decode(row) {
@@ -84,7 +84,7 @@ export class TrustStore {
   }
 
   /** Returns the trust of a user with a decided block. */
-  trustState(user: string): KeptTrust | undefined {
+  trustState(user: string): StoredTrust | undefined {
     return trustStates.get(this.#database, [user])
   }
 
@@ -93,7 +93,7 @@ export class TrustStore {
     return (await trustStates.list(this.#database, { limit })).map(({ key: [user] }) => user)
   }
 
-  putTrustState(user: string, trust: KeptTrust): WriteOp {
+  putTrustState(user: string, trust: StoredTrust): WriteOp {
     return trustStates.put([user], trust)
   }
 

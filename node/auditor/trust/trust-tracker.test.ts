@@ -26,20 +26,20 @@ it('keeps only so many users in memory, however many keys another auditor invent
   }
   // the proofs of their blocks are of no interest here
   trust.putStep = () => trust.putHeight(0)
-  const book = await TrustTracker.open(auditor.context, client as unknown as LedgerClient)
-  await book.catchUp()
+  const tracker = await TrustTracker.open(auditor.context, client as unknown as LedgerClient)
+  await tracker.catchUp()
   const read = vi.spyOn(trust, 'trustState')
-  expect(book.trustState(toHex(keyOf(7)))).toMatchObject({ sequence: 1, gamma: 1 })
+  expect(tracker.trustState(toHex(keyOf(7)))).toMatchObject({ sequence: 1, gamma: 1 })
   expect(read).toHaveBeenCalledOnce()
   const next = (gammaBefore: number, refusal?: string) =>
     ({ verdict: { refusal, user: { key: keyOf(7), sequence: 2, gammaBefore, gammaAfter: 2 } } }) as VerifiedAnswer
   // neither a refused block counts, nor one that does not follow from the last
-  expect(book.take(next(1, 'gap')).operations).toEqual([])
-  expect(() => book.take(next(0))).toThrow(expect.objectContaining({ code: 'store_corrupt' }))
+  expect(tracker.take(next(1, 'gap')).operations).toEqual([])
+  expect(() => tracker.take(next(0))).toThrow(expect.objectContaining({ code: 'store_corrupt' }))
   // a validator can change the order of a block's records, and none of them comes again
-  book.take({ verdict: { user: { key: keyOf(7), sequence: 3, gammaBefore: 2, gammaAfter: 5 } } } as VerifiedAnswer)
-  book.take(next(1))
-  expect(book.trustState(toHex(keyOf(7)))).toMatchObject({ sequence: 3, gamma: 5 })
+  tracker.take({ verdict: { user: { key: keyOf(7), sequence: 3, gammaBefore: 2, gammaAfter: 5 } } } as VerifiedAnswer)
+  tracker.take(next(1))
+  expect(tracker.trustState(toHex(keyOf(7)))).toMatchObject({ sequence: 3, gamma: 5 })
 })
 
 it('gives no credit after a start while it does not know the W that follows from its last block', async () => {

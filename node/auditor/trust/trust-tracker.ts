@@ -12,7 +12,7 @@ import type { FollowedBatch, LedgerClient, VerifiedAnswer } from '../../common/l
 import type { WriteOp } from '../../common/storage/database.ts'
 import type { Change, Context } from '../context.ts'
 import { People } from './people.ts'
-import type { KeptTrust } from './trust-store.ts'
+import type { StoredTrust } from './trust-store.ts'
 
 /** Any auditor can put blocks for invented keys on the ledger, millions a day. */
 const usersInMemory = 100_000
@@ -35,7 +35,7 @@ export class TrustTracker {
   readonly #client: LedgerClient
   readonly people: People
   /** What was read or computed lately; some of it may not be on disk yet. */
-  readonly #trustStates = new Map<string, KeptTrust>()
+  readonly #trustStates = new Map<string, StoredTrust>()
   /** Certified answers that arrived before earlier ones, by user and number. */
   readonly #ahead = new Map<string, Map<number, VerifiedAnswer>>()
   readonly #closing = new AbortController()
@@ -67,7 +67,7 @@ export class TrustTracker {
   }
 
   /** Computes trust anew from the first so many blocks. */
-  #foldAgain(user: string, blocks: number): KeptTrust {
+  #foldAgain(user: string, blocks: number): StoredTrust {
     let trustState = this.#newTrustState(user)
     for (let sequence = 1; sequence <= blocks; sequence++) {
       const { recordLeaf } = this.#context.trust.step(user, sequence)
@@ -76,28 +76,28 @@ export class TrustTracker {
     return trustState
   }
 
-  #newTrustState(user: string): KeptTrust {
+  #newTrustState(user: string): StoredTrust {
     const terms = this.#termsOf(user)
     return { sequence: 0, ...initialTrust(terms), terms }
   }
 
-  #next(trustState: KeptTrust, { sequence, gammaBefore, gammaAfter }: TrustStep): KeptTrust {
+  #next(trustState: StoredTrust, { sequence, gammaBefore, gammaAfter }: TrustStep): StoredTrust {
     if (sequence !== trustState.sequence + 1 || gammaBefore !== trustState.gamma)
       throw new MupibError('store_corrupt', 'the ledger certifies a history that does not follow from the one before')
     return { ...trustState, ...applyBlock(trustState.terms, trustState, gammaAfter - gammaBefore), sequence }
   }
 
   /** Returns the trust that follows from the blocks of this key alone. */
-  #folded(user: string): KeptTrust {
+  #folded(user: string): StoredTrust {
     const known = this.#trustStates.get(user)
     // The terms change with the config for users without an own block, and when a recovery finds the first one.
     const terms = this.#termsOf(user)
     if (known && sameTerms(known.terms, terms)) return known
-    const kept = this.#context.trust.trustState(user)
+    const stored = this.#context.trust.trustState(user)
     // steps can be read again only once they are on disk
-    if (known && known.sequence !== kept?.sequence) return known
-    if (!kept) return this.#newTrustState(user)
-    const trustState = sameTerms(kept.terms, terms) ? kept : this.#foldAgain(user, kept.sequence)
+    if (known && known.sequence !== stored?.sequence) return known
+    if (!stored) return this.#newTrustState(user)
+    const trustState = sameTerms(stored.terms, terms) ? stored : this.#foldAgain(user, stored.sequence)
     this.#trustStates.set(user, trustState)
     return trustState
   }
@@ -115,7 +115,7 @@ export class TrustTracker {
    * Returns how far a user is trusted. A key answers for the keys that it replaced, and is trusted no further than
    * they are; those are trusted no more.
    */
-  trustState(user: string): KeptTrust {
+  trustState(user: string): StoredTrust {
     const own = this.#folded(user)
     if (this.people.successorOf(user) !== undefined) return { ...own, blockSize: 0 }
     const replaced = this.people.replacedBy(user).map(key => this.#folded(key))

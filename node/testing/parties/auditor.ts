@@ -96,11 +96,11 @@ export class AuditorWorld extends BankWorld {
   }
 
   /** Restores the bank from its copy once it has told the auditor what it has paid, and lets the auditor notice. */
-  restoreBankWhenAsked({ outbox }: Auditor): void {
-    const { paidAt } = outbox
-    outbox.paidAt = async (...asked) => {
-      outbox.paidAt = paidAt
-      const paid = await outbox.paidAt(...asked)
+  restoreBankWhenAsked({ outbox, frozen }: Auditor): void {
+    const { paidAt } = frozen
+    frozen.paidAt = async (...asked) => {
+      frozen.paidAt = paidAt
+      const paid = await frozen.paidAt(...asked)
       await this.restartBank(restoreCopy)
       await outbox.askBanks()
       return paid

@@ -6,6 +6,7 @@ const userQueue = 'node/auditor/authorization/user-queue.ts'
 const queues = 'node/auditor/authorization/queues.ts'
 const settlements = 'node/auditor/settlement/settlements.ts'
 const outbox = 'node/auditor/settlement/outbox.ts'
+const frozenTransfers = 'node/auditor/recovery/frozen-transfers.ts'
 const storeCheck = 'node/auditor/recovery/store-check.ts'
 
 export const auditorBugs: readonly PlantedBug[] = [
@@ -41,8 +42,8 @@ export const auditorBugs: readonly PlantedBug[] = [
     'delivered payments of a refused block are not sent again',
     change(
       rules,
-      'const queue = [...kept, ...state.queue]',
-      'const queue = [...(kept.length > 0 && BUG ? [] : kept), ...state.queue]',
+      'const queue = [...delivered, ...state.queue]',
+      'const queue = [...(delivered.length > 0 && BUG ? [] : delivered), ...state.queue]',
     ),
   ),
   bugInDeath(
@@ -61,7 +62,7 @@ export const auditorBugs: readonly PlantedBug[] = [
     change(
       queues,
       '      this.noteTrust(user.name)\n      this.#planFlush(user)',
-      `      for (const payment of user.state.queue) if (BUG) void this.#context.write([this.#parts.settling.settle(payment)])
+      `      for (const payment of user.state.queue) if (BUG) void this.#context.write([this.#parts.settlements.settle(payment)])
       this.noteTrust(user.name)
       this.#planFlush(user)`,
     ),
@@ -94,8 +95,8 @@ export const auditorBugs: readonly PlantedBug[] = [
     'an auditor that starts does not wait for the W that follows from its last block',
     change(
       userQueue,
-      'awaitsTrust: trustState.sequence < kept.lastSequence,',
-      'awaitsTrust: trustState.sequence < kept.lastSequence && !BUG,',
+      'awaitsTrust: trustState.sequence < stored.lastSequence,',
+      'awaitsTrust: trustState.sequence < stored.lastSequence && !BUG,',
     ),
   ),
   bug(
@@ -103,8 +104,8 @@ export const auditorBugs: readonly PlantedBug[] = [
     'a payment that is presented again is queued again',
     change(
       'node/auditor/authorization/intake.ts',
-      'if (!lost && this.#parts.authorizations.known(digest)) return',
-      'if (!lost && this.#parts.authorizations.known(digest) && !BUG) return',
+      'if (authorizations.known(digest)) return',
+      'if (authorizations.known(digest) && !BUG) return',
     ),
   ),
   bugInDeath(
@@ -170,7 +171,7 @@ export const auditorBugs: readonly PlantedBug[] = [
   bugInLoss(
     'bank-asked-once',
     'an auditor that starts while its bank is away never finds out that its store is old',
-    change(storeCheck, '&& !(await ask()))', '&& (BUG || !(await ask())))'),
+    change(storeCheck, 'retryUntil(ask,', 'retryUntil(async () => !BUG && ask(),'),
     change(storeCheck, 'const isCovered = time', 'const isCovered = !(context.uncheckedUpTo > 0 && BUG) && time'),
   ),
   bugInLoss(
@@ -198,7 +199,7 @@ export const auditorBugs: readonly PlantedBug[] = [
     'unsigned-copy-counts',
     'an auditor drops a queued payment that a thief has put into a block without its signature',
     change(
-      'node/auditor/recovery/recovery.ts',
+      'node/auditor/recovery/lost-blocks.ts',
       'new Set(counted.map(({ payload }) => payload))',
       'new Set((isSigned.includes(false) && BUG ? transactions : counted).map(({ payload }) => payload))',
     ),
@@ -206,7 +207,7 @@ export const auditorBugs: readonly PlantedBug[] = [
   bug(
     'thiefs-transfer-paid',
     'an auditor pays after the revocation what a vendor had shown it under the stolen key',
-    change(outbox, 'members.isRevoked(shownUnder)', 'members.isRevoked(shownUnder) && !BUG'),
+    change(frozenTransfers, 'members.isRevoked(shownUnder)', 'members.isRevoked(shownUnder) && !BUG'),
   ),
   bug(
     'thiefs-bait-approved',
@@ -235,17 +236,17 @@ export const auditorBugs: readonly PlantedBug[] = [
   bug(
     'transfer-stranded',
     'a transfer that was open when its bank was removed is never paid',
-    change(outbox, "vendorName !== ''", "vendorName !== '' && !BUG"),
+    change(frozenTransfers, "vendorName !== ''", "vendorName !== '' && !BUG"),
   ),
   bug(
     'hidden-transfer-paid-again',
     'a vendor hides a transfer from an auditor that has lost its store, and is paid again',
-    change(settlements, 'others.length > 0', 'others.length > 0 && !BUG'),
+    change('node/auditor/recovery/corrections.ts', 'others.length > 0', 'others.length > 0 && !BUG'),
   ),
   bug(
     'presumed-paid-for-good',
     'after a lost store, what a removed bank has never paid stays booked as paid',
-    change(outbox, '{ from: endedAt }', '{ from: BUG ? Date.now() : endedAt }'),
+    change('node/auditor/recovery/bank-wind-up.ts', '{ from: endedAt }', '{ from: BUG ? Date.now() : endedAt }'),
   ),
   bug(
     'rounded-share-forgotten',

@@ -1,0 +1,117 @@
+// Changes settlements outside the ordinary path: restores those of a lost store, and carries out rulings on frozen ones.
+import { toHex } from '../../../proto/bytes.ts'
+import type { Digest } from '../../../proto/crypto/hash.ts'
+import { type SignedStatement, type Transfer } from '../../../proto/statements.ts'
+import type { Change, Context } from '../context.ts'
+import type { BlockOf, Settlement } from '../settlement/money-tables.ts'
+import { isRoundedShare, type VendorTotals, wholeShareOf } from '../settlement/rules.ts'
+import type { Settlements } from '../settlement/settlements.ts'
+
+/** What is known about a payment that a lost store had settled. */
+interface RestoredPayment {
+  readonly payload: Digest
+  /** Public key in hex. */
+  readonly vendor?: string
+  readonly vendorName?: string
+  readonly replacedKeys?: Settlement['replacedKeys']
+  readonly worth: bigint
+  readonly transfer?: SignedStatement<Transfer> | undefined
+  /** A transfer that its bank may have paid. A new one goes to the same bank, which pays once for a payment. */
+  readonly perhapsPaid?: Transfer | undefined
+  /** True if the bank has carried out the transfer. */
+  readonly isPaid?: boolean
+  readonly shownUnder?: Settlement['shownUnder']
+  readonly perhapsPaidAt?: Settlement['perhapsPaidAt']
+}
+
+/** What a ruling clears in a settlement. */
+const undoubted = { shownUnder: undefined, perhapsPaidAt: undefined }
+
+export class Corrections {
+  readonly #context: Context
+  readonly #settlements: Settlements
+
+  constructor(context: Context, settlements: Settlements) {
+    this.#context = context
+    this.#settlements = settlements
+  }
+
+  /**
+   * Restores a payment that a lost store had settled, from what is known: the ledger and the bank answer first, the
+   * vendor later. The vendor is due the amount of the transfer that the auditor signed. If nobody has this transfer,
+   * it is due the payment's value in whole units, because the running total that rounded it is lost.
+   */
+  restore(restored: RestoredPayment): Change {
+    const { payload, vendor = '', vendorName = '', worth, transfer: shown, isPaid = false } = restored
+    const { withholdingBp } = this.#context.home.own
+    const before = this.#settlements.find(payload)
+    const transfer = before?.transfer ?? shown ?? this.#signAgain(restored)
+    const amount = transfer?.statement.amount ?? 0n
+    const payee = transfer ? toHex(transfer.statement.payee) : vendor
+    const isNew = transfer !== undefined && before?.transfer === undefined
+    const due = amount * 10_000n
+    const about = { payload, vendor: payee, vendorName, worth, withholdingBp, due, time: Date.now() }
+    const shownUnder = before?.transfer ? undefined : (restored.shownUnder ?? before?.shownUnder)
+    const others = restored.perhapsPaidAt?.filter(bank => bank !== transfer?.statement.bank) ?? []
+    const perhapsPaidAt = isNew && !shown && !isPaid && others.length > 0 ? others : undefined
+    const settlement = { ...about, transfer, shownUnder, perhapsPaidAt, replacedKeys: restored.replacedKeys }
+    const { operations, done } = this.#settlements.amend(
+      settlement,
+      isNew ? this.#totalsWith(payee, amount) : undefined,
+      isNew && !isPaid,
+    )
+    const paid =
+      isNew && isPaid ? [this.#context.money.putTransferred(payload, transfer.statement.bank, Date.now())] : []
+    return { operations: [...operations, ...paid], done }
+  }
+
+  /** Signs a transfer in place of a lost one, unless its vendor is not known yet or gets nothing. */
+  #signAgain({ payload, vendor, worth, perhapsPaid }: RestoredPayment): Settlement['transfer'] {
+    const { withholdingBp } = this.#context.home.own
+    const isFair = perhapsPaid && isRoundedShare(perhapsPaid.amount, worth, withholdingBp)
+    const amount = isFair ? perhapsPaid.amount : wholeShareOf(worth, withholdingBp)
+    if (!vendor || amount === 0n) return undefined
+    return this.#settlements.sign(payload, perhapsPaid ? toHex(perhapsPaid.payee) : vendor, amount, perhapsPaid?.bank)
+  }
+
+  /** Orders a frozen transfer again, as one that the auditor stands by: at its present bank if the other was removed. */
+  release(frozen: Settlement): Change {
+    const { bank, amount } = frozen.transfer!.statement
+    const isStranded = this.#context.home.members.hasEnded('bank', bank)
+    const transfer = isStranded ? this.#settlements.sign(frozen.payload, frozen.vendor, amount) : frozen.transfer
+    return this.#settlements.amend({ ...frozen, ...undoubted, transfer }, undefined, true)
+  }
+
+  /**
+   * Takes a settlement's open transfer, if it has one, out of the books, and of those of these blocks. The vendor is due what a bank has `paid` for
+   * the payment, which is ordered again because the bank may have lost it since, unless it was removed. Otherwise a
+   * transfer of nothing is ordered, which the bank remembers even if this store is lost.
+   */
+  replace(open: Settlement, paid: Settlement['transfer'], blocks: readonly BlockOf[]): Change {
+    const { home, money } = this.#context
+    const transfer = paid ?? this.#settlements.sign(open.payload, open.vendor, 0n)
+    const { bank, amount, payee } = transfer.statement
+    const vendor = toHex(payee)
+    const ordered = open.transfer?.statement.amount ?? 0n
+    const reduced = this.#settlements.putTotals(open.vendor, this.#totalsWith(open.vendor, -ordered))
+    // the fraction stays, because later transfers may have paid it
+    const due = open.due + (amount - ordered) * 10_000n
+    const settlement = { ...open, vendor, due, transfer, ...undoubted }
+    const isOpen = !home.members.hasEnded('bank', bank)
+    const { operations, done } = this.#settlements.amend(settlement, this.#totalsWith(vendor, amount), isOpen)
+    return {
+      operations: [
+        reduced,
+        ...operations,
+        ...blocks.map(({ user, number }) => money.putStaleBooks(user, number, true)),
+      ],
+      done,
+    }
+  }
+
+  /** Returns a vendor's totals with a transfer of whole minor units. */
+  #totalsWith(vendor: string, amount: bigint): VendorTotals {
+    const { due, paid } = this.#settlements.totalsOf(vendor)
+    return { due: due + amount * 10_000n, paid: paid + amount }
+  }
+}

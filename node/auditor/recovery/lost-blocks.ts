@@ -1,0 +1,224 @@
+// Restores token blocks that the ledger has and the store lacks. A recovery does so for all of them at the start. A block
+// that the lost store had submitted may also be decided later, while the auditor runs: `LostBlocks` handles those.
+import { setTimeout as pause } from 'node:timers/promises'
+import type { Digest } from '../../../proto/crypto/hash.ts'
+import { MupibError } from '../../../proto/errors.ts'
+import type { TokenBlock } from '../../../proto/records.ts'
+import { isGivenUp, type SignedStatement, storeLost, type Transfer } from '../../../proto/statements.ts'
+import { verifyPayload } from '../../../proto/token.ts'
+import type { TransactionVerdict } from '../../../proto/verdict.ts'
+import { clientSettings } from '../../common/ledger-client/settings.ts'
+import type { LedgerClient } from '../../common/ledger-client/types.ts'
+import { lostRecord } from '../../common/party/decided-records.ts'
+import { toMupibError } from '../../common/runtime/errors.ts'
+import { KeyedMutex } from '../../common/runtime/mutex.ts'
+import type { AuthorizationParts, Authorizations } from '../authorization/authorizations.ts'
+import type { Queues } from '../authorization/queues.ts'
+import { pendingAnswer } from '../authorization/rules.ts'
+import type { AuditorHome, Change, Context } from '../context.ts'
+import type { Settlements } from '../settlement/settlements.ts'
+import type { LostBlock, StoredOpenPayment } from '../store.ts'
+import type { Corrections } from './corrections.ts'
+
+export interface RulingParts {
+  readonly settlements: Settlements
+  readonly corrections: Corrections
+  readonly authorizations: Authorizations
+}
+
+/** What the bank has paid vendors for this auditor, by payment, unless the store has that payment's final answer. */
+export type PaidByPayment = ReadonlyMap<Digest, SignedStatement<Transfer>>
+
+interface LostBlockParts extends RulingParts {
+  readonly client: LedgerClient
+  readonly queues: Queues
+}
+
+export class LostBlocks {
+  readonly #context: Context
+  readonly #parts: LostBlockParts
+  /** Users whose lost block is restored once the ledger has answered their open block. */
+  readonly #deferred = new Set<string>()
+  readonly #restoring = new KeyedMutex<string>()
+
+  constructor(context: Context, parts: LostBlockParts) {
+    this.#context = context
+    this.#parts = parts
+  }
+
+  /** Suspends the user's queue, restores the user's lost blocks, and reloads the queue from the store. */
+  restore(name: string): void {
+    this.#restoring.run(name, () => this.#restore(name)).catch(error => this.#context.stopOn(error))
+  }
+
+  noteAnswered(name: string): void {
+    if (this.#deferred.delete(name)) this.restore(name)
+  }
+
+  async #restore(name: string): Promise<void> {
+    const { store } = this.#context
+    const { queues } = this.#parts
+    const noted = (await store.lostBlocks()).filter(({ user }) => user === name)
+    const before = queues.find(name)
+    // With the same payments, an old copy closes the same block as the lost store did. Such a block is not lost.
+    const own = noted.filter(({ number }) => number <= (before?.state.last.number ?? 0))
+    if (own.length > 0) void this.#context.write([{ operations: own.map(block => store.dropLostBlock(block)) }])
+    const lost = noted.slice(own.length)
+    if (lost.length === 0) return
+    // Wait for the answer to the open block. It may be refused, be the lost block itself, or precede the lost block.
+    if (before?.state.block && !queues.isSuspended(name)) return void this.#deferred.add(name)
+    queues.suspend(name)
+    await this.#context.written()
+    for (const block of lost) await this.#context.write([await this.#recovered(block)])
+    queues.reload(name, await store.openPayments(name))
+    this.#context.log({ kind: 'recovered', user: name, blocks: lost.length })
+  }
+
+  /** Validators that are a moment behind do not know yet that the block is decided, so this asks until they do. */
+  async #recovered(block: LostBlock): Promise<Change> {
+    for (;;)
+      try {
+        return await recoverBlock(this.#context, this.#parts.client, this.#parts, new Map(), block)
+      } catch (error) {
+        if (toMupibError(error).code !== 'unreachable') throw error
+        await pause(clientSettings.retryFirstMs)
+      }
+  }
+}
+
+const isAccepted = ({ own, members }: AuditorHome, bank: Digest): boolean =>
+  (own.bankLimits.get(members.bankOf(bank)?.name ?? '') ?? 0n) > 0n
+
+/**
+ * Takes up a block that a lost store had submitted. `paid` are transfers about which this store knows nothing. Throws
+ * `store_behind` if the block is newer than the loss or holds an unsigned payment, because then somebody else signs
+ * with this auditor's key, and that is not revoked yet.
+ */
+export async function recoverBlock(
+  context: Context,
+  client: LedgerClient,
+  parts: RulingParts,
+  paid: PaidByPayment,
+  lost: LostBlock,
+): Promise<Change> {
+  const { store, home } = context
+  const { user, number, digest } = lost
+  // this store has closed the same block, and stopped before it noticed
+  if (store.blockAnswer(user, number)) return { operations: [store.dropLostBlock(lost)] }
+  const { signed, decided } = await lostRecord<TokenBlock>(client, digest, `block ${number} of user ${user}`)
+  const { record } = signed
+  const { answer, transactions, height, verdict, time } = decided
+  const isSigned = transactions.map(({ payload, signature }) => verifyPayload(payload, record.user, signature))
+  const counted = transactions.filter((_, at) => isSigned[at])
+  const isRevoked = home.members.isRevoked(record.signer)
+  const isForeign = isSigned.includes(false) || record.transactions.some(({ time }) => time > store.recoveredAt())
+  if (isForeign && !isRevoked)
+    throw new MupibError('store_behind', `the ledger has a block of user ${user} that this auditor did not sign`, {
+      hint: 'if its key was stolen: revoke it, admit a new one, and recover with that',
+    })
+  // a thief can date payments as it likes, and by now the tills have shown what a lost store had approved
+  const mayBeThiefs = isRevoked || time > context.salesWindow.end()
+  // payments in this block must not go into another one, even if the copy still has them in a queue
+  const payloads = new Set(counted.map(({ payload }) => payload))
+  const known = (await store.openPayments(user)).filter(payment => payloads.has(payment.digest))
+  const terms = mayBeThiefs ? (store.user(user)?.terms ?? home.own.terms) : (record.terms ?? store.user(user)?.terms)
+  if (!terms) throw new MupibError('store_corrupt', `the first block of user ${user} is missing`)
+  const answerTo = (transaction: TransactionVerdict, at: number): AuthorizationParts => {
+    // A thief's block shows no approval: nobody is paid for more than the user has given up.
+    const isUnpromised = mayBeThiefs && !paid.has(transaction.payload)
+    if (isUnpromised && !transaction.tokens.every(({ bank }) => isAccepted(home, bank)))
+      return { answer: 'declined', reason: storeLost, block: number }
+    // The verdict decided the pending payment. The others had been approved, whatever happened to their tokens.
+    const byVerdict = pendingAnswer(transaction, number)
+    if (record.pending && at === transactions.length - 1) return byVerdict
+    // The block may be an own one after all, and any other reason would be evidence beside its approval.
+    if (isUnpromised && byVerdict.answer === 'declined') return { ...byVerdict, reason: storeLost }
+    return { answer: 'approved', block: number }
+  }
+  const ruled = transactions.flatMap((transaction, at) =>
+    isSigned[at]
+      ? ruleOn(context, parts, paid, {
+          transaction,
+          signer: record.signer,
+          known,
+          answer: { ...answerTo(transaction, at), notBefore: time },
+        })
+      : [],
+  )
+  const unsigned = [...isSigned.keys()].filter(at => !isSigned[at])
+  const givenUp = isRevoked ? counted.filter(transaction => isTakenFromHolder(parts, transaction)) : []
+  const others = counted.filter(transaction => !givenUp.includes(transaction))
+  const booked = { user, number, record: digest, height, transactions: others, givenUp }
+  const changes = [...ruled, parts.settlements.book(booked, { mayBeThiefs })]
+  return {
+    operations: [
+      ...store.putBlock(user, {
+        record: signed,
+        sequences: known.map(({ sequence }) => sequence),
+      }),
+      store.putBlockAnswer(user, number, {
+        answer,
+        latencyMs: 0,
+        unsigned,
+        givenUp: givenUp.map(({ index }) => index),
+      }),
+      ...record.transactions.flatMap(({ time: signedAt }, at) => {
+        const { payload, signature } = transactions[at]!
+        // a wallet that is shown a made-up payment as its newest pays no more
+        if (!isSigned[at]) return []
+        return store.payments.putMark(record.user, { digest: payload, time: signedAt, signature })
+      }),
+      ...known.map(({ sequence }) => store.dropOpenPayment(user, sequence)),
+      store.putUser(user, {
+        terms,
+        last: { number, digest },
+        lastSequence: verdict.user!.sequence,
+      }),
+      store.dropLostBlock(lost),
+      ...changes.flatMap(({ operations }) => operations),
+    ],
+    done: () => {
+      for (const { done } of changes) done?.()
+    },
+  }
+}
+
+/** Returns whether a block has consumed tokens that were promised to their holder, and that no vendor can be owed for. */
+function isTakenFromHolder({ authorizations, settlements }: RulingParts, transaction: TransactionVerdict): boolean {
+  const { answer, reason } = authorizations.known(transaction.payload)!.statement
+  // after `store_lost`, a vendor may still show an approval
+  return isGivenUp(answer) && reason !== storeLost && settlements.consumedIn(transaction) > 0n
+}
+
+/** What a lost block implies for one of its payments. */
+interface Implied {
+  readonly transaction: TransactionVerdict
+  readonly signer: Digest
+  /** The block's payments that the store has. */
+  readonly known: readonly StoredOpenPayment[]
+  readonly answer: AuthorizationParts
+}
+
+/** Gives a payment of a lost block its answer, unless it has a final one, and settles it. */
+function ruleOn(
+  { home, money }: Context,
+  { authorizations, settlements, corrections }: RulingParts,
+  paid: PaidByPayment,
+  { transaction: { payload, tokens }, signer, known, answer }: Implied,
+): Change[] {
+  // including an answer that is still being written
+  const before = authorizations.known(payload)?.statement
+  // only its transfer had shown it; without the block's number, it would go into another when its till brings it
+  if (before?.answer === 'approved' && before.block === 0 && settlements.isUnclaimed(payload))
+    return [authorizations.sign(payload, { ...answer, answer: 'approved', reason: '' })]
+  if (before && before.answer !== 'pending') return []
+  const ruling = authorizations.sign(payload, answer)
+  if (answer.answer !== 'approved' || money.settlement(payload)) return [ruling]
+  const transfer = paid.get(payload)
+  const payment = transfer ? undefined : known.find(({ digest }) => digest === payload)
+  const worth = tokens.reduce((sum, { bank }) => sum + (home.members.bankOf(bank)?.tokenValue ?? 0n), 0n)
+  if (payment) return [ruling, settlements.settle(payment)]
+  // the key may turn out to be stolen before the vendor asks for what these tokens have not brought
+  const shownUnder = !transfer && tokens.some(({ use }) => use !== 'consumed') ? signer : undefined
+  return [ruling, corrections.restore({ payload, worth, transfer, isPaid: true, shownUnder })]
+}
