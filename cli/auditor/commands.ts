@@ -78,7 +78,7 @@ function addSubmit(auditor: Command): void {
             ...forgottenBy.map((bank): [string, string] => [bank, "has lost the auditor's account: mupib bank open"]),
           ]),
         )
-        // whoever ends an auditor after its flush would lose what is open
+        // Exit with 1 if anything is open. An operator who retires the auditor after this flush would lose it.
         if (done.refused + done.undone + done.forgottenBy.length > 0) process.exitCode = exitCodes.refused
       })
     })

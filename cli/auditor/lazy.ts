@@ -1,6 +1,6 @@
 // Gives commands the auditor's operations. They are loaded only when a command runs, so that `mupib --help` is quick.
 import type * as operations from '../../node/auditor/operations.ts'
 
-/** Does something with the auditor in a directory. Throws what the operation throws. */
+/** Runs `work` on the auditor in a directory. Throws what `work` throws. */
 export const withAuditor: typeof operations.withAuditor = async (output, work) =>
   (await import('../../node/auditor/operations.ts')).withAuditor(output, work)

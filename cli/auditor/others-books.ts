@@ -28,7 +28,7 @@ interface BankBooks {
   readonly redemptions: Partitioned<BookedRedemption>
 }
 
-/** A sale through this auditor that is delivered, or else open. */
+/** A sale through this auditor that is either delivered or still open. */
 export interface Sale {
   readonly payment: string
   readonly price: string
@@ -67,7 +67,7 @@ function ownBooks(output: Output, auditor: string, bank: string, partitions: Par
 /** Reads what a remote bank shows the auditor about its account. */
 async function remoteBooks(output: Output, { rows }: Extent, bank: string, partitions: Partitions): Promise<BankBooks> {
   const home = openAuditorHome(output.dir)
-  // the home knows only genesis, but certificates may have been renewed, admitted or revoked since
+  // The home knows only genesis, but certificates may have been renewed, admitted or revoked since.
   const news = await MemberNews.open({ home, database: createMemoryDatabase(), bank, auditors: [home.name] })
   await news.refresh()
   await news.close()
@@ -96,7 +96,10 @@ async function paidIn(rows: AsyncIterable<FieldReader>, partitions: Partitions):
   return { transfers, redemptions }
 }
 
-/** Rows of an auditor's statement besides those in its audit: deposits, and what has happened since. */
+/**
+ * How many more rows than the audit a bank's statement may have, for deposits and for what has happened since the
+ * audit.
+ */
 const otherRowsMax = 1_000_000
 
 /** Yields the rows of a statement page by page. Throws `malformed`, also for a bank that goes on beyond `most` rows. */
@@ -145,7 +148,7 @@ export async function othersBooks(output: Output, extent: Extent, partitions: Pa
     } catch (error) {
       unchecked.push({ check: `what ${bank} has paid`, reason: toMupibError(error).message })
     }
-  // from its own folder, too, an auditor of a local network finds the vendors
+  // If the command runs in the auditor's own folder of a local network, the vendors are beside services.json.
   const network = partyNames(output.dir, 'vendor').length > 0 ? output.dir : dirname(servicesFile)
   for (const name of partyNames(network, 'vendor'))
     try {

@@ -60,7 +60,8 @@ function transferChecks(audit: AuditRows, bank: string, booked: readonly BookedT
   const transfers = booked
     .filter(({ payload }) => !strays.has(payload))
     .map(({ payload, payee, amount }): Row => [`${payload} to ${payee}`, amount])
-    // in flight until the bank's reply arrives; anything else for that payment may be a thief's
+    // Skip a transfer that is still open here, since the bank's reply may be on its way. It must match exactly: any
+    // other transfer for that payment may be a thief's.
     .filter(([key, amount]) => open.get(key) !== amount)
   const paid = compare(`${bank} has paid vendors what was transferred`, 'payment', ordered('paid'), transfers)
   if (strays.size === 0) return [paid]
@@ -82,7 +83,8 @@ function redemptionCheck(audit: AuditRows, bank: string, booked: readonly Booked
   const sums = new Map<string, bigint>()
   for (const { record, amount } of booked) sums.set(record, (sums.get(record) ?? 0n) + BigInt(amount))
   const redemptions = [...sums]
-    // the bank shows more than is due until it has repaid the holder
+    // Skip an open redemption for which the bank shows at least what is due. It shows more until it has repaid a
+    // holder.
     .filter(([record, amount]) => !due.has(record) || amount < BigInt(due.get(record)!))
     .map(([record, amount]): Row => [record, String(amount)])
   return compare(`${bank} has paid for what was redeemed`, 'block', redeemed('redeemed'), redemptions)
@@ -161,7 +163,8 @@ export async function reconcile(output: Output, auditNow: Auditing, heldMax?: nu
   try {
     const audit = await storeAudit(auditNow, partitions)
     const others = await othersBooks(output, audit.extent, partitions)
-    // it would pass for the fault of whoever was being read
+    // Throw a failure of the temporary file here. It would otherwise be reported as a fault of the bank or vendor that
+    // was being read.
     if (partitions.failure) throw partitions.failure
     const reconciled = compareAll(partitions, audit, others)
     if (reconciled.checks.slice(audit.checks.length).every(({ holds }) => holds)) return reconciled

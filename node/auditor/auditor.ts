@@ -1,5 +1,6 @@
-// The auditor: accepts payments, puts them into blocks of W tokens, acts on the verdicts, and moves the money. Every
-// decision is on disk before anybody hears of it, and after a crash the ledger is asked first.
+// The auditor: accepts payments, puts them into blocks of W tokens, acts on the ledger's verdicts, and moves the money.
+// Every decision is on disk before anybody hears of it, and after a crash the auditor asks the ledger first. This file
+// creates the parts and connects them; a payment enters at authorization/intake.ts.
 
 import { bytesOfHex } from '../../proto/bytes.ts'
 import type { Digest } from '../../proto/crypto/hash.ts'
@@ -34,7 +35,7 @@ import { TrustTracker } from './trust/trust-tracker.ts'
 
 export interface AuditorOptions {
   readonly home: AuditorHome
-  /** The store; opened where the home says if omitted. */
+  /** The store. If omitted, the auditor opens the one that its home names. */
   readonly database?: Database
   readonly log?: PartyLog
   /** Continues from the ledger although the store is an old copy, or empty. */
@@ -43,7 +44,7 @@ export interface AuditorOptions {
   readonly without?: readonly string[]
   /** Throws `unreachable` unless the validators answer within so many milliseconds. By default waits for ever. */
   readonly reachMs?: number
-  /** Makes a start fail that waits for the validators. */
+  /** Aborts a start that is waiting for the validators. */
   readonly signal?: AbortSignal
 }
 
@@ -120,7 +121,7 @@ export class Auditor {
     await queues.load()
     await recovery.doubted.load()
     trustTracker.onChange((user, isLost) => (isLost ? recovery.restoreLostBlocks(user) : queues.noteTrust(user)))
-    // a revocation may lower the W0 of users whose queue is in memory
+    // A revocation of one of the auditor's keys may lower the W0 of users whose queues are in memory.
     const countRevoked = (): number => context.home.members.revokedCount(context.home.name)
     let revoked = countRevoked()
     this.members.onChange(() => {
@@ -129,7 +130,7 @@ export class Auditor {
       for (const [user] of [...queues.states()]) queues.noteTrust(user)
     })
     queues.resume()
-    // those that were decided during the recovery
+    // The ledger may have decided further lost blocks during the recovery.
     for (const { user } of await context.store.lostBlocks()) recovery.restoreLostBlocks(user)
     outbox.start()
     this.members.onChange(() => outbox.noteMembers())
@@ -185,9 +186,9 @@ export class Auditor {
   }
 
   /**
-   * Sends what is queued, for one user or all, and waits for the verdicts, then for a limited time until the banks
-   * have accepted what follows. Returns how many users had something, of how many the ledger has refused a block, and how many orders
-   * to banks are left undone.
+   * Sends what is queued, for one user or all, and waits for the verdicts. Then waits a limited time for the banks to
+   * confirm the resulting orders. Returns how many users had something queued, how many have a block that the ledger
+   * refused, and how many orders to banks remain open.
    */
   async flush(user?: string): Promise<{ flushed: number; refused: number; undone: number }> {
     const { queues, outbox } = this.#parts
@@ -198,8 +199,8 @@ export class Auditor {
   }
 
   /**
-   * Does the same at the end of a service's day, as far as ledger and banks answer soon. The next start continues
-   * with the rest. After a failure it signs nothing more, since its store may be behind.
+   * Flushes before a graceful stop, but waits only briefly; the next start continues with the rest. After a failure it
+   * does nothing, because the store may be behind and the auditor must sign nothing more.
    */
   async flushSoon(): Promise<void> {
     if (!this.context.hasFailed) await atMost(stopFlushMs, this.flush())
@@ -231,11 +232,12 @@ export class Auditor {
 async function openParts(context: Context, client: LedgerClient, members: MemberRegistry, recover: boolean) {
   const follower = await MemberFollower.open(client, members, context, recover ? blocksAfterLoss : 0)
   try {
-    // transfers name it, and none could be taken back
+    // Throws if the configured bank is unknown. Every transfer names that bank, and a signed transfer cannot be
+    // withdrawn.
     context.home.members.named('bank', context.home.own.bank)
     return { context, client, members, follower, ...(await openOnLedger(context, client)) }
   } catch (error) {
-    // whatever follows the ledger ends before its client
+    // The follower must close before the ledger client does.
     return abandon(error, follower)
   }
 }
@@ -244,7 +246,8 @@ async function openOnLedger(context: Context, client: LedgerClient) {
   const { home } = context
   const checks = new CertificateChecks(home.roots, home.members)
   const trustTracker = await TrustTracker.open(context, client)
-  // it may be admitted later; but if its name is misspelt, the bank that was meant has no limit
+  // Only warn about an unknown bank, since it may be admitted later. But if the name is misspelt, the limit does not
+  // apply to the bank that was meant.
   for (const bank of home.own.bankLimits.keys())
     if (!home.members.find('bank', bank)) context.log({ kind: 'limit_of_unknown_bank', bank })
   const banks = new BankExposure(home.own.bank, home.own.bankLimits, home.members)

@@ -1,5 +1,5 @@
-// What the parts of an auditor share: its home, its rows, and its log. Changes are collected and written at once;
-// whatever must follow a write happens once it is on disk.
+// What the parts of an auditor share: its home, its stores and its log. A part returns its changes as values, so that
+// its caller can write several in one batch. Whatever must wait for that write runs in the change's `done`.
 
 import type { TrustTerms } from '../../proto/records.ts'
 import { FailStop } from '../common/party/fail-stop.ts'
@@ -16,7 +16,7 @@ import { AuditorStore } from './store.ts'
 import { TrustStore } from './trust/trust-store.ts'
 
 export interface AuditorSettings {
-  /** For users without a block here. */
+  /** The terms for users who have not paid here yet. */
   readonly terms: TrustTerms
   /** ρ in basis points. */
   readonly withholdingBp: number
@@ -25,7 +25,10 @@ export interface AuditorSettings {
   readonly early: EarlyChecking | undefined
   /** Accepts payments only from users with an account at a bank. */
   readonly requiresAccount: boolean
-  /** What a user with W0 may cost, in minor units; undefined for the value of W0 of the own bank's tokens. */
+  /**
+   * The most that a user with W0 may cost the auditor, in minor units. If undefined, the value of W0 tokens of the
+   * auditor's bank.
+   */
   readonly userLimit: bigint | undefined
   /** Banks whose tokens are accepted, by name, each with the most that it may owe in minor units. */
   readonly bankLimits: ReadonlyMap<string, bigint>
@@ -46,7 +49,7 @@ export class Context {
   readonly trust: TrustStore
   readonly money: MoneyStore
   readonly newest: Newest = new Newest()
-  /** What customers may have added to the ledger. */
+  /** Limits how much each customer may have the auditor add to the ledger. */
   readonly shares: LedgerShares
   readonly salesWindow: SalesWindow
   /** Set once by auditor.ts, after it has created the parts that recovery works on and before any of them runs. */
@@ -56,8 +59,8 @@ export class Context {
   /** Rejects if the auditor cannot continue. */
   readonly failed = this.#failStop.failed
   /**
-   * Until the bank has said otherwise, the store may be an old copy that lacks answers to payments up to this time, in
-   * milliseconds since 1970; 0 from then on.
+   * Until the auditor's bank has confirmed that the store is current, the store may be an old copy that lacks the
+   * answers to payments up to this time, in milliseconds since 1970. After that it is 0. Only recovery/ uses it.
    */
   uncheckedUpTo = 0
   #isClosing = false
@@ -92,7 +95,10 @@ export class Context {
     return this.#lastWrite
   }
 
-  /** In milliseconds since 1970, by the clock as it is now: it may have been wrong then. */
+  /**
+   * When the auditor started, in milliseconds since 1970. Computed from the present clock, which may have been
+   * corrected since.
+   */
   get startedAt(): number {
     return Date.now() - (performance.now() - this.#begun)
   }
@@ -105,7 +111,7 @@ export class Context {
     this.#failStop.stop(error)
   }
 
-  /** The auditor is stopping, so nothing may stop it any more. */
+  /** Marks the start of a shutdown. From now on, errors do not count as failures, and no change's `done` runs. */
   beginClosing(): void {
     this.#isClosing = true
     this.#failStop.beginClosing()

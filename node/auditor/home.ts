@@ -15,7 +15,7 @@ const defaultWithholdingBp = 2_000
 function readTerms(config: FieldReader): AuditorSettings['terms'] {
   const trust = config.object('trust')
   const terms = {
-    // with one payment on top, a block still fits into a record
+    // A block of W0 tokens plus one more payment must still fit into a record.
     w0: trust.integer('w0', 1, limits.blockTokens - limits.paymentTokens, defaultW0),
     model: trust.oneOf('model', Object.keys(trustModels) as TrustModel[], 'neutral'),
     rounding: trust.oneOf('rounding', Object.keys(roundings) as Rounding[], 'floor'),
@@ -64,7 +64,8 @@ export function openAuditorHome(dir: string): AuditorHome {
   const bank = home.own.bank ?? home.members.all('bank')[0]?.name
   if (bank === undefined)
     throw new MupibError('bad_config', 'genesis names no bank, and neither does the config', { field: 'bank' })
-  // the founders agreed on the banks in genesis; a bank admitted later must be listed
+  // Banks in genesis are accepted without a limit by default. A bank that was admitted later must be listed in the
+  // config.
   const founders = home.genesis.members.filter(({ role }) => role === 'bank')
   const accepted = founders.map(({ name }) => [name, limits.amount] as const)
   return { ...home, own: { ...home.own, bank, bankLimits: new Map([...accepted, ...home.own.bankLimits]) } }

@@ -26,7 +26,7 @@ import type { Ruling } from './recovery/frozen-transfers.ts'
 import type { AuditPosition } from './reports/audit.ts'
 import type { Settlement } from './settlement/money-tables.ts'
 
-/** The answer to a payment. Only the authorization counts; the rest is for people. */
+/** The answer to a payment. Only the signed authorization is binding; the other fields repeat it for readers. */
 export interface AnswerJson {
   readonly digest: Digest
   readonly authorization: StatementJson
@@ -40,8 +40,9 @@ export interface AnswerJson {
 export type AuditorOperations = Awaited<ReturnType<typeof auditorOperations>>
 
 /**
- * Returns a payment's transfer if its vendor may have it. A bank takes it from the vendor unless its signer was revoked,
- * so one that is frozen would be paid, and one that rests on the word of another key could not be frozen any more.
+ * Returns a payment's transfer if its vendor may have a copy. A vendor can bring a transfer to the bank, which pays it
+ * unless its signer was revoked. So the auditor withholds a frozen transfer, and also one that it owes only because of
+ * a signature under another key: if that key were revoked, the transfer could no longer be frozen.
  */
 function transferToShow({ transfer, shownUnder, perhapsPaidAt }: Settlement): Settlement['transfer'] {
   if (perhapsPaidAt) return undefined
@@ -101,7 +102,7 @@ export async function auditorOperations(auditor: Auditor) {
       if (!authorization) throw new MupibError('not_found', `no payment ${digest} was presented here`)
       return withFormerNames(answerJson(auditor, authorization))
     },
-    /** Returns the newest payments in brief, after the answer with this `next`. */
+    /** Returns the newest payments in brief. `since` is the `next` of the previous answer. */
     purchases: async (since: number) => plain(newestPurchases(auditor, since)),
     purchase: async (digest: string) => plain(purchaseOf(auditor, checkDigest(digest))),
     flush: async (user?: string) => {
@@ -178,7 +179,10 @@ function remoteAuditor(home: AuditorHome, base: string): AuditorOperations {
   }
 }
 
-/** Does something with the auditor in a directory. Throws what the operation throws. */
+/**
+ * Runs `work` on the auditor in a directory: over HTTP if it is running, and otherwise in this process. Throws what
+ * `work` throws.
+ */
 export async function withAuditor<T>(
   output: Invocation,
   work: (operations: AuditorOperations) => Promise<T>,

@@ -1,5 +1,5 @@
-// The auditor's HTTP API. Vendors present payments and ask about them, holders ask about their own, banks and others
-// ask how far a user is trusted. Everything else is for its operator.
+// The auditor's HTTP API. Vendors present payments and ask about them, holders ask about their own, and banks and
+// others ask how far a user is trusted. The operator's routes are in operator-routes.ts.
 import type { FastifyInstance } from 'fastify'
 import { bytesOfHex, fromHex } from '../../proto/bytes.ts'
 import { decodeTerms } from '../../proto/channel/terms.ts'
@@ -32,7 +32,10 @@ import {
   userTrust,
 } from './schemas.ts'
 
-/** No scan, because it waits for other auditors; but a caller may list only a few times a second. */
+/**
+ * What a listing of evidence costs of its caller's rate limit, which then allows a few a second. The route is not
+ * marked as a scan, because it waits for other auditors.
+ */
 const findingsWork = 1_000
 
 /** Creates the routes of an auditor. `operations` are its operator's, on the same auditor. */

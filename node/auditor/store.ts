@@ -22,17 +22,20 @@ export interface StoredBlock {
   readonly sequences: readonly number[]
 }
 
-/** The ledger's answer to a block, and the milliseconds since its submission. */
+/** The ledger's answer to a block, and how many milliseconds it took. */
 export interface StoredBlockAnswer {
   readonly answer: RecordAnswer
   readonly latencyMs: number
-  /** Places of the payments that lack their holder's signature. Only a thief's block has any. */
+  /** Positions in the block of the payments that lack their holder's signature. Only a thief's block has any. */
   readonly unsigned?: readonly number[]
-  /** Places of payments whose tokens the auditor has given up, and the block has consumed. Their holder gets the money. */
+  /**
+   * Positions of payments that the auditor had given up, but whose tokens the block consumed. The bank repays their
+   * holder.
+   */
   readonly givenUp?: readonly number[]
 }
 
-/** Tells the two kinds of places apart in the store. */
+/** The store holds both kinds of positions in one list. This bit marks those that were given up. */
 const givenUpBit = 2 ** 31
 
 /** An auditor's state for one user. */
@@ -65,7 +68,7 @@ export interface TakenPayment {
   readonly worth: bigint
 }
 
-/** An open payment as stored; its facts follow from it. */
+/** An open payment as stored. Its facts are computed again on loading. */
 export type StoredOpenPayment = Omit<OpenPayment<TakenPayment>, 'facts'>
 
 const userCodec: Codec<StoredUser> = {
@@ -333,7 +336,10 @@ export class AuditorStore {
 /** Decodes the verdicts in a block's answer. */
 export const transactionsOf = ({ answer }: StoredBlockAnswer) => answer.transactionLeaves.map(decodeTransactionVerdict)
 
-/** Returns those of them that their holder has signed. The others bring no money, and their tokens can be used again. */
+/**
+ * Returns the verdicts on payments that their holder has signed. The other payments bring no money, and their tokens
+ * can be spent again.
+ */
 export function signedOf(
   stored: StoredBlockAnswer,
   transactions: readonly TransactionVerdict[] = transactionsOf(stored),
@@ -342,7 +348,7 @@ export function signedOf(
   return transactions.filter((_, place) => !unsigned.has(place))
 }
 
-/** Returns those whose tokens bring the auditor money. */
+/** Returns the verdicts on payments whose tokens bring the auditor money. */
 export function bookedOf(
   stored: StoredBlockAnswer,
   transactions?: readonly TransactionVerdict[],

@@ -14,8 +14,8 @@ export interface AuthorizationParts {
   readonly reason?: string
   readonly block?: number
   /**
-   * Milliseconds since 1970. If the auditor's clock is behind the block, the authorization would otherwise seem older
-   * than its reason.
+   * The earliest time that the authorization may bear, in milliseconds since 1970. If the auditor's clock is behind the
+   * ledger's, the authorization would otherwise seem older than the verdict that caused it.
    */
   readonly notBefore?: number
 }
@@ -48,14 +48,14 @@ export class Authorizations {
     return this.#context.store.payments.authorization(payment)
   }
 
-  /** Signs an authorization. It counts at once, and may be sent once it is on disk. */
+  /** Signs an authorization. `known` returns it at once, but it may be sent only when the change is on disk. */
   sign(payload: Digest, { answer, reason = '', block = 0, notBefore = 0 }: AuthorizationParts): Change {
     const { network, fingerprint: signer, key } = this.#context.home
     const heading = { network, signer, payload, time: Math.max(Date.now(), notBefore) }
     return this.put(signStatement({ kind: 'authorization', ...heading, answer, reason, block }, key))
   }
 
-  /** Takes up an authorization that a lost store had signed; otherwise as `rule`. */
+  /** Like `sign`, for an authorization that is signed already, such as one from a lost store. */
   put(authorization: SignedAuthorization): Change {
     const { payload, answer } = authorization.statement
     const { promise: stored, resolve: isStored } = withResolvers()
@@ -89,7 +89,7 @@ export class Authorizations {
     })
   }
 
-  /** Gives everybody who waits what there is. */
+  /** Ends all waits with the authorization that is in the store. */
   close(): void {
     for (const [payment, waiters] of this.#waiters) {
       const known = this.#context.store.payments.authorization(payment)

@@ -26,7 +26,7 @@ export function staticRefusal(
   const { auditor, details, tokens } = payment
   if (auditor !== name) return 'wrong_auditor'
   if (tokens.length > limits.paymentTokens) return 'too_many_tokens'
-  // the ledger charges nobody for a token that occurs twice in one payment; if accepted, it would be paid for twice
+  // The ledger charges nobody for a token that occurs twice in one payment; if accepted, it would be paid for twice.
   const serials = new Set(tokens.map(({ group, index }) => `${group.bank}/${group.publication}/${index}`))
   if (serials.size < tokens.length) return 'token_twice'
   const worth = worthOf(payment, members)
@@ -41,7 +41,7 @@ export function factsOf(payment: PresentedPayment, members: Members): PaymentFac
   let payBy = Number.MAX_SAFE_INTEGER
   let last: unknown
   for (const { group } of tokens) {
-    // the tokens of a payment mostly share their group, so build its name once
+    // The tokens of a payment mostly share their group, so build its name once.
     if (group === last) continue
     last = group
     payBy = Math.min(payBy, group.payBy)

@@ -1,5 +1,5 @@
-// Which payments get no credit, however little is at risk (Q14). W and the limit in money bound what one queue can
-// cost in one round. These are the ways to cost more than that.
+// Which payments must wait for their verdict, however little is at risk (Q14). W and the limit in money bound what one
+// queue can cost the auditor in one block. The cases here would let a user cost more than that.
 import type { Members } from '../../../proto/payment/members.ts'
 import type { PresentedPayment } from '../../../proto/payment/payment.ts'
 
@@ -18,9 +18,11 @@ export function mustWait({ tokens }: PresentedPayment, debtor: Debtor, members: 
   if (debtor.hasEarlierRisk) return true
   return [...new Set(tokens.map(({ group }) => group.bank))].some(
     certificate =>
-      // whoever stole the key can still sign tokens, and nobody would answer for them
+      // If the bank's certificate is no longer valid, a thief of its key can still sign tokens, and no bank would pay
+      // for them.
       !members.isValid(certificate, now) ||
-      // W falls by tokens, so one valuable token in each block would cost nearly the limit again and again
+      // W falls with the number of charged tokens, not with their value. A user could otherwise spend one valuable bad
+      // token in each block, and cost nearly the whole limit every time.
       BigInt(debtor.gamma) * members.bankOf(certificate)!.tokenValue >= debtor.limit,
   )
 }

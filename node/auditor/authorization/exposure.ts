@@ -47,8 +47,9 @@ export interface BankRisk {
 }
 
 /**
- * Adds up what is at risk with each bank, over all users and redemptions, and what a bank has cost by not publishing
- * its tokens, which it never pays. Tokens of a bank without a limit, or whose membership has ended, are not accepted.
+ * Adds up what is at risk with each bank: delivered payments of all users, open redemptions, and tokens that the bank
+ * signed but never published, for which it will never pay. The auditor accepts no tokens of a bank that has no limit or
+ * whose membership has ended.
  */
 export class BankExposure {
   readonly #own: string
@@ -56,7 +57,9 @@ export class BankExposure {
   readonly #members: Members
   readonly #atRisk = new Map<string, bigint>()
 
-  /** `own` is the bank that pays the auditor's vendors. Without it, nothing is accepted. */
+  /**
+   * `own` is the bank that pays the auditor's vendors. Once its membership has ended, no bank's tokens are accepted.
+   */
   constructor(own: string, limits: ReadonlyMap<string, bigint>, members: Members) {
     this.#own = own
     this.#limits = limits
@@ -67,7 +70,7 @@ export class BankExposure {
     this.#atRisk.set(bank, (this.#atRisk.get(bank) ?? 0n) + amount)
   }
 
-  /** Updates one user's part. */
+  /** Replaces what one user had at risk with what the user has at risk now. */
   replace(before: Worth, after: Worth): void {
     if (before === after) return
     for (const [bank, amount] of before) this.add(bank, -amount)

@@ -1,6 +1,6 @@
-// Accepts payments. Each is attributed to its user and its vendor or turned away, and gets one authorization, however
-// often it comes. An authorization on a payment that one of them did not sign would free or take other people's
-// tokens, so there is none.
+// Where a payment enters the auditor. A payment that both its user and its vendor have signed gets one authorization,
+// however often it is presented. Any other payment gets an error and no authorization, because an authorization would
+// free or consume somebody else's tokens.
 
 import { bytesEqual, bytesOfHex, toHex } from '../../../proto/bytes.ts'
 import type { Certificate } from '../../../proto/certificates.ts'
@@ -87,7 +87,10 @@ export class Intake {
     })
   }
 
-  /** Returns who answers for the room that a payment takes. Its user had no part in bringing it to the wrong auditor. */
+  /**
+   * Returns whose allowance of unpaid storage a payment uses: its user's, or its vendor's if the vendor brought it to
+   * the wrong auditor.
+   */
   #senderOf({ auditor, holder, details }: PresentedPayment): string {
     return auditor === this.#context.home.name ? toHex(holder) : details.vendor
   }
@@ -177,7 +180,7 @@ export class Intake {
     presented: Presented,
     vendor: Certificate,
   ): Promise<never> {
-    // without the holder's signature it is nobody's payment, and anybody could have made it up
+    // A stolen payment is evidence only if its holder signed it. Anybody could have made up an unsigned one.
     const { payment } = presented
     if (kind === 'forged_holder_signature' || isSigned(digest, payment))
       await this.#context.write([
@@ -206,8 +209,9 @@ export class Intake {
   }
 
   /**
-   * Refuses a payment that is dated ahead, because its time must tell whether an earlier store may have answered it.
-   * Throws `too_early`, and `rate_limited` if too many of its user's were refused.
+   * Checks a payment that has no answer yet. Throws `rate_limited` if too many of its sender's payments were refused.
+   * Throws `too_early` if it is dated ahead, because a recovery uses that date to tell whether an earlier store may
+   * have answered it.
    */
   #checkNew(payment: PresentedPayment): void {
     this.#unpaid.check(this.#senderOf(payment))
@@ -224,7 +228,7 @@ export class Intake {
     const stored = this.#toStored(presented, vendor)
     const putPayment: Change = { operations: store.payments.putPresented(digest, stored, home.name) }
     const reason = staticRefusal(payment, home) ?? (this.#hasAccount(payment) ? undefined : 'no_account')
-    // a lost store may have known the user
+    // A lost store may have known the user, and approved the payment.
     if (reason === 'no_account') recovery.checkUnanswered(payment)
     if (reason !== undefined) {
       const changes = [putPayment, authorizations.sign(digest, { answer: 'declined', reason })]
@@ -288,7 +292,7 @@ export class Intake {
 
   /** Returns a user's most recently signed payment among those known here. */
   async newestOf(user: Uint8Array): Promise<SignedParts | undefined> {
-    // an old copy of the wallet would spend the tokens of one that is still being written
+    // Include payments that are still being written, or an old copy of the wallet would spend their tokens again.
     const queue = this.#parts.queues.state(toHex(user))
     const open = queue ? openPaymentsIn(queue).map(({ payment }) => payment.payment) : []
     const stored = await this.#newestStored(user)
@@ -300,7 +304,8 @@ export class Intake {
     const { store, home } = this.#context
     for await (const mark of store.payments.marksOf(user)) {
       const presented = store.payments.presented(mark.digest)?.payment
-      // stores of earlier versions have marked payments for other auditors, which no wallet could verify
+      // Stores of earlier versions also have marks for payments that name another auditor. A wallet could not verify
+      // those.
       if (presented && presented.auditor !== home.name) continue
       const payment = presented ?? this.#recordedPayment(toHex(user), mark)
       return payment && signedParts(home.network, payment)
@@ -308,12 +313,12 @@ export class Intake {
     return undefined
   }
 
-  /** A payment of a lost store, which only the ledger has. */
+  /** Returns a payment of a lost store from the restored block that holds it. */
   #recordedPayment(user: string, { digest, signature }: PaymentMark): Omit<HolderPayment, 'auditor'> | undefined {
     const { store } = this.#context
     const { block = 0 } = this.#parts.authorizations.known(digest)?.statement ?? {}
     const { groups = [], transactions = [] } = store.block(user, block)?.record.record ?? {}
-    // not by its signature, which a thief of the key can copy to any other
+    // Find it by its digest. A thief of the auditor's key can copy the holder's signature onto any other payment.
     const stored = store.blockAnswer(user, block)
     const verdicts = stored ? transactionsOf(stored) : []
     const payment = transactions[verdicts.findIndex(({ payload }) => payload === digest)]
@@ -328,16 +333,18 @@ export class Intake {
 
   /**
    * Returns the authorization on a payment to its vendor or holder. With `wait`, waits up to half a minute for the
-   * final one. Throws `not_found`, with the `time` until which none was accepted, if that is certain.
+   * final one. Throws `not_found`. If the auditor is certain that it has not accepted the payment, the error has the
+   * `time` of that check.
    */
   async authorization(digest: Digest, wait: boolean, caller: Certificate): Promise<SignedAuthorization> {
     const time = Date.now()
     const { authorizations } = this.#parts
-    // one that was accepted a moment ago is still being written
+    // Wait for the write of a payment that was accepted a moment ago.
     const last = await authorizations.whenStored(digest)
     const stored = this.#presentedTo(digest, caller)
     const authorization = stored && (wait ? await authorizations.after(digest, waitMsMax) : last)
-    // a vendor has to present what only the ledger or a bank has shown: a thief of the key may have prepared it
+    // If only the ledger or a bank has shown the approval, the vendor must present the payment again, because a thief
+    // of the auditor's key may have prepared that approval.
     const isApproved = (authorization ?? last)?.statement.answer === 'approved'
     const mustPresent = isApproved && caller.role === 'vendor' && this.#parts.settlements.isUnclaimed(digest)
     if (authorization && !mustPresent) return authorization
@@ -368,7 +375,7 @@ export class Intake {
     )
   }
 
-  /** Does the same for the operator. */
+  /** Returns any payment as presented, for the operator. Throws `not_found`. */
   storedPayment(digest: Digest): StoredPayment {
     return this.#found(digest, this.#context.store.payments.presented(digest))
   }

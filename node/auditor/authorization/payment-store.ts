@@ -21,7 +21,7 @@ import type { Database, WriteOp } from '../../common/storage/database.ts'
 /** A payment as a vendor sends it. */
 export interface Presented extends UserPayment {
   readonly presentation: SignedStatement<Presentation>
-  /** What this auditor had signed about it, as the vendor shows it: only a store that is lost need be told. */
+  /** What the vendor says that this auditor has signed about the payment. It matters only after a lost store. */
   readonly shown?: { readonly authorization?: unknown; readonly transfer?: unknown }
   /** When the vendor signed the request that brought it, in milliseconds since 1970. */
   readonly askedAt?: number
@@ -29,7 +29,7 @@ export interface Presented extends UserPayment {
 
 /** A payment as it was presented. Certificates in DER. */
 export interface StoredPayment {
-  /** The user's. */
+  /** The user's certificate. */
   readonly certificate: Uint8Array
   readonly vendorCertificate: Uint8Array
   readonly presentation: SignedStatement<Presentation>

@@ -35,10 +35,15 @@ export interface QueueParts {
   readonly findings: Findings
 }
 
-/** Forged tokens may name any pay-by date, and are charged only once they are in a block. */
+/**
+ * The longest that a payment stays queued after its deadline. Forged tokens can name any pay-by date, and their user is
+ * charged only once they are in a block.
+ */
 const queuedMsMax = 30 * 86_400_000
 
-/** Queues are kept in memory, at up to 4.4 kB for a token. Beyond this many in all, the oldest are sent. */
+/**
+ * Queues are held in memory, at up to 4.4 kB a token. When all together exceed this many tokens, the oldest are sent.
+ */
 export const queueLimits = { tokens: 100_000 }
 
 /** Returns when a queued payment goes into a block at the latest, in milliseconds since 1970. */
@@ -82,7 +87,8 @@ export class Queues {
       this.#blocks += user.state.last.number
       if (user.record) void this.#submit(user, user.record)
     }
-    // only now: this may close a block of a later key, which is submitted once it is on disk
+    // This needs a second pass. It can close another user's block, which is submitted once it is on disk, and the first
+    // loop would submit that block too early.
     for (const user of this.#users.values()) {
       this.noteTrust(user.name)
       this.#planFlush(user)
@@ -136,7 +142,7 @@ export class Queues {
     this.#planFlush(user)
   }
 
-  /** Throws `rate_limited` while a user's queue is unknown, because a lost block is being taken up. */
+  /** Throws `rate_limited` while a user's queue is suspended. */
   checkKnown(name: string): void {
     if (this.#suspended.has(name))
       throw new MupibError('rate_limited', 'the ledger has just decided a lost block of this user', {
@@ -145,9 +151,10 @@ export class Queues {
   }
 
   /**
-   * Queues a payment, or restores one that a lost store had approved. Writes what `more` returns together with the
-   * decision. Throws `rate_limited` if too many payments wait already, or the user has had too much put on the ledger,
-   * and `too_early` in place of a refusal that a lost store may contradict; it does not call `more` then.
+   * Queues a payment, or restores one that a lost store had approved. Writes the changes from `more` together with the
+   * decision. Throws `rate_limited` if too many payments wait already, or if the user has used up their share of the
+   * ledger. Throws `too_early` in place of a refusal that a lost store may contradict. If it throws, it has not called
+   * `more`.
    */
   place(
     name: string,
@@ -160,7 +167,7 @@ export class Queues {
     const user = this.#user(name)
     const { nextSequence } = user.state
     const effects = this.#apply(user, { type, ...payment, now: Date.now() })
-    // such a refusal has not changed the queue
+    // Refusing the new payment has not changed the queue, so it is still safe to throw here.
     if (effects.some(effect => effect.type === 'answer' && effect.refused === payment.payment))
       this.#context.recovery.checkUnanswered(payment.payment.payment)
     const isFull = effects.some(effect => effect.type === 'full')
@@ -213,7 +220,7 @@ export class Queues {
     const done = (): void => endFlushes(user)
     if (changes.some(({ operations }) => operations.length > 0))
       void this.#context.write([...changes, { operations: [], done }])
-    // earlier decisions may still be on their way to the disk
+    // Earlier decisions may still be on their way to the disk.
     else this.#context.written().then(done, () => {})
     if (this.#isStrained(user)) this.#step(user, { type: 'flush', now: Date.now() })
     else this.#planFlush(user)
@@ -271,12 +278,13 @@ export class Queues {
     try {
       const start = performance.now()
       const answer = await this.#parts.client.submit(record)
-      // the rules would take it for the verdict on the next block
+      // The rules would mistake a second answer for the verdict on the next block.
       assert(user.record === record, 'a verdict comes once, for the open block')
       this.#context.shares.countAnswer(user.name, record.bytes.length, answer.answer)
       this.#decided(user, answer, performance.now() - start)
     } catch (error) {
-      // There is no certified refusal for a dead certificate that has used up its share; f+1 validators say so.
+      // Once a dead certificate has used up its share, the ledger certifies no more refusals for it. The client then
+      // throws this error, on the word of f+1 validators.
       if (error instanceof MupibError && error.code === 'certificate_dead')
         this.#refused(user, record.record.number, record.digest, error.code)
       else this.#context.stopOn(error)
@@ -289,13 +297,14 @@ export class Queues {
     user.record = undefined
     this.#context.log({ kind: 'block_refused', user: user.name, number, record, refusal })
     if (refusal === 'number_used') {
-      // a lost store had used it, and the ledger tells about that block as well
+      // A lost store had used this block number. The trust tracker will find that block on the ledger.
       this.suspend(user.name)
       this.#context.recovery.restoreLostBlocks(user.name)
       return
     }
     this.#step(user, { type: 'refused', refusal, now: Date.now() })
-    // the next block is signed under the present one, so nobody has to be turned away until an operator flushes
+    // The next block is signed under the current certificate, so send it now. Otherwise the user would be turned away
+    // until an operator flushes.
     if (refusal === 'certificate_dead' && isOfFormerCertificate) this.#step(user, { type: 'flush', now: Date.now() })
   }
 
@@ -313,8 +322,8 @@ export class Queues {
     const trust = this.#parts.trustTracker.take(decided)
     const now = Date.now()
     const effects = this.#apply(user, { type: 'decided', digest, transactions, now })
-    // the pending payment is settled before the block is booked, and the banks' debts are known before held payments
-    // are placed
+    // The order matters. Settle the pending payment before booking the block, and book what the banks owe before
+    // placing the held payments.
     const { time } = decodeHeader(answer.header)
     const settled = effects.map(effect => this.#changeOf(user, effect, time))
     const books = this.#parts.settlements.book({ user: user.name, number, record: digest, height, transactions })
@@ -338,8 +347,8 @@ export class Queues {
   }
 
   /**
-   * The ledger may have changed a user's W. A user who waits for the position of a block of this auditor continues
-   * only once that is reached.
+   * Tells a user's queue, and those of the keys that replaced it, their current W. A queue ignores it until the trust
+   * tracker has caught up with this auditor's last block of that user.
    */
   noteTrust(name: string): void {
     const { trustTracker } = this.#parts
@@ -363,18 +372,19 @@ export class Queues {
     const decided = busy.map(
       ({ flushes, state }) => new Promise<void>(end => flushes.push({ payments: new Set(openIn(state)), end })),
     )
-    // the others are flushed once their lost block is taken up
+    // A suspended queue is flushed by `reload`.
     for (const user of busy) if (this.#users.has(user.name)) this.#step(user, { type: 'flush', now: Date.now() })
     await Promise.all(decided)
-    // the write of a later payment may have ended the wait before that of the verdict
+    // An earlier write may have ended the wait while the verdict is still being written.
     await this.#context.written()
     return busy.length
   }
 
   /** Plans to send a queue before its tokens can expire. */
   #planFlush({ name, state }: User): void {
-    // A flush in progress sends them, or plans anew at its end. A refused block would be refused again under this
-    // certificate, and a start with another one plans anew too.
+    // Plan nothing during a flush: it sends these payments, or plans again when it ends. Plan nothing after a refusal
+    // either: the ledger would refuse the block again under this certificate, and a start with another certificate
+    // plans again.
     const waits = state.flushBefore === 0 && state.refusal === undefined
     this.#noteWaiting(name, waits ? state.queuedTokens : 0)
     if (waits) for (const { facts } of state.queue) if (sendBy(facts) < this.#flushAt) this.#wakeAt(sendBy(facts))

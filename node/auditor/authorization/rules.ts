@@ -249,10 +249,13 @@ function present<P>(state: UserState<P>, event: NewPayment<P>, credit: Credit<P>
   return sendDue(held, [keep, { type: 'answer', digest, answer: { answer: 'pending' } }])
 }
 
-/** Q13. It does not wait for room, or its user could keep it out until its tokens are given up. */
+/**
+ * Q13. The payment is queued even if there is no room. Otherwise its user could keep the queue full until the auditor
+ * gives the tokens up.
+ */
 function restore<P>(state: UserState<P>, { digest, facts, payment }: NewPayment<P>): Step<P> {
   const open: OpenPayment<P> = { sequence: state.nextSequence, digest, facts, payment }
-  // only a thief of the auditor's key has approved what no record can hold
+  // A payment that no record can hold can have been approved only by a thief of the auditor's key.
   if (fitting([open]) === 0) return { state, effects: [{ type: 'full' }] }
   const queue = [...state.queue, open]
   const queuedTokens = state.queuedTokens + facts.tokens
@@ -262,7 +265,7 @@ function restore<P>(state: UserState<P>, { digest, facts, payment }: NewPayment<
   return state.refusal === undefined ? sendDue(queued, effects) : { state: queued, effects }
 }
 
-/** Why nothing of this user is taken (Q7, Q8). */
+/** Returns why the auditor accepts no payment of this user, if that is so (Q7, Q8). */
 function trustRefusal<P>({ blockSize, refusal }: UserState<P>): RefusalReason | undefined {
   if (blockSize === 0) return 'blocked'
   return refusal === undefined ? undefined : 'block_refused'
@@ -281,7 +284,7 @@ function refusalOf<P>(
   return undefined
 }
 
-/** Returns whether this much may not be at risk. */
+/** Returns whether these tokens reach W, or their worth reaches the user's limit in money. */
 const isTooMuch = <P>({ blockSize, limit }: UserState<P>, tokens: number, worth: Worth): boolean =>
   tokens >= blockSize || totalOf(worth) >= limitAt(limit, blockSize)
 
@@ -327,7 +330,7 @@ function place<P>(state: UserState<P>, open: OpenPayment<P>, credit: Credit<P>):
 function close<P>(state: UserState<P>, pending: boolean): Step<P> {
   assert(!isAwaiting(state), 'one block of a user at a time')
   const { last, queue, queuedTokens } = state
-  // after a refusal (Q7) or a recovery (Q13), the queue may be more than one record holds
+  // After a refusal (Q7) or a recovery (Q13), the queue may be more than one record holds.
   const payments = queue.slice(0, fitting(queue))
   const tokens = tokensOf(payments)
   const block = { number: last.number + 1, previous: last.digest, pending, tokens, payments }
@@ -438,7 +441,7 @@ function refused<P>(state: UserState<P>, { refusal }: UserEvent<P> & { type: 're
   const delivered = block.pending ? block.payments.slice(0, -1) : block.payments
   const pending = block.pending ? block.payments.at(-1) : undefined
   if (pending) effects.push(...rejection(pending, 'block_refused'))
-  // held payments wait until the next flush, because the ledger would refuse the next block for the same reason
+  // Held payments wait until the next flush, because the ledger would refuse the next block for the same reason.
   const queue = [...delivered, ...state.queue]
   const refusedState = { ...state, block: undefined, queue, queuedTokens: tokensOf(queue), worth: worthOfAll(queue) }
   return { state: { ...refusedState, flushBefore: 0, refusal }, effects }

@@ -1,6 +1,7 @@
-// Tells restored wallets what the auditor knows about their tokens: in a payment that no block has decided, used, or
-// nothing. A token that came in no payment of this user here is unknown, whatever others did with it.
-// It is unsure instead while the store may be an old copy, and after a loss for as long as tills have to bring their sales back.
+// Tells a restored wallet what the auditor knows about its tokens: `queued` in a payment that no block has decided,
+// `consumed`, or `unknown`. A token is unknown if it came in no payment of this user here, whatever others did with it.
+// The auditor says `unsure` in place of `unknown` while its store may be an old copy, and during the sales window after
+// a recovery.
 import type { FastifyInstance } from 'fastify'
 import { toHex } from '../../../proto/bytes.ts'
 import { FieldReader } from '../../../proto/field-reader.ts'
@@ -53,7 +54,7 @@ export async function tokenStates(
   const isSure = await auditor.context.recovery.vouchFor(user)
   auditor.queues.checkKnown(user)
   const queued = queuedTokens(auditor, user)
-  // a decided block leaves the queue before its answer can be read from the store
+  // A decided block leaves the queue before its answer can be read from the store.
   await auditor.context.written()
   const consumed = new Map<string, Promise<Set<string>>>()
   const states: Record<string, TokenKnown> = {}
@@ -70,7 +71,10 @@ export async function tokenStates(
   return states
 }
 
-/** Each serial may be of another publication, whose blocks are looked up. */
+/**
+ * Returns what a request costs of its caller's rate limit. Each serial may need a lookup of another publication's
+ * blocks.
+ */
 function work(body: unknown): number {
   const { serials } = (body ?? {}) as { serials?: unknown }
   return Array.isArray(serials) ? 2 * Math.min(serials.length, limits.blockTokens) : 0

@@ -1,4 +1,5 @@
-// One user's queue at the auditor, with what belongs to it: created, restored from the store, and its blocks as records.
+// One user's queue in memory: how it is created, how it is restored from the store, and how its blocks become signed
+// records.
 
 import { bytesOfHex } from '../../../proto/bytes.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'

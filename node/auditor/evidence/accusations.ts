@@ -53,11 +53,12 @@ const together = (parts: readonly Made[]): Made => ({
 const askMs = 5_000
 
 /**
- * Every piece holds whole payments, so a few large ones could yield gigabytes, although one piece convicts. A listing
- * leaves out the findings about a party once it has this many characters of evidence from them.
+ * A listing skips further findings about a party once it has this many characters of evidence against that party. Every
+ * piece contains whole payments, so a few large payments could otherwise yield gigabytes, and one piece is enough to
+ * convict.
  */
 const partyLengthMax = 2 ** 20
-/** Earlier uses of its tokens that yield evidence for one payment, of each kind. */
+/** For one payment, at most this many earlier uses of its tokens yield evidence of each kind. */
 const firstUsesMax = 4
 
 /** What one listing has done so far. */
@@ -82,7 +83,10 @@ export class Accusations {
   readonly #findings: Findings
   readonly #client: LedgerClient
   readonly #checks: CertificateChecks
-  /** Payments that each auditor did not have. They wait until a listing has had time to ask it for all others. */
+  /**
+   * By auditor, the payments that it said it does not have. It is asked for them again only after a listing has had
+   * time to ask it for all the others.
+   */
   readonly #denied = new Map<string, Set<Digest>>()
   #listing: Promise<unknown[]> | undefined
 
@@ -93,7 +97,7 @@ export class Accusations {
     this.#checks = checks
   }
 
-  /** Returns the evidence without duplicates. Whoever asks during a listing gets that one. */
+  /** Returns the evidence without duplicates. Callers who ask while a listing is under way share its result. */
   all(): Promise<unknown[]> {
     this.#listing ??= this.#list().finally(() => {
       this.#listing = undefined
@@ -117,7 +121,7 @@ export class Accusations {
     return [...pieces].map(json => JSON.parse(json) as unknown)
   }
 
-  /** A finding never changes, and neither does the evidence made from it. */
+  /** Returns the evidence for a finding. A finding never changes, so complete evidence is stored and reused. */
   async #of(id: Digest, finding: Finding, listing: Listing): Promise<readonly string[]> {
     const stored = madeEvidence.get(this.#context.store.database, [id])
     if (stored) return stored
@@ -146,7 +150,7 @@ export class Accusations {
         return accuse(claim, ...(stored ? [stored.vendorCertificate] : []))
       }
       case 'wrong_auditor': {
-        // the vendor sold it twice if the auditor named by the payment has it too
+        // The vendor sold it twice if the auditor named by the payment has it too.
         const there = await this.#shownBy(payment.auditor, finding.payload, listing)
         if (!there) return owed
         const claim = { kind: 'double_selling', presentations: [there.presentation, presentation] } as const
@@ -180,7 +184,8 @@ export class Accusations {
   }
 
   /**
-   * Another auditor had used tokens of this payment without their holder's signature; its certified block proves it.
+   * Makes evidence against auditors that had used tokens of this payment without their holder's signature. Their
+   * certified blocks prove it.
    */
   async #unsignedUses(tokens: readonly TokenVerdict[]): Promise<Made> {
     const made: Made[] = []
@@ -232,7 +237,8 @@ export class Accusations {
         second: stored.payment,
         proof: prove(token),
       } as const
-      // only pieces count, since the user chooses the tokens, and may begin with uses that nobody can show
+      // Limit the pieces made, not the attempts: the user chooses the tokens, and could begin with earlier uses that
+      // nobody can show.
       if (evidence.push(...this.#prove(claim, [stored.certificate])) >= firstUsesMax) return { ...none, evidence }
     }
     return { evidence, isComplete }

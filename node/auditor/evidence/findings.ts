@@ -36,9 +36,12 @@ export interface Finding {
 /** SHA-256 of the finding as JSON → the finding, and when it was made. */
 const findings = table(0x2f, [column.hex(32)], codec.json<{ readonly time: string; readonly finding: Finding }>())
 
-/** Findings of one kind kept about one party. With one count for all kinds, those that prove nothing would hide others. */
+/**
+ * The most findings of one kind that are stored about one party. With a single limit for all kinds, findings that prove
+ * nothing could crowd out those that do.
+ */
 const perPartyMax = 1_000
-/** A longer finding counts as several, because each listing reads them all. */
+/** A finding counts once toward that limit for every so many characters, because each listing reads all findings. */
 const usualLength = 8 * 1024
 
 /** Returns a stored payment as it was presented, to show it to others. */

@@ -1,5 +1,6 @@
-// `auditor wind-up`: brings the books into line with a removed bank's last statement. What that shows is booked as paid.
-// What it lacks is paid elsewhere only if the operator says so, because the bank could leave out anything.
+// `auditor wind-up`: brings the books into line with a removed bank's last statement. Orders that the statement shows
+// are booked as paid. Transfers that it lacks are paid at another bank only if the operator says so, because the
+// removed bank could have left out anything.
 
 import type { Digest } from '../../../proto/crypto/hash.ts'
 import { MupibError } from '../../../proto/errors.ts'
@@ -28,7 +29,7 @@ export class BankWindUp {
   readonly #context: Context
   readonly #outbox: Outbox
   readonly #frozen: FrozenTransfers
-  /** Two at once would open the same transfer twice. */
+  /** Two wind-ups at once would open the same transfer twice. */
   readonly #mutex = new Mutex()
 
   constructor(context: Context, outbox: Outbox, frozen: FrozenTransfers) {
@@ -38,9 +39,10 @@ export class BankWindUp {
   }
 
   /**
-   * Returns what has become of the frozen transfers (`FrozenTransfers.ruleByStatement`), those that are `denied`,
-   * and the redemptions that are `lost`. It can be repeated, also after a failure. Throws `conflict` if the
-   * bank was not removed, or for `pay` if any are denied; and what `lastRows` and a ruling throw.
+   * Returns what has become of the frozen transfers (`FrozenTransfers.ruleByStatement`), the transfers that the bank
+   * had confirmed but the statement lacks (`denied`), and the redemptions that it never paid (`lost`). Idempotent, also
+   * after a failure. Throws `conflict` if the bank was not removed, or if `pay` is set and any transfer is denied. Also
+   * throws what `lastRows` and a ruling throw.
    */
   run(bank: string, pay: boolean): Promise<WoundUp> {
     return this.#mutex.run(async () => {
@@ -93,7 +95,10 @@ export class BankWindUp {
     return orders.filter(isDenied)
   }
 
-  /** Checks a whole statement, so that a bad one changes nothing. Returns its payments, each with whether the vendor got the money. */
+  /**
+   * Reads the whole statement before anything is changed, so that a bad one has no effect. Returns its payments, each
+   * with whether the vendor got the money.
+   */
   async #read(bank: string): Promise<{ payments: ReadonlyMap<Digest, boolean>; isShown: IsShown }> {
     const { home, store, money } = this.#context
     const payments = new Map<Digest, boolean>()
@@ -109,7 +114,8 @@ export class BankWindUp {
         if (own?.transfer) payments.set(own.payload, standsFor(paid, own, own.transfer.statement))
       }
     }
-    // nobody could rule on a transfer before its vendor has brought the sale back
+    // A transfer counts as shown until its vendor has presented the payment again, because the operator could not rule
+    // on it before.
     const isShown: IsShown = order =>
       typeof order === 'string'
         ? payments.get(order) || money.settlement(order)!.vendorName === ''

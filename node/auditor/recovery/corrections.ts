@@ -37,9 +37,10 @@ export class Corrections {
   }
 
   /**
-   * Restores a payment that a lost store had settled, from what is known: the ledger and the bank answer first, the
-   * vendor later. The vendor is due the amount of the transfer that the auditor signed. If nobody has this transfer,
-   * it is due the payment's value in whole units, because the running total that rounded it is lost.
+   * Restores a payment that a lost store had settled, from what is known so far: the ledger and the bank supply their
+   * parts first, and the vendor its part later. The vendor is due the amount of the transfer that the auditor signed
+   * then. If nobody has that transfer, the vendor is due its share rounded down, because the running total that decided
+   * the rounding is lost.
    */
   restore(restored: RestoredPayment): Change {
     const { payload, vendor = '', vendorName = '', worth, transfer: shown, isPaid = false } = restored
@@ -65,7 +66,10 @@ export class Corrections {
     return { operations: [...operations, ...paid], done }
   }
 
-  /** Signs a transfer in place of a lost one, unless its vendor is not known yet or gets nothing. */
+  /**
+   * Signs a transfer in place of a lost one. Returns undefined if the vendor is not known yet, or its share rounds to
+   * 0.
+   */
   #signAgain({ payload, vendor, worth, perhapsPaid }: RestoredPayment): Settlement['transfer'] {
     const { withholdingBp } = this.#context.home.own
     const isFair = perhapsPaid && isRoundedShare(perhapsPaid.amount, worth, withholdingBp)
@@ -74,7 +78,10 @@ export class Corrections {
     return this.#settlements.sign(payload, perhapsPaid ? toHex(perhapsPaid.payee) : vendor, amount, perhapsPaid?.bank)
   }
 
-  /** Orders a frozen transfer again, as one that the auditor stands by: at its present bank if the other was removed. */
+  /**
+   * Clears the doubts on a frozen transfer and orders it again. If its bank was removed, signs a new one for the
+   * auditor's current bank.
+   */
   release(frozen: Settlement): Change {
     const { bank, amount } = frozen.transfer!.statement
     const isStranded = this.#context.home.members.hasEnded('bank', bank)
@@ -83,9 +90,10 @@ export class Corrections {
   }
 
   /**
-   * Takes a settlement's open transfer, if it has one, out of the books, and of those of these blocks. The vendor is due what a bank has `paid` for
-   * the payment, which is ordered again because the bank may have lost it since, unless it was removed. Otherwise a
-   * transfer of nothing is ordered, which the bank remembers even if this store is lost.
+   * Replaces a settlement's unpaid transfer, and corrects the vendor's totals and the books of `blocks`. If a bank has
+   * `paid` another transfer for the payment, that one takes its place, and is ordered again in case the bank has lost
+   * it (unless the bank was removed). Otherwise the auditor orders a transfer of 0, so that the bank remembers the
+   * cancellation even if this store is lost.
    */
   replace(open: Settlement, paid: Settlement['transfer'], blocks: readonly BlockOf[]): Change {
     const { home, money } = this.#context
@@ -94,7 +102,7 @@ export class Corrections {
     const vendor = toHex(payee)
     const ordered = open.transfer?.statement.amount ?? 0n
     const reduced = this.#settlements.putTotals(open.vendor, this.#totalsWith(open.vendor, -ordered))
-    // the fraction stays, because later transfers may have paid it
+    // Keep the fraction of a unit in the vendor's due, because later transfers may have paid it.
     const due = open.due + (amount - ordered) * 10_000n
     const settlement = { ...open, vendor, due, transfer, ...undoubted }
     const isOpen = !home.members.hasEnded('bank', bank)
@@ -109,7 +117,7 @@ export class Corrections {
     }
   }
 
-  /** Returns a vendor's totals with a transfer of whole minor units. */
+  /** Returns a vendor's totals with `amount` minor units added to both due and paid. */
   #totalsWith(vendor: string, amount: bigint): VendorTotals {
     const { due, paid } = this.#settlements.totalsOf(vendor)
     return { due: due + amount * 10_000n, paid: paid + amount }

@@ -14,15 +14,21 @@ import type { Settlements } from '../settlement/settlements.ts'
 import type { Corrections } from './corrections.ts'
 import type { Paid } from './paid-transfers.ts'
 
-/** A thief's vendor must not make the list too long to be sent. */
+/**
+ * The most approvals that are listed for one vendor. A vendor that works with a thief could otherwise make the list too
+ * long to send.
+ */
 export const listedOfVendorMax = 1_000
 
-/** Far longer than from checking a payment's deadline to signing its approval and transfer, in milliseconds. */
+/**
+ * A generous bound on the time from checking a payment's deadline to signing its approval and transfer, in
+ * milliseconds.
+ */
 export const signingMsMax = 5_000
 
 /**
- * Returns whether an approval or a transfer was signed too late for a payment that was queued when it first came. It may
- * stem from a ruling then, so the user may have the tokens back.
+ * Returns whether an approval or a transfer was signed too late to be the auditor's first answer to the payment. It may
+ * then stem from an operator's ruling, and the user may have got the tokens back.
  */
 export const isBelated = ({ time }: { readonly time: number }, { details }: PresentedPayment): boolean =>
   time > details.deadline + signingMsMax
@@ -58,13 +64,13 @@ export class DoubtedApprovals {
     return this.#awaiting.size
   }
 
-  /** Returns whether there is anything to note about an approval of this payment. */
+  /** Returns whether the payment is neither settled nor noted as doubted already. */
   isNew(payload: Digest): boolean {
     const isNoted = this.#awaiting.has(payload) || this.#context.money.doubtedApproval(payload) !== undefined
     return !isNoted && !this.#settlements.isSettled(payload)
   }
 
-  /** `worth` is the payment's, in minor units. */
+  /** Notes that a vendor has shown a doubted approval. `worth` is the payment's, in minor units. */
   note(
     payload: Digest,
     { name, facts, replacedKeys }: Certificate,
@@ -77,12 +83,15 @@ export class DoubtedApprovals {
     return this.#put({ payload, vendor, vendorName: name, replacedKeys, worth, perhapsPaidAt, isCancelled: false })
   }
 
-  /** Ends the wait for a ruling. Returns false if there was none. */
+  /** Removes a payment from those that await a ruling. Returns false if it was not among them. */
   stopAwaiting(payload: Digest): boolean {
     return this.#awaiting.delete(payload)
   }
 
-  /** Throws `too_early` until what a ruling signs would be belated: a recovery has no other way to tell. */
+  /**
+   * Throws `too_early` until an approval signed now would be belated. Only by that can a later recovery tell a ruling
+   * from an ordinary approval.
+   */
   checkPayable(payload: Digest): void {
     const { payment } = this.#context.store.payments.presented(payload)!
     if (!isBelated({ time: Date.now() }, payment))
@@ -102,9 +111,12 @@ export class DoubtedApprovals {
     return [...byVendor.values()].flat()
   }
 
-  /** Approves and settles the payment, which these blocks may hold. It goes into no other: its user may have the tokens back. */
+  /**
+   * Approves and settles the payment, and marks the books of `blocks` as stale, since they may hold it. The payment
+   * goes into no new block, because its user may have got the tokens back.
+   */
   pay(doubted: DoubtedApproval, paid: Paid | undefined, blocks: readonly BlockOf[]): Change[] {
-    // any other bank is asked again, because it may have lost the transfer since
+    // A bank that is still a member gets the order again, because it may have lost the transfer since.
     const isPaid = !!paid && this.#context.home.members.hasEnded('bank', paid.statement.bank)
     return [
       this.#authorizations.sign(doubted.payload, { answer: 'approved' }),
@@ -113,7 +125,10 @@ export class DoubtedApprovals {
     ]
   }
 
-  /** The bank is not told: a recovery would take even a transfer of nothing for an approval. */
+  /**
+   * Cancels without an order to the bank, because a later recovery would take even a transfer of 0 as proof of an
+   * approval.
+   */
   cancel(doubted: DoubtedApproval): Change {
     return this.#put({ ...doubted, isCancelled: true })
   }

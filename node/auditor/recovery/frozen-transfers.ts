@@ -19,7 +19,7 @@ import { type LastPaid, lastPaid } from './last-statement.ts'
 import { isShare, type Paid, paidTransfer, recallTransfers, standsFor } from './paid-transfers.ts'
 import { unaskedAbout } from './unasked-banks.ts'
 
-/** A frozen transfer for people. Amounts in minor units. */
+/** A frozen transfer as the operator sees it. Amounts in minor units. */
 export interface FrozenTransfer {
   readonly payment: Digest
   readonly vendor: string
@@ -41,7 +41,7 @@ export type Ruled = 'released' | 'cancelled' | 'confirmed' | 'paid_already'
 export type Fate = 'confirmed' | 'released' | 'unpaid' | 'left'
 type Fates = Record<Fate, Pick<Claim, 'amount'>[]>
 
-/** What the operator has said, and what removed banks have. */
+/** The operator's ruling, and what the last statements of removed banks show. */
 interface Given {
   readonly ruling: Ruling
   readonly anyway: boolean
@@ -94,7 +94,10 @@ export class FrozenTransfers {
   readonly #settlements: Settlements
   readonly #corrections: Corrections
   readonly #doubted: DoubtedApprovals
-  /** Orders made by `bookInstead`. A bank that refuses each and shows another must not keep the auditor busy forever. */
+  /**
+   * Transfers that `bookInstead` has ordered. Each is replaced no further, or a bank that refuses every order and shows
+   * another transfer could keep the auditor busy for ever.
+   */
   readonly #rebooked = new WeakSet<Paid>()
 
   constructor(context: Context, { outbox, settlements, corrections, doubted }: FrozenTransferParts) {
@@ -131,7 +134,7 @@ export class FrozenTransfers {
     }
     const { bank, amount } = row.transfer!.statement
     if (!members.hasEnded('bank', bank)) return { ...row, bank, amount }
-    // a lost store may have paid it at the next bank
+    // Its bank was removed, so a lost store may have paid it again at the auditor's next bank.
     const unasked = unaskedAbout(this.#context, this.#context.store.payments.presented(row.payload)!.payment.time)
     return {
       ...row,
@@ -142,10 +145,11 @@ export class FrozenTransfers {
   }
 
   /**
-   * Has a frozen transfer sent to its bank after all, takes it out of the books, or books it as paid. Throws `not_found`,
-   * `too_early`, `conflict`, `certificate_dead`, and what asking a bank throws: what that has paid for the payment belongs in
-   * the books, whatever the ruling.
-   * @param anyway goes on without another bank that has ended, does not answer, or shows a transfer that does not fit
+   * Carries out the operator's ruling on a frozen transfer: sends it to its bank, cancels it, or books it as paid. It
+   * first asks the banks, because a transfer that one has paid belongs in the books whatever the ruling. Throws
+   * `not_found`, `too_early`, `conflict`, `certificate_dead`, and what asking a bank throws.
+   * @param anyway continue even if another bank has been removed, does not answer, or shows a transfer that does not
+   * fit
    */
   async rule(payment: Digest, ruling: Ruling, anyway = false): Promise<Ruled> {
     this.checkOwnBank()
@@ -153,11 +157,11 @@ export class FrozenTransfers {
     const row = this.#outbox.frozen().find(({ payload }) => payload === payment) ?? money.doubtedApproval(payment)
     if (!row) throw notFrozen(payment)
     const { bank, perhapsPaidAt } = this.#claimOf(row)
-    // it may have been on its way when it was frozen
+    // The transfer may have been on its way to the bank when it was frozen.
     if (isBooked(row)) await this.#outbox.whenSentTo(bank)
     const stated = perhapsPaidAt && (await lastPaid(home, [payment]))
     const ruled = await this.#rule(row, { ruling, anyway, stated })
-    // a command that has opened the store itself would close it before the bank knows
+    // Wait for the bank: a command that has opened the store itself would otherwise close it before the order is sent.
     await this.#outbox.settled()
     return ruled
   }
@@ -170,8 +174,9 @@ export class FrozenTransfers {
   }
 
   /**
-   * Rules on all that a removed bank may have paid, by its last statement. Returns those that a bank has paid (`confirmed`),
-   * the others (`released` with `pay`, or else `unpaid`), and those that are `left` because there is another doubt.
+   * Rules on all frozen transfers that a removed bank may have paid, by its last statement. Returns them by outcome: a
+   * bank has paid them (`confirmed`), no bank has (`released` with `pay`, otherwise `unpaid`), or another doubt remains
+   * (`left`).
    */
   async ruleByStatement(bank: string, pay: boolean): Promise<Fates> {
     const rows = (await this.#rows()).filter(row => this.#claimOf(row).perhapsPaidAt?.includes(bank))
@@ -212,10 +217,10 @@ export class FrozenTransfers {
   /** Books what a bank has paid in place of an open transfer, if both give the vendor its share. Returns whether it does. */
   async bookInstead(open: Settlement, paid: Paid): Promise<boolean> {
     if (this.#rebooked.has(open.transfer!)) return false
-    // the payment's worth and user are not known until its vendor has presented it
+    // The payment's worth and user are not known until its vendor has presented it.
     if (open.vendorName === '' || !isShare(paid, open)) return false
     const { store } = this.#context
-    // no lost store has seen a later payment, so the other transfer reveals a thief
+    // No lost store has seen a payment from after the recovery, so only a thief can have signed the other transfer.
     if (store.payments.presented(open.payload)!.payment.time > store.recoveredAt()) return false
     this.#rebooked.add(paid)
     const blocks = await this.#blocksOf(open.payload)
@@ -229,10 +234,11 @@ export class FrozenTransfers {
     const { payload } = claim
     const paid = await this.#paidFor(claim, given)
     const ruled = this.#outcome(given.ruling, paid)
-    // finding the blocks takes long, and there may be thousands of these
+    // Look for the blocks only if their books change. The search is slow, and a wind-up may rule on thousands of
+    // transfers.
     const isAsBooked = paid && toHex(paid.statement.payee) === claim.vendor && paid.statement.amount === claim.amount
     const blocks = ruled === 'released' || isAsBooked ? [] : await this.#blocksOf(payload)
-    // another ruling may have come first
+    // Another ruling may have come first.
     const removed = this.#outbox.removeTransfer(settlement)
     if (!removed) throw notFrozen(payload)
     const change =
@@ -246,7 +252,7 @@ export class FrozenTransfers {
     const { ruling } = given
     const paid = ruling === 'cancel' ? undefined : await this.#checkPayable(this.#claimOf(doubted), given)
     const blocks = ruling === 'cancel' ? undefined : await this.#blocksOf(payment)
-    // another ruling may have come first
+    // Another ruling may have come first.
     if (!this.#doubted.stopAwaiting(payment)) throw notFrozen(payment)
     await this.#context.write(blocks ? this.#doubted.pay(doubted, paid, blocks) : [this.#doubted.cancel(doubted)])
     return this.#outcome(ruling, paid)
@@ -266,12 +272,15 @@ export class FrozenTransfers {
     throw new MupibError('conflict', paidText(paid), { hint })
   }
 
-  /** Returns what was paid for a claim: by a bank's word, or by the operator's if the bank was removed. */
+  /**
+   * Returns the transfer that was paid for a claim, if any. A bank says so, or the operator does in place of a removed
+   * bank.
+   */
   async #paidFor(claim: Claim, given: Given): Promise<Paid | undefined> {
     const { ruling, anyway, stated, believed } = given
     const paid = await this.#askBanks(claim, given)
     if (paid || ruling === 'cancel') return paid
-    // its own bank may have been removed during the ruling
+    // Include the claim's own bank, which may have been removed during the ruling.
     const ended = [claim.bank, ...(claim.perhapsPaidAt ?? [])].filter(bank =>
       this.#context.home.members.hasEnded('bank', bank),
     )
@@ -296,7 +305,7 @@ export class FrozenTransfers {
   async #askBanks(claim: Claim, { anyway, stated }: Given): Promise<Paid | undefined> {
     const { own, members } = this.#context.home
     const ordered = [claim.bank, own.bank]
-    // not only those in doubt: a lost store may have had the same ruling carried out at any other
+    // Ask all banks, not only those in doubt: a lost store may have had the same ruling carried out at any of them.
     const others = claim.perhapsPaidAt ? members.all('bank').map(({ name }) => name) : []
     const hint = 'if you know that the vendor was not paid there, add --anyway'
     let doubt: MupibError | undefined
@@ -313,17 +322,23 @@ export class FrozenTransfers {
     return undefined
   }
 
-  /** Returns what one bank has paid for a payment, after the recall that a recovery has left out. Throws what asking throws. */
+  /**
+   * Returns what one bank has paid for a payment. If a recovery has left that bank out, first has it refuse the lost
+   * store's transfers from now on (`recallTransfers`). Throws what asking the bank throws.
+   */
   async paidAt(bank: string, payment: Digest): Promise<Settlement['transfer']> {
     const { home, store } = this.#context
-    // a thief can name any
+    // The name may come from a transfer that a thief has signed, so it need not be a bank's.
     if (!home.members.find('bank', bank) || home.members.hasEnded('bank', bank)) return undefined
     const unaskedUpTo = store.unaskedUpTo(bank)
     if (unaskedUpTo > 0) await recallTransfers(this.#outbox.caller, home, bank, unaskedUpTo)
     return paidTransfer(this.#outbox.caller, home, bank, payment)
   }
 
-  /** A bank that was not ordered to pay, or was removed, can show whatever a thief has signed. */
+  /**
+   * Returns whether to believe a bank that was not ordered to pay, or was removed. Such a bank can show any transfer
+   * that a thief has signed.
+   */
   #isCredible(paid: Paid, claim: Claim): boolean {
     const { bank, signer } = paid.statement
     const isRetired = this.#context.home.members.isRetired(signer, Date.now())
@@ -343,7 +358,10 @@ export class FrozenTransfers {
     return toHex(this.#context.store.payments.presented(payment)!.payment.holder)
   }
 
-  /** Finds the payments in the blocks of their users: an approval names no later block, and a thief may repeat them. */
+  /**
+   * Finds the payments by searching all blocks of their users. An approval does not name the block that later takes its
+   * payment, and a thief may have put a payment into several.
+   */
   async #decided(payments: readonly Digest[]): Promise<Map<Digest, Decided[]>> {
     const { money, store } = this.#context
     const found = new Map(payments.map((payment): [Digest, Decided[]] => [payment, []]))

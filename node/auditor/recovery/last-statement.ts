@@ -1,5 +1,6 @@
-// The last statement of a removed bank (cli/bank/last-statement.ts). It lies beside the auditor's config, so it survives
-// the loss of the store. Each transfer in it bears the auditor's signature, but nothing proves that none is missing.
+// The last statement of a removed bank, which `mupib bank last-statement` writes. The file lies beside the auditor's
+// config, so it survives the loss of the store. Each transfer in it bears the auditor's signature, but nothing proves
+// that the list is complete.
 import { resolve } from 'node:path'
 import { toHex } from '../../../proto/bytes.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'
@@ -30,7 +31,7 @@ function checkHeading(heading: FieldReader, { network, name, members }: AuditorH
 
 /** Yields the rows. Throws `not_found` or `malformed`, possibly after the last row: act on none before that. */
 export async function* lastRows(home: AuditorHome, bank: string): AsyncGenerator<FieldReader> {
-  // errors go to commands that run in another folder
+  // Use an absolute path, because the error may be shown by a command that runs in another folder.
   const file = resolve(lastStatementFile(home.dir, bank))
   const hint = `the operator of ${bank} writes it with "mupib bank last-statement ${home.name} --out FOLDER"`
   if (!statOf(file)) throw new MupibError('not_found', `no file at ${file}`, { hint })
@@ -61,7 +62,7 @@ export function orderIn(row: FieldReader, home: AuditorHome, bank: string): Paid
   try {
     const paid = readPaid(home, bank, statementJsonOf(row.text('order')))
     const { payload, payee, amount } = paid.statement
-    // reconciling goes by the row
+    // Reconciling reads the row's own fields, so they must match the signed order.
     const fields = { reference: payload, payee: toHex(payee), amount: String(-amount) }
     if (Object.entries(fields).every(([name, value]) => row.raw(name) === value)) return paid
   } catch (error) {

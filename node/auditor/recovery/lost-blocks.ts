@@ -90,9 +90,9 @@ const isAccepted = ({ own, members }: AuditorHome, bank: Digest): boolean =>
   (own.bankLimits.get(members.bankOf(bank)?.name ?? '') ?? 0n) > 0n
 
 /**
- * Takes up a block that a lost store had submitted. `paid` are transfers about which this store knows nothing. Throws
- * `store_behind` if the block is newer than the loss or holds an unsigned payment, because then somebody else signs
- * with this auditor's key, and that is not revoked yet.
+ * Restores a block that a lost store had submitted. `paid` holds the banks' transfers of which this store knows
+ * nothing. Throws `store_behind` if the block holds a payment that is unsigned or newer than the loss, and its key is
+ * not revoked: somebody else is then signing with this auditor's key.
  */
 export async function recoverBlock(
   context: Context,
@@ -103,7 +103,7 @@ export async function recoverBlock(
 ): Promise<Change> {
   const { store, home } = context
   const { user, number, digest } = lost
-  // this store has closed the same block, and stopped before it noticed
+  // This store had closed the same block and has its answer, but stopped before it removed the note.
   if (store.blockAnswer(user, number)) return { operations: [store.dropLostBlock(lost)] }
   const { signed, decided } = await lostRecord<TokenBlock>(client, digest, `block ${number} of user ${user}`)
   const { record } = signed
@@ -116,22 +116,25 @@ export async function recoverBlock(
     throw new MupibError('store_behind', `the ledger has a block of user ${user} that this auditor did not sign`, {
       hint: 'if its key was stolen: revoke it, admit a new one, and recover with that',
     })
-  // a thief can date payments as it likes, and by now the tills have shown what a lost store had approved
+  // A thief can backdate payments, so a block that was decided after the sales window is suspect too. By then, the
+  // tills have shown everything that the lost store had approved.
   const mayBeThiefs = isRevoked || time > context.salesWindow.end()
-  // payments in this block must not go into another one, even if the copy still has them in a queue
+  // Payments in this block must not go into another one, even if the copy still has them in a queue.
   const payloads = new Set(counted.map(({ payload }) => payload))
   const known = (await store.openPayments(user)).filter(payment => payloads.has(payment.digest))
   const terms = mayBeThiefs ? (store.user(user)?.terms ?? home.own.terms) : (record.terms ?? store.user(user)?.terms)
   if (!terms) throw new MupibError('store_corrupt', `the first block of user ${user} is missing`)
   const answerTo = (transaction: TransactionVerdict, at: number): AuthorizationParts => {
-    // A thief's block shows no approval: nobody is paid for more than the user has given up.
+    // A block that may be a thief's proves no approval. Without a transfer as proof, the auditor pays a vendor only for
+    // tokens of accepted banks that the ledger has consumed.
     const isUnpromised = mayBeThiefs && !paid.has(transaction.payload)
     if (isUnpromised && !transaction.tokens.every(({ bank }) => isAccepted(home, bank)))
       return { answer: 'declined', reason: storeLost, block: number }
     // The verdict decided the pending payment. The others had been approved, whatever happened to their tokens.
     const byVerdict = pendingAnswer(transaction, number)
     if (record.pending && at === transactions.length - 1) return byVerdict
-    // The block may be an own one after all, and any other reason would be evidence beside its approval.
+    // The block may be the auditor's own after all. Then any reason but `store_lost` would contradict its earlier
+    // approval, and be evidence against it.
     if (isUnpromised && byVerdict.answer === 'declined') return { ...byVerdict, reason: storeLost }
     return { answer: 'approved', block: number }
   }
@@ -164,7 +167,7 @@ export async function recoverBlock(
       }),
       ...record.transactions.flatMap(({ time: signedAt }, at) => {
         const { payload, signature } = transactions[at]!
-        // a wallet that is shown a made-up payment as its newest pays no more
+        // Mark only signed payments. A wallet that is shown a made-up payment as its newest stops paying.
         if (!isSigned[at]) return []
         return store.payments.putMark(record.user, { digest: payload, time: signedAt, signature })
       }),
@@ -183,10 +186,13 @@ export async function recoverBlock(
   }
 }
 
-/** Returns whether a block has consumed tokens that were promised to their holder, and that no vendor can be owed for. */
+/**
+ * Returns whether a block has consumed tokens that the auditor had released to their holder, and for which it can owe
+ * no vendor.
+ */
 function isTakenFromHolder({ authorizations, settlements }: RulingParts, transaction: TransactionVerdict): boolean {
   const { answer, reason } = authorizations.known(transaction.payload)!.statement
-  // after `store_lost`, a vendor may still show an approval
+  // After `store_lost`, a vendor may still show an approval.
   return isGivenUp(answer) && reason !== storeLost && settlements.consumedIn(transaction) > 0n
 }
 
@@ -206,9 +212,10 @@ function ruleOn(
   paid: PaidByPayment,
   { transaction: { payload, tokens }, signer, known, answer }: Implied,
 ): Change[] {
-  // including an answer that is still being written
+  // This includes an answer that is still being written.
   const before = authorizations.known(payload)?.statement
-  // only its transfer had shown it; without the block's number, it would go into another when its till brings it
+  // So far only a transfer has proved this approval. Add the block's number, or the payment would go into a second
+  // block when its till presents it again.
   if (before?.answer === 'approved' && before.block === 0 && settlements.isUnclaimed(payload))
     return [authorizations.sign(payload, { ...answer, answer: 'approved', reason: '' })]
   if (before && before.answer !== 'pending') return []
@@ -218,7 +225,8 @@ function ruleOn(
   const payment = transfer ? undefined : known.find(({ digest }) => digest === payload)
   const worth = tokens.reduce((sum, { bank }) => sum + (home.members.bankOf(bank)?.tokenValue ?? 0n), 0n)
   if (payment) return [ruling, settlements.settle(payment)]
-  // the key may turn out to be stolen before the vendor asks for what these tokens have not brought
+  // Note the signer if some tokens brought no money. If its key turns out to be stolen before the vendor claims the
+  // payment, the transfer is frozen.
   const shownUnder = !transfer && tokens.some(({ use }) => use !== 'consumed') ? signer : undefined
   return [ruling, corrections.restore({ payload, worth, transfer, isPaid: true, shownUnder })]
 }

@@ -1,6 +1,6 @@
-// Handles payments on which a lost store may have given an authorization. If somebody shows what the auditor signed
-// then, it still holds. Otherwise the auditor gives the payment up, so that the holder can spend the tokens, but
-// never claims that the lost store had not approved it.
+// Handles payments that a lost store may have answered. If somebody shows what the auditor signed then, that answer
+// still holds. Otherwise the auditor gives the payment up: it declines it as `store_lost`, so that the holder can spend
+// the tokens again, without claiming that the lost store had not approved it.
 import { toHex } from '../../../proto/bytes.ts'
 import { type Certificate, certifiedKeys } from '../../../proto/certificates.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'
@@ -39,20 +39,26 @@ interface Outcome {
   readonly approval: SignedAuthorization | undefined
   /** True if its tokens are in no block yet and may go into one. */
   readonly isOpen: boolean
-  /** True if the tokens are given up, and the operator has yet to hear that the vendor shows an approval. */
+  /**
+   * True if the tokens are given up although the vendor shows an approval under a retired key. The operator must rule
+   * on it.
+   */
   readonly isDoubted?: boolean
 }
 
 /** How long the ledger may take to decide a block, in milliseconds. */
 const decisionMsMax = 60_000
 
-/** Expired tokens bring nothing, and having put them into a block would be evidence against the auditor. */
+/**
+ * Returns whether a block would be decided before the tokens expire. Expired tokens bring no money, and a block with
+ * them would be evidence against the auditor.
+ */
 const isInTime = ({ tokens }: PresentedPayment): boolean =>
   tokens.every(({ group }) => Date.now() + decisionMsMax < group.expiry)
 
 /**
- * Returns what somebody shows if this auditor signed it and it is about this payment; undefined otherwise. A revoked or
- * expired key counts only if the caller says so.
+ * Returns a statement that somebody shows, if this auditor signed it about this payment; otherwise undefined. A
+ * signature under a revoked or expired key counts only with `mayBeRetired`.
  */
 export function ownStatement<K extends 'authorization' | 'transfer'>(
   home: AuditorHome,
@@ -78,11 +84,12 @@ export function paysVendor(
   keys: readonly string[],
 ): boolean {
   const { bank, signer, payee, amount } = transfer
-  // a transfer of nothing costs a thief nothing
+  // A transfer of 0 proves nothing, since a thief can order one at no cost.
   if (amount === 0n || !keys.includes(toHex(payee))) return false
-  // a lost store may have withheld more
+  // Under a valid key any amount counts, because the lost store may have withheld a larger share.
   if (!members.isRetired(signer, Date.now())) return true
-  // any other bank can list what a thief has signed
+  // Under a retired key, only a full share at the auditor's own bank counts. Any other bank can list what a thief has
+  // signed.
   return bank === own.bank && amount >= wholeShareOf(worth, own.withholdingBp)
 }
 
@@ -90,16 +97,19 @@ export function paysVendor(
 export function isUnbooked({ home, store, money }: Context, { payload, signer, amount }: Transfer): boolean {
   if (store.payments.authorization(payload)?.statement.reason !== storeLost || money.settlement(payload)) return false
   const stored = store.payments.presented(payload)
-  // anything else may be a thief's, and must not pass for a settlement
+  // A transfer for an unknown payment or under a retired key may be a thief's, and must not become a settlement.
   if (!stored || home.members.isRetired(signer, Date.now())) return false
   return amount <= totalOf(factsOf(stored.payment, home.members).worth)
 }
 
-/** Without a last statement, a removed bank is taken to have paid, unless only a thief would have signed so much. */
+/**
+ * Presumes that a removed bank without a last statement has paid a transfer, unless the amount exceeds the payment's
+ * worth. Only a thief would have signed that.
+ */
 const isPresumedPaid = (home: AuditorHome, { bank, amount }: Transfer, worth: bigint): boolean =>
   home.members.hasEnded('bank', bank) && amount <= worth && !hasLastStatement(home, bank)
 
-/** Checks no signature. Throws `malformed`. */
+/** Returns whether a vendor shows an approval, without checking its signature. Throws `malformed`. */
 const isApproval = (shown: unknown): boolean =>
   shown !== undefined && statementFromJson('authorization', shown).statement.answer === 'approved'
 
@@ -137,12 +147,13 @@ export class LostPayments {
   #outcomeOf(digest: Digest, { payment, shown }: Presented, vendor: Certificate): Outcome | undefined {
     const { authorizations, settlements, queues } = this.#parts
     const known = authorizations.known(digest)
-    // the ledger or the bank has shown this
+    // A recovery may have approved the payment from a block or a bank's transfer alone.
     if (known?.statement.answer === 'approved') {
       if (!settlements.isUnclaimed(digest)) return undefined
-      // what follows reads the store, which lacks a lost block until it is taken up
+      // The checks below read the store, which lacks a lost block until that is restored.
       queues.checkKnown(toHex(payment.holder))
-      // a vendor that has delivered must not lose its claim, and one that only says so is not paid by that
+      // Decline bait only if the vendor shows no approval. A vendor with one may have delivered, and must keep its
+      // claim. A false approval gains a vendor nothing, because showing it causes no transfer.
       if (!isApproval(shown?.authorization) && this.#isBait(known, payment, vendor))
         return { approval: undefined, isOpen: false }
       const { transfer } = this.#context.money.settlement(digest) ?? {}
@@ -154,12 +165,15 @@ export class LostPayments {
     if (approval?.statement.answer === 'approved')
       return { approval, isOpen: !known && !isBelated(approval.statement, payment) && this.#isUsable(payment) }
     const isDoubted = this.#showsRetiredApproval(digest, payment, shown?.authorization)
-    // a thief can go on approving after the recovery, for a till that has not heard of the revocation
+    // A payment from after the recovery is an ordinary one, unless it comes with a doubted approval. A thief can go on
+    // signing those for a till that has not heard of the revocation.
     if (!known && payment.time > this.#context.store.recoveredAt() && !isDoubted) return undefined
     return !known || isDoubted ? { approval: undefined, isOpen: false, isDoubted } : undefined
   }
 
-  /** Returns whether a vendor shows, for the first time, an approval that would hold if its key did. */
+  /**
+   * Returns whether a vendor shows, for the first time, an approval that would be valid if its key were not retired.
+   */
   #showsRetiredApproval(digest: Digest, payment: PresentedPayment, shown: unknown): boolean {
     const { home } = this.#context
     if (shown === undefined || !this.#parts.doubted.isNew(digest) || staticRefusal(payment, home)) return false
@@ -167,8 +181,9 @@ export class LostPayments {
   }
 
   /**
-   * Returns whether an approval would leave its vendor unpaid, and not cost its user the tokens. A thief of the key
-   * can prepare any number of those with the same tokens, by a block or by transfers of nothing.
+   * Returns whether an approval is bait: the vendor would deliver without being paid, and the user would keep the
+   * tokens. A thief of the auditor's key can prepare any number of those with the same tokens, by a block or by
+   * transfers of 0.
    */
   #isBait(
     { statement: { payload, block } }: SignedAuthorization,
@@ -183,7 +198,8 @@ export class LostPayments {
       : shownUnder !== undefined && home.members.isRevoked(shownUnder)
     if (!isUnpaid) return false
     const decided = store.blockAnswer(toHex(payment.holder), block)
-    // an unsigned copy consumes the tokens, too, but they can be spent again
+    // Ignore copies of the payment that lack the holder's signature. They consume the tokens too, but the holder can
+    // spend those again.
     const verdict = decided && signedOf(decided).find(transaction => transaction.payload === payload)
     return !verdict?.tokens.every(({ use }) => use === 'consumed')
   }
@@ -191,15 +207,17 @@ export class LostPayments {
   /** Returns whether an approved payment may go into a block. */
   #isUsable(payment: PresentedPayment): boolean {
     const { home, store } = this.#context
-    // only a thief of the key approves these; in a block they would keep the bank from paying, or a recovery from ending
+    // Only a thief of the auditor's key approves such payments. In a block, they would keep the bank from paying for
+    // it, or a recovery from ending.
     if (staticRefusal(payment, home) || payment.time > Date.now() + home.genesis.timing.paymentMs) return false
-    // a restored wallet that was told that its tokens are unused may have spent them again, and would be charged
+    // If the auditor has told a restored wallet that its tokens are unused, the wallet may have spent them again, and
+    // this payment would get its user charged.
     return isInTime(payment) && payment.time > store.vouchedUpTo(toHex(payment.holder))
   }
 
   /**
-   * Reads a transfer that a vendor shows. It stands only if its key does. But under any key it tells where the vendor
-   * may have been paid, if that bank has not told the recovery.
+   * Reads a transfer that a vendor shows. It is returned as `transfer` only if its key still binds the auditor. Under
+   * any key, it is returned as `perhapsPaid` if it names a bank that the recovery has not asked.
    */
   #readTransfer(digest: Digest, shown: unknown, vendor: Certificate, unasked: readonly string[] = []) {
     const { home } = this.#context

@@ -1,5 +1,5 @@
-// Transfers that a bank has carried out for an auditor, as the auditor signed them: the bank has them although the
-// auditor's store is lost.
+// Asks a bank for the transfers that it has carried out for this auditor. The bank keeps them with the auditor's
+// signature, so they survive the loss of the auditor's store.
 
 import { toHex } from '../../../proto/bytes.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'
@@ -47,12 +47,13 @@ async function ask(caller: CallerIdentity, home: AuditorHome, bank: string, quer
 }
 
 /**
- * Has a bank refuse from vendors what the auditor has signed up to a time (milliseconds since 1970). Only then is its answer
- * final: a vendor could hide an unpaid transfer, be paid at another bank, and bring it afterwards. Throws what asking throws.
+ * Has a bank refuse transfers that the auditor signed up to a time (milliseconds since 1970) if a vendor brings them.
+ * Only then is the bank's list of paid transfers final. Otherwise a vendor could hide an unpaid transfer, be paid at
+ * another bank, and bring the hidden one afterwards. Throws what asking the bank throws.
  */
 export async function recallTransfers(caller: CallerIdentity, home: AuditorHome, bank: string, upTo: number) {
   const peer = serviceNamed(home.servicesFile, bank, 'bank')
-  // the clock of a lost store may have been ahead
+  // The clock of a lost store may have been ahead.
   const recallUpTo = upTo + clockSkewMsMax
   await signedCall(caller, peer, 'POST', '/transfers', { transfers: [], recallUpTo }).catch(error => {
     if (toMupibError(error).code !== 'no_account') throw error
@@ -60,8 +61,9 @@ export async function recallTransfers(caller: CallerIdentity, home: AuditorHome,
 }
 
 /**
- * Yields all of them, ordered by payment. Throws what asking throws, `bad_signature` for one that this auditor did not
- * sign, and `malformed` if a bank that repeats itself would keep the auditor busy forever.
+ * Yields all transfers that a bank has paid, ordered by payment. Throws what asking the bank throws, `bad_signature`
+ * for a transfer that this auditor did not sign, and `malformed` if the bank repeats itself, which could go on for
+ * ever.
  */
 export async function* paidTransfers(caller: CallerIdentity, home: AuditorHome, bank: string): AsyncGenerator<Paid> {
   let last = ''
@@ -77,13 +79,16 @@ export async function* paidTransfers(caller: CallerIdentity, home: AuditorHome, 
   }
 }
 
-/** Returns the one for this payment, if there is any. Throws the same. */
+/** Returns the transfer that a bank has paid for a payment, if any. Throws like `paidTransfers`. */
 export async function paidTransfer(caller: CallerIdentity, home: AuditorHome, bank: string, payment: Digest) {
   const paid = await ask(caller, home, bank, `?payment=${payment}`)
   return paid.find(({ statement }) => statement.payload === payment)
 }
 
-/** The last few that were carried out, of those signed before a time (milliseconds since 1970). Throws the same. */
+/**
+ * Returns the last few transfers that a bank has paid, among those signed before a time (milliseconds since 1970).
+ * Throws like `paidTransfers`.
+ */
 export const newestTransfers = (
   caller: CallerIdentity,
   home: AuditorHome,

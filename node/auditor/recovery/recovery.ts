@@ -1,5 +1,10 @@
-// Recovers an auditor whose store is an old copy or empty (store-check.ts). It restores what the ledger and the banks
-// have; the tills bring back the rest (lost-payments.ts).
+// Recovers an auditor whose store is an old copy or empty. The strategy:
+// - store-check.ts notices the loss, and the auditor refuses to run until its operator asks for a recovery.
+// - This file restores what others have kept: the blocks on the ledger (lost-blocks.ts), and the transfers that banks
+//   have paid (paid-transfers.ts).
+// - Tills then present their sales again, with the approvals that they hold (lost-payments.ts). After a while, the
+//   auditor gives up the payments that nobody has shown (sales-window.ts).
+// - What the auditor cannot decide from these sources waits for the operator (frozen-transfers.ts).
 import { setTimeout as pause } from 'node:timers/promises'
 import { toHex } from '../../../proto/bytes.ts'
 import { MupibError } from '../../../proto/errors.ts'
@@ -22,8 +27,9 @@ interface RecoveryParts extends RulingParts {
 }
 
 /**
- * Returns whether a transfer is booked as lost. Until its key is revoked it is not, so that reconciling reveals the theft.
- * Any other bank could list what it has never paid.
+ * Returns whether a transfer is a thief's, and is booked as a loss. That needs its key to be revoked; until then it
+ * stays out of the books, so that reconciling reveals the theft. Only the auditor's own bank counts, since any other
+ * could list transfers that it never paid.
  */
 const isStray = ({ home, money }: Context, transfer: Transfer): boolean =>
   transfer.bank === home.own.bank && home.members.isRevoked(transfer.signer) && !money.isOrdered(transfer)
@@ -34,8 +40,8 @@ const isMissing = (context: Context, transfer: Transfer): boolean =>
   isStray(context, transfer)
 
 /**
- * Takes up the own blocks and transfers that the store lacks. Throws if a bank does not answer, unless it has ended or is
- * named in `without`; and `usage` if that names the auditor's own bank, which must always answer.
+ * Restores the auditor's blocks and transfers that the store lacks. Throws if a bank does not answer, unless it was
+ * removed or is named in `without`. Throws `usage` if `without` names the auditor's own bank, which must always answer.
  */
 export async function recoverStore(
   context: Context,
@@ -49,22 +55,24 @@ export async function recoverStore(
     throw new MupibError('usage', `${home.own.bank} is this auditor's own bank, and cannot be left out`, {
       hint: 'start it, or name another bank in config.json',
     })
-  // the auditor may have had its account elsewhere before
+  // Ask all banks, because the auditor may have had its account at another one before.
   const banks = home.members.all('bank').map(({ name }) => name)
   const isLeftOut = (bank: string): boolean =>
     bank !== home.own.bank && (without.includes(bank) || home.members.hasEnded('bank', bank))
-  // a bank counts as unasked in spite of its last statement, so that what is missing there waits for the operator
+  // A removed bank's last statement is read, but the bank still counts as unasked. So a transfer that the statement
+  // lacks waits for the operator.
   const stated = banksWithLastStatement(home).filter(bank => !without.includes(bank))
   const asked = banks.filter(bank => !isLeftOut(bank) || stated.includes(bank))
   const listed = await Promise.all(asked.map(bank => paidBefore(context, parts, bank)))
   const unknown = listed.flat()
   const undecided = unknown.filter(({ statement }) => !store.payments.hasFinalAnswer(statement.payload))
-  // where two banks have paid, the own bank's comes last, and counts
+  // If two banks have paid for a payment, the own bank's transfer comes last, and so wins in the map.
   const atOwn = undecided.filter(({ statement }) => statement.bank === home.own.bank && statement.amount > 0n)
   const paid: PaidByPayment = new Map([...undecided, ...atOwn].map(transfer => [transfer.statement.payload, transfer]))
   const lost = await store.lostBlocks()
-  // do this first, so that no payment from before this time gets a new answer, even if the lost store had answered it
-  // outside any block; payments that it accepted may be dated slightly ahead
+  // Store the time of the recovery first, so that no earlier payment is treated as new: the lost store may have
+  // answered it outside any block. Add the allowed clock drift, because that store accepted payments dated so far
+  // ahead.
   const at = Date.now() + home.genesis.timing.driftMs
   const unasked = banks.filter(isLeftOut).map(bank => store.putUnasked(bank, at))
   await context.write([{ operations: [...unasked, store.putRecovery({ at, isComplete: false })] }])
@@ -88,7 +96,8 @@ export async function recoverStore(
       ],
     },
   ])
-  // payments that are signed from now on are taken; `at` itself counts as lost, and a timer may fire a millisecond early
+  // Wait until `at` has passed, so that payments signed from now on are accepted. `at` itself counts as lost, and a
+  // timer may fire a millisecond early.
   await pause(Math.max(0, at + 2 - Date.now()))
   context.log({ kind: 'recovered', blocks: lost.length, transfers: elsewhere.length })
 }
@@ -98,7 +107,8 @@ async function paidBefore(context: Context, { checks }: RecoveryParts, bank: str
   const { home } = context
   try {
     const unknown: SignedStatement<Transfer>[] = []
-    // an old copy knows most of them, and millions would not fit into memory
+    // Collect only the transfers that the store lacks. An old copy knows most of them, and millions would not fit into
+    // memory.
     for await (const transfer of paidBy(home, checks, bank))
       if (isMissing(context, transfer.statement) || isRoundedUp(context, transfer)) unknown.push(transfer)
     return unknown
@@ -113,7 +123,7 @@ async function paidBefore(context: Context, { checks }: RecoveryParts, bank: str
 async function* paidBy(home: AuditorHome, checks: CertificateChecks, bank: string) {
   if (bank !== home.own.bank && home.members.hasEnded('bank', bank)) return yield* lastTransfers(home, bank)
   const caller = { identity: identityOf(home), checks }
-  // the own bank pays only once anyway
+  // The own bank needs no recall: any new transfer goes there too, and it pays only once for a payment.
   if (bank !== home.own.bank) await recallTransfers(caller, home, bank, Date.now())
   yield* paidTransfers(caller, home, bank)
 }
@@ -152,8 +162,8 @@ function bookPaid({ corrections }: RulingParts, transfer: SignedStatement<Transf
 }
 
 /**
- * Forgets payments that an old copy holds outside blocks: the lost store may have answered them since, just like later
- * ones. Those that were paid for stay, and are queued.
+ * Forgets the unanswered payments that an old copy holds outside blocks. The lost store may have answered them since,
+ * so they are treated like payments that the copy never saw. Those that a bank has paid for stay, and are queued.
  */
 async function forgetWaiting({ store, home }: Context, parts: RecoveryParts, paid: PaidByPayment): Promise<Change[]> {
   const changes: Change[] = []
@@ -167,7 +177,8 @@ async function forgetWaiting({ store, home }: Context, parts: RecoveryParts, pai
         changes.push(...restoreTransfer(parts, transfer, payment))
         continue
       }
-      // a thief's transfer belongs in the books, and is judged when the vendor presents the payment again
+      // Book the transfer even if it may be a thief's. The auditor judges it when the vendor presents the payment
+      // again.
       const answer = transfer
         ? restoreTransfer(parts, transfer)
         : [{ operations: [store.payments.dropAuthorization(digest)] }]

@@ -1,7 +1,9 @@
-// A bank restored from a copy of its store lacks what it confirmed since. So after each of its starts, orders that it
-// confirmed later than its books end are opened again, and all of them after a revocation. Repeating one changes nothing.
+// A bank that is restored from a copy of its store lacks the orders that it confirmed after the copy was made. So after
+// each start of a bank, the auditor reopens the orders that it confirmed after the last entry in its books. After a
+// revocation of one of the bank's keys, the auditor reopens all orders. Orders are idempotent, so this is safe.
 //
-// They may be too many for memory. The span of time that is left is stored, and each reply makes room for more.
+// The orders may be too many for memory. The auditor stores the span of time that remains, and reopens more whenever a
+// reply makes room.
 import { setTimeout as pause } from 'node:timers/promises'
 import { MupibError } from '../../../proto/errors.ts'
 import { FieldReader } from '../../../proto/field-reader.ts'
@@ -16,10 +18,16 @@ import type { Confirmed } from '../settlement/money-store.ts'
 import type { OpenRedemption, TimeSpan } from '../settlement/money-tables.ts'
 import type { OpenTransfer, Outbox } from '../settlement/outbox.ts'
 
-/** Orders that one write opens again, and how many of those may be open at a bank before the rest waits. Each takes about 3 kB. */
+/**
+ * `page`: how many orders one write reopens. `open`: how many reopened orders may be open at a bank before the rest
+ * waits. Each takes about 3 kB.
+ */
 export const repeatLimits = { page: 10_000, open: 100_000 }
 
-/** After a bank's history was read, it waits so many times as long before it can have that done again. */
+/**
+ * After reading its history with a bank, the auditor rests `factor` times as long, up to `msMost`, before it does so
+ * again for that bank.
+ */
 const rest = { factor: 20, msMost: 120_000 } as const
 
 const isTransfer = (order: Confirmed['order']): boolean => typeof order === 'string'
@@ -60,7 +68,10 @@ export class Redelivery implements BankLink {
   readonly #context: Context
   readonly #caller: CallerIdentity
   readonly #outbox: Outbox
-  /** Replies take turns, or a start could be noticed between a reply and its write. */
+  /**
+   * One reply of a bank is handled at a time. Otherwise the auditor could notice a restart between a reply and its
+   * write, and fail to redeliver the orders in that reply.
+   */
   readonly #replies = new KeyedMutex<string>()
   /** When each bank's history may be read again, by the monotonic clock. */
   readonly #restsUntil = new Map<string, number>()
@@ -73,17 +84,22 @@ export class Redelivery implements BankLink {
 
   async order<Result>(peer: Peer, path: string, body: object): Promise<Reply<Result>> {
     const expected = this.#context.money.bankStart(peer.name) ?? 0
-    // a thief's reply may still wait for its turn after the revocation, and must not count as the first one since
+    // Count revocations before sending. A thief's reply may be handled only after the revocation, and must not pass for
+    // the first reply since then.
     const revoked = this.#context.home.members.revokedCount(peer.name)
     const fields = fieldsOf(await signedCall(this.#caller, peer, 'POST', path, body))
-    // 0 would not be stored, and a bank without a start is not asked again after a revocation
+    // Refuse a start at 0. It would not be stored, and the outbox does not contact a bank without a stored start after
+    // a revocation.
     const startedAt = fields.integer('startedAt', 1, countTextMax)
     const results = fields.array('results', Number.MAX_SAFE_INTEGER)
     if (results.includes(null)) fields.fail('results', 'a list of objects')
     return { startedAt, expected, revoked, results: results as readonly Result[] }
   }
 
-  /** Returns the time for what a bank confirms now. Even if the clock went back, that is not repeated again. */
+  /**
+   * The time is never inside the span that is being redelivered, even if the clock was set back. Otherwise an order
+   * would be redelivered again and again.
+   */
   confirmedAt(bank: string): number {
     return Math.max(Date.now(), this.#context.money.unrepeated(bank)?.before ?? 0)
   }
@@ -96,10 +112,10 @@ export class Redelivery implements BankLink {
   ): Promise<void> {
     return this.#replies.run(peer.name, async () => {
       const known = this.#context.money.bankStart(peer.name) ?? 0
-      // clocks may jump, so times do not tell which of two starts was the later one
+      // Compare for equality only. Clocks may jump, so the times do not tell which of two starts came later.
       if (known !== startedAt && known !== expected)
         throw new MupibError('unreachable', `${peer.name} has started again since it was asked`)
-      // whatever was confirmed before a revocation may have been a thief's word
+      // Any confirmation from before a revocation may have been signed by a thief of the bank's key.
       const isRobbed = revoked > this.#context.money.bankRevocations(peer.name)
       if (known !== startedAt || isRobbed) await this.#noteLoss(peer, known, startedAt, isRobbed ? revoked : undefined)
       await this.#context.write([{ operations }])
@@ -114,7 +130,10 @@ export class Redelivery implements BankLink {
     return `${money.bankStart(bank)} ${money.bankRevocations(bank)}`
   }
 
-  /** Stores a confirmation, unless the bank may have lost it since `mark`: no repeat would cover it. Returns whether it did. */
+  /**
+   * Stores a confirmation, unless the bank may have lost orders since `mark`. The redelivery for that loss has begun
+   * already, and would miss this order. Returns whether it stored it.
+   */
   confirmUnlessLost(bank: string, mark: string, operations: readonly WriteOp[]): Promise<boolean> {
     return this.#replies.run(bank, async () => {
       if (this.markOf(bank) !== mark) return false
@@ -124,14 +143,15 @@ export class Redelivery implements BankLink {
   }
 
   /**
-   * Begins to repeat what a bank may have lost at its starts since the known one. It may claim a start with every
-   * reply, so it has to wait between two. With the number of its `revoked` certificates, repeats all.
+   * Begins to redeliver what a bank may have lost at its starts since the `known` one. If `revoked`, the number of its
+   * revoked certificates, is given, redelivers everything. A dishonest bank can claim a start in every reply, so the
+   * auditor rests between two redeliveries.
    */
   async #noteLoss(peer: Peer, known: number, startedAt: number, revoked?: number): Promise<void> {
     const { money } = this.#context
     const bank = peer.name
     const starts = revoked ? undefined : fieldsOf(await signedCall(this.#caller, peer, 'GET', `/starts?after=${known}`))
-    // the bank would have refused the request if our clocks had differed by more
+    // Allow for clock skew. The bank would have refused the request if the two clocks had differed by more.
     const lostFrom = Math.max(0, (starts?.integer('booksUpTo', 0, countTextMax) ?? 0) - clockSkewMsMax)
     const restMs = (this.#restsUntil.get(bank) ?? 0) - performance.now()
     if (restMs > 0) await pause(restMs, undefined, { signal: this.#caller.signal })
@@ -143,7 +163,9 @@ export class Redelivery implements BankLink {
     this.#addRest(bank, begun)
   }
 
-  /** Makes a bank's next loss wait for the work since `begun`, by the monotonic clock. */
+  /**
+   * Extends the rest before a bank's next redelivery, in proportion to the work since `begun` (by the monotonic clock).
+   */
   #addRest(bank: string, begun: number): void {
     const now = performance.now()
     const from = Math.max(now, this.#restsUntil.get(bank) ?? 0)
@@ -165,8 +187,8 @@ export class Redelivery implements BankLink {
   }
 
   /**
-   * Opens a page of redemptions ahead of the transfers that fill the room, which may be waiting for their money: tills bring
-   * their newest transfers by themselves, and can empty the account.
+   * Reopens a page of redemptions even if transfers fill the room, because those transfers may be waiting for the
+   * money. Tills bring their newest transfers to the bank themselves, and that can empty the auditor's account.
    */
   async #repeatRedemptions(bank: string): Promise<void> {
     const { money } = this.#context

@@ -1,10 +1,13 @@
-// The time that tills have to bring back the sales of a lost store. After it, the auditor frees the tokens of payments that
-// nobody has shown, and bears the loss of those that still come. So only time counts in which tills could have shown them.
-// See docs/decisions/lost-stores.md.
+// The time that tills have to present the sales of a lost store again. After it, the auditor frees the tokens of
+// payments that nobody has shown, and bears the loss of any that still come. So the window counts only time in which
+// the auditor was serving. See docs/decisions/lost-stores.md.
 import { timerMsUntil } from '../../common/runtime/timers.ts'
 import type { AuditorStore } from '../store.ts'
 
-/** What each sale that comes back adds, in milliseconds: several times what it takes, so that no history is too long. */
+/**
+ * Each sale that comes back extends the window by this many milliseconds. That is several times what a sale takes, so a
+ * till with a long history still finishes in time.
+ */
 const saleMs = 50
 
 export class SalesWindow {
@@ -33,9 +36,9 @@ export class SalesWindow {
     watch()
   }
 
-  /** Returns its last moment as far as is known now, in milliseconds since 1970. */
+  /** Returns the end of the window as far as it is known now, in milliseconds since 1970. */
   end(): number {
-    // the clock may have been set back
+    // The clock may have been set back.
     this.#until = Math.min(this.#until, Date.now() + this.#lengthMs)
     return Math.max(this.#until, this.#store.recoveredAt() + this.#lengthMs)
   }

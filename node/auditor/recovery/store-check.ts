@@ -1,6 +1,6 @@
-// Finds out whether an auditor's store is an old copy or empty: the ledger has blocks signed by it that it does not know,
-// a bank has paid vendors on its behalf, or a till holds an authorization. A bank that is away does not keep the auditor
-// from starting, and is asked until it answers.
+// Finds out whether an auditor's store is an old copy or empty. Any of three things proves it: the ledger has blocks of
+// this auditor, a bank has paid transfers for it, or a till holds an authorization from it, that the store lacks. A
+// bank that is down does not keep the auditor from starting, and is asked until it answers.
 
 import { MupibError } from '../../../proto/errors.ts'
 import { statementFromJson, statementJsonOf } from '../../../proto/payment/authorization.ts'
@@ -16,7 +16,10 @@ import { isUnbooked, ownStatement } from './lost-payments.ts'
 import { newestTransfers } from './paid-transfers.ts'
 import { possibleFormerBanks } from './unasked-banks.ts'
 
-/** How long an auditor waits for its bank's answer, and at most until it asks again, in milliseconds. */
+/**
+ * How long the auditor waits for a bank's answer, and the longest pause before it asks its own bank again, in
+ * milliseconds.
+ */
 const bankMsMax = 5_000
 /** The longest pause until another bank is asked again, in milliseconds. */
 const otherBankMsMax = 600_000
@@ -32,12 +35,17 @@ export class StoreCheck {
   readonly #context: Context
   readonly #closing = new AbortController()
   readonly #caller: CallerIdentity
-  /** As it was at the start: what the own bank says about a new store excuses nothing at the others. */
+  /**
+   * The time of the last recovery, read once at startup. A later answer from the auditor's own bank must not relax the
+   * check against other banks.
+   */
   readonly #recoveredAt: number
   readonly #asking: Promise<void>[] = []
-  /** False after a start with a recovery, which has dealt with every earlier store, whatever dates that has signed. */
+  /**
+   * False if this start ran a recovery. That has dealt with every earlier store, whatever the dates of its signatures.
+   */
   #isInDoubt = false
-  /** True from the proof of a loss on. The auditor goes on until that is written down. */
+  /** True once a loss is proved. The auditor keeps running until it has stored that fact. */
   #isBehind = false
 
   constructor(context: Context, checks: CertificateChecks) {
@@ -61,7 +69,8 @@ export class StoreCheck {
       await context.write([{ operations: [unchecked, ...this.#putUnasked()] }])
       this.#keepAsking(bankMsMax, () => this.#askOwnBank())
     }
-    // The auditor may have had its account there. Their silence holds nothing up, since any bank could keep silent.
+    // Ask the other banks too, since the auditor may have had its account there. Do not wait for them: any bank could
+    // block the start by keeping silent.
     for (const { name } of home.members.all('bank'))
       if (name !== home.own.bank) this.#keepAsking(otherBankMsMax, () => this.#ask(name, [anyTime]))
   }
@@ -75,12 +84,14 @@ export class StoreCheck {
     const context = this.#context
     const { store, home } = context
     const since = store.uncheckedSince()
-    // what was signed since then may hide the lost ones
+    // Also ask for transfers from before the first unchecked start. Newer ones may have pushed the lost ones out of the
+    // bank's short list.
     if (!(await this.#ask(home.own.bank, since === undefined ? [anyTime] : [since, anyTime]))) return false
     if (this.#isBehind) return true
     const operations = [
       ...(since === undefined ? [] : [store.putUncheckedSince(undefined)]),
-      // a bank that answers has about the same clock, so this refuses no payments for long
+      // A bank answers only if its clock is close to the auditor's. So this time is not far ahead, and does not get
+      // payments refused for long.
       ...(this.#mayBeLost() ? [store.putRecovery({ at: Date.now(), isComplete: true })] : []),
       ...this.#putUnasked(),
     ]
@@ -89,7 +100,10 @@ export class StoreCheck {
     return true
   }
 
-  /** A new store may replace a lost one all the same, and a bank that has ended vouches for none. */
+  /**
+   * Returns whether a store may have been lost although the bank shows nothing: this store is new, or the bank was
+   * removed and cannot be asked.
+   */
   #mayBeLost(): boolean {
     const { store, home } = this.#context
     return !store.recovery() || home.members.hasEnded('bank', home.own.bank)
@@ -113,7 +127,10 @@ export class StoreCheck {
     throw await this.#noteBehind(`${bank} has paid vendors for this auditor of whom its store knows nothing`)
   }
 
-  /** Writes the loss down, or the next start would go ahead if its witness is away then. */
+  /**
+   * Stores the fact of the loss, and returns the error. Otherwise the next start would go ahead if the bank or till
+   * that proved it is down then.
+   */
   async #noteBehind(what: string): Promise<MupibError> {
     const { store } = this.#context
     this.#isBehind = true
@@ -132,11 +149,14 @@ export class StoreCheck {
     const { store, home } = context
     const shown = statementJsonOf(newest)
     const { payload, time, answer } = statementFromJson('authorization', shown).statement
-    // only what a recovery would cover counts, or the same authorization would stop the auditor again after it
+    // Count only an authorization that a recovery would cover. Any other would stop the auditor again after the
+    // recovery.
     const isCovered = time > store.recoveredAt() && time <= Date.now() + home.genesis.timing.driftMs
-    // a copy may hold as pending what was approved later, and may even have declined it since
+    // For an approval, any other stored answer is no match: an old copy may hold the payment as pending, or have
+    // declined it since.
     const { answer: storedAnswer, reason } = store.payments.authorization(payload)?.statement ?? {}
-    // the settlement stays if an approval is taken back because it rests on a revoked key
+    // If the auditor has withdrawn an approval that rested on a revoked key, the settlement remains and shows that it
+    // knew of it.
     const isApproved =
       storedAnswer === 'approved' || (reason === storeLost && context.money.settlement(payload) !== undefined)
     const isStored = answer === 'approved' ? isApproved : storedAnswer !== undefined
@@ -148,11 +168,12 @@ export class StoreCheck {
   #isLost(transfer: Transfer): boolean {
     const { payload, time, bank, signer } = transfer
     const { store, home } = this.#context
-    // a vendor can bring what a lost store had signed at any time, and a thief can sign more
+    // Two kinds of transfer prove nothing. A vendor can bring one from before the last recovery to the bank at any
+    // time, and another bank can show one that a thief has signed under a retired key.
     if (time <= this.#recoveredAt || (bank !== home.own.bank && home.members.isRetired(signer, Date.now())))
       return false
     if (isUnbooked(this.#context, transfer)) return true
-    // any other final answer will do, since a recovery could not change it
+    // Any other final answer means that nothing is missing, since a recovery could not change it.
     return !store.payments.hasFinalAnswer(payload)
   }
 

@@ -1,5 +1,6 @@
-// Banks that have not told a recovery whom they have paid: they have ended, or the operator has left them out. The auditor
-// may have had its account there, and a vendor can hide the transfer that it got.
+// Banks that have not told a recovery whom they have paid, because they were removed or the operator left them out. The
+// auditor may have had its account at one of them, and a vendor who was paid there can hide that and ask to be paid
+// again.
 
 import { toHex } from '../../../proto/bytes.ts'
 import type { Member } from '../../../proto/payment/members.ts'
@@ -8,7 +9,10 @@ import type { AuditorHome, Change, Context } from '../context.ts'
 import type { Corrections } from './corrections.ts'
 import { isShare, type Paid } from './paid-transfers.ts'
 
-/** Returns all banks but the one that pays for the auditor now, which pays only once for a payment anyway. */
+/**
+ * Returns all banks except the auditor's current one. That one pays only once for a payment, so it cannot be made to
+ * pay twice.
+ */
 export const possibleFormerBanks = ({ members, own }: AuditorHome): Member[] =>
   members.all('bank').filter(({ name, hasEnded }) => hasEnded || name !== own.bank)
 
@@ -25,8 +29,9 @@ export function unaskedAbout({ home, store }: Context, signedAt: number): string
 }
 
 /**
- * Returns whether a bank that was unasked has paid for a sale that came back without a transfer, and whose share is less
- * than a unit. The lost store had rounded that up. Nothing was frozen for it, so no ruling would find out.
+ * Returns whether a formerly unasked bank has paid for a restored sale that has no transfer in the books. That happens
+ * if the vendor's share is below one minor unit and the lost store had rounded it up. No transfer is frozen for such a
+ * sale, so no ruling would reveal it.
  */
 export function isRoundedUp({ store, money }: Context, paid: Paid): boolean {
   const { bank, payload } = paid.statement

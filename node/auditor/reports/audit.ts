@@ -136,7 +136,7 @@ export function joinChecks(parts: readonly Check[]): Check[] {
 function joined(one: Check, other: Check): Check {
   const sum = (of: 'expected' | 'found'): bigint => BigInt(one[of]) + BigInt(other[of])
   const check = checkOf(one.check, sum('expected'), sum('found'), [...one.faults, ...other.faults])
-  // differences of two parts must not make up for each other
+  // Each part must hold by itself, or two differences could cancel out.
   return { ...check, holds: one.holds && other.holds }
 }
 
@@ -179,7 +179,7 @@ async function auditBlocks(auditor: Auditor, after: BlockOf | undefined, rowsMax
   }
   for (const { user, number, record } of blocks) {
     const due = open.get(`${user} ${number}`) ?? []
-    // the bank may have lost what is being repeated
+    // A redemption that is being redelivered counts as open, because the bank may have lost it.
     for (const { bank, amount } of await money.redeemed(user, number))
       if (!due.some(of => of.bank === bank))
         redemptions.push({ record, bank, amount: amount.toString(), state: 'redeemed' })
@@ -218,7 +218,7 @@ function consumedOf(auditor: Auditor, user: string, number: number, keys: readon
   try {
     const { digest, verdict, transactions } = verifyAnswer(stored.answer, auditor.home.network, keys)
     if (digest !== block.record.digest) return undefined
-    // of a thief's block, only what was settled is in the books
+    // The books count only the settled payments of a thief's block.
     const mayBeThiefs = auditor.home.members.isRevoked(verdict.signer)
     const { money, store, home } = auditor.context
     return bookedOf(stored, transactions).map(({ payload, tokens }) => ({
@@ -242,7 +242,8 @@ async function auditSettlements(auditor: Auditor, after: Digest | undefined, row
   const rows: SettledRow[] = []
   for await (const { payload, vendor, vendorName, worth, transfer } of money.settlements(after)) {
     const { answer, reason } = store.payments.authorization(payload)?.statement ?? {}
-    // what a thief of the key had prepared is declined when its vendor asks
+    // A payment that a thief had prepared as bait keeps its settlement, although it is declined when its vendor
+    // presents it.
     const isBait = reason === storeLost && vendorName === ''
     if (answer !== 'approved' && !isBait) faults.push(`payment ${payload} is not delivered`)
     else if (vendorName !== '' && !store.payments.presented(payload)) faults.push(`payment ${payload} is not kept`)
@@ -257,7 +258,7 @@ async function auditSettlements(auditor: Auditor, after: Digest | undefined, row
     })
     if (rows.length === rowsMax) break
   }
-  // read last, or a transfer that was ordered meanwhile would count as paid
+  // Read the open transfers last, or one that was ordered during the scan would count as paid.
   const open = new Set((await money.openTransfers()).values())
   return {
     checks: [
@@ -277,7 +278,10 @@ async function listStrays(auditor: Auditor, after: TransferAt | undefined, rowsM
   return { checks: [], strays, next: { of: 'dues' } }
 }
 
-/** Reads all settlements at once: what one leaves of a unit is paid with the next, and pages would miss some new ones. */
+/**
+ * Reads all settlements in one scan. The fraction that one settlement leaves is paid with the next, so the sums match
+ * only in a single snapshot.
+ */
 async function auditDues(auditor: Auditor): Promise<AuditPage> {
   const vendors = new Map<string, { due: bigint; paid: bigint }>()
   for await (const { vendor, due, transfer } of auditor.context.money.settlements()) {

@@ -1,7 +1,7 @@
 // The auditor's latest answers and verdict times, for the console's live view.
 import type { Digest } from '../../../proto/crypto/hash.ts'
 
-/** A watcher keeps asking and only needs the newest ones; the rest is in the books. */
+/** A watcher polls, and needs only the newest entries. */
 const entriesMax = 24
 
 /** The latest answers, and how long verdicts took. Kept in memory only. */

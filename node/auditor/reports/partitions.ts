@@ -22,7 +22,7 @@ interface Share<Row> {
   held: Row[]
 }
 
-/** It loses its name at once, so not even a killed command leaves it behind. */
+/** Opens a temporary file and unlinks it at once, so that not even a killed command leaves it behind. */
 function openTemporaryFile(): number {
   const path = join(tmpdir(), `mupib-rows-${randomBytes(8).toString('hex')}`)
   const file = fs.openSync(path, 'ax+', 0o600)
@@ -75,7 +75,7 @@ export class Partitions {
       this.#file ??= openTemporaryFile()
       for (const share of this.#shares.filter(({ held }) => held.length > 0)) {
         const bytes = Buffer.from(JSON.stringify(share.held))
-        // a failed write may have left a piece behind
+        // A failed write may have left a piece behind.
         const start = fs.fstatSync(this.#file).size
         fs.appendFileSync(this.#file, bytes)
         share.written.push({ start, length: bytes.length })

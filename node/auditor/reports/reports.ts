@@ -38,7 +38,7 @@ export function trustJson(auditor: Auditor, user: string) {
   return { ...person, gamma, trust, blockSize, ...terms, blocks: sequence, blocked: blockSize === 0 }
 }
 
-/** Adds every block of the history, each with its proof from the ledger. */
+/** Like `trustJson`, with every block of the user's history and its proof from the ledger. */
 export async function trustHistoryJson(auditor: Auditor, user: string): Promise<Json> {
   const { terms, sequence } = auditor.trustTracker.trustState(user)
   const trustState = trustJson(auditor, user)
@@ -166,7 +166,7 @@ export async function booksJson(auditor: Auditor) {
       paid: all.paid - total.paid,
     },
     stray,
-    // it counts as received, like every open redemption
+    // What removed banks still owe. Like every open redemption, it also counts as received.
     stranded: auditor.outbox.strandedRedemptions().reduce((sum, { amount }) => sum + amount, 0n),
     vendors: [...vendors].map(([key, { name, payments, worth }]) => {
       const { due, paid } = totals.get(key) ?? { due: 0n, paid: 0n }
@@ -201,7 +201,7 @@ export function blocksJson(auditor: Auditor, users: readonly (readonly [string, 
       if (!row) continue
       blocks.push(row)
       tokens += row.tokenCount
-      // sorting the users for each page must not take longer than the page
+      // With many users, make the page longer, so that sorting them does not take more time than building the page.
       if (tokens >= Math.max(pageTokens, users.length)) return blocks
     }
   return blocks

@@ -2,10 +2,13 @@
 import type { FieldReader } from '../../../proto/field-reader.ts'
 import { limits } from '../../../proto/limits.ts'
 
-/** What went on to a holder has a row of its own, with a negative amount. */
+/** What a bank paid for a block. A part that it passed on to a holder has a row of its own, with a negative amount. */
 export type BookedRedemption = Readonly<Record<'record' | 'amount', string>>
 
-/** It should be a digest. But a row that fits no order is a difference, and no reason to compare nothing. */
+/**
+ * Reads a row's reference. It should be a digest, but any short text is accepted: a row that fits no order should show
+ * as a difference, and not end the comparison.
+ */
 export const referenceOf = (row: FieldReader): string =>
   /^[ -~]{1,256}$/.exec(row.text('reference'))?.[0] ?? row.fail('reference', 'a short text')
 

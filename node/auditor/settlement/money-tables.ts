@@ -18,16 +18,19 @@ export interface BlockOf {
 /** What a vendor is paid for a payment. Amounts in minor units, keys in hex. */
 export interface Settlement {
   readonly payload: Digest
-  /** Empty for a payment of a lost store whose vendor has not brought it back. */
+  /** The vendor's key. Empty for a payment of a lost store whose vendor is not known yet. */
   readonly vendor: string
-  /** Empty as well where only the bank knows it. */
+  /**
+   * Empty until the vendor of a lost store's payment has presented it again, even if a bank's transfer has revealed its
+   * key.
+   */
   readonly vendorName: string
-  /** The vendor's earlier keys in hex, for a payment of a lost store: that may have paid one of them. */
+  /** For a payment of a lost store: the vendor's earlier keys in hex, since that store may have paid one of them. */
   readonly replacedKeys?: readonly string[] | undefined
   readonly worth: bigint
   /** ρ in basis points when it was settled. */
   readonly withholdingBp: number
-  /** Its part of what the vendor is due, in ten-thousandths of a minor unit. */
+  /** What this payment adds to the vendor's due, in ten-thousandths of a minor unit. */
   readonly due: bigint
   /** Milliseconds since 1970. */
   readonly time: number
@@ -35,7 +38,7 @@ export interface Settlement {
   readonly shownUnder?: Digest | undefined
   /** Other banks that may have paid for the payment (unasked-banks.ts). Set until the operator has ruled on it. */
   readonly perhapsPaidAt?: readonly string[] | undefined
-  /** Absent if the running total yields no whole unit. */
+  /** Absent if the payment adds no whole minor unit to what the vendor is due. */
   readonly transfer: SignedStatement<Transfer> | undefined
 }
 
@@ -91,7 +94,7 @@ export interface Redeemed {
 export interface TimeSpan {
   readonly from: number
   readonly before?: number
-  /** Where its redemptions begin, if earlier ones have gone ahead of its transfers. */
+  /** Where the remaining redemptions begin, if earlier ones were redelivered ahead of the transfers. */
   readonly redemptionsFrom?: number
 }
 

@@ -1,6 +1,6 @@
-// Orders for banks: transfers to vendors (message 4) and redemptions (message 10). Each is stored with the decision
-// that causes it, and sent until the bank's signed reply confirms it, in order, by one worker for each kind and bank.
-// What a bank may have lost since is sent again (repeats.ts).
+// Orders for banks: transfers to vendors (message 4) and redemptions (message 10). Each order is stored with the
+// decision that causes it. One worker for each kind and bank sends the orders in sequence, until the bank's signed
+// reply confirms them. If a bank later loses orders that it has confirmed, recovery/redelivery.ts opens them again.
 
 import { toHex } from '../../../proto/bytes.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'
@@ -26,7 +26,7 @@ import { type Done, retry, Workers } from './worker.ts'
 
 /** Transfers or redemptions in one request. */
 const ordersMax = 256
-/** Characters of answers in one request; less than a server accepts as a body. */
+/** The most characters of ledger answers in one request. It is below the body size that a bank accepts. */
 const answersCharsMax = 6 * 1024 * 1024
 
 /** How long an operator's command waits for banks, in milliseconds. */
@@ -51,9 +51,11 @@ export class Outbox implements Sender {
   readonly #redemptions: Workers<OpenRedemption>
   /** How often orders were opened again. */
   #reopenings = 0
-  /** Vendors whose last transfer failed for want of an account, as `payeeOf` names them. */
+  /** Vendors whose last transfer failed because they have no account, as `payeeOf` names them. */
   readonly #withoutAccount = new Set<string>()
-  /** Banks that have lost the auditor's account. They do not tell what else they have lost. */
+  /**
+   * Banks that have lost the auditor's account. Until it is opened again, they cannot say which orders they have lost.
+   */
   readonly #forgottenBy = new Set<string>()
   /** By bank: how many of its certificates were revoked when it was last contacted without an order. */
   readonly #asking = new Map<string, { readonly revoked: number; readonly done: Promise<unknown> }>()
@@ -116,8 +118,8 @@ export class Outbox implements Sender {
   }
 
   /**
-   * Contacts each bank at first, and again after a revocation of one of its keys. The orders that a thief has confirmed
-   * would otherwise wait for the next one to that bank, which may never come.
+   * Contacts each bank at the start, and again after one of its keys is revoked. Otherwise the auditor would redeliver
+   * the orders that a thief has confirmed only with its next order to that bank, which may never come.
    */
   noteMembers(): void {
     for (const bank of this.#knownBanks()) {
@@ -151,7 +153,7 @@ export class Outbox implements Sender {
     return this.openRedemptions().filter(order => this.#isStranded(order))
   }
 
-  /** Returns the open transfers that are not sent (frozen-transfers.ts). */
+  /** Returns the open transfers that wait for the operator's ruling (recovery/frozen-transfers.ts). */
   frozen(): Settlement[] {
     return this.openTransfers().filter(settlement => this.#context.recovery.isFrozen(settlement))
   }
@@ -171,11 +173,11 @@ export class Outbox implements Sender {
     return this.#redemptions.of(bank).settled()
   }
 
-  /** Ends a transfer without sending it; undefined if it is not open any more. */
+  /** Ends a transfer without sending it. Returns undefined if it is no longer open. */
   removeTransfer(settlement: Settlement): Change | undefined {
     const worker = this.#transfers.of(settlement.transfer!.statement.bank)
     const number = worker.remove(settlement)
-    // it may have held up others
+    // The transfer may have held up others, so try those now.
     if (!this.#context.recovery.isFrozen(settlement)) worker.retry()
     return number === undefined ? undefined : { operations: [this.#context.money.dropOpenTransfer(number)] }
   }
@@ -212,8 +214,8 @@ export class Outbox implements Sender {
   }
 
   /**
-   * Contacts the own bank and all that have ever answered, so that one that was restored from a copy gets what the copy
-   * lacks even if nobody pays now.
+   * Contacts the auditor's own bank and every bank that has ever answered. A bank that was restored from a copy then
+   * gets the orders that it lacks, even if nobody is paying at the moment.
    */
   async askBanks(): Promise<void> {
     await Promise.all(this.#knownBanks().map(name => this.#askBank(name)))
@@ -222,7 +224,7 @@ export class Outbox implements Sender {
   /** Returns the banks that lacked the auditor's account when they were last asked, although they once had it. */
   forgottenBy(): string[] {
     const { members, own } = this.#context.home
-    // any other bank can say so for ever, and a limit of 0 writes it off
+    // Report only banks that the auditor uses. An operator silences another one by setting its limit to 0.
     const isUsed = (name: string): boolean => name === own.bank || (own.bankLimits.get(name) ?? 0n) > 0n
     return [...this.#forgottenBy].filter(name => isUsed(name) && !members.hasEnded('bank', name))
   }
@@ -250,8 +252,8 @@ export class Outbox implements Sender {
   }
 
   /**
-   * Tries the open orders once more after `first`, and those that the banks turn out to have lost. Does not wait for new
-   * ones, nor longer than `bankLimitMs`: a bank can claim a loss with every reply.
+   * Waits for `first`, then tries all open orders once more, including those that banks turn out to have lost. It does
+   * not wait for new orders. It gives up after `bankLimitMs`, because a dishonest bank can claim a loss in every reply.
    */
   async settled(first?: Promise<void>): Promise<void> {
     let isAwaited = true
@@ -267,7 +269,10 @@ export class Outbox implements Sender {
     isAwaited = false
   }
 
-  /** Asks the banks, and settles. Returns how many orders stay open, except new ones and those at a removed bank that await no ruling. */
+  /**
+   * Contacts the banks and tries all open orders. Returns how many remain open. It does not count orders that were
+   * added meanwhile, nor orders at a removed bank unless they wait for a ruling.
+   */
   async flush(): Promise<number> {
     const open = (): object[] => [
       ...this.openTransfers().filter(
@@ -282,8 +287,9 @@ export class Outbox implements Sender {
   }
 
   /**
-   * Yields as many transfers at a time as fit into a request. To a vendor without an account, the others follow only if the
-   * first is paid. They never expire, and all of them again and again would keep other vendors waiting.
+   * Yields as many transfers at a time as fit into a request. For a vendor that had no account, it yields one transfer,
+   * and the rest only if the bank has paid that one. Such transfers never expire, and sending all of them in every
+   * attempt would keep other vendors waiting.
    */
   *#payable(items: ReadonlyMap<number, Settlement>): Generator<OpenTransfer[]> {
     const tried = new Set<string>()
@@ -296,7 +302,7 @@ export class Outbox implements Sender {
       if (this.#withoutAccount.delete(payee)) tried.add(payee)
     }
     for (const part of [...partsOf(first, ordersMax), ...partsOf(later, ordersMax)]) {
-      // by now, the bank has answered the earlier parts
+      // By now, the bank has answered the earlier parts.
       const payable = part.filter(item => !this.#withoutAccount.has(payeeOf(item)))
       if (payable.length > 0) yield payable
     }
@@ -317,11 +323,13 @@ export class Outbox implements Sender {
     const reply = await this.#link
       .order<Transferred>(peer, '/transfers', { transfers })
       .catch(async (error: unknown) => {
-        // the same code without a payment means that the auditor's key has somebody else's account
+        // A `conflict` that names no payment means something else: the bank has the auditor's key under somebody else's
+        // account.
         const isAboutIt = error instanceof MupibError && error.code === 'conflict' && error.fields.payload !== undefined
         if (part.length > 1 || !isAboutIt) throw error
         const [number, settlement] = part[0]!
-        // a failure counts as a refusal of this transfer, or it would hold up the others
+        // If the conflict cannot be ended, throw the bank's own error. It counts against this transfer alone, and does
+        // not hold up the others.
         if (!(await this.#context.recovery.endConflict(bank, settlement, mark, () => this.#putPaid(bank, part))))
           throw error
         done(number)
@@ -333,7 +341,7 @@ export class Outbox implements Sender {
     const failed = part.find(transfer => !isPaid(transfer))
     for (const transfer of part)
       if (states.get(transfer[1].payload) === 'no_account') this.#withoutAccount.add(payeeOf(transfer))
-    // anybody may read the status, so a bank must not publish what it likes there
+    // Anybody may read the status, so show only known error codes there, never a bank's free text.
     if (failed)
       this.#transfers.of(bank).lastFailure =
         errorCodes.find(code => code === states.get(failed[1].payload)) ?? 'malformed'
@@ -386,9 +394,9 @@ export class Outbox implements Sender {
       const { state, amount } = results[at] ?? {}
       if ((state !== 'redeemed' && state !== 'repeated') || amount === undefined) return []
       if (amount !== String(redemption.amount)) {
-        // the claim stays open, because what is certified is due
+        // The redemption stays open, because the bank owes the amount that the ledger certified.
         const { user, number: block, amount: due } = redemption
-        // no amount is longer, and this is logged at every attempt
+        // Cut the bank's text short: no real amount is longer, and this is logged at every attempt.
         log({ kind: 'redemption_differs', user, block, amount: String(amount).slice(0, 20), due })
         this.#redemptions.of(bank).lastFailure = 'redemption_differs'
         return []

@@ -60,7 +60,7 @@ export function blockBooks(settled: readonly DecidedPayment[]): BlockBooks {
   return books
 }
 
-/** Returns the whole minor units of a payment's worth that are its vendor's. `settlePayment` never transfers less. */
+/** Returns the vendor's share of a payment, rounded down to minor units. `settlePayment` never transfers less. */
 export const wholeShareOf = (worth: bigint, withholdingBp: number): bigint =>
   exactShareOf(worth, withholdingBp) / 10_000n
 

@@ -1,5 +1,5 @@
-// Money by decisions: what a settled payment has its vendor paid (message 4 of the first paper's figure 1), and what
-// a decided block has the banks owe (message 10), with the block's books.
+// Turns decisions into money. An approved payment is settled: its vendor gets a transfer (message 4 in figure 1 of the
+// first paper). A decided block is booked: its banks are asked to redeem the consumed tokens (message 10).
 
 import { bytesOfHex, toHex } from '../../../proto/bytes.ts'
 import { decodeHeader } from '../../../proto/chain.ts'
@@ -39,11 +39,11 @@ interface DecidedBlock {
   readonly record: Digest
   readonly height: number
   readonly transactions: readonly TransactionVerdict[]
-  /** Further payments, whose money only passes through to their holder. */
+  /** Further payments of the block, which the auditor had given up. Their money passes through to their holder. */
   readonly givenUp?: readonly TransactionVerdict[]
 }
 
-/** Blocks whose books are made again in one write. */
+/** How many blocks' books are recomputed in one write. */
 const bookedAtOnce = 8
 
 export class Settlements {
@@ -51,7 +51,7 @@ export class Settlements {
   readonly #sender: Sender
   readonly #banks: BankExposure
   readonly #totals: Map<string, VendorTotals>
-  /** Settlements of payments that no block has decided, newer than those in the store. */
+  /** Settlements that may be newer than those in the store. An ordinary one stays here until its block is booked. */
   readonly #recent = new Map<Digest, Settlement>()
 
   constructor(context: Context, sender: Sender, banks: BankExposure, totals: Map<string, VendorTotals>) {
@@ -70,7 +70,7 @@ export class Settlements {
     const due = exactShareOf(worth, withholdingBp)
     const transfer = amount > 0n ? this.sign(payload, vendor, amount) : undefined
     const about = { payload, vendor, vendorName: payment.details.vendor, worth, withholdingBp, due, time: Date.now() }
-    // an old copy holds payments that the lost store went on to settle
+    // An old copy may hold a payment that the lost store went on to settle, perhaps at another bank.
     const perhapsPaidAt = transfer && this.#context.recovery.perhapsPaidAt(payment)
     return this.#put({ ...about, transfer, perhapsPaidAt }, totals, transfer !== undefined)
   }
@@ -119,7 +119,10 @@ export class Settlements {
     return { operations, done: () => this.#sender.addTransfer(number, settlement) }
   }
 
-  /** Does the same for a payment whose block may be booked already, or never be. */
+  /**
+   * For recovery: stores a settlement whose block may be booked already, or may never be. Also stores the vendor's
+   * `totals` if given, and orders the transfer if `isOpen`.
+   */
   amend(settlement: Settlement, totals: VendorTotals | undefined, isOpen: boolean): Required<Change> {
     const { operations, done } = this.#put(settlement, totals, isOpen)
     return {
@@ -136,10 +139,13 @@ export class Settlements {
     if (this.#recent.get(settlement.payload) === settlement) this.#recent.delete(settlement.payload)
   }
 
-  /** Books a decided block whose payments are settled, and asks the banks to pay for its tokens. `lost` is for a lost store's. */
+  /**
+   * Books a decided block whose payments are settled, and asks the banks to pay for its tokens. Pass `lost` for a block
+   * that a lost store had submitted.
+   */
   book(decided: DecidedBlock, lost?: { readonly mayBeThiefs: boolean }): Change {
     const redemptions = this.#redemptionsOf(decided).map(redemption => this.#redeem(redemption, lost !== undefined))
-    // a thief can make up tokens in any bank's name for which nobody is charged
+    // Record no bank losses for a block that may be a thief's, who can make up unpublished tokens in any bank's name.
     const books = [...(lost?.mayBeThiefs ? [] : this.#putLosses(decided)), this.#putBooks(decided)]
     const settled = decided.transactions.flatMap(({ payload }) => this.#recent.get(payload) ?? [])
     return {
@@ -153,7 +159,8 @@ export class Settlements {
 
   #redeem(redemption: OpenRedemption, isOfLostStore: boolean): Change {
     const { home, money } = this.#context
-    // a bank is removed after everybody has settled with it, and cannot confirm that again
+    // A bank is removed only after everybody has settled with it, and it cannot confirm that again. So presume that it
+    // paid the lost store.
     if (isOfLostStore && home.members.hasEnded('bank', redemption.bank))
       return { operations: money.putRedeemed(redemption, Date.now()) }
     this.#banks.add(redemption.bank, redemption.amount)
@@ -165,8 +172,8 @@ export class Settlements {
   }
 
   /**
-   * Yields the books of one user's blocks or of all. Those with restored payments are made again first, and not with each
-   * payment, which would take minutes for a large block.
+   * Yields the books of one user's blocks or of all. First recomputes the books that a restored payment has made stale.
+   * Doing that after each restored payment would take minutes for a large block.
    */
   async *blockBooks(...which: Parameters<MoneyStore['blockBooks']>): ReturnType<MoneyStore['blockBooks']> {
     const { money } = this.#context
@@ -179,7 +186,8 @@ export class Settlements {
     const { store, money } = this.#context
     const operations = [money.putStaleBooks(user, number, false)]
     const stored = store.blockAnswer(user, number)
-    // the verdict on an open block may be on its way to the disk, with books from before the change
+    // Leave an open block marked as stale: its verdict may be on its way to the disk, with books from before the
+    // change.
     if (!stored) return { operations: store.block(user, number) ? [] : operations }
     const { header, recordLeaf } = stored.answer
     const { record } = decodeRecordVerdict(recordLeaf)
@@ -235,7 +243,9 @@ export class Settlements {
     })
   }
 
-  /** Counts what was delivered for tokens that their bank had not published against the bank's limit. */
+  /**
+   * Records the loss on delivered tokens that their bank had not published, and counts it against that bank's limit.
+   */
   #putLosses({ user, number, transactions }: DecidedBlock): WriteOp[] {
     const delivered = transactions.filter(({ payload }) => this.find(payload))
     const lost = this.#worthByBank(delivered, isBanksFault)

@@ -26,9 +26,14 @@ export class Worker<T> {
   readonly open: Map<number, T>
   /** Numbers of the open items that were added as repeats. */
   readonly repeats = new Set<number>()
-  /** Open items that are not stuck, that is, have not failed since the last retry. An outage leaves very many stuck. */
+  /**
+   * The open items for the next attempt. An item that fails is stuck, and stays out of this map until the next retry,
+   * because an outage can leave very many of them.
+   */
   #due: Map<number, T>
-  /** When to retry, by the monotonic clock, however much is added meanwhile; undefined if nothing is stuck. */
+  /**
+   * When to retry the stuck items, by the monotonic clock. New items do not postpone it. Undefined if nothing is stuck.
+   */
   #retryAt: number | undefined
   /** Earliest time of the next attempt. */
   #nextAt = 0
@@ -79,7 +84,10 @@ export class Worker<T> {
     this.#wake()
   }
 
-  /** Resolves once all open items were tried again. An attempt in progress began before the caller's news, and does not count. */
+  /**
+   * Resolves once all open items were tried again. An attempt that is under way does not count, since it began before
+   * whatever the caller is waiting to see.
+   */
   async settled(): Promise<void> {
     if (this.#options.signal.aborted || this.open.size === 0) return
     this.retry()

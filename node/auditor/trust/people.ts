@@ -27,11 +27,11 @@ export class People {
   #add(key: string, person: Person): void {
     this.#people.set(key, person)
     this.#keysByName.set(person.name, (this.#keysByName.get(person.name) ?? new Set<string>()).add(key))
-    // a replaced key replaces none itself, so there is always one newest key
+    // Ignore what a replaced key claims to replace, so that every key leads to exactly one newest key.
     if (!this.#successors.has(key)) for (const replaced of person.replacedKeys) this.#successors.set(replaced, key)
   }
 
-  /** Learns who a certificate's holder is; returns undefined if that was known. */
+  /** Records a certificate's name and replaced keys. Returns undefined if they were known already. */
   learn({ facts, name, replacedKeys }: Certificate): Change | undefined {
     const key = toHex(facts.publicKey)
     const known = this.#people.get(key)
@@ -45,7 +45,7 @@ export class People {
     return this.#people.get(key)?.name
   }
 
-  /** Returns the earlier keys for which a key answers as well. */
+  /** Returns the keys that this key has replaced. Their charges count against it too. */
   replacedBy(key: string): readonly string[] {
     return this.#people.get(key)?.replacedKeys ?? []
   }

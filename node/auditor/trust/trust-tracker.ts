@@ -14,7 +14,7 @@ import type { Change, Context } from '../context.ts'
 import { People } from './people.ts'
 import type { StoredTrust } from './trust-store.ts'
 
-/** Any auditor can put blocks for invented keys on the ledger, millions a day. */
+/** Bounds the cache of trust states: any auditor can put blocks for invented keys on the ledger, millions a day. */
 const usersInMemory = 100_000
 
 export const sameTerms = (a: TrustTerms, b: TrustTerms): boolean =>
@@ -34,7 +34,7 @@ export class TrustTracker {
   readonly #context: Context
   readonly #client: LedgerClient
   readonly people: People
-  /** What was read or computed lately; some of it may not be on disk yet. */
+  /** A cache of trust states. Some may not be on disk yet. */
   readonly #trustStates = new Map<string, StoredTrust>()
   /** Certified answers that arrived before earlier ones, by user and number. */
   readonly #ahead = new Map<string, Map<number, VerifiedAnswer>>()
@@ -61,12 +61,13 @@ export class TrustTracker {
     const { store, home } = this.#context
     const { terms = home.own.terms } = store.user(user) ?? {}
     if (terms.w0 <= home.own.terms.w0 || home.members.revokedCount(home.name) === 0) return terms
-    // a thief's first block can name any, and may have been taken for a lost store's before the revocation
+    // A thief's first block can name any terms, and may have been restored as a lost block before the key was revoked.
+    // So a higher W0 does not count if that block is under a revoked key.
     const signer = store.block(user, 1)?.record.record.signer
     return signer !== undefined && home.members.isRevoked(signer) ? home.own.terms : terms
   }
 
-  /** Computes trust anew from the first so many blocks. */
+  /** Computes a user's trust again from the first `blocks` stored steps. */
   #foldAgain(user: string, blocks: number): StoredTrust {
     let trustState = this.#newTrustState(user)
     for (let sequence = 1; sequence <= blocks; sequence++) {
@@ -94,7 +95,7 @@ export class TrustTracker {
     const terms = this.#termsOf(user)
     if (known && sameTerms(known.terms, terms)) return known
     const stored = this.#context.trust.trustState(user)
-    // steps can be read again only once they are on disk
+    // Trust can be computed again only from steps that are on disk, so the cached state stands until they are.
     if (known && known.sequence !== stored?.sequence) return known
     if (!stored) return this.#newTrustState(user)
     const trustState = sameTerms(stored.terms, terms) ? stored : this.#foldAgain(user, stored.sequence)
@@ -102,7 +103,7 @@ export class TrustTracker {
     return trustState
   }
 
-  /** Empties the memory of what is on disk, once there is much of it. */
+  /** When the cache is too large, evicts the states that are on disk. */
   async #forget(): Promise<void> {
     if (this.#trustStates.size <= usersInMemory) return
     const known = [...this.#trustStates]
@@ -112,8 +113,8 @@ export class TrustTracker {
   }
 
   /**
-   * Returns how far a user is trusted. A key answers for the keys that it replaced, and is trusted no further than
-   * they are; those are trusted no more.
+   * Returns how far a user is trusted. A key inherits the charges of the keys that it replaced, and its W is at most
+   * theirs. A key that was replaced has W = 0.
    */
   trustState(user: string): StoredTrust {
     const own = this.#folded(user)
@@ -132,8 +133,8 @@ export class TrustTracker {
   }
 
   /**
-   * Adds a block's certified answer, and any that waited for it. A known one changes nothing. Write the change in the
-   * same turn, so that rows are in the order in which trust was computed.
+   * Applies a block's certified answer, and any later answers that waited for it. Idempotent. The caller must write the
+   * change without an await in between, so that rows reach the store in the order in which trust was computed.
    */
   take(answer: VerifiedAnswer): Change {
     const { user } = answer.verdict
@@ -165,7 +166,7 @@ export class TrustTracker {
         if (reached >= height) resolve()
       }).catch(error => {
         reject(error)
-        // without verdicts, W is no longer known
+        // Without new verdicts the auditor no longer knows any user's W, so it must stop.
         if (!this.#closing.signal.aborted) this.#context.stopOn(error)
       })
     })
@@ -204,12 +205,15 @@ export class TrustTracker {
     }
   }
 
-  /** An own block is stored before it is submitted. If the store lacks one, it was signed by a store that is lost. */
+  /**
+   * The auditor stores each block before it submits it. So if the store lacks one of its blocks, a lost store signed
+   * it.
+   */
   #noteLost({ digest, verdict: { signer, user, number, refusal } }: VerifiedAnswer): WriteOp[] {
     const { store, home } = this.#context
     if (!user || refusal !== undefined || home.members.ofCertificate(signer)?.name !== home.name) return []
     const name = toHex(user.key)
-    // an old copy may have another block with this number, which the ledger refused later
+    // Compare digests: an old copy may hold another block with this number, which the ledger refused later.
     const isKnown =
       (store.user(name)?.last.number ?? 0) >= number || store.block(name, number)?.record.digest === digest
     return isKnown ? [] : [store.putLostBlock(name, number, digest)]
@@ -217,7 +221,7 @@ export class TrustTracker {
 
   /** Returns a user's history, each block with its proof. */
   async history(user: string): Promise<TrustStepProof[]> {
-    // trust changes in memory before its steps can be read from disk
+    // Trust changes in memory before its steps can be read from disk.
     await this.#context.written()
     return (await this.#context.trust.steps(user)).map(answer => {
       const { record, signer, user: trustState } = decodeRecordVerdict(answer.recordLeaf)
