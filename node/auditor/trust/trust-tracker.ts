@@ -191,7 +191,7 @@ export class TrustTracker {
     const changed = new Map<string, boolean>()
     const operations = answers.flatMap(answer => {
       const taken = this.take(answer).operations
-      const lost = this.#noteLost(answer)
+      const lost = this.#putIfLost(answer)
       const user = answer.verdict.user && toHex(answer.verdict.user.key)
       if (user !== undefined && taken.length + lost.length > 0)
         changed.set(user, lost.length > 0 || changed.get(user) === true)
@@ -209,7 +209,7 @@ export class TrustTracker {
    * The auditor stores each block before it submits it. So if the store lacks one of its blocks, a lost store signed
    * it.
    */
-  #noteLost({ digest, verdict: { signer, user, number, refusal } }: VerifiedAnswer): WriteOp[] {
+  #putIfLost({ digest, verdict: { signer, user, number, refusal } }: VerifiedAnswer): WriteOp[] {
     const { store, home } = this.#context
     if (!user || refusal !== undefined || home.members.ofCertificate(signer)?.name !== home.name) return []
     const name = toHex(user.key)
