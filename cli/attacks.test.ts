@@ -183,7 +183,7 @@ describe('a user', () => {
       delivered,
     ])
     await Promise.all([flush(carol, 'auditor'), flush(carol, 'auditor-2')])
-    await Promise.all(['auditor', 'auditor-2'].map(name => auditors.get(name)!.book.catchUp()))
+    await Promise.all(['auditor', 'auditor-2'].map(name => auditors.get(name)!.trustTracker.catchUp()))
     const expected = { gamma: 3, blockSize: w0 - 3 }
     expect([await trustOf(carol), await trustOf(carol, 'auditor-2')]).toEqual([expected, expected])
   })

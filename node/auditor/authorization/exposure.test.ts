@@ -52,7 +52,7 @@ const balance = (key: Uint8Array): bigint => world.bank.account(toHex(key)).bala
 describe('a bank that was admitted after genesis', () => {
   it('is known at once, and accepted by auditors that list it', async () => {
     const auditor = await open({})
-    await auditor.book.catchUp()
+    await auditor.trustTracker.catchUp()
     expect(bankRiskJson(auditor)).toEqual([
       { bank: 'bank', atRisk: 0n },
       { bank: 'gold', atRisk: 0n, limit: 0n },
@@ -65,7 +65,7 @@ describe('a bank that was admitted after genesis', () => {
 
   it('is accepted no more once its membership has ended', async () => {
     const auditor = await open({ banks: { gold: '1000000' } })
-    await auditor.book.catchUp()
+    await auditor.trustTracker.catchUp()
     const user = await world.user(1)
     expect((await payGold(auditor, user, 1)).said).toBe('approved')
     const { members } = auditor.home
@@ -103,7 +103,7 @@ describe('a bank that was admitted after genesis', () => {
   it('costs no more than its limit, though it signs tokens that it never publishes', async () => {
     const limits = { user: '1000', banks: { gold: '500' } }
     let auditor = await open(limits)
-    await auditor.book.catchUp()
+    await auditor.trustTracker.catchUp()
     const [user, { publicKey }] = [await world.user(1), auditor.home.key]
     const before = balance(publicKey)
     const answers: string[] = []
@@ -122,7 +122,7 @@ describe('a bank that was admitted after genesis', () => {
 
   it('costs nothing more once its key is revoked, though the thief goes on signing tokens', async () => {
     const auditor = await open({ user: '1000', banks: { gold: '1000000' } })
-    await auditor.book.catchUp()
+    await auditor.trustTracker.catchUp()
     const user = await world.user(1)
     const { atRisk } = auditor.banks.of('gold')
     expect((await payGold(auditor, user, 4, keyOf('gold'))).said).toBe('approved')

@@ -187,10 +187,10 @@ async function hasCreditWithNewKey(auditor: Auditor, successor: TestUser): Promi
 
 it('a user gets no credit under any key, and a flush waits, until W after a verdict is known', async () => {
   world.onClose(() => first.close())
-  const { book, queues } = first
-  const [successor, before] = [await world.user(1), book.trustState(user.key)]
+  const { trustTracker, queues } = first
+  const [successor, before] = [await world.user(1), trustTracker.trustState(user.key)]
   // as if an earlier verdict of another auditor were still missing
-  const lagging = vi.spyOn(book, 'trustState').mockReturnValue(before)
+  const lagging = vi.spyOn(trustTracker, 'trustState').mockReturnValue(before)
   await lastAnswer(first, (await world.buy(first, user, user.tokens.slice(0, 6))).digest)
   const flushed = queues.flush(user.key).then(() => queues.state(user.key)!.awaitsTrust)
   queues.noteTrust(user.key)

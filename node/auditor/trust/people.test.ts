@@ -77,8 +77,8 @@ it('a new key answers for the keys that it replaces', async () => {
 })
 
 it('follows a chain of replaced keys of any length', async () => {
-  const { queues, book } = await open()
-  book.people.successorOf = key => (Number(key) < 50_000 ? String(Number(key) + 1) : undefined)
+  const { queues, trustTracker } = await open()
+  trustTracker.people.successorOf = key => (Number(key) < 50_000 ? String(Number(key) + 1) : undefined)
   expect(() => queues.noteTrust('0')).not.toThrow()
 })
 
