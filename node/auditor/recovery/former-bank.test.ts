@@ -525,7 +525,7 @@ describe('with the last statement of the removed bank', () => {
       [/"time":\d+/, '"time":1', 'after the end'],
       ['"auditor":"auditor"', '"auditor":"other"', 'must be "auditor"'],
       [/.*"transfer".*\n/, '', 'incomplete'],
-      [/\n$/, '', 'cut off'],
+      [/}\n$/, '', 'line 6 of'],
       [/"order":"\w{8}/, '"order":"00000000', 'has signed'],
       [firstPayment, payment, 'has signed'],
       ['"amount":"-7"', '"amount":"-6"', 'has signed'],
