@@ -42,7 +42,9 @@ describe('the tree', () => {
   it('has every file that a page links to or names', () => {
     const missing = pages.flatMap(page => {
       const text = fs.readFileSync(page, 'utf8')
-      const linked = [...text.matchAll(/\]\(([\w./-]+)(?:#[\w-]*)?\)/g)].map(([, to]) => path.join(path.dirname(page), to!))
+      const linked = [...text.matchAll(/\]\(([\w./-]+)(?:#[\w-]*)?\)/g)].map(([, to]) =>
+        path.join(path.dirname(page), to!),
+      )
       const named = text.match(/(?<=`)(?:proto|consensus|node|cli|testnet)\/[a-z\d./-]+(?=`)/g) ?? []
       return [...linked, ...named].filter(file => !fs.existsSync(file)).map(file => `${page}: ${file}`)
     })
@@ -52,6 +54,16 @@ describe('the tree', () => {
   it('has every page that the code names', () => {
     const named = sources.flatMap(file => fs.readFileSync(file, 'utf8').match(/\bdocs\/[\w/-]+\.md/g) ?? [])
     expect(named.filter(page => !fs.existsSync(page))).toEqual([])
+  })
+
+  it.for(['bank', 'auditor', 'till', 'wallet'])('gives each table of a %s its own prefix', party => {
+    const own = sources.filter(file => new RegExp(`^node/(${party}|common)/`).test(file) && !file.endsWith('.test.ts'))
+    const declarations = own.flatMap(file => [
+      ...fs.readFileSync(file, 'utf8').matchAll(/^(?!\/\/).*\btable(?:<.*>)?\(\s*(0x\w+)/gm),
+    ])
+    const prefixes = declarations.map(([, prefix]) => prefix)
+    expect(prefixes.length).toBeGreaterThan(20)
+    expect(prefixes.filter((prefix, at) => prefixes.indexOf(prefix) !== at)).toEqual([])
   })
 
   it('leaves nothing undone in the code', () => {

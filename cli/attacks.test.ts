@@ -194,7 +194,7 @@ describe('a user', () => {
     const unsigned = { ...returnTo('bank', Date.now()), tokens: dave.tokens }
     const signature = signPayload(paymentDigest(world.net.ledger.network, unsigned), dave.key)
     // the return is decided first, so the queued tokens are refunded, and their payment becomes double spending
-    expect(await world.bank.takeBack({ ...unsigned, signature })).toMatchObject({ refunded: 4 })
+    expect(await world.bank.returnTokens({ ...unsigned, signature })).toMatchObject({ refunded: 4 })
     await flush(dave)
     expect(await trustOf(dave)).toEqual({ gamma: 2, blockSize: w0 - 2 })
   })

@@ -69,7 +69,7 @@ it('a bank forgets a return that the ledger has refused', async () => {
   const { tokens } = await world.bank.issueFinal({ holder: key.publicKey, count: 1 })
   expireBank()
   const stall = Stall.after(BankContext.prototype, vi.spyOn(BankStore.prototype, 'dropReturnOf'))
-  await expect(stall.holdsUp(world.bank.takeBack(returnWith(network, key, tokens)))).rejects.toMatchObject(dead)
+  await expect(stall.holdsUp(world.bank.returnTokens(returnWith(network, key, tokens)))).rejects.toMatchObject(dead)
 })
 
 it('a wallet frees the tokens that it has checked', async () => {

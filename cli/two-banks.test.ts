@@ -421,7 +421,7 @@ it('a former bank that refuses a return casts no doubt on the tokens of the pres
   await beginReturns(before, undefined)
   const wallet = await moved(before, 'bank-2')
   await wallet.withdraw(5)
-  vi.spyOn(world.bank, 'takeBack').mockRejectedValue(new MupibError('conflict', 'used'))
+  vi.spyOn(world.bank, 'returnTokens').mockRejectedValue(new MupibError('conflict', 'used'))
   vi.spyOn(world.bank, 'tokenStates').mockResolvedValue({ 'bank-1-0': 'consumed', 'bank-1-1': 'consumed' })
   await wallet.recover()
   expect(wallet.balance()).toMatchObject({ tokens: 5, open: 0 })

@@ -10,7 +10,7 @@ import { type SoloNetwork, writeSoloNetwork } from '../testing/programs.ts'
 import { admit, issue, renew, revoke } from './authority.ts'
 import { openAuthorityHome } from './home.ts'
 import { memberNamed } from './members.ts'
-import { type KeptRecord, keepDecided, keepPending, readPending } from './records.ts'
+import { keepDecided, keepPending, readPending, type StoredRecord } from './records.ts'
 
 let folder: string
 let network: SoloNetwork
@@ -24,7 +24,7 @@ const revokes = (named: string): Promise<unknown> =>
   revoke({ dir: network.dir, limitMs: 1, progress: () => {} }, named, 'stolen')
 const withCode = (code: string) => expect.objectContaining({ code })
 
-function revocation(number: number, certificate = zeroDigest): KeptRecord {
+function revocation(number: number, certificate = zeroDigest): StoredRecord {
   const home = openAuthorityHome({ dir: network.dir })
   const place = { network: home.network, signer: home.root.facts.fingerprint, number, previous: zeroDigest }
   const signed = signRecord({ kind: 'revocation', ...place, certificate, reason: 'stolen' } as const, home.key)

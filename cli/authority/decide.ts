@@ -17,10 +17,10 @@ import {
   decidedNumbers,
   decidedRecord,
   dropPending,
-  type KeptRecord,
   keepDecided,
   keepPending,
   readPending,
+  type StoredRecord,
 } from './records.ts'
 
 type Unnumbered<T> = T extends LedgerRecord ? Omit<T, 'network' | 'signer' | 'number' | 'previous'> : never
@@ -152,7 +152,7 @@ async function submitNew(
     })
   const place = { network: home.network, signer: home.root.facts.fingerprint, number: head.number + 1 }
   const whole: AuthorityRecord = { ...record, ...place, previous: head.digest }
-  const kept: KeptRecord = { signed: signRecord(whole, home.key), certificate }
+  const kept: StoredRecord = { signed: signRecord(whole, home.key), certificate }
   keepPending(home, kept)
   progress(`submits ${record.kind} ${whole.number}`)
   return keepDecision(home, kept, await client.submit(kept.signed))
@@ -198,7 +198,7 @@ function reasonFor(record: AuthorityRecord, refusal: Refusal): string {
   return refusal.replaceAll('_', ' ')
 }
 
-function keepDecision(home: AuthorityHome, kept: KeptRecord, answer: VerifiedAnswer): Decision {
+function keepDecision(home: AuthorityHome, kept: StoredRecord, answer: VerifiedAnswer): Decision {
   const { record, digest } = kept.signed
   const { refusal } = answer.verdict
   if (refusal !== undefined) {

@@ -19,7 +19,7 @@ import type { AuthorityHome } from './home.ts'
 export type AuthorityRecord = Membership | Revocation
 
 /** A signed record, with the certificate that it admits. */
-export interface KeptRecord {
+export interface StoredRecord {
   readonly signed: SignedRecord<AuthorityRecord>
   readonly certificate: Certificate | undefined
 }
@@ -28,13 +28,13 @@ const pendingFile = (home: AuthorityHome, kind: AuthorityRecord['kind']): string
   join(home.folder, `pending-${kind}.json`)
 const decidedFolder = (home: AuthorityHome): string => join(home.folder, 'records')
 
-function content({ signed, certificate }: KeptRecord): string {
+function content({ signed, certificate }: StoredRecord): string {
   const { kind, number } = signed.record
   const pem = certificate && certificateToPem(certificate)
   return `${toJson({ kind, number, digest: signed.digest, bytes: signed.bytes, certificate: pem }, 2)}\n`
 }
 
-function readKept(home: AuthorityHome, file: string): KeptRecord {
+function readStored(home: AuthorityHome, file: string): StoredRecord {
   const fields = new FieldReader(readJson(file, 'bad_input'), file, 'bad_input')
   const text = fields.text('bytes')
   const foreign = (cause?: unknown): MupibError =>
@@ -61,12 +61,12 @@ function readKept(home: AuthorityHome, file: string): KeptRecord {
 }
 
 /** Returns the record of a kind that was signed but whose answer is unknown here. */
-export function readPending(home: AuthorityHome, kind: AuthorityRecord['kind']): KeptRecord | undefined {
-  return unlessMissing(() => readKept(home, pendingFile(home, kind)))
+export function readPending(home: AuthorityHome, kind: AuthorityRecord['kind']): StoredRecord | undefined {
+  return unlessMissing(() => readStored(home, pendingFile(home, kind)))
 }
 
 /** Stores a record before it is submitted. Throws `already_running` if another command has signed one meanwhile. */
-export function keepPending(home: AuthorityHome, record: KeptRecord): void {
+export function keepPending(home: AuthorityHome, record: StoredRecord): void {
   const { kind, number } = record.signed.record
   if (!writeOnce(pendingFile(home, kind), content(record), 0o600))
     throw new MupibError('already_running', 'another command of the authority is at work', { hint: 'repeat it then' })
@@ -79,12 +79,12 @@ export function keepPending(home: AuthorityHome, record: KeptRecord): void {
 }
 
 /** Drops a record that waits no longer. Another command may have finished it and stored its own, which stays. */
-export function dropPending(home: AuthorityHome, { signed: { record, digest } }: KeptRecord): void {
+export function dropPending(home: AuthorityHome, { signed: { record, digest } }: StoredRecord): void {
   if (readPending(home, record.kind)?.signed.digest === digest) removeFile(pendingFile(home, record.kind))
 }
 
 /** Moves a decided record to the register, with its proof. Returns the proof's file. */
-export function keepDecided(home: AuthorityHome, record: KeptRecord, proof: string): string {
+export function keepDecided(home: AuthorityHome, record: StoredRecord, proof: string): string {
   const { kind, number } = record.signed.record
   const base = join(decidedFolder(home), `${kind}-${number}`)
   makeFolder(decidedFolder(home))
@@ -106,9 +106,9 @@ export function decidedNumbers(home: AuthorityHome, kind: AuthorityRecord['kind'
 }
 
 /** Reads a record of the register. Throws `bad_input` if it is damaged. */
-export function decidedRecord(home: AuthorityHome, kind: AuthorityRecord['kind'], number: number): KeptRecord {
+export function decidedRecord(home: AuthorityHome, kind: AuthorityRecord['kind'], number: number): StoredRecord {
   try {
-    return readKept(home, join(decidedFolder(home), `${kind}-${number}.json`))
+    return readStored(home, join(decidedFolder(home), `${kind}-${number}.json`))
   } catch (cause) {
     if (!(cause instanceof MupibError) || cause.code !== 'bad_input') throw cause
     const hint = 'delete that file: "revoke", "admit", "renew" and "end" fetch it from the ledger again'
@@ -116,7 +116,7 @@ export function decidedRecord(home: AuthorityHome, kind: AuthorityRecord['kind']
   }
 }
 
-const decidedRecords = (home: AuthorityHome, kind: AuthorityRecord['kind']): KeptRecord[] =>
+const decidedRecords = (home: AuthorityHome, kind: AuthorityRecord['kind']): StoredRecord[] =>
   decidedNumbers(home, kind).map(number => decidedRecord(home, kind, number))
 
 /** Returns the memberships that this authority decided, oldest first. */

@@ -106,7 +106,7 @@ function addReturn(bank: Command): void {
       const { readReturn } = await argumentsModule()
       const given = readReturn(file)
       await withBank(output, async operations => {
-        const back = await operations.takeBack(given)
+        const back = await operations.returnTokens(given)
         output.result(back, ({ refundedTokens, tokens, balance }) => {
           const lines = table(tokens, [
             { head: 'serial', cell: row => row.serial },

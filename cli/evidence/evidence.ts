@@ -44,7 +44,7 @@ interface Piece {
 }
 
 /** Evidence as validators keep it. The type determines which fields there are. */
-interface KeptByValidator {
+interface StoredByValidator {
   readonly type: string
   readonly guilty: string
   readonly first: string
@@ -54,7 +54,7 @@ interface KeptByValidator {
 }
 
 /** Converts a validator's evidence to a file. */
-function fileOf(network: Digest, { type, guilty, first, second, kind, number }: KeptByValidator): object {
+function fileOf(network: Digest, { type, guilty, first, second, kind, number }: StoredByValidator): object {
   // validators that saw the two in opposite orders are witnesses of the same thing
   const pair = first > second ? { first: second, second: first } : { first, second }
   const file = { format: evidenceFormat, network, kind: type, certificates: [], ...pair }
@@ -118,7 +118,7 @@ async function keptByValidators(asked: AskedForEvidence, genesis: Genesis): Prom
   // one that is named gets all the time that a long list takes
   const limits = { replyBytesMax: replyBytes.long, ...(asked.http === undefined && { limitMs: silentMs }) }
   const answers = await Promise.allSettled(
-    addresses.map(http => readPage<KeptByValidator[]>(http, '/evidence', limits)),
+    addresses.map(http => readPage<StoredByValidator[]>(http, '/evidence', limits)),
   )
   const lists = answered(answers, asked)
   const failed = answers.find(answer => answer.status === 'rejected')

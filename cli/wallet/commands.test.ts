@@ -210,7 +210,7 @@ it.for([
   world = await PartyWorld.start()
   await world.scriptedAuditor()
   const wallet = await world.wallet('alice', 5)
-  vi.spyOn(world.bank, 'handOut').mockImplementationOnce(() => {
+  vi.spyOn(world.bank, 'deliverTokens').mockImplementationOnce(() => {
     throw new MupibError('stopped', 'the bank stops')
   })
   await expect(wallet.withdraw(5)).rejects.toMatchObject({ code: 'stopped' })

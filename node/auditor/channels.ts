@@ -4,23 +4,23 @@
 import { channelDigest, verifyChannel } from '../../proto/channel/terms.ts'
 import type { Digest } from '../../proto/crypto/hash.ts'
 import { MupibError } from '../../proto/errors.ts'
+import { checkTerms, type EscrowChannel, type SignedOpening, signedChannel } from '../common/channel/escrow/rules.ts'
+import { ChannelStore } from '../common/channel/escrow/store.ts'
 import {
-  ChannelBook,
   type ChannelChange,
   type ChannelContext,
   type ChannelOwner,
   type ChannelShown,
+  ChannelTracker,
   refusedError,
-} from '../common/channel/escrow/book.ts'
-import { type ChannelFile, checkTerms, type SignedOpening, signedFile } from '../common/channel/escrow/rules.ts'
-import { ChannelStore } from '../common/channel/escrow/store.ts'
+} from '../common/channel/escrow/tracker.ts'
 import type { LedgerClient } from '../common/ledger-client/types.ts'
 import { Mutex } from '../common/runtime/mutex.ts'
 import type { WriteOp } from '../common/storage/database.ts'
 import type { Context } from './context.ts'
 
 export class Channels implements ChannelOwner {
-  readonly book: ChannelBook
+  readonly book: ChannelTracker
   readonly #context: Context
   readonly #channel: ChannelContext
 
@@ -36,7 +36,7 @@ export class Channels implements ChannelOwner {
       shares,
       stopOn: error => context.stopOn(error),
     }
-    this.book = new ChannelBook(this.#channel, client, this)
+    this.book = new ChannelTracker(this.#channel, client, this)
   }
 
   /**
@@ -65,8 +65,8 @@ export class Channels implements ChannelOwner {
       throw new MupibError('too_late', 'the channel had to be open by now', { field: 'terms' })
   }
 
-  takeUp(channel: Digest, { terms, signatures }: SignedOpening): ChannelFile {
-    return signedFile(channel, terms, signatures, undefined)
+  adopt(channel: Digest, { terms, signatures }: SignedOpening): EscrowChannel {
+    return signedChannel(channel, terms, signatures, undefined)
   }
 
   write(_changes: readonly ChannelChange[], operations: readonly WriteOp[]): Promise<void> {

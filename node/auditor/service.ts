@@ -6,7 +6,7 @@ import { decodeTerms } from '../../proto/channel/terms.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { checkDigest, presentedFromJson } from '../../proto/payment/payment.ts'
 import { channelToJson } from '../common/channel/escrow/json.ts'
-import { addChannelBookRoutes, callerKey } from '../common/channel/escrow/routes.ts'
+import { addChannelTrackerRoutes, callerKey } from '../common/channel/escrow/routes.ts'
 import { channelSchemas } from '../common/channel/escrow/schemas.ts'
 import { channelWork } from '../common/channel/limits.ts'
 import { answerEach, workOfEach } from '../common/http/batcher.ts'
@@ -207,5 +207,5 @@ function addChannelRoutes(server: FastifyInstance, { channels, home }: Auditor):
       return channelToJson(await channels.open(opening, callerKey(request)))
     },
   )
-  addChannelBookRoutes(server, channels.book, { network: home.network, access: ['user', 'vendor', 'self'] })
+  addChannelTrackerRoutes(server, channels.book, { network: home.network, access: ['user', 'vendor', 'self'] })
 }

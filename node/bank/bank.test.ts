@@ -60,11 +60,11 @@ describe('issuing', () => {
     const { open } = await setUp()
     const bank = await open()
     await bank.issue({ holder: alice.publicKey, count: 2 })
-    expect(() => bank.handOut(1)).toThrow(expect.objectContaining({ code: 'undecided' }))
+    expect(() => bank.deliverTokens(1)).toThrow(expect.objectContaining({ code: 'undecided' }))
     expect((await bank.publications())[0]).toMatchObject({ publication: 1, state: 'issued', tokens: 2 })
     expect(await bank.publish()).toEqual([1])
-    expect(bank.handOut(1).tokens).toHaveLength(2)
-    expect(() => bank.handOut(2)).toThrow(expect.objectContaining({ code: 'not_found' }))
+    expect(bank.deliverTokens(1).tokens).toHaveLength(2)
+    expect(() => bank.deliverTokens(2)).toThrow(expect.objectContaining({ code: 'not_found' }))
   })
 
   it('lists its publications in pages', async () => {
@@ -148,7 +148,7 @@ describe('after a stop', () => {
     net.ledger.release()
     const second = await open()
     await second.publish()
-    expect(second.handOut(1, { holder: alice.publicKey }).tokens).toHaveLength(2)
+    expect(second.deliverTokens(1, { holder: alice.publicKey }).tokens).toHaveLength(2)
     expect((await second.issueFinal({ holder: bob.publicKey, count: 1 })).publication).toBe(2)
     expect(net.ledger.order).toHaveLength(2)
   })
@@ -163,7 +163,7 @@ describe('after a stop', () => {
     expect(await second.publications()).toEqual([before])
     expect(second.status()).toMatchObject({ unpublished: 1, publications: 0 })
     await second.publish()
-    expect(second.handOut(1).tokens).toHaveLength(2)
+    expect(second.deliverTokens(1).tokens).toHaveLength(2)
   })
 
   it('refuses an old copy of its store, unless told to go on from the ledger', async () => {
@@ -224,21 +224,21 @@ describe('returns', () => {
   it('refunds tokens on a certified 11 only, and only once', async () => {
     const { net, bank, tokens, back } = await withTokens(3)
     const payment = back(tokens.slice(0, 2))
-    expect(await bank.takeBack(payment)).toMatchObject({ number: 1, refunded: 2 })
-    expect(await bank.takeBack(payment)).toMatchObject({ number: 1, refunded: 2 })
-    await expect(bank.takeBack(back(tokens, bob))).rejects.toMatchObject({ code: 'bad_signature' })
-    await expect(bank.takeBack(back([tokens[2]!, tokens[2]!]))).rejects.toMatchObject({ code: 'bad_input' })
+    expect(await bank.returnTokens(payment)).toMatchObject({ number: 1, refunded: 2 })
+    expect(await bank.returnTokens(payment)).toMatchObject({ number: 1, refunded: 2 })
+    await expect(bank.returnTokens(back(tokens, bob))).rejects.toMatchObject({ code: 'bad_signature' })
+    await expect(bank.returnTokens(back([tokens[2]!, tokens[2]!]))).rejects.toMatchObject({ code: 'bad_input' })
     const paid = payWith(net.ledger.network, alice, tokens)
-    await expect(bank.takeBack(paid)).rejects.toMatchObject({ code: 'bad_signature' })
+    await expect(bank.returnTokens(paid)).rejects.toMatchObject({ code: 'bad_signature' })
     expect(bank.account(toHex(alice.publicKey)).balance).toBe(999n)
   })
 
   it('B4: keeps made-up and used tokens from the ledger', async () => {
     const { net, bank, tokens, back } = await withTokens(3)
     const [first, second, third] = tokens as [LooseToken, LooseToken, LooseToken]
-    await bank.takeBack(back([first]))
+    await bank.returnTokens(back([first]))
     const records = net.ledger.order.length
-    await expect(bank.takeBack(back([second, first]))).rejects.toMatchObject({ code: 'conflict' })
+    await expect(bank.returnTokens(back([second, first]))).rejects.toMatchObject({ code: 'conflict' })
     const changed = (change: Partial<LooseToken['group']>): LooseToken => ({
       ...third,
       group: { ...third.group, ...change },
@@ -252,19 +252,21 @@ describe('returns', () => {
       changed({ expiry: third.group.expiry + 1 }),
     ]
     for (const token of madeUp)
-      await expect(bank.takeBack(back([second, token]))).rejects.toMatchObject({ code: 'not_found' })
+      await expect(bank.returnTokens(back([second, token]))).rejects.toMatchObject({ code: 'not_found' })
     // bob claims that alice's tokens are his
     const claimed = changed({ holder: bob.publicKey })
-    await expect(bank.takeBack(back([claimed], bob))).rejects.toMatchObject({ code: 'not_found' })
-    await expect(bank.takeBack(back([second, claimed]))).rejects.toMatchObject({ code: 'holder_mismatch' })
-    await expect(bank.takeBack(back([changed({ bank: 'ab'.repeat(32) })]))).rejects.toThrow('a token of another bank')
-    await expect(bank.takeBack(back([]))).rejects.toThrow('a return without tokens')
+    await expect(bank.returnTokens(back([claimed], bob))).rejects.toMatchObject({ code: 'not_found' })
+    await expect(bank.returnTokens(back([second, claimed]))).rejects.toMatchObject({ code: 'holder_mismatch' })
+    await expect(bank.returnTokens(back([changed({ bank: 'ab'.repeat(32) })]))).rejects.toThrow(
+      'a token of another bank',
+    )
+    await expect(bank.returnTokens(back([]))).rejects.toThrow('a return without tokens')
     const stranger = userKey('stranger')
-    await expect(bank.takeBack(back([changed({ holder: stranger.publicKey })], stranger))).rejects.toMatchObject({
+    await expect(bank.returnTokens(back([changed({ holder: stranger.publicKey })], stranger))).rejects.toMatchObject({
       code: 'no_account',
     })
     expect(net.ledger.order).toHaveLength(records)
-    expect(await bank.takeBack(back([second, third]))).toMatchObject({ number: 2, refunded: 2 })
+    expect(await bank.returnTokens(back([second, third]))).toMatchObject({ number: 2, refunded: 2 })
   })
 
   it('has one return of a holder decided at a time, whoever else waits', async () => {
@@ -273,8 +275,8 @@ describe('returns', () => {
     const submitted = (): number => net.validators[0]!.frames.filter(({ type }) => type === 'submit').length
     const before = submitted()
     net.ledger.isHolding = true
-    const alices = [...tokens.map(token => back([token])), back(tokens)].map(payment => bank.takeBack(payment))
-    const bobs = bank.takeBack(back(others, bob))
+    const alices = [...tokens.map(token => back([token])), back(tokens)].map(payment => bank.returnTokens(payment))
+    const bobs = bank.returnTokens(back(others, bob))
     await eventually(() => expect(submitted()).toBe(before + 2))
     net.ledger.release()
     expect(await bobs).toMatchObject({ refunded: 1 })

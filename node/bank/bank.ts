@@ -16,7 +16,7 @@ import { createProof, type VerdictProof } from '../../proto/proof.ts'
 import type { SignedStatement, Transfer } from '../../proto/statements.ts'
 import type { LooseToken } from '../../proto/token.ts'
 import type { Refusal, TokenVerdict } from '../../proto/verdict.ts'
-import type { ChannelBook, ChannelShown } from '../common/channel/escrow/book.ts'
+import type { ChannelShown, ChannelTracker } from '../common/channel/escrow/tracker.ts'
 import type { InTurn } from '../common/http/rate-limit.ts'
 import type { LedgerClient } from '../common/ledger-client/types.ts'
 import { connectMember } from '../common/party/connect-member.ts'
@@ -241,11 +241,6 @@ export class Bank extends Books {
     this.#collectFromRefunds(shares.map(({ holder }) => holder))
   }
 
-  /** The same as `members`. */
-  get book(): MemberRegistry {
-    return this.members
-  }
-
   /** Rejects if the bank cannot continue because a write failed. */
   get failed(): Promise<never> {
     return this.#context.failed
@@ -325,7 +320,7 @@ export class Bank extends Books {
     const { publication, order } = await this.issue(request)
     // Read the outcome from the stored order, because the ledger's refusal may have been thrown to another caller only.
     await this.#publisher.publish(publication).finally(() => this.#issuer.checkRefused(request.holder, order))
-    return { order, ...(await inTurn(async () => this.handOut(publication, { holder: request.holder, order }))) }
+    return { order, ...(await inTurn(async () => this.deliverTokens(publication, { holder: request.holder, order }))) }
   }
 
   /**
@@ -353,7 +348,7 @@ export class Bank extends Books {
    * Returns the tokens of a final publication: all, or those of a holder or an order. Throws `not_found`,
    * `undecided`.
    */
-  handOut(
+  deliverTokens(
     number: number,
     of: { readonly holder?: Uint8Array | undefined; readonly order?: string } = {},
   ): DeliveredTokens {
@@ -381,9 +376,9 @@ export class Bank extends Books {
     return serialText(this.home.members, bank, publication, index)
   }
 
-  /** Refunds unspent tokens. Resolves with the certified verdict on each. Throws like `Returns.takeBack`. */
-  takeBack(given: GivenBack, hungUp?: AbortSignal): Promise<Returned> {
-    return this.#returns.takeBack(given, hungUp)
+  /** Refunds unspent tokens. Resolves with the certified verdict on each. Throws like `Returns.returnTokens`. */
+  returnTokens(given: GivenBack, hungUp?: AbortSignal): Promise<Returned> {
+    return this.#returns.returnTokens(given, hungUp)
   }
 
   /** Pays an auditor for consumed tokens, given the ledger's answers. Throws like `Redemptions.redeem`. */
@@ -441,7 +436,7 @@ export class Bank extends Books {
   }
 
   /** Returns the channels of this bank's customers, with their news. */
-  get channels(): ChannelBook {
+  get channels(): ChannelTracker {
     return this.#channels.book
   }
 

@@ -1,8 +1,8 @@
 // All that withdrawals, returns and channels need from recovery/, which repairs the books after the bank has lost its
 // store or its key. Unless one of those has happened, no hook changes the books.
 import type { Digest } from '../../proto/crypto/hash.ts'
-import type { ChannelChange } from '../common/channel/escrow/book.ts'
-import type { ChannelFile, SignedOpening } from '../common/channel/escrow/rules.ts'
+import type { EscrowChannel, SignedOpening } from '../common/channel/escrow/rules.ts'
+import type { ChannelChange } from '../common/channel/escrow/tracker.ts'
 import type { AccountId, Occasion } from './accounts/accounts.ts'
 import type { BooksDraft } from './accounts/books-draft.ts'
 
@@ -20,7 +20,7 @@ export interface RecoveryHooks {
    * Decides about a channel that the ledger has opened and this store does not know. Returns undefined if this bank did
    * not sign it, and its file if a lost store may have. Otherwise throws `store_behind`.
    */
-  restoreChannel(channel: Digest, opening: SignedOpening): ChannelFile | undefined
+  restoreChannel(channel: Digest, opening: SignedOpening): EscrowChannel | undefined
 
   /** Books a change of a lost store's channel that has no escrow yet. Returns false for every other channel. */
   bookLostChannel(draft: BooksDraft, change: ChannelChange): boolean
@@ -29,5 +29,5 @@ export interface RecoveryHooks {
   collectFromPayouts(changes: readonly ChannelChange[]): Promise<void>
 
   /** Returns whether a channel has no escrow and may have been signed by a thief of the bank's key. */
-  mayBeForged(file: ChannelFile): boolean
+  mayBeForged(file: EscrowChannel): boolean
 }

@@ -22,7 +22,7 @@ export interface AuditorReply {
 }
 
 /** Checks the authorization in an answer. Throws what `readAuthorization` throws. */
-export function readRuled(home: PartyHome, { digest, given }: Sale, reply: AuditorReply) {
+export function readAuditorReply(home: PartyHome, { digest, given }: Sale, reply: AuditorReply) {
   const transfer = reply.transfer === undefined ? undefined : statementFromJson('transfer', reply.transfer)
   return {
     // A transfer at a bank that was removed is dropped. Nobody will pay it, and if the till replayed it, the auditor

@@ -23,7 +23,7 @@ import { toMupibError } from '../common/runtime/errors.ts'
 import { SingleFlight } from '../common/runtime/mutex.ts'
 import { atMost } from '../common/runtime/timers.ts'
 import { withResolvers } from '../common/runtime/with-resolvers.ts'
-import { type Auditors, readRuled, userAtAuditor } from './auditors.ts'
+import { type Auditors, readAuditorReply, userAtAuditor } from './auditors.ts'
 import type { TillHome } from './home.ts'
 import { type SaleAnswer, toAnswer } from './json.ts'
 import { pauses, Retries } from './retries.ts'
@@ -227,7 +227,7 @@ export class Sales {
     const revoked = members.revokedCount(auditor)
     try {
       const reply = isPresented ? await this.#auditors.wait(sale) : await this.#auditors.present(sale)
-      return this.#statusAfter(sale, readRuled(this.#home, sale, reply))
+      return this.#statusAfter(sale, readAuditorReply(this.#home, sale, reply))
     } catch (error) {
       const hasEnded = members.hasEnded('auditor', auditor)
       const { code: errorCode, message } = toMupibError(error)
@@ -245,7 +245,7 @@ export class Sales {
     }
   }
 
-  #statusAfter(sale: Sale, { authorization, transfer }: ReturnType<typeof readRuled>): SaleStatus {
+  #statusAfter(sale: Sale, { authorization, transfer }: ReturnType<typeof readAuditorReply>): SaleStatus {
     const state = stateAfter(authorization.statement.answer)
     const isSettled = state === 'delivered' || state === 'refused'
     const reason = state === 'refused' ? authorization.statement.reason || authorization.statement.answer : ''

@@ -223,7 +223,7 @@ export class VendorStore {
   }
 
   /** Returns the till's last finished replay to a bank or an auditor. */
-  broughtTo(name: string): Replay | undefined {
+  lastReplayTo(name: string): Replay | undefined {
     return tables.loss.get(this.#database, [name])?.brought
   }
 

@@ -115,7 +115,7 @@ it('a wallet gives back what is unused of a payment whose auditor has ended (U4)
   await Promise.all([till.stop(), before.close()])
   // as a later copy of the wallet may have done
   const given = { ...returnTo('bank', Date.now()), tokens: entry.payment.tokens.slice(0, 1) }
-  await world.bank.takeBack({
+  await world.bank.returnTokens({
     ...given,
     signature: signPayload(paymentDigest(before.home.network, given), userKey('alice')),
   })
@@ -298,7 +298,7 @@ describe('withdrawing', () => {
       JSON.parse(proofToJson(createProof(ledger.answers.get(record)!, ledger.network)))
     const { record: published } = decodeRecord(ledger.records.get((await world.bank.publications())[0]!.digest)!)
     const refused = ledger.take(signRecord({ ...published, previous: 'ab'.repeat(32) }, keyOf('bank')).bytes)
-    const returned = await world.bank.takeBack(
+    const returned = await world.bank.returnTokens(
       returnWith(home.network, home.key, checkWithdrawn(other, home, 2).tokens),
     )
     const later = { ...tokens[1], group: { ...tokens[1]!.group, payBy: '2040-01-01T00:00:00.000Z' } }
@@ -769,9 +769,11 @@ describe('giving back', () => {
     const wallet = await world.wallet('alice', 2)
     await wallet.withdraw(2)
     const tokens = wallet.state.tokensIn('free')
-    const takeBack = vi.spyOn(world.bank, 'takeBack').mockRejectedValue(new MupibError('conflict', 'one is used'))
+    const returnTokens = vi
+      .spyOn(world.bank, 'returnTokens')
+      .mockRejectedValue(new MupibError('conflict', 'one is used'))
     expect(await wallet.returnTokens()).toMatchObject([{ problem: { code: 'conflict' } }])
-    expect(takeBack).toHaveBeenCalledOnce()
+    expect(returnTokens).toHaveBeenCalledOnce()
     const problem = async () => (await wallet.recover()).outcomes[0]?.problem?.message
     const states = vi.spyOn(world.bank, 'tokenStates').mockResolvedValue({})
     expect(await problem()).toMatch(/no state of token bank-1-0/)
@@ -782,8 +784,8 @@ describe('giving back', () => {
       expect(await problem()).toMatch(/does not say how many/)
     }
     bank.mockRestore()
-    takeBack.mockRestore()
-    await world.bank.takeBack(returnWith(wallet.home.network, wallet.home.key, tokens))
+    returnTokens.mockRestore()
+    await world.bank.returnTokens(returnWith(wallet.home.network, wallet.home.key, tokens))
     expect((await wallet.recover()).outcomes).toMatchObject([{ entry: { refunded: 0 }, problem: undefined }])
     expect(wallet.balance()).toMatchObject({ returning: 0, open: 0 })
   })
@@ -792,7 +794,9 @@ describe('giving back', () => {
     const { world } = await setUp()
     const wallet = await world.wallet('alice', 5)
     await wallet.withdraw(5)
-    const takeBack = vi.spyOn(world.bank, 'takeBack').mockRejectedValue(new MupibError('stopped', 'the bank stops'))
+    const returnTokens = vi
+      .spyOn(world.bank, 'returnTokens')
+      .mockRejectedValue(new MupibError('stopped', 'the bank stops'))
     await wallet.returnTokens()
     vi.spyOn(world.bank, 'tokenStates').mockImplementation(async (_, serials) =>
       Object.fromEntries(serials.map((serial, at) => [serial, at === 0 ? 'consumed' : 'unknown'])),
@@ -800,7 +804,7 @@ describe('giving back', () => {
     // without a refusal, this very return may have used them
     await wallet.recover()
     expect(wallet.balance()).toMatchObject({ returning: 5 })
-    takeBack.mockRejectedValue(new MupibError('conflict', 'one is used'))
+    returnTokens.mockRejectedValue(new MupibError('conflict', 'one is used'))
     await wallet.recover()
     expect(wallet.balance()).toMatchObject({ returning: 3 })
   })
@@ -811,7 +815,7 @@ describe('giving back', () => {
     const wallet = await world.wallet('alice', 3)
     await wallet.withdraw(3)
     const used = wallet.state.tokensIn('free').slice(0, 1)
-    await world.bank.takeBack(returnWith(wallet.home.network, wallet.home.key, used))
+    await world.bank.returnTokens(returnWith(wallet.home.network, wallet.home.key, used))
     await wallet.state.treatAsRestored(2)
     return { world, auditor, wallet }
   }

@@ -1,5 +1,5 @@
 // Kinds of misconduct, as claims that anybody can check: the signed messages and certified verdicts on which each rests, and how they stand in a
-// file. Bytes are lower-case hex. docs/decisions/evidence.md says what each proves and what it cannot.
+// file. Bytes are lower-case hex. docs/reference/evidence.md says what each proves and what it cannot.
 
 import { toHex } from '../bytes.ts'
 import { decodePayment, encodePayment } from '../channel/payment.ts'

@@ -1,5 +1,5 @@
 // Lockable signatures (Thyagarajan and Malavolta, 2021), chained as in the micropayment paper: the lock of payment i
-// reveals the signature of payment i - 1 to whoever has that of payment i. docs/locks.md says what each suite proves
+// reveals the signature of payment i - 1 to whoever has that of payment i. docs/design/locks.md says what each suite proves
 // and what it does not.
 
 /**

@@ -129,7 +129,7 @@ export class CheatingShopper extends Shopper {
     const body = userPaymentToJson({ certificate: this.home.certificate.der, payment: made.payment })
     const said = await this.#lastWordOn(digest, details.vendor, auditor, body, details.deadline)
     const isDelivered = said?.answer === 'approved'
-    if (said && !isDelivered) this.purse.takeBack(made)
+    if (said && !isDelivered) this.purse.returnTokens(made)
     return {
       payment: digest,
       result: isDelivered ? 'delivered' : said ? 'declined' : 'unknown',

@@ -71,7 +71,7 @@ describe('a cheating purse', () => {
     const first = wallet.pay('honest', 3, at(10))
     const second = wallet.pay('double-spend', 2, at(11))
     expect(second.payment.tokens).toEqual(tokens.slice(1, 3))
-    wallet.takeBack(first)
+    wallet.returnTokens(first)
     expect(wallet.balance).toBe(3)
     expect(wallet.pay('honest', 3, at(12)).taken).toEqual([...tokens.slice(3), tokens[0]])
   })

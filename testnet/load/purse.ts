@@ -67,7 +67,7 @@ export class Purse {
   }
 
   /** Recovers the tokens of a declined payment, except those that another payment has spent since. */
-  takeBack({ taken }: MadePayment): void {
+  returnTokens({ taken }: MadePayment): void {
     const back = new Set(taken.filter(token => !this.#spentAgain.has(token)))
     this.#spent = this.#spent.filter(token => !back.has(token))
     this.#free.push(...back)

@@ -42,7 +42,7 @@ export interface NetworkNames {
   /** The first one is the users' own. */
   readonly auditors: readonly string[]
   readonly vendors: readonly string[]
-  /** True where a relay stands between the validators: see docs/decisions/relays.md. */
+  /** True where a relay stands between the validators: see docs/design/tooling.md#the-relay. */
   readonly relay?: boolean
   /** Validators that misbehave on purpose, and how. */
   readonly byzantine?: Byzantine

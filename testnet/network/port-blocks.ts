@@ -1,4 +1,4 @@
-// Ports that stay a network's while one of its processes is down (docs/decisions/local-processes.md).
+// Ports that stay a network's while one of its processes is down (docs/design/tooling.md#processes-of-a-local-network).
 import { randomInt } from 'node:crypto'
 import type * as net from 'node:net'
 import { MupibError } from '../../proto/errors.ts'

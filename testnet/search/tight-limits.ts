@@ -33,7 +33,7 @@ const values: Readonly<Record<string, Readonly<Record<string, number>>>> = {
   'node/bank/tokens/issuer.ts': { 'signedAtOnce =': 4 },
   'node/bank/accounts/statements.ts': { 'statementRowsMax =': 7 },
   'node/bank/accounts/transfers.ts': { 'newestMax =': 3 },
-  'node/common/channel/escrow/book.ts': { 'heightsUnwritten =': 3 },
+  'node/common/channel/escrow/tracker.ts': { 'heightsUnwritten =': 3 },
   'node/common/channel/escrow/relay.ts': { 'callerRecordsMax =': 1 },
   'node/common/channel/limits.ts': { 'newsChannels:': 1, 'turnProofs:': 1, 'turnPayments:': 2, 'clientTurnEvents:': 2 },
   'node/common/party/decided-records.ts': { 'fetchedAtOnce =': 2 },

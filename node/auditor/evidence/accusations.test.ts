@@ -192,7 +192,7 @@ describe('an auditor', () => {
     const user = await newUser(5)
     const { network } = world.net.ledger
     for (const token of user.tokens.slice(0, 4)) {
-      await world.bank.takeBack(returnWith(network, user.key, [token]))
+      await world.bank.returnTokens(returnWith(network, user.key, [token]))
     }
     await present(user, user.pay(user.tokens.slice(4)))
     await auditor.queues.flush()

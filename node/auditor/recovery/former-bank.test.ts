@@ -17,7 +17,7 @@ import { endMember, openAccount } from '../../testing/parties/bank.ts'
 import { keepCopy, restoreCopy, userKey, wipe, writeHome } from '../../testing/parties/homes.ts'
 import { PartyWorld, type ServedTill } from '../../testing/parties/party-world.ts'
 import { eventually } from '../../testing/waiting.ts'
-import { Auditors, readRuled } from '../../till/auditors.ts'
+import { Auditors, readAuditorReply } from '../../till/auditors.ts'
 import { LostSales } from '../../till/recovery/lost-sales.ts'
 import type { Auditor } from '../auditor.ts'
 import { answerJson } from '../operations.ts'
@@ -77,7 +77,7 @@ async function recover(key: 'same' | 'new', ...without: string[]): Promise<void>
 }
 
 async function bringSales(): Promise<void> {
-  const bring = vi.spyOn(LostSales.prototype, 'bring')
+  const bring = vi.spyOn(LostSales.prototype, 'replay')
   const { stop } = await world.openTill(kiosk.till.home.dir)
   await eventually(() => expect(bring).toHaveResolved(), 10_000)
   await stop()
@@ -379,7 +379,7 @@ it('is not shown a transfer that came after the end of its bank, as a thief woul
   await eventually(() => expect(till.home.members.hasEnded('bank', 'bank')).toBe(true), 10_000)
   const sale = till.sale(payment)
   const told = { authorization: statementToJson(sale.authorization!), transfer: statementToJson(sale.transfer!) }
-  expect(readRuled(till.home, sale, told).transfer).toBeUndefined()
+  expect(readAuditorReply(till.home, sale, told).transfer).toBeUndefined()
 })
 
 describe('with the last statement of the removed bank', () => {

@@ -208,7 +208,7 @@ it('a till brings its transfers again once a key is revoked under which a thief 
   await until(() => till.store.lossOf('bank') === world.bank.startedAt)
   thief.mockRestore()
   await revokeKeyOfBank()
-  await until(() => till.store.broughtTo('bank')?.revoked === 1)
+  await until(() => till.store.lastReplayTo('bank')?.revoked === 1)
   expect(world.bank.account(toHex(till.home.key.publicKey)).balance).toBe(8n)
 })
 
@@ -224,7 +224,7 @@ it('a till waits for its auditor to have money again after a theft at the bank',
   await revokeKeyOfBank()
   await until(() => transfer.mock.settledResults.some(({ type }) => type === 'fulfilled'))
   await openAccount(world.bank, world.net, 'auditor', 'auditor', 100, keyOf('auditor'))
-  await until(() => till.store.broughtTo('bank')?.revoked === 1)
+  await until(() => till.store.lastReplayTo('bank')?.revoked === 1)
   expect(world.bank.account(toHex(till.home.key.publicKey)).balance).toBe(8n)
 })
 

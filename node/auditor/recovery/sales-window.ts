@@ -1,6 +1,6 @@
 // The time that tills have to present the sales of a lost store again. After it, the auditor frees the tokens of
 // payments that nobody has shown, and bears the loss of any that still come. So the window counts only time in which
-// the auditor was serving. See docs/decisions/lost-stores.md.
+// the auditor was serving. See docs/design/recovery.md.
 import { timerMsUntil } from '../../common/runtime/timers.ts'
 import type { AuditorStore } from '../store.ts'
 

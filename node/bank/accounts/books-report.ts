@@ -2,7 +2,7 @@
 // outstanding tokens and open channels, and lists what a recovery has left for the operator to do.
 import { toHex } from '../../../proto/bytes.ts'
 import { channelEscrow } from '../../../proto/channel/terms.ts'
-import { type ChannelFile, isPaidOut } from '../../common/channel/escrow/rules.ts'
+import { type EscrowChannel, isPaidOut } from '../../common/channel/escrow/rules.ts'
 import type { Context } from '../context.ts'
 import { type DoubtedChannels, isDoubted, neededFor, sumDoubted } from '../recovery/doubted-channels.ts'
 import { isDisowned } from '../recovery/lost-tokens.ts'
@@ -144,7 +144,7 @@ async function checkEscrow(
   faults: string[],
 ): Promise<Pick<BooksReport, 'openChannels' | 'doubtedChannels'>> {
   const { accounts, channels } = context
-  const doubted: ChannelFile[] = []
+  const doubted: EscrowChannel[] = []
   const named = new Set<AccountId>()
   let count = 0
   let amount = 0n

@@ -211,11 +211,11 @@ describe('a bank that stops at any write', () => {
     for (let writes = 0; writes < 2; writes++) {
       const back = giveBack(key, [tokens[writes]!])
       await reopenToStopAfter(writes)
-      await expect(bank.takeBack(back)).rejects.toMatchObject({ code: 'stopped' })
+      await expect(bank.returnTokens(back)).rejects.toMatchObject({ code: 'stopped' })
       await reopen()
-      const returned = await bank.takeBack(back)
+      const returned = await bank.returnTokens(back)
       expect(returned).toMatchObject({ refunded: 1 })
-      expect(await bank.takeBack(back)).toEqual(returned)
+      expect(await bank.returnTokens(back)).toEqual(returned)
       expect(balanceOf(account)).toBe(BigInt(7 + writes))
     }
   })
@@ -356,7 +356,7 @@ describe('money', () => {
       if (decodeRecord(bytes).record.kind === 'publication') lies.take(bytes)
     net.ledger.isHolding = true
     const submit = vi.spyOn(bank.client, 'submit')
-    const returning = bank.takeBack(giveBack(key, tokens))
+    const returning = bank.returnTokens(giveBack(key, tokens))
     await until(() => submit.mock.calls.length > 0, 1_000).finally(() => submit.mockRestore())
     await redeem(decideBlock(lies, key, [pay(key, ...tokens)]))
     net.ledger.release()
@@ -398,7 +398,7 @@ describe('money', () => {
   it('comes back for unspent tokens only', async () => {
     const { key, account, tokens } = await user(10, 5)
     decideBlock(net.ledger, key, [pay(key, tokens[0]!)])
-    const { tokens: verdicts } = await bank.takeBack(giveBack(key, [tokens[0]!, tokens[1]!]))
+    const { tokens: verdicts } = await bank.returnTokens(giveBack(key, [tokens[0]!, tokens[1]!]))
     expect(verdicts.map(({ verdict }) => verdict)).toEqual(['10', '11'])
     expect(balanceOf(account)).toBe(6n)
     const publication = tokens[0]!.group.publication
@@ -519,7 +519,7 @@ describe('tokens that expire unspent', () => {
     expect(await row()).toMatchObject({ redeemed: 1, expired: 5, outstanding: 0 })
     expect((await redeem(late)).results).toMatchObject([{ tokens: 2, amount: 2n, state: 'redeemed' }])
     expect(await row()).toMatchObject({ redeemed: 3, expired: 3, outstanding: 0 })
-    await bank.takeBack(back)
+    await bank.returnTokens(back)
     expect(await row()).toMatchObject({ redeemed: 3, returned: 1, expired: 2, outstanding: 0 })
     expect([balanceOf(auditor), balanceOf(account)]).toEqual([before + 3n, 5n])
     expect((await bank.books()).check.holds).toBe(true)

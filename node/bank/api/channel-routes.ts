@@ -1,11 +1,11 @@
-// A bank's HTTP routes for channels and reputations. Those that auditors have too come from `addChannelBookRoutes`.
+// A bank's HTTP routes for channels and reputations. Those that auditors have too come from `addChannelTrackerRoutes`.
 // Terms and evidence are sent as hex of their canonical encodings.
 import type { FastifyInstance } from 'fastify'
 import { bytesEqual, bytesOfHex, fromHex } from '../../../proto/bytes.ts'
 import { decodeTerms } from '../../../proto/channel/terms.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import { channelToJson } from '../../common/channel/escrow/json.ts'
-import { addChannelBookRoutes } from '../../common/channel/escrow/routes.ts'
+import { addChannelTrackerRoutes } from '../../common/channel/escrow/routes.ts'
 import { channelWork } from '../../common/channel/limits.ts'
 import { bodyLimits, callerOf } from '../../common/http/server.ts'
 import { partyRoles } from '../accounts/account-tables.ts'
@@ -32,7 +32,7 @@ export function addChannelRoutes(server: FastifyInstance, bank: Bank): void {
       return channelToJson(await bank.refusals.guard(reply, () => bank.openChannel({ terms, signatures })))
     },
   )
-  addChannelBookRoutes(server, bank.channels, { network: bank.home.network, ...parties })
+  addChannelTrackerRoutes(server, bank.channels, { network: bank.home.network, ...parties })
   server.get<{ Params: { key: string } }>(
     '/reputation/:key',
     { config: parties, schema: reputation },

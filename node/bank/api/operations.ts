@@ -91,8 +91,9 @@ export function bankOperations(bank: Bank, checks: CertificateChecks) {
     publish: async () => ({ published: await bank.publish() }),
     publications: async (before?: number) => (await bank.publications(before)).map(publicationToJson),
     tokens: async (publication: number, holder: string | undefined) =>
-      deliveredToJson(bank.handOut(publication, holder === undefined ? {} : { holder: bytesOfHex(holder) })),
-    takeBack: async (given: unknown) => returnedToJson(bank, await bank.takeBack(returnFromJson(given, 'return'))),
+      deliveredToJson(bank.deliverTokens(publication, holder === undefined ? {} : { holder: bytesOfHex(holder) })),
+    returnTokens: async (given: unknown) =>
+      returnedToJson(bank, await bank.returnTokens(returnFromJson(given, 'return'))),
     /** Redeems certified answers to token blocks, in hex. */
     redeem: async (answers: readonly string[]) => plain(await bank.redeem(answers.map(fromHex), 'operator')),
     redeemEnded: async (auditor: string, after: number) => plain(await bank.redeemEnded(auditor, after)),
@@ -115,7 +116,7 @@ function remoteBank(home: BankHome, base: string): BankOperations {
     publications: before => call('GET', before === undefined ? '/publications' : `/publications?before=${before}`),
     tokens: (publication, holder) =>
       call('GET', `/publications/${publication}/tokens${holder === undefined ? '' : `?holder=${holder}`}`),
-    takeBack: given => call('POST', '/returns', given),
+    returnTokens: given => call('POST', '/returns', given),
     redeem: answers => call('POST', '/redemptions', { answers }),
     redeemEnded: (auditor, after) => scan('POST', '/redemptions/ended', { auditor, after }),
     statement: (account, after) => call('GET', `/statement/${account}?after=${after}`),

@@ -1,5 +1,5 @@
 // Makes the refusal of a booking final. A refused caller gives up. So the bank must not book a replay of that request,
-// or a delayed earlier attempt, once the money is there, not even after a restart (docs/decisions/signed-http.md).
+// or a delayed earlier attempt, once the money is there, not even after a restart (docs/reference/signed-http.md).
 
 import type { FastifyReply, FastifyRequest } from 'fastify'
 import { toHex } from '../../../proto/bytes.ts'

@@ -279,7 +279,7 @@ describe('returns', () => {
     const user = await served.party('user', 2n)
     const { tokens } = await served.withdraw(user, 2)
     const given = tokens.map(token => returnWith(served.net.ledger.network, user.key, [token]))
-    await Promise.all(given.map(one => served.bank.takeBack(one, AbortSignal.abort())))
+    await Promise.all(given.map(one => served.bank.returnTokens(one, AbortSignal.abort())))
     expect(served.bank.account(keyText(user)).balance).toBe(2n)
   })
 

@@ -135,7 +135,7 @@ function addPartyRoutes(server: FastifyInstance, bank: Bank): void {
       const given = returnFromJson(request.body, 'return')
       if (!isOwn(request, bank) && !bytesEqual(given.tokens[0]!.group.holder, holderOf(request)))
         throw new MupibError('holder_mismatch', 'only their holder brings tokens back', { field: 'holder' })
-      return returnedToJson(bank, await bank.takeBack(given, hangUpOf(reply)))
+      return returnedToJson(bank, await bank.returnTokens(given, hangUpOf(reply)))
     },
   )
   server.post<{ Body: { answers: readonly string[]; givenUp?: GivenUp } }>(

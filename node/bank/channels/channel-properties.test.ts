@@ -11,12 +11,12 @@ import { assert } from '../../../proto/errors.ts'
 import { createAmount } from '../../../proto/money.ts'
 import type { ChannelStatus, Refusal } from '../../../proto/verdict.ts'
 import {
-  type ChannelFile,
   type ChannelStep,
+  type EscrowChannel,
   isPaidOut,
   learn,
   openingRefused,
-  signedFile,
+  signedChannel,
 } from '../../common/channel/escrow/rules.ts'
 import { claimRefusal, closedBy, type KnownChannel, openedChannel } from '../../ledger/channels.ts'
 import {
@@ -106,7 +106,7 @@ class Ledger {
 /** The bank: what it has written, and what it loses in a crash. */
 class Bank {
   readonly books = new MemoryBooks()
-  readonly files = new Map<Digest, ChannelFile>()
+  readonly files = new Map<Digest, EscrowChannel>()
   height = 0
   readonly #dice: Dice
 
@@ -132,7 +132,7 @@ class Bank {
     const nothing = new Uint8Array(64)
     this.files.set(
       channel,
-      signedFile(channel, terms, { client: nothing, vendor: nothing, bank: nothing }, terms.openBy),
+      signedChannel(channel, terms, { client: nothing, vendor: nothing, bank: nothing }, terms.openBy),
     )
     return true
   }
@@ -309,7 +309,7 @@ describe('10,000 random channels', () => {
 describe('the bank', () => {
   it('asks again when the ledger’s time will have come, and later if another answer is on its way', () => {
     const { terms, channel } = createPlay(new Dice(1), 'asked', new Ledger())
-    const file = signedFile(channel, terms, signatures, terms.openBy)
+    const file = signedChannel(channel, terms, signatures, terms.openBy)
     expect(askAgainAt(file, terms.openBy - 5, 7_000)).toBe(7_006)
     expect(askAgainAt(file, terms.openBy + 1, 7_000)).toBe(67_000)
     const open = { ...file, status: openedChannel(channel, terms) }
@@ -321,7 +321,7 @@ describe('the bank', () => {
 
   it('gives money back only if the opening can never be decided any more (BE3)', () => {
     const { terms, channel } = createPlay(new Dice(1), 'refused', new Ledger())
-    const file = signedFile(channel, terms, signatures, terms.openBy)
+    const file = signedChannel(channel, terms, signatures, terms.openBy)
     for (const passing of ['certificate_dead', 'already_known', 'wrong_role', 'number_used'] as const)
       expect(openingRefused(file, passing)).toBeUndefined()
     const opened = { ...file, status: openedChannel(channel, terms) }
@@ -334,7 +334,7 @@ describe('the bank', () => {
 
   it('pays out no more and no less than it holds (BE2)', () => {
     const { terms, channel } = createPlay(new Dice(1), 'paid', new Ledger())
-    const file = signedFile(channel, terms, signatures, terms.openBy)
+    const file = signedChannel(channel, terms, signatures, terms.openBy)
     const status: ChannelStatus = { ...openedChannel(channel, terms), state: 'settled', by: 'joint', windowEnd: 0 }
     const escrow = channelEscrow(terms)
     expect(learn(file, { ...status, paid: escrow + 1n })).toBe('contradiction')

@@ -5,7 +5,7 @@
 import { type ChannelSignatures, type ChannelTerms } from '../../../proto/channel/terms.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'
 import { MupibError } from '../../../proto/errors.ts'
-import { type ChannelFile, checkTerms, outagePauseMs } from '../../common/channel/escrow/rules.ts'
+import { checkTerms, type EscrowChannel, outagePauseMs } from '../../common/channel/escrow/rules.ts'
 
 /** A client's request to open a channel. */
 export interface OpeningRequest {
@@ -42,7 +42,7 @@ export function checkOpening(
  * for the difference. Otherwise it pauses for at least `askAgainMs`. Times are in milliseconds, and `blockTime` is 0 if
  * no block has answered.
  */
-export function askAgainAt({ terms, status }: ChannelFile, blockTime: number, now: number): number {
+export function askAgainAt({ terms, status }: EscrowChannel, blockTime: number, now: number): number {
   const deadline = status?.windowEnd ?? terms.openBy
   if (blockTime > 0 && blockTime <= deadline) return now + deadline - blockTime + 1
   return now + Math.max(askAgainMs, outagePauseMs(blockTime - deadline))

@@ -17,8 +17,8 @@ import { type LedgerRecord, signRecord, unnumbered } from '../../../proto/record
 import { createTestChannel, settleClaim, type TestChannel } from '../../../proto/testing/channel.ts'
 import { digestOfName, keyOf } from '../../../proto/testing/fixtures.ts'
 import { encodeRecordAnswer } from '../../../proto/wire/client-messages.ts'
-import { ChannelBook } from '../../common/channel/escrow/book.ts'
 import { ChannelStore } from '../../common/channel/escrow/store.ts'
+import { ChannelTracker } from '../../common/channel/escrow/tracker.ts'
 import type { Database } from '../../common/storage/database.ts'
 import { createMemoryDatabase, type MemoryDatabase } from '../../common/storage/memory-database.ts'
 import { createTestNetwork, type TestNetwork } from '../../testing/client.ts'
@@ -328,7 +328,7 @@ describe('a channel', () => {
     // the spy has to be there before the window begins
     const claim = { channel: party.channel, content: party.byClient(2) }
     const closing = bank.channels.submit(claim)
-    const submit = vi.spyOn(ChannelBook.prototype, 'submit').mockImplementation(end as never)
+    const submit = vi.spyOn(ChannelTracker.prototype, 'submit').mockImplementation(end as never)
     onTestFinished(() => submit.mockRestore())
     await closing
     await eventually(() => expect(logged).toContainEqual(expect.objectContaining({ kind: 'channel_unsettled' })), 5_000)
@@ -581,9 +581,12 @@ describe('a channel that nobody closes', () => {
     const due: Party[] = []
     for (let count = 0; count < 40; count++) due.push(await agree())
     await Promise.all(due.map(party => bank.openChannel(party)))
-    const { submit } = ChannelBook.prototype
+    const { submit } = ChannelTracker.prototype
     const asked = { now: 0, most: 0 }
-    const spy = vi.spyOn(ChannelBook.prototype, 'submit').mockImplementation(function (this: ChannelBook, ...given) {
+    const spy = vi.spyOn(ChannelTracker.prototype, 'submit').mockImplementation(function (
+      this: ChannelTracker,
+      ...given
+    ) {
       asked.most = Math.max(asked.most, ++asked.now)
       return submit.apply(this, given).finally(() => asked.now--)
     })

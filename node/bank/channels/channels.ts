@@ -7,20 +7,20 @@ import { channelDigest, channelEscrow, encodeTerms, signChannel } from '../../..
 import type { Digest } from '../../../proto/crypto/hash.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import {
-  ChannelBook,
-  type ChannelChange,
-  type ChannelOwner,
-  type ChannelShown,
-  type OpeningRefused,
-  refusedError,
-} from '../../common/channel/escrow/book.ts'
-import {
-  type ChannelFile,
+  type EscrowChannel,
   isPaidOut,
   openingRefused,
   type SignedOpening,
-  signedFile,
+  signedChannel,
 } from '../../common/channel/escrow/rules.ts'
+import {
+  type ChannelChange,
+  type ChannelOwner,
+  type ChannelShown,
+  ChannelTracker,
+  type OpeningRefused,
+  refusedError,
+} from '../../common/channel/escrow/tracker.ts'
 import type { LedgerClient } from '../../common/ledger-client/types.ts'
 import { KeyedMutex } from '../../common/runtime/mutex.ts'
 import { Alarm } from '../../common/runtime/timers.ts'
@@ -43,7 +43,7 @@ const settle: ChannelClaim = { form: 'settle' }
 const askedAtOnce = 16
 
 export class Channels implements ChannelOwner {
-  readonly book: ChannelBook
+  readonly book: ChannelTracker
   readonly #context: Context
   readonly #client: LedgerClient
   /** Channels about which the ledger is being asked, or is about to be. */
@@ -65,7 +65,7 @@ export class Channels implements ChannelOwner {
   constructor(context: Context, client: LedgerClient) {
     this.#context = context
     this.#client = client
-    this.book = new ChannelBook(context, client, this)
+    this.book = new ChannelTracker(context, client, this)
   }
 
   /** Starts to follow the ledger, and resolves once its present height is reached. Throws `store_behind`. */
@@ -113,7 +113,7 @@ export class Channels implements ChannelOwner {
     return this.book.show(channel)
   }
 
-  async #escrow(channel: Digest, request: OpeningRequest): Promise<ChannelFile> {
+  async #escrow(channel: Digest, request: OpeningRequest): Promise<EscrowChannel> {
     const { channels, home } = this.#context
     const known = channels.file(channel)
     // a repeat gets its old answer, however late it comes, even after the bank's certificate was renewed
@@ -131,7 +131,7 @@ export class Channels implements ChannelOwner {
     this.#context.shares.check(toHex(terms.client))
     this.#unsettled.checkRoom(terms.client)
     const signatures = { ...request.signatures, bank: signChannel(channel, 'bank', home.key) }
-    const file = signedFile(channel, terms, signatures, terms.openBy)
+    const file = signedChannel(channel, terms, signatures, terms.openBy)
     const draft = this.#context.draft()
     const escrow = channelEscrow(terms)
     const posted = postEscrow(draft, channel, toHex(terms.client), escrow)
@@ -161,12 +161,12 @@ export class Channels implements ChannelOwner {
   }
 
   /** Called for a channel on the ledger that this store does not know. Usually it is another bank's, and is ignored. */
-  takeUp(channel: Digest, opening: SignedOpening): ChannelFile | undefined {
+  adopt(channel: Digest, opening: SignedOpening): EscrowChannel | undefined {
     return this.#context.recovery.restoreChannel(channel, opening)
   }
 
   /** Has the ledger open a channel. If it refuses, updates the books and throws the refusal. */
-  async #submitOpening(file: ChannelFile, caller?: string): Promise<void> {
+  async #submitOpening(file: EscrowChannel, caller?: string): Promise<void> {
     const refused = await this.book.open(file, caller)
     if (!refused) return
     await this.#onRefusal(file.channel, refused)
@@ -215,11 +215,11 @@ export class Channels implements ChannelOwner {
   }
 
   /** Updates the count of a client's unsettled channels. A thief's do not count, because they may stay open for ever. */
-  #track(file: ChannelFile): void {
+  #track(file: EscrowChannel): void {
     if (!this.#context.recovery.mayBeForged(file) || isPaidOut(file)) this.#unsettled.note(file)
   }
 
-  #recordContestedClose(draft: BooksDraft, { channel, terms }: ChannelFile): void {
+  #recordContestedClose(draft: BooksDraft, { channel, terms }: EscrowChannel): void {
     // During a recovery the bank does not know yet whose keys were replaced, and would blame a client for a thief's
     // close.
     if (this.#context.tokens.isRecovering() || isFormerKey(this.#context, toHex(terms.client))) return
@@ -253,7 +253,7 @@ export class Channels implements ChannelOwner {
 
   async #askNow(channel: Digest): Promise<void> {
     if (this.#isStopped) return
-    let file: ChannelFile | undefined
+    let file: EscrowChannel | undefined
     try {
       file = this.#context.channels.file(channel)!
       // Check again, because the channel may have been paid out or opened since the bank listed it as due.
@@ -275,7 +275,7 @@ export class Channels implements ChannelOwner {
    * Makes a channel due later. Validators can reject a record without a certified refusal, and the bank would
    * then ask again at once.
    */
-  #postpone({ channel, due }: ChannelFile): Promise<void> {
+  #postpone({ channel, due }: EscrowChannel): Promise<void> {
     return this.#context.books.run(async () => {
       const before = this.#context.channels.file(channel)!
       if (before.due !== due) return

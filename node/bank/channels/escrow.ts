@@ -1,7 +1,7 @@
 // The two entries of a channel in the books. Each is booked at most once, because its reference is the channel (BA4).
 import type { Digest } from '../../../proto/crypto/hash.ts'
 import { createAmount } from '../../../proto/money.ts'
-import type { ChannelFile, Payout } from '../../common/channel/escrow/rules.ts'
+import type { EscrowChannel, Payout } from '../../common/channel/escrow/rules.ts'
 import { type AccountId, escrowEvent, type Posted, settleEvent } from '../accounts/accounts.ts'
 import type { BooksDraft } from '../accounts/books-draft.ts'
 import type { Context } from '../context.ts'
@@ -16,7 +16,7 @@ export function postEscrow(draft: BooksDraft, channel: Digest, client: AccountId
 export function postPayout(
   { accounts, log }: Context,
   draft: BooksDraft,
-  { channel, status }: ChannelFile,
+  { channel, status }: EscrowChannel,
   payout: Payout,
 ): void {
   // The client's part goes to the account of its newest key, because any debts of the client have moved there.

@@ -4,7 +4,7 @@
 import { toHex } from '../../../proto/bytes.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'
 import { MupibError } from '../../../proto/errors.ts'
-import { type ChannelFile, isPaidOut } from '../../common/channel/escrow/rules.ts'
+import { type EscrowChannel, isPaidOut } from '../../common/channel/escrow/rules.ts'
 
 /** Most channels of one client that are not paid out. Two slow cores take some six seconds for their claims. */
 const ofClientMax = 256
@@ -19,7 +19,7 @@ export class UnsettledChannels {
   #count = 0
 
   /** Notes a channel as it is stored now. */
-  note(file: ChannelFile): void {
+  note(file: EscrowChannel): void {
     const client = toHex(file.terms.client)
     const own = this.#ofClient.get(client) ?? new Set()
     this.#count -= own.size

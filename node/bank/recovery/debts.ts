@@ -1,8 +1,8 @@
 // What customers owe for the tokens and channels of a lost store. The old copy may lack the deposits that paid for
 // them, so the bank collects whenever money reaches a debtor, and does not let the debtor spend that money first.
 import { toHex } from '../../../proto/bytes.ts'
-import type { ChannelChange } from '../../common/channel/escrow/book.ts'
-import type { ChannelFile } from '../../common/channel/escrow/rules.ts'
+import type { EscrowChannel } from '../../common/channel/escrow/rules.ts'
+import type { ChannelChange } from '../../common/channel/escrow/tracker.ts'
 import type { AccountId } from '../accounts/accounts.ts'
 import type { BooksDraft } from '../accounts/books-draft.ts'
 import type { Context } from '../context.ts'
@@ -21,7 +21,7 @@ export async function checkUnpledged(
   const { accounts, channels, tokens } = context
   if (!channels.isRecovered()) return
   // The operator must be able to debit a thief's deposit, so a channel that may be the thief's does not block a debit.
-  const isPledge = (file: ChannelFile): boolean =>
+  const isPledge = (file: EscrowChannel): boolean =>
     purpose === 'debit' ? !isDoubted(context, file) : isOwed(context, file)
   const heir = accounts.heirOf(account)
   const own = (await unbackedOf(context, [heir])).filter(({ terms }) => accounts.heirOf(toHex(terms.client)) === heir)
@@ -64,7 +64,7 @@ function debtorsPaidBy({ accounts, tokens }: Context, { file, payout }: ChannelC
   return tokens.debt(accounts.heirOf(payout.vendor)) > 0n ? [payout.client, payout.vendor] : [payout.client]
 }
 
-function draftCollection(context: Context, debtors: Iterable<AccountId>, files: readonly ChannelFile[]): BooksDraft {
+function draftCollection(context: Context, debtors: Iterable<AccountId>, files: readonly EscrowChannel[]): BooksDraft {
   const draft = context.draft()
   for (const debtor of debtors) collectTokenDebt(context, draft, debtor)
   for (const file of files) fundChannel(context, draft, file)
@@ -72,7 +72,7 @@ function draftCollection(context: Context, debtors: Iterable<AccountId>, files: 
 }
 
 /** Returns the channels without escrow in which the owners of these keys take part, under any of their keys. */
-async function unbackedOf({ accounts, channels }: Context, keys: readonly AccountId[]): Promise<ChannelFile[]> {
+async function unbackedOf({ accounts, channels }: Context, keys: readonly AccountId[]): Promise<EscrowChannel[]> {
   const found = await Promise.all(keys.flatMap(key => accounts.keysOf(key)).map(key => channels.unbacked(key)))
   return [...new Set(found.flat())].map(channel => channels.file(channel)!)
 }

@@ -1,9 +1,9 @@
 // A channel is doubted if it has no escrow and a revoked key of the bank has signed it. The signer may be a lost store,
-// or a thief, who checks neither money nor certificates. See docs/decisions/doubted-channels.md.
+// or a thief, who checks neither money nor certificates. See docs/design/revocations.md#doubted-channels.
 
 import { toHex } from '../../../proto/bytes.ts'
 import { channelEscrow } from '../../../proto/channel/terms.ts'
-import { type ChannelFile, isPaidOut, payoutOf } from '../../common/channel/escrow/rules.ts'
+import { type EscrowChannel, isPaidOut, payoutOf } from '../../common/channel/escrow/rules.ts'
 import { isFormerKey } from '../channels/reputation.ts'
 import type { Context } from '../context.ts'
 
@@ -32,13 +32,13 @@ export interface DoubtedChannels {
  * Returns what the client has to pay for a channel of a lost store, in minor units. For a settled channel that is only
  * the vendor's part, because the client may have spent the rest since.
  */
-export const neededFor = (file: ChannelFile): bigint => payoutOf(file)?.paid ?? channelEscrow(file.terms)
+export const neededFor = (file: EscrowChannel): bigint => payoutOf(file)?.paid ?? channelEscrow(file.terms)
 
 /** Returns whether a channel without escrow may be a thief's. */
-export const isDoubted = ({ home }: Context, { terms }: ChannelFile): boolean => home.members.isRevoked(terms.bank)
+export const isDoubted = ({ home }: Context, { terms }: EscrowChannel): boolean => home.members.isRevoked(terms.bank)
 
 /** Returns what the bank knows about the key that has signed as the client. */
-export function clientKeyOf(context: Context, { terms }: ChannelFile): ClientKey {
+export function clientKeyOf(context: Context, { terms }: EscrowChannel): ClientKey {
   const key = toHex(terms.client)
   const account = context.accounts.account(context.accounts.heirOf(key))
   if (!account) return 'unknown'
@@ -49,11 +49,11 @@ export function clientKeyOf(context: Context, { terms }: ChannelFile): ClientKey
  * Returns whether the client has to pay for a channel without escrow. It does not if the channel is doubted and the
  * client's key is not `present`, because the thief of the bank's key may hold anybody's former key too.
  */
-export const isOwed = (context: Context, file: ChannelFile): boolean =>
+export const isOwed = (context: Context, file: EscrowChannel): boolean =>
   !isDoubted(context, file) || clientKeyOf(context, file) === 'present'
 
 /** Sums doubted channels up by their parties, so that made-up keys do not lengthen the list. */
-export function sumDoubted(context: Context, files: readonly ChannelFile[]): DoubtedChannels[] {
+export function sumDoubted(context: Context, files: readonly EscrowChannel[]): DoubtedChannels[] {
   const { accounts } = context
   const sums = new Map<string, DoubtedChannels>()
   for (const file of files) {

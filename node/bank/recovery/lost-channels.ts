@@ -5,8 +5,8 @@ import { channelEscrow, verifyChannel } from '../../../proto/channel/terms.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import { zeroAmount } from '../../../proto/money.ts'
-import type { ChannelChange } from '../../common/channel/escrow/book.ts'
-import { type ChannelFile, payoutOf, type SignedOpening, signedFile } from '../../common/channel/escrow/rules.ts'
+import { type EscrowChannel, payoutOf, type SignedOpening, signedChannel } from '../../common/channel/escrow/rules.ts'
+import type { ChannelChange } from '../../common/channel/escrow/tracker.ts'
 import { oldCopyHint } from '../../common/party/sequence.ts'
 import { type AccountId, moveEvent } from '../accounts/accounts.ts'
 import type { BooksDraft } from '../accounts/books-draft.ts'
@@ -20,13 +20,13 @@ export function restoreChannel(
   context: Context,
   channel: Digest,
   { terms, signatures }: SignedOpening,
-): ChannelFile | undefined {
+): EscrowChannel | undefined {
   const { home, channels, tokens } = context
   const { members, name } = home
   if (members.bankOf(terms.bank)?.name !== name) return undefined
   // Verify with the key of the certificate in the terms, because the bank may have changed its key since.
   if (!verifyChannel(channel, 'bank', members.certificate(terms.bank)!.publicKey, signatures.bank)) return undefined
-  const file = signedFile(channel, terms, signatures, terms.openBy)
+  const file = signedChannel(channel, terms, signatures, terms.openBy)
   // A store that was lost before the last recovery cannot have signed a later `openBy` than this. It is also unlikely to
   // have signed for a client key that is barred now, and that key's owner would be charged before a theft is noticed.
   const mayBeLost = terms.openBy <= channels.recoveredAt() + signedForMs && clientKeyOf(context, file) !== 'barred'
@@ -52,7 +52,7 @@ export function bookLostChannel(context: Context, draft: BooksDraft, { before, f
  * Takes the money for an unbacked channel from its client, and pays the vendor if the channel is settled. Returns false,
  * and the channel stays unbacked, unless both parties have accounts and the client owes the money and has it.
  */
-export function fundChannel(context: Context, draft: BooksDraft, file: ChannelFile): boolean {
+export function fundChannel(context: Context, draft: BooksDraft, file: EscrowChannel): boolean {
   const { accounts, channels } = context
   const { channel, terms } = file
   const [payout, amount] = [payoutOf(file), neededFor(file)]

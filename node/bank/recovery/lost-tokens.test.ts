@@ -111,12 +111,12 @@ it('also for a channel between two keys of one user, which only a thief of the b
 it('and a holder who repeats a return hears of the refund, not of a thief’s copy of it', async () => {
   await open('alice', 10)
   const given = returnWith(net.ledger.network, alice, (await buy(alice, 10)).tokens)
-  const first = await bank.takeBack(given)
+  const first = await bank.returnTokens(given)
   await bank.close()
   const { record } = decodeRecord(net.ledger.records.get(first.record)!)
   net.ledger.take(signRecord({ ...(record as Return), number: 2, previous: first.record }, keyOf('bank')).bytes)
   await restart(store)
-  expect((await bank.takeBack(given)).refunded).toBe(10)
+  expect((await bank.returnTokens(given)).refunded).toBe(10)
 })
 
 it('but not for a thief’s publication, which the log does not call published', async () => {
@@ -214,7 +214,7 @@ it('also if the bank has another key by then', async () => {
   await buy(alice, 10)
   // the thief's, which returns some under a key that the bank does not know
   const { key: madeUp } = await open('made-up', 20)
-  await bank.takeBack(returnWith(net.ledger.network, madeUp, (await buy(madeUp, 20)).tokens.slice(0, 5)))
+  await bank.returnTokens(returnWith(net.ledger.network, madeUp, (await buy(madeUp, 20)).tokens.slice(0, 5)))
   const owed = expect.stringContaining('is owed 5')
   const stolenKey = bank.home.fingerprint
   const rekey = await admitNextKey()
@@ -409,7 +409,7 @@ it('also for a channel that an earlier version has recovered; and others are not
 
 it('and is refunded for a return, although the bank cannot find out who had bought the tokens', async () => {
   await open('alice', 10)
-  await bank.takeBack(returnWith(net.ledger.network, alice, (await buy(alice, 10)).tokens.slice(0, 4)))
+  await bank.returnTokens(returnWith(net.ledger.network, alice, (await buy(alice, 10)).tokens.slice(0, 4)))
   const seed = seedOfName('next key')
   const { certificate } = await identify(net, 'bank', 'bank', signingKeyFromSeed(seed))
   admit(net, certificate, 1n)
@@ -430,7 +430,7 @@ it('also from what a return brings after the recovery', async () => {
   const { tokens } = await buy(alice, 30)
   await restart(copy)
   await bank.deposit(toHex(alice.publicKey), createAmount(6n), 'again')
-  await bank.takeBack(returnWith(net.ledger.network, alice, tokens))
+  await bank.returnTokens(returnWith(net.ledger.network, alice, tokens))
   expect([await faults(), balance(alice), balance(shop)]).toEqual([[], 0n, 6n])
 })
 
@@ -502,7 +502,7 @@ it('also from escrow that comes back to a replaced key', async () => {
 
 describe('with a key that was replaced', () => {
   const rekey = () => identify(net, 'user', 'alice', userKey('next'), [toHex(alice.publicKey)])
-  const giveBack = ({ tokens }: DeliveredTokens) => bank.takeBack(returnWith(net.ledger.network, alice, tokens))
+  const giveBack = ({ tokens }: DeliveredTokens) => bank.returnTokens(returnWith(net.ledger.network, alice, tokens))
 
   /** Alice buys tokens for all her 50, and gets a new key. */
   async function rekeyed() {
@@ -639,16 +639,16 @@ describe('with a record that is undecided here', () => {
     await open('bob', 1)
     const [alices, bobs] = [await buy(alice, 50), await buy(bob, 1)]
     const copy = store.snapshot()
-    const late = await heldBack(() => bank.takeBack(returnWith(net.ledger.network, bob, bobs.tokens)))
+    const late = await heldBack(() => bank.returnTokens(returnWith(net.ledger.network, bob, bobs.tokens)))
     const { resume } = OwnRecords.prototype
     vi.spyOn(OwnRecords.prototype, 'resume').mockImplementationOnce(function (this: never, recover) {
       return resume.call(this, recover).finally(() => net.ledger.take(late))
     })
     await restart(copy)
     const given = returnWith(net.ledger.network, alice, alices.tokens)
-    await expect(bank.takeBack(given)).rejects.toMatchObject({ code: 'stopped' })
+    await expect(bank.returnTokens(given)).rejects.toMatchObject({ code: 'stopped' })
     await restart(copy)
-    await bank.takeBack(given)
+    await bank.returnTokens(given)
     expect([balance(alice), balance(bob), await faults()]).toEqual([50n, 1n, []])
   })
 
@@ -665,7 +665,7 @@ describe('with a record that is undecided here', () => {
     const honest = bank
     bank = await Bank.open({ home: openBankHome(folder), database: kept(theirs) })
     await bank.publish()
-    const answer = spend(bob, bank.handOut(publication, { order }))
+    const answer = spend(bob, bank.deliverTokens(publication, { order }))
     await bank.close()
     bank = honest
     await expect(bank.redeem([answer], 'operator')).rejects.toMatchObject({ code: 'conflict' })

@@ -108,8 +108,8 @@ it('finds the channels of the lost store, takes their escrow, and pays each once
 it('pays a lost channel only with its own client’s money, and takes up none that it has not signed', async () => {
   const client = userKey('short of money')
   await openAccount(bank, net, 'user', 'short-of-money', 10, client)
-  const takeUp = vi.spyOn(Channels.prototype, 'takeUp')
-  onTestFinished(() => takeUp.mockRestore())
+  const adopt = vi.spyOn(Channels.prototype, 'adopt')
+  onTestFinished(() => adopt.mockRestore())
   const lost = agree(client)
   carryElsewhere(lost)
   await eventually(() => expect(bank.channels.show(lost.channel).status?.state).toBe('open'), 5_000, 5)
@@ -120,7 +120,7 @@ it('pays a lost channel only with its own client’s money, and takes up none th
 
   // only more than f faulty validators could certify this one
   const unsigned = { ...lost, signatures: { ...lost.signatures, bank: new Uint8Array(64) } }
-  expect((takeUp.mock.contexts[0] as Channels).takeUp(lost.channel, unsigned)).toBeUndefined()
+  expect((adopt.mock.contexts[0] as Channels).adopt(lost.channel, unsigned)).toBeUndefined()
 })
 
 it('redeems and takes back tokens of the lost store, paid for by who had bought them', async () => {
@@ -143,7 +143,7 @@ it('redeems and takes back tokens of the lost store, paid for by who had bought 
   const answer = decideBlock(net.ledger, carol, [payWith(network, carol, tokens.slice(0, 3))])
   expect(await bank.redeem([answer], 'operator')).toMatchObject({ results: [{ amount: 3n }] })
   expect([balance(carol), balance(keyOf('auditor'))]).toEqual([6n, 3n])
-  await bank.takeBack(returnWith(network, carol, tokens.slice(3)))
+  await bank.returnTokens(returnWith(network, carol, tokens.slice(3)))
   expect(balance(carol)).toBe(7n)
   expect(await bank.books()).toMatchObject({ check: { holds: true } })
 })
@@ -154,7 +154,7 @@ it('lets money of the lost store buy nothing twice, and keeps refunds', async ()
   const buy = async (holder: typeof dave, count: number) =>
     (await bank.issueFinal({ holder: holder.publicKey, count })).tokens
   const giveBack = (holder: typeof dave, tokens: Awaited<ReturnType<typeof buy>>) => {
-    return bank.takeBack(returnWith(net.ledger.network, holder, tokens))
+    return bank.returnTokens(returnWith(net.ledger.network, holder, tokens))
   }
   await openAccount(bank, net, 'user', 'dave', 10, dave)
   await openAccount(bank, net, 'user', 'fred', 5, fred)

@@ -53,7 +53,7 @@ async function returnUnderThiefsTwin(count: number): Promise<Uint8Array> {
     return { group, index, signature }
   })
   thiefPublishes({ issuedAt, payBy, expiry, hashes })
-  await bank.takeBack(returnWith(net.ledger.network, key, tokens)).catch(() => {})
+  await bank.returnTokens(returnWith(net.ledger.network, key, tokens)).catch(() => {})
   return key.publicKey
 }
 

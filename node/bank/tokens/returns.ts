@@ -68,7 +68,7 @@ export class Returns {
    * `holder_mismatch`, `bad_signature`, `no_account`, `not_found`, `conflict`, `rate_limited`, and the ledger's
    * refusal. `hungUp` drops a repeat that waits for an earlier attempt.
    */
-  async takeBack(given: GivenBack, hungUp?: AbortSignal): Promise<Returned> {
+  async returnTokens(given: GivenBack, hungUp?: AbortSignal): Promise<Returned> {
     const { home, accounts } = this.#context
     const payment = checkReturn(home.network, home.name, given, ({ bank, publication }) =>
       this.#isOwn(bank, publication),

@@ -1,5 +1,5 @@
 // Every publication carries an encrypted list of its orders. If the bank loses its store, the list tells it who holds
-// which tokens. Only the key that signed the tokens can decrypt it (docs/decisions/sealed-orders.md).
+// which tokens. Only the key that signed the tokens can decrypt it (docs/design/recovery.md#sealed-orders).
 import { createCipheriv } from 'node:crypto'
 import { bytesOfHex, Reader, toHex, Writer } from '../../../proto/bytes.ts'
 import { hashParts } from '../../../proto/crypto/hash.ts'

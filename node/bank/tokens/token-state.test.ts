@@ -73,7 +73,7 @@ it('a return costs the bank one reading of each publication, however its tokens 
   }
   const signature = signPayload(paymentDigest(served.net.ledger.network, unsigned), mallory.key)
   const read = vi.spyOn(BankStore.prototype, 'publication')
-  await expect(served.bank.takeBack({ ...unsigned, signature })).rejects.toMatchObject({ code: 'not_found' })
+  await expect(served.bank.returnTokens({ ...unsigned, signature })).rejects.toMatchObject({ code: 'not_found' })
   expect(read).toHaveBeenCalledTimes(1)
   read.mockRestore()
 })

@@ -125,7 +125,7 @@ it('a client whose bank and auditor are away hears another auditor under its adm
   const server = createServer({ identity, checks: new CertificateChecks(identity.roots) })
   server.get('/channels', { config: { access: ['user'] } }, () => ({ height: 1, channels: [] }))
   server.get<{ Querystring: { membership: string } }>('/members', { config: { access: ['user'] } }, ({ query }) => {
-    const page = world.bank.book.after('membership', Number(query.membership))
+    const page = world.bank.members.after('membership', Number(query.membership))
     return page
       ? { membership: { records: page.records.map(toHex), answer: toHex(encodeRecordAnswer(page.answer)) } }
       : {}

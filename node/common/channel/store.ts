@@ -95,7 +95,7 @@ const progressCodec: Codec<Progress> = {
 const channelId = column.hex(32)
 const publicKey = column.bytes(32)
 
-const tables = {
+export const tables = {
   /** By channel: its terms, with the client's secrets or the vendor's signature. */
   channel: table(0x80, [channelId], channelCodec),
   /** By channel: its progress, and the claim that ends it. */
@@ -207,11 +207,11 @@ export class ChannelStore {
   }
 
   /** Returns the height up to which a relay has reported on the channels of one of the party's keys. */
-  toldHeight(relay: string, key: Uint8Array): number {
+  reportedHeight(relay: string, key: Uint8Array): number {
     return tables.reportedHeight.get(this.database, [key, relay]) ?? 0
   }
 
-  putToldHeight(relay: string, key: Uint8Array, height: number): Promise<void> {
+  putReportedHeight(relay: string, key: Uint8Array, height: number): Promise<void> {
     // Not synced: if a crash loses the height, the relay reports the same news again, which changes nothing.
     return this.database.write([tables.reportedHeight.put([key, relay], height)], { sync: false })
   }

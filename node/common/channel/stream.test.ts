@@ -2,7 +2,7 @@
 
 import { afterEach, describe, expect, it, vi } from 'vitest'
 import { type ChannelClaim, verifyClaim } from '../../../proto/channel/claims.ts'
-import { decodeRelease, linkOf } from '../../../proto/channel/payment.ts'
+import { linkOf } from '../../../proto/channel/payment.ts'
 import { checkClaim } from '../../../proto/channel/payword.ts'
 import { type ChannelTerms, channelDigest, type LockSuiteName, signChannel } from '../../../proto/channel/terms.ts'
 import { sha256, zeroDigest } from '../../../proto/crypto/hash.ts'
@@ -17,12 +17,11 @@ import { ChannelClient, draftChannel } from '../../wallet/channels/client.ts'
 import { noItem, stepClient } from '../../wallet/channels/client-rules.ts'
 import { createHost, type Host, peerIdFromPublicKey } from '../p2p/host.ts'
 import { openSession } from '../p2p/sessions.ts'
-import { actorKey, actorPrefixes } from '../party/store-keys.ts'
 import { aborted } from '../runtime/interrupt.ts'
 import { createMemoryDatabase, type MemoryDatabase } from '../storage/memory-database.ts'
 import { channelLimits } from './limits.ts'
 import { type ClientMessage, channelProtocol, encodeMessage } from './messages.ts'
-import { ChannelStore } from './store.ts'
+import { ChannelStore, tables } from './store.ts'
 import { Pace } from './turns.ts'
 
 const [clientSeed, vendorSeed] = ['client', 'vendor'].map(name => sha256(Buffer.from(name))) as [Uint8Array, Uint8Array]
@@ -187,7 +186,7 @@ describe('a channel over streams', () => {
     const store = world.vendorStore
     const suite = lockSuite('schnorr')
     const links = Array.from({ length: 31 }, (_, index) => linkOf(store.payment(world.channel, index)!))
-    const { signature } = decodeRelease(store.database.get(actorKey(actorPrefixes.channelRelease, world.channel))!)
+    const { signature } = tables.release.get(store.database, [world.channel])!
     const verifier = suite.verifier(world.terms.channelKey)!
     expect(openChain(suite, verifier, links[0]!, links.slice(1), signature, true)).toHaveLength(31)
     await expect(world.client.pay(noItem)).rejects.toThrow(/closing/)

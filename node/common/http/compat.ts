@@ -3,7 +3,7 @@
 import type { FastifyRequest } from 'fastify'
 import { MupibError } from '../../../proto/errors.ts'
 
-const howToSign = 'sign it as docs/decisions/signed-http.md says'
+const howToSign = 'sign it as docs/reference/signed-http.md says'
 
 /** Throws `not_found` with the successor if the request is for a route of 4c72fac that this service has replaced. */
 export function refuseFormerRoute({ method, url, server }: FastifyRequest): void {

@@ -10,11 +10,8 @@ declare module 'fastify' {
   }
 }
 
-/** Schemas by method and path ("GET /status"), for routes whose handlers check their input themselves. */
-export type RouteDescriptions = Readonly<Record<string, object>>
-
 /** The routes that serve.ts adds to every service. */
-const processRoutes: RouteDescriptions = {
+const processRoutes: Readonly<Record<string, object>> = {
   'GET /metrics': {
     summary: 'metrics for Prometheus',
     response: { 200: { content: { 'text/plain': { schema: text } } } },
@@ -41,27 +38,32 @@ const securitySchemes = {
 } as const
 
 /** Adds the route. Call it before adding the routes that the document is to have. */
-export function addOpenApiRoute(server: FastifyInstance, title: string, descriptions: RouteDescriptions = {}): void {
+export function addOpenApiRoute(server: FastifyInstance, title: string): void {
   let document: Promise<object> | undefined
   const routes: RouteOptions[] = []
   server.get('/openapi.json', { config: { access: 'anyone' }, schema: {} }, () => {
-    document ??= documentOf(title, routes, { ...processRoutes, ...descriptions })
+    document ??= documentOf(title, routes)
     return document
   })
   server.addHook('onRoute', added => void routes.push({ ...added }))
 }
 
 /** The library describes only routes that are added after it has loaded, so it gets copies on a server that never listens. */
-async function documentOf(title: string, routes: RouteOptions[], descriptions: RouteDescriptions): Promise<object> {
+async function documentOf(title: string, routes: RouteOptions[]): Promise<object> {
   const { default: swagger } = await import('@fastify/swagger')
   const described = Fastify({ exposeHeadRoutes: false })
   described.setValidatorCompiler(() => () => true).setSerializerCompiler(() => String)
   const description =
-    'Requests and replies are signed, as docs/decisions/signed-http.md says. Whatever changes something may be repeated.'
+    'Requests and replies are signed, as docs/reference/signed-http.md says. Whatever changes something may be repeated.'
   await described.register(swagger, {
     openapi: { openapi: '3.0.3', info: { title, version: '1', description }, components: { securitySchemes } },
   })
-  for (const { method, url, config, schema = config?.description ?? descriptions[`${method} ${url}`] ?? {} } of routes) {
+  for (const {
+    method,
+    url,
+    config,
+    schema = config?.description ?? processRoutes[`${method} ${url}`] ?? {},
+  } of routes) {
     if (method === 'HEAD') continue
     described.route({ method, url, schema: operationOf(schema, config?.access ?? ['self']), handler: () => {} })
   }

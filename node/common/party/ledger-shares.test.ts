@@ -57,7 +57,7 @@ it('nobody uses up what a bank may add to the ledger in a day', async () => {
     await openAccount(bank, net, 'user', name, 10)
     return asOftenAsPossible(async () => {
       const { tokens } = await bank.issueFinal({ holder: key.publicKey, count: 10 })
-      await bank.takeBack(returnWith(net.ledger.network, key, tokens))
+      await bank.returnTokens(returnWith(net.ledger.network, key, tokens))
     })
   }
   expect(await greedy('alice')).toEqual(['rate_limited', 7])
@@ -189,7 +189,7 @@ describe('verdicts count, however long a holder makes them', () => {
       const withdraw = async () => (await bank.issueFinal({ holder: key.publicKey, count: 200 })).tokens
       const [first, second] = [await withdraw(), await withdraw()]
       const tokens = first.flatMap((token, at) => [token, second[at]!])
-      return () => bank.takeBack(returnWith(net.ledger.network, key, tokens))
+      return () => bank.returnTokens(returnWith(net.ledger.network, key, tokens))
     })
     expect(ratio).toBeGreaterThan(1)
   })

@@ -173,7 +173,7 @@ function firstBeyond(beginning: Uint8Array): Uint8Array {
   return beginning.slice(0, last + 1).with(last, beginning[last]! + 1)
 }
 
-/** Declares a table. Prefixes below 0x10 belong to the store itself. A prefix that was released is never used again. */
+/** Declares a table. Prefixes below 0x10 belong to the store itself. A prefix that was released is never used again; nor are 0x3a and 0x3b, which old stores of banks may hold. */
 export const table = <Key extends readonly unknown[], Value>(
   prefix: number,
   columns: readonly [...{ [At in keyof Key]: Column<Key[At]> }],

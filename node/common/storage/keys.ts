@@ -1,5 +1,5 @@
 // The first byte of every key in a validator's store. All its prefixes are defined here; those of banks, auditors and
-// other parties are in node/common/party/store-keys.ts.
+// other parties are declared with node/common/party/table.ts.
 import { bytesOfHex } from '../../../proto/bytes.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'
 

@@ -25,7 +25,7 @@ export interface ChannelSettings {
 const defaultSuites: readonly LockSuiteName[] = ['schnorr', 'bls']
 const anyPort = '/ip4/127.0.0.1/tcp/0'
 const addressesMax = 16
-/** Longer than the machine of a till, a relay or a validator takes to restart (docs/decisions/outages.md). */
+/** Longer than the machine of a till, a relay or a validator takes to restart (docs/design/ledger.md#outages-extend-deadlines). */
 const defaultWindowMs = 600_000
 
 /** Reads the settings. Throws `bad_config`. */

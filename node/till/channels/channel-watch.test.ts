@@ -68,7 +68,7 @@ it('a bank that is removed gets no more evidence, and is asked for no more news'
   const [report, news] = [vi.fn(), vi.fn()].map(call => call.mockRejectedValue(new MupibError('unreachable', 'no')))
   const hasEnded = () => report!.mock.calls.length > 0
   const ledger = { ...admitted, hasEnded, report, news, relaysOf: () => [{ name: 'bank' }] }
-  const store = { toldHeight: () => 0 }
+  const store = { reportedHeight: () => 0 }
   const options = { ledger, store, windowMs, ending: new AbortController().signal, learn: () => {}, log: () => {} }
   const watcher = new ChannelWatcher(options as unknown as WatcherOptions)
   const { channel, terms } = testChannel().vendor
@@ -105,12 +105,12 @@ it('no relay can have a till skip heights that the ledger has not reached', asyn
     .mockResolvedValueOnce({ height: 6, statuses: [{ height: 6 }, { height: 9 }] })
     .mockResolvedValueOnce({ height: 1e15, statuses: [{ height: 7 }] })
     .mockResolvedValueOnce({ height: 1e15, statuses: [] })
-  const store = { toldHeight: () => 5, putToldHeight: vi.fn() }
+  const store = { reportedHeight: () => 5, putReportedHeight: vi.fn() }
   const ledger = { ...admitted, news, relaysOf: () => [{ name: 'bank' }] }
   const options = { ledger, store, key: 'key', windowMs, ending: ending.signal, learn: () => {} }
   const watcher = new ChannelWatcher(options as unknown as WatcherOptions)
   watcher.follow(testChannel().vendor.terms)
   await watcher.stopped()
   expect(news.mock.calls.map(([, after]) => after)).toEqual([5, 6, 7, 7])
-  expect(store.putToldHeight).toHaveBeenLastCalledWith('bank', 'key', 7)
+  expect(store.putReportedHeight).toHaveBeenLastCalledWith('bank', 'key', 7)
 })

@@ -126,7 +126,7 @@ export class ChannelWatcher {
   async #follow(relay: Relay): Promise<void> {
     const { ledger, store, key, ending, windowMs, learn, openAt, log } = this.#options
     const backoff = createBackoff(pausesWithin(windowMs()))
-    let height = store.toldHeight(relay.name, key)
+    let height = store.reportedHeight(relay.name, key)
     while (!ending.aborted && !ledger.hasEnded(relay)) {
       let failure: MupibError | undefined
       const news = await ledger.news(relay, height).catch((error: unknown) => {
@@ -144,7 +144,7 @@ export class ChannelWatcher {
       const proved = news ? Math.min(news.height, Math.max(0, ...news.statuses.map(status => status.height))) : 0
       if (proved > height) {
         height = proved
-        await store.putToldHeight(relay.name, key, height)
+        await store.putReportedHeight(relay.name, key, height)
       }
       if (news && !news.isIdle) backoff.reset()
       else await backoff.pause(ending)

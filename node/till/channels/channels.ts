@@ -1,5 +1,5 @@
 // A vendor's channels: accepts offers of clients, listens for their payments, and acts on what the ledger certifies.
-// See docs/channels.md.
+// See docs/design/channels.md.
 
 import { setMaxListeners } from 'node:events'
 import { bytesEqual, toHex } from '../../../proto/bytes.ts'

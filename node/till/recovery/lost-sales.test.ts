@@ -31,7 +31,7 @@ beforeEach(async () => {
   kiosk = await world.till('kiosk')
   wallet = await world.wallet('alice', 10)
   await wallet.withdraw(10)
-  await until(() => kiosk.till.store.broughtTo('auditor') !== undefined)
+  await until(() => kiosk.till.store.lastReplayTo('auditor') !== undefined)
 })
 afterEach(async () => {
   vi.restoreAllMocks()
@@ -69,7 +69,7 @@ async function replaceKey(keyName?: string): Promise<void> {
   auditor = await world.restartAuditor(() => rekey(world, auditor.home, true, keyName))
 }
 
-const reviewed = (times = 1) => until(() => kiosk.till.store.broughtTo('auditor')?.revoked === times, 20_000)
+const reviewed = (times = 1) => until(() => kiosk.till.store.lastReplayTo('auditor')?.revoked === times, 20_000)
 
 async function earned(): Promise<bigint> {
   await auditor.outbox.settled()
@@ -184,7 +184,7 @@ it("brings back the sales of others although a user's quota keeps the newest out
     return forge(sale.digest, 'approved')
   })
   const lost = new LostSales(kiosk.till.home, { sales } as never, { present: limiting } as never, {} as never)
-  await expect(lost.bring('auditor', Date.now(), 0)).rejects.toMatchObject({ code: 'rate_limited' })
+  await expect(lost.replay('auditor', Date.now(), 0)).rejects.toMatchObject({ code: 'rate_limited' })
   expect(limiting).toHaveResolvedTimes(1)
   expect(limiting.mock.calls.length).toBeLessThan(50)
 })
@@ -204,6 +204,6 @@ it('brings delivered sales first, repeats what is pending, and starts over after
   const auditors = { present: answering(delivered!, 'pending'), lookUp: answering(refused!, 'declined') }
   const lost = new LostSales(home, { sales, sale: () => refused } as never, auditors as never, {} as never)
   for (const revoked of [1, 1, 2])
-    await expect(lost.bring('auditor', 1, revoked)).rejects.toMatchObject({ code: 'undecided' })
+    await expect(lost.replay('auditor', 1, revoked)).rejects.toMatchObject({ code: 'undecided' })
   expect(answers).toEqual(['pending', 'declined', 'pending', 'pending', 'declined'])
 })

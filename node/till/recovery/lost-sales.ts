@@ -7,7 +7,7 @@ import { statementFromJson } from '../../../proto/payment/authorization.ts'
 import type { PartyHome } from '../../common/party/party-home.ts'
 import { toMupibError } from '../../common/runtime/errors.ts'
 import { passingCodes } from '../../common/runtime/parts.ts'
-import { type Auditors, readRuled } from '../auditors.ts'
+import { type Auditors, readAuditorReply } from '../auditors.ts'
 import { isOpen } from '../rules.ts'
 import type { Replay, Sale, VendorStore } from '../store.ts'
 
@@ -48,7 +48,7 @@ export class LostSales {
    * @param recoveredAt when the auditor last lost its store, in milliseconds since 1970
    * @param revoked how many of its certificates are revoked
    */
-  async bring(auditor: string, recoveredAt: number, revoked: number): Promise<Replay> {
+  async replay(auditor: string, recoveredAt: number, revoked: number): Promise<Replay> {
     const mark = `${recoveredAt} ${revoked}`
     if (this.#passes.get(auditor)?.mark !== mark) this.#passes.set(auditor, { mark, done: new Set() })
     const { done } = this.#passes.get(auditor)!
@@ -107,7 +107,7 @@ export class LostSales {
   async #present(sale: Sale): Promise<void> {
     const reply = await this.#auditors.present(sale)
     if (statementFromJson('authorization', reply.authorization).statement.answer === 'approved') return
-    const { answer, reason } = readRuled(this.#home, sale, reply).authorization.statement
+    const { answer, reason } = readAuditorReply(this.#home, sale, reply).authorization.statement
     if (answer === 'pending') throw undecided(sale)
     this.#found.doubted(sale, reason || answer)
   }
@@ -131,7 +131,7 @@ export class LostSales {
   async #lookUp(sale: Sale): Promise<Pick<Sale, 'authorization' | 'transfer'> | undefined> {
     const { auditor, details } = sale.given.payment
     try {
-      return readRuled(this.#home, sale, await this.#auditors.lookUp(auditor, sale.digest))
+      return readAuditorReply(this.#home, sale, await this.#auditors.lookUp(auditor, sale.digest))
     } catch (error) {
       const { code, fields } = toMupibError(error)
       if (code !== 'not_found') throw error

@@ -30,12 +30,12 @@ it('brings the newest first, and only what shows whether the bank has the accoun
       }
     }
   }
-  const store = { lossOf: () => 0, broughtTo: () => undefined, sales } as unknown as VendorStore
+  const store = { lossOf: () => 0, lastReplayTo: () => undefined, sales } as unknown as VendorStore
   await world.restartBank(folder => fs.rmSync(folder, { recursive: true }), true)
   const transfer = vi.spyOn(world.bank, 'transfer')
   const firstTimes = (): number[] => transfer.mock.calls.map(([[first]]) => first!.statement.time)
   const lost = new LostTransfers(home, new CertificateChecks(home.roots), new AbortController().signal, store)
-  const bring = (startedAt = world.bank.startedAt) => lost.bring('bank', startedAt, 0)
+  const bring = (startedAt = world.bank.startedAt) => lost.replay('bank', startedAt, 0)
 
   await expect(bring()).rejects.toMatchObject({ code: 'no_account' })
   expect(firstTimes()).not.toContain(1)

@@ -47,7 +47,7 @@ const rebookedMsMax = 7 * 86_400_000
  * confirmed that replay, and it does not count.
  */
 const hasNewRevocation = ({ members }: PartyHome, store: VendorStore, name: string): boolean =>
-  members.revokedCount(name) > (store.broughtTo(name)?.revoked ?? 0)
+  members.revokedCount(name) > (store.lastReplayTo(name)?.revoked ?? 0)
 
 /**
  * Returns the last loss of a bank or an auditor that needs no further replay, in milliseconds since 1970; 0 for none.
@@ -82,7 +82,7 @@ export class LostTransfers {
    * @param startedAt the bank's last start, in milliseconds since 1970
    * @param revoked how many of its certificates were revoked when it reported that start
    */
-  async bring(bank: string, startedAt: number, revoked: number): Promise<Replay> {
+  async replay(bank: string, startedAt: number, revoked: number): Promise<Replay> {
     const mark = `${startedAt} ${revoked}`
     const mayWait = Date.now() < startedAt + rebookedMsMax
     const waiting = this.#waiting.get(bank)
@@ -95,7 +95,7 @@ export class LostTransfers {
     const needsAll = hasRecovered || hasNewRevocation(this.#home, this.#store, bank)
     const recent = needsAll ? 0 : starts.integer('booksUpTo', 0, Number.MAX_SAFE_INTEGER) - settledMsMax
     // If the last replay was recent, the bank may have lost that too, so this one goes back at least as far.
-    const last = this.#store.broughtTo(bank)
+    const last = this.#store.lastReplayTo(bank)
     const since = last && last.at >= recent ? Math.min(recent, last.since) : recent
     // The bank accepts a transfer under a revoked key only from its auditor. The till skips those, because each refusal
     // would cost a request.

@@ -56,8 +56,8 @@ export class TillRecovery implements RecoveryHooks {
     // A replay skips open sales. So an answer from the lost store or from a thief must be stored before it begins.
     await this.#answersStored()
     const replay = members.find('bank', name)
-      ? await this.#lostTransfers.bring(name, recoveredAt, revoked)
-      : await this.#lostSales.bring(name, recoveredAt, revoked)
+      ? await this.#lostTransfers.replay(name, recoveredAt, revoked)
+      : await this.#lostSales.replay(name, recoveredAt, revoked)
     await failStop.guard(store.putLoss(name, recoveredAt, replay))
   }
 

@@ -1,5 +1,5 @@
 // The final chain on disk: blocks with their proofs, their records, and the certified answer to each record. What
-// follows from other rows is left out, and put back when it is read (docs/decisions/stored-once.md).
+// follows from other rows is left out, and put back when it is read (docs/design/storage.md#derived-data-is-not-stored).
 import { concatBytes, Reader, Writer } from '../../../proto/bytes.ts'
 import { type Block, decodeBlock, encodeBlock } from '../../../proto/chain.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'

@@ -33,7 +33,7 @@ import { keyOf } from '../../../proto/testing/fixtures.ts'
 import { encodeRecordAnswer } from '../../../proto/wire/client-messages.ts'
 import { channelLimits, channelWork } from '../../common/channel/limits.ts'
 import { ChannelLedger } from '../../common/channel/relays.ts'
-import { ChannelStore, openChannelStore } from '../../common/channel/store.ts'
+import { ChannelStore, openChannelStore, tables } from '../../common/channel/store.ts'
 import { signedCall } from '../../common/http/client.ts'
 import { CertificateChecks } from '../../common/http/identity.ts'
 import { createServer } from '../../common/http/server.ts'
@@ -41,8 +41,6 @@ import { Budget } from '../../common/http/shares.ts'
 import * as p2p from '../../common/p2p/host.ts'
 import { MemberNews } from '../../common/party/members/member-news.ts'
 import { identityOf } from '../../common/party/party-home.ts'
-import { drop } from '../../common/party/rows.ts'
-import { actorKey, actorPrefixes } from '../../common/party/store-keys.ts'
 import { writeKeyFile } from '../../common/runtime/files.ts'
 import { writeRunFile } from '../../common/runtime/run-file.ts'
 import * as timers from '../../common/runtime/timers.ts'
@@ -419,7 +417,7 @@ describe('a channel of a wallet', () => {
     await channels.close(channel, { form: 'client', index: 0, client: signClose(channel, 'client', 0, key) })
     const store = await openChannelStore(openVendorHome(pair.world.net.dir, 'kiosk'))
     await store.drop(channel)
-    await store.database.write([drop(actorKey(actorPrefixes.channelCertified, channel))], { sync: true })
+    await store.database.write([tables.certified.delete([channel])], { sync: true })
     await store.close()
     const { promise: told, resolve: tell } = withResolvers()
     const { news } = ChannelLedger.prototype
@@ -785,8 +783,8 @@ describe('a channel of a wallet', () => {
     const store = await openChannelStore(pair.till.till.home)
     onTestFinished(() => store.close())
     expect(await store.unsettled()).toEqual([open])
-    const rows = [actorKey(actorPrefixes.unsettledListed), actorKey(actorPrefixes.unsettledChannel, open)]
-    await store.database.write(rows.map(drop), { sync: false })
+    const rows = [tables.unsettledIsComplete.delete([]), tables.unsettled.delete([open])]
+    await store.database.write(rows, { sync: false })
     expect(await store.unsettled()).toEqual([open])
   })
 
@@ -1049,7 +1047,7 @@ describe('a channel of a wallet', () => {
     const former = files.map(file => fs.readFileSync(file))
     pair.till = await pair.world.withNewKey(pair.till)
     await closeChannel(pair.whose, channel, { alone: true, wait: true })
-    const heard = vi.spyOn(ChannelStore.prototype, 'putToldHeight')
+    const heard = vi.spyOn(ChannelStore.prototype, 'putReportedHeight')
     await pair.open(1)
     await eventually(() => expect(heard).toHaveResolved())
     await pair.till.stop()

@@ -67,7 +67,7 @@ describe('with the key of the bank', () => {
   }
 
   const confirmReturns = (refunded: number) =>
-    vi.spyOn(world.bank, 'takeBack').mockResolvedValue({ tokens: [], refunded, balance: 0n } as unknown as Returned)
+    vi.spyOn(world.bank, 'returnTokens').mockResolvedValue({ tokens: [], refunded, balance: 0n } as unknown as Returned)
 
   const callUsed = (count: number) =>
     vi
@@ -138,7 +138,7 @@ describe('with the key of the bank', () => {
   })
 
   it.each([10, 4])('refuses a return for %i used tokens: they go back, and never become free', async count => {
-    vi.spyOn(world.bank, 'takeBack').mockImplementationOnce(() => {
+    vi.spyOn(world.bank, 'returnTokens').mockImplementationOnce(() => {
       callUsed(count)
       throw new MupibError('conflict', 'used')
     })

@@ -1,5 +1,5 @@
 // L1: the spends of every token are linearizable: there is one order of all records, each placed between its being handed in and its being answered, in
-// which every answer is what docs/protocol.md gives. A token is consumed once at most, so no order has to be searched for: there is one exactly if a
+// which every answer is what docs/reference/protocol.md gives. A token is consumed once at most, so no order has to be searched for: there is one exactly if a
 // moment is left for the record that consumed it, after all that found the token free and before all that found it consumed. The orders of all
 // tokens must also agree on the answered records. This is for what probes spend: genuine tokens, in signed payments that are in one record each.
 import type { Checker, Run, TokenSpent } from '../history.ts'

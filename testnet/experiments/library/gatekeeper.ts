@@ -1,5 +1,5 @@
 // An adversary for a quorum that depends on it. It keeps records from becoming final while block times look normal,
-// so the ledger counts no outage (docs/decisions/outages.md).
+// so the ledger counts no outage (docs/design/ledger.md#outages-extend-deadlines).
 import { type Wrap, withEffects, withInputs } from 'mupib/consensus/adversaries/wrap.ts'
 import type { Effect } from 'mupib/consensus/types.ts'
 

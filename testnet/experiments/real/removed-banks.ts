@@ -85,7 +85,7 @@ export async function checkRemovedBank(
     .flatMap(({ rows }) => rows)
     .filter(({ kind, amount, reference }) => kind === 'transfer' && amount !== '0' && paid.has(reference))
     .map(({ reference }) => reference)
-  // without a last statement, whoever has lost a store takes the transfers that tills show for paid (docs/decisions/lost-stores.md)
+  // without a last statement, whoever has lost a store takes the transfers that tills show for paid (docs/design/recovery.md)
   const whole = [...auditors].filter(([auditor]) => hasLastStatement || !field.replaced.has(auditor))
   const unpaid = (await Promise.all(whole.map(([, auditor]) => settlementsOf(auditor))))
     .flat()

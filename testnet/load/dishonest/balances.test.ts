@@ -1,5 +1,5 @@
 // Every dishonest client and vendor of channels, as real processes with one validator and a bank: each plays against a party of its own
-// that is honest, and what it took from that one is read from the bank, by both with their own keys. Expected is the table of docs/channels.md.
+// that is honest, and what it took from that one is read from the bank, by both with their own keys. Expected is the table of docs/design/channels.md.
 import * as fs from 'node:fs'
 import * as os from 'node:os'
 import * as path from 'node:path'

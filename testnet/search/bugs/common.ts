@@ -24,7 +24,7 @@ export const commonBugs: readonly PlantedBug[] = [
     'claims-relayed-unchecked',
     'banks and auditors submit whatever claim anybody hands them',
     change(
-      'node/common/channel/escrow/book.ts',
+      'node/common/channel/escrow/tracker.ts',
       'if (refusal) throw refusedError',
       'if (refusal && !BUG) throw refusedError',
     ),

@@ -9,8 +9,8 @@ import { createProof, proofToJson } from '../../../../proto/proof.ts'
 import { isoTime } from '../../../../proto/time.ts'
 import { type ChannelStatus, decodeRecordVerdict } from '../../../../proto/verdict.ts'
 import { encodeRecordAnswer, type RecordAnswer } from '../../../../proto/wire/client-messages.ts'
-import type { ChannelShown } from './book.ts'
 import type { ChannelNewsPage } from './news.ts'
+import type { ChannelShown } from './tracker.ts'
 
 /** Formats a channel's status, with amounts as text. */
 const statusToJson = ({ paid, returned, windowEnd, contestedAt, ...rest }: ChannelStatus): Json => ({

@@ -8,7 +8,7 @@ import { TestLedger } from '../../../testing/client.ts'
 import { userKey } from '../../../testing/parties/homes.ts'
 import { createMemoryDatabase } from '../../storage/memory-database.ts'
 import { ChannelNews } from './news.ts'
-import { learn, type Place, signedFile } from './rules.ts'
+import { learn, type Place, signedChannel } from './rules.ts'
 import { ChannelStore } from './store.ts'
 
 const [client, vendor, bank] = [userKey('client'), userKey('vendor'), keyOf('bank')]
@@ -38,7 +38,7 @@ async function createNews() {
     } as const
     const put = async (place: Place): Promise<void> => {
       const before = store.file(channel)
-      const step = learn(signedFile(channel, terms, signatures, undefined), status)
+      const step = learn(signedChannel(channel, terms, signatures, undefined), status)
       if (!step || step === 'contradiction') throw new Error('no step')
       await database.write(
         [...store.putFile({ ...step.file, place }, before), store.putProof(channel, 'open', answer)],

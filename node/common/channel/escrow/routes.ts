@@ -9,17 +9,17 @@ import { MupibError } from '../../../../proto/errors.ts'
 import { type Access, hangUpOf } from '../../http/rate-limit.ts'
 import { bodyLimits, callerOf } from '../../http/server.ts'
 import { channelWork } from '../limits.ts'
-import type { ChannelBook } from './book.ts'
 import { channelToJson, closedToJson, newsToJson } from './json.ts'
 import { channelSchemas } from './schemas.ts'
+import type { ChannelTracker } from './tracker.ts'
 
 /** The caller's public key in hex. */
 export const callerKey = (request: FastifyRequest): string => toHex(callerOf(request).facts.publicKey)
 
 /** Adds the routes of a channel tracker. `access` says who may look at a channel and have claims submitted. */
-export function addChannelBookRoutes(
+export function addChannelTrackerRoutes(
   server: FastifyInstance,
-  tracker: ChannelBook,
+  tracker: ChannelTracker,
   { network, access }: { readonly network: Digest; readonly access: Access },
 ): void {
   const { channel, close, news } = channelSchemas

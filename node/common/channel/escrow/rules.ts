@@ -25,7 +25,7 @@ export interface Place {
 }
 
 /** A channel as stored. */
-export interface ChannelFile {
+export interface EscrowChannel {
   readonly channel: Digest
   readonly terms: ChannelTerms
   readonly signatures: ChannelSignatures
@@ -52,7 +52,7 @@ export interface Payout {
 
 /** A channel's next step, with the money that moves, if any. */
 export interface ChannelStep {
-  readonly file: ChannelFile
+  readonly file: EscrowChannel
   readonly payout: Payout | undefined
 }
 
@@ -80,12 +80,12 @@ export function checkTerms(
 }
 
 /** Creates a channel about which the ledger has said nothing yet. */
-export const signedFile = (
+export const signedChannel = (
   channel: Digest,
   terms: ChannelTerms,
   signatures: ChannelSignatures,
   due: number | undefined,
-): ChannelFile => ({
+): EscrowChannel => ({
   channel,
   terms,
   signatures,
@@ -96,11 +96,11 @@ export const signedFile = (
 })
 
 /** Returns whether the escrow has been paid out. */
-export const isPaidOut = ({ status, refusal }: ChannelFile): boolean =>
+export const isPaidOut = ({ status, refusal }: EscrowChannel): boolean =>
   refusal !== undefined || status?.state === 'settled'
 
 /** Returns where the escrow goes, once that is known. */
-export function payoutOf({ terms, status, refusal }: ChannelFile): Payout | undefined {
+export function payoutOf({ terms, status, refusal }: EscrowChannel): Payout | undefined {
   const parties = { client: toHex(terms.client), vendor: toHex(terms.vendor) }
   if (refusal !== undefined) return { ...parties, paid: zeroAmount, returned: createAmount(channelEscrow(terms)) }
   if (status?.state !== 'settled') return undefined
@@ -108,12 +108,12 @@ export function payoutOf({ terms, status, refusal }: ChannelFile): Payout | unde
 }
 
 /** Returns the client's and the vendor's public keys in hex. */
-export const partiesOf = ({ terms }: ChannelFile): readonly string[] => [toHex(terms.client), toHex(terms.vendor)]
+export const partiesOf = ({ terms }: EscrowChannel): readonly string[] => [toHex(terms.client), toHex(terms.vendor)]
 
-const stepTo = (file: ChannelFile): ChannelStep => ({ file, payout: payoutOf(file) })
+const stepTo = (file: EscrowChannel): ChannelStep => ({ file, payout: payoutOf(file) })
 
 /** Handles a certified status. Returns undefined if it is nothing new (BE4), `contradiction` if it cannot be true. */
-export function learn(file: ChannelFile, status: ChannelStatus): ChannelStep | 'contradiction' | undefined {
+export function learn(file: EscrowChannel, status: ChannelStatus): ChannelStep | 'contradiction' | undefined {
   if (file.refusal !== undefined) return 'contradiction'
   if (channelStage(status.state) <= channelStage(file.status?.state)) return undefined
   if (status.state !== 'settled')
@@ -123,7 +123,7 @@ export function learn(file: ChannelFile, status: ChannelStatus): ChannelStep | '
 }
 
 /** Handles the refusal of an opening submitted here (BE2, BE3). Returns undefined if the channel may still open. */
-export function openingRefused(file: ChannelFile, refusal: Refusal): ChannelStep | undefined {
+export function openingRefused(file: EscrowChannel, refusal: Refusal): ChannelStep | undefined {
   if (refusal !== 'too_late' || file.status || file.refusal !== undefined) return undefined
   return stepTo({ ...file, refusal, due: undefined })
 }

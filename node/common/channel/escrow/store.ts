@@ -16,7 +16,7 @@ import {
 import { decodeRecordAnswer, encodeRecordAnswer, type RecordAnswer } from '../../../../proto/wire/client-messages.ts'
 import { type Codec, codec, column, table } from '../../party/table.ts'
 import type { Database, WriteOp } from '../../storage/database.ts'
-import { type ChannelFile, type Place, partiesOf } from './rules.ts'
+import { type EscrowChannel, type Place, partiesOf } from './rules.ts'
 
 /** A state that a party's channel reached at some place of the ledger. */
 export interface ChannelEvent extends Place {
@@ -24,7 +24,7 @@ export interface ChannelEvent extends Place {
   readonly state: ChannelState
 }
 
-type ChannelRow = Omit<ChannelFile, 'channel'>
+type ChannelRow = Omit<EscrowChannel, 'channel'>
 
 function encodeChannel({ terms, signatures, status, place, refusal, due }: ChannelRow): Uint8Array {
   const encoded = encodeTerms(terms)
@@ -97,7 +97,7 @@ const tables = {
 }
 
 /** A channel has one entry in the news of each of its parties. Moves both to the place of its latest change. */
-function newsOf({ channel, terms, status, place }: ChannelFile, before: ChannelFile | undefined): WriteOp[] {
+function newsOf({ channel, terms, status, place }: EscrowChannel, before: EscrowChannel | undefined): WriteOp[] {
   const isMoved = before?.place?.height !== place?.height || before?.place?.index !== place?.index
   // The state is compared too: no proof covers the index, so a validator can give two steps in one block the same place.
   if (!isMoved && before?.status?.state === status?.state) return []
@@ -114,17 +114,17 @@ export class ChannelStore {
     this.#database = database
   }
 
-  file(channel: Digest): ChannelFile | undefined {
+  file(channel: Digest): EscrowChannel | undefined {
     const row = tables.channel.get(this.#database, [channel])
     return row && { channel, ...row }
   }
 
-  async *files(): AsyncIterable<ChannelFile> {
+  async *files(): AsyncIterable<EscrowChannel> {
     for await (const { key, value } of tables.channel.scan(this.#database)) yield { channel: key[0], ...value }
   }
 
   /** Replaces a stored channel. */
-  putFile(file: ChannelFile, before: ChannelFile | undefined): WriteOp[] {
+  putFile(file: EscrowChannel, before: EscrowChannel | undefined): WriteOp[] {
     const { channel, due } = file
     const operations: WriteOp[] = [tables.channel.put([channel], file), ...newsOf(file, before)]
     if (before?.due !== undefined && before.due !== due) operations.push(tables.due.delete([before.due, channel]))
@@ -168,7 +168,7 @@ export class ChannelStore {
     return tables.unbacked.has(this.#database, [channel])
   }
 
-  putUnbacked(file: ChannelFile, isUnbacked: boolean): WriteOp[] {
+  putUnbacked(file: EscrowChannel, isUnbacked: boolean): WriteOp[] {
     const { channel } = file
     const byParty = partiesOf(file).map(party => [party, channel] as const)
     return isUnbacked

@@ -60,7 +60,7 @@ describe('news of members', () => {
       await news.refresh().finally(() => news.close())
     }
     expect(log.mock.calls.map(([{ code }]) => code)).toEqual(Array(4).fill('malformed'))
-    const bring = () => new LostTransfers(home, checks, new AbortController().signal, store).bring('bank', 1, 0)
+    const bring = () => new LostTransfers(home, checks, new AbortController().signal, store).replay('bank', 1, 0)
     for (reply of [
       { hasRecovered: false },
       { booksUpTo: 1e300, hasRecovered: false },
@@ -93,7 +93,7 @@ describe('news of members', () => {
     const { till } = await world.till('kiosk')
     revoke(world.net, digestOfName('somebody'))
     await eventually(() => expect(till.home.members.isDead(digestOfName('somebody'))).toBe(true), 5_000)
-    const answer = toHex(encodeRecordAnswer(world.bank.book.after('revocation', 0)!.answer))
+    const answer = toHex(encodeRecordAnswer(world.bank.members.after('revocation', 0)!.answer))
     let asked = 0
     const repeat = (): object => {
       asked += 1
@@ -108,7 +108,7 @@ describe('news of members', () => {
     const auditor = await world.scriptedAuditor()
     await world.till('kiosk')
     const begun: number[] = []
-    const spy = vi.spyOn(LostSales.prototype, 'bring').mockImplementation(async () => {
+    const spy = vi.spyOn(LostSales.prototype, 'replay').mockImplementation(async () => {
       if (begun.push(performance.now()) === 1) await new Promise(resolve => setTimeout(resolve, 300))
       else spy.mockRestore()
       return { at: 0, since: 0 }
@@ -122,7 +122,7 @@ describe('news of members', () => {
   it.each([1.5, 10 ** 15])('has a till believe no loss at %d, which it could not send back', async recoveredAt => {
     const auditor = await world.scriptedAuditor()
     await world.till('kiosk')
-    const bringBack = vi.spyOn(LostSales.prototype, 'bring')
+    const bringBack = vi.spyOn(LostSales.prototype, 'replay')
     onTestFinished(() => bringBack.mockRestore())
     const told = vi.fn(() => ({ recoveredAt }))
     Object.defineProperty(auditor, 'members', { get: told })

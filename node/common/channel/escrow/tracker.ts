@@ -24,7 +24,7 @@ import type { WriteOp } from '../../storage/database.ts'
 import { ChannelNews, type ChannelNewsPage, type NewsRequest } from './news.ts'
 import { OpenClaims } from './open-claims.ts'
 import { ChannelRelay, type ChannelRequest } from './relay.ts'
-import { type ChannelFile, type ChannelStep, learn, outagePauseMs, partiesOf, type SignedOpening } from './rules.ts'
+import { type ChannelStep, type EscrowChannel, learn, outagePauseMs, partiesOf, type SignedOpening } from './rules.ts'
 import type { ChannelStore } from './store.ts'
 
 /** What the tracker needs from its owner. */
@@ -42,7 +42,7 @@ export interface ChannelContext {
 /** A channel that has moved forward. */
 export interface ChannelChange extends ChannelStep {
   /** Undefined if the channel was unknown. */
-  readonly before: ChannelFile | undefined
+  readonly before: EscrowChannel | undefined
 }
 
 /** What a bank or an auditor does with channels. */
@@ -51,13 +51,13 @@ export interface ChannelOwner {
    * Decides how to store an unknown channel that opened on the ledger, or returns undefined to ignore it. Throws if
    * that must not happen.
    */
-  takeUp(channel: Digest, opening: SignedOpening): ChannelFile | undefined
+  adopt(channel: Digest, opening: SignedOpening): EscrowChannel | undefined
   /** Writes the changes of channels together with their effects on the accounts. Called while `books` is held. */
   write(changes: readonly ChannelChange[], operations: readonly WriteOp[]): Promise<void>
 }
 
 /** A channel as shown to others. */
-export interface ChannelShown extends ChannelFile {
+export interface ChannelShown extends EscrowChannel {
   /** The ledger's answers for each state that it reached. */
   readonly proofs: Readonly<Partial<Record<ChannelState, RecordAnswer>>>
 }
@@ -82,7 +82,7 @@ const channelKinds = ['channelOpen', 'channelClose'] as const
 /** Most heights that are followed without writing the height. A restart follows them again. */
 const heightsUnwritten = 256
 
-export class ChannelBook {
+export class ChannelTracker {
   readonly #context: ChannelContext
   readonly #client: LedgerClient
   readonly #owner: ChannelOwner
@@ -148,7 +148,7 @@ export class ChannelBook {
     const { answer, verdict } = answered
     if (!verdict.channel) return answered
     const isNew = !('form' in content) && !this.#context.channels.file(channel)
-    const file = isNew ? this.#owner.takeUp(channel, content) : undefined
+    const file = isNew ? this.#owner.adopt(channel, content) : undefined
     await this.#learn([{ status: verdict.channel, answer }], new Map(file ? [[channel, file]] : []), [])
     return answered
   }
@@ -239,7 +239,7 @@ export class ChannelBook {
   /** Writes what the ledger certified, each step once, together with the given operations and newly stored channels. */
   async #learn(
     certified: readonly Certified[],
-    adopted: ReadonlyMap<Digest, ChannelFile>,
+    adopted: ReadonlyMap<Digest, EscrowChannel>,
     operations: readonly WriteOp[],
   ): Promise<Set<string>> {
     const parties = new Set<string>()
@@ -295,7 +295,7 @@ export class ChannelBook {
   }
 
   /** Returns the channels that opened in this batch, are not stored yet, and that the owner wants to track. */
-  async #adoptUnknown({ answers }: FollowedBatch): Promise<Map<Digest, ChannelFile>> {
+  async #adoptUnknown({ answers }: FollowedBatch): Promise<Map<Digest, EscrowChannel>> {
     const unknown = answers.filter(
       ({ verdict: { kind, channel } }) =>
         kind === 'channelOpen' && channel && this.#context.channels.file(channel.channel) === undefined,
@@ -310,7 +310,7 @@ export class ChannelBook {
     )
     const files = records.flatMap(({ record }) => {
       if (record.kind !== 'channelOpen') return []
-      const file = this.#owner.takeUp(channelDigest(record.terms), record)
+      const file = this.#owner.adopt(channelDigest(record.terms), record)
       return file ? [[file.channel, file] as const] : []
     })
     return new Map(files)
