@@ -66,6 +66,20 @@ describe('the tree', () => {
     expect(prefixes.filter((prefix, at) => prefixes.indexOf(prefix) !== at)).toEqual([])
   })
 
+  it("reaches a party's recovery/ only from its root, and from what its operator uses", () => {
+    const outside = sources.filter(file => /^node\/(?!.*(recovery\/|testing\/|\.test\.ts$))/.test(file))
+    expect(outside.filter(file => /from '[./]*\/recovery\//.test(fs.readFileSync(file, 'utf8'))).sort()).toEqual([
+      'node/auditor/auditor.ts',
+      'node/auditor/context.ts',
+      'node/auditor/operations.ts',
+      'node/bank/accounts/books-report.ts',
+      'node/bank/accounts/books.ts',
+      'node/bank/bank.ts',
+      'node/till/till.ts',
+      'node/wallet/wallet.ts',
+    ])
+  })
+
   it('leaves nothing undone in the code', () => {
     const marks = sources.filter(file =>
       /\b(TODO|FIXME|XXX)\b|@ts-(ignore|nocheck)|\.only\(/.test(fs.readFileSync(file, 'utf8')),

@@ -5,6 +5,9 @@ import { BaseSequencer, type TestSpecification } from 'vitest/node'
 /** Tests of how soon a page shows something. Beside other tests they would measure those. */
 const timed = ['testnet/console/console.test.ts']
 
+/** `npm run test:slow` runs these and the timed ones; `npm test` runs all others. */
+const slow = ['{node,cli,testnet}/**/*.slow.test.ts']
+
 /**
  * Without timings from an earlier run, vitest starts the largest files first. Simulations are small files that run
  * for minutes, and one that starts last leaves a core idle.
@@ -57,10 +60,14 @@ export default defineConfig({
         test: {
           name: 'programs',
           include: ['{node,cli,testnet}/**/*.test.ts', '*.test.ts'],
-          exclude: timed,
+          exclude: [...slow, ...timed],
           // Tests start hundreds of processes: the program is built for them first.
           globalSetup: 'cli/build.js',
         },
+      },
+      {
+        extends: true,
+        test: { name: 'slow', include: slow, exclude: timed, globalSetup: 'cli/build.js' },
       },
       {
         extends: true,

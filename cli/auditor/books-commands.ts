@@ -2,7 +2,7 @@
 
 import type { Ruling } from '../../node/auditor/recovery/frozen-transfers.ts'
 import { MupibError } from '../../proto/errors.ts'
-import { type Json } from '../../proto/formatting.ts'
+import type { Json } from '../../proto/formatting.ts'
 import { pairs, table } from '../terminal/output.ts'
 import type { Command } from '../terminal/program.ts'
 import { withAuditor } from './lazy.ts'

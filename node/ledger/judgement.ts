@@ -9,8 +9,7 @@ import { groupDigest, type TokenGroup, TokenHasher } from '../../proto/token.ts'
 import { type FirstUse, type Reason, reasons, type Use, type Verdict } from '../../proto/verdict.ts'
 import type { OpenPublication } from './publications.ts'
 import { decidedPaymentBytes, segmentTokens } from './rows.ts'
-import type { RecordChecks } from './signature-memo.ts'
-import { type PaymentHashes } from './signature-memo.ts'
+import type { PaymentHashes, RecordChecks } from './signature-memo.ts'
 
 /** The tokens of a token block or return, with what is needed to judge them. */
 export interface Presented {

@@ -29,7 +29,7 @@ import {
   type ValidatorStatus,
 } from '../../proto/wire/client-messages.ts'
 import { createHost, type Host, publicKeyFromPeerId } from '../common/p2p/host.ts'
-import { type PeerRole } from '../common/p2p/places.ts'
+import type { PeerRole } from '../common/p2p/places.ts'
 import { createSessionServer, type Session, type SessionServer } from '../common/p2p/sessions.ts'
 import { examine } from '../ledger/admission.ts'
 import { executeBlock } from '../ledger/execute.ts'

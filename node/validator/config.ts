@@ -2,7 +2,7 @@
 // instead.
 import * as path from 'node:path'
 import { MupibError } from '../../proto/errors.ts'
-import { type Genesis } from '../../proto/genesis.ts'
+import type { Genesis } from '../../proto/genesis.ts'
 import { type Fields, fail, type Identity, parseJson, readTextFile } from '../common/runtime/network-files.ts'
 
 const logLevels = ['debug', 'info', 'warn', 'error', 'silent'] as const

@@ -29,7 +29,7 @@ import { createGossip, type Gossip, type Verdict } from '../common/p2p/gossip.ts
 import { createHost, type Host } from '../common/p2p/host.ts'
 import { networkLimits } from '../common/p2p/limits.ts'
 import { createLinks, type Links } from '../common/p2p/links.ts'
-import { type PeerRole } from '../common/p2p/places.ts'
+import type { PeerRole } from '../common/p2p/places.ts'
 import { createRedialer, type Redialer } from '../common/p2p/redial.ts'
 import { createRequests, type Requests } from '../common/p2p/requests.ts'
 import { createSessionServer, type Session, type SessionHandlers, type SessionServer } from '../common/p2p/sessions.ts'

@@ -1,6 +1,6 @@
 // Certificates as they stand in JSON and in HTTP headers: the base64 of their DER.
 import { fromBase64, toBase64 } from '../bytes.ts'
-import { type Certificate } from '../certificates.ts'
+import type { Certificate } from '../certificates.ts'
 import { MupibError } from '../errors.ts'
 import { limits } from '../limits.ts'
 

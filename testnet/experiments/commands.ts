@@ -1,7 +1,7 @@
 // The commands `experiment …`: what ships, one run, many seeds, a sweep, a run again. Exit code 0: pass, 1: fail, 4: nothing was shown.
 
 import * as path from 'node:path'
-import { type Output } from '../../cli/terminal/output.ts'
+import type { Output } from '../../cli/terminal/output.ts'
 import { outputFolder } from '../../cli/terminal/output-paths.ts'
 import { type Command, wholeNumber } from '../../cli/terminal/program.ts'
 import { exitCodes } from '../../node/common/runtime/errors.ts'

@@ -14,7 +14,7 @@ import { randomSeed, type SigningKey, signingKeyFromSeed } from '../../proto/cry
 import { limits } from '../../proto/limits.ts'
 import { returnTo } from '../../proto/payment/payment.ts'
 import { type Publication, type SignedRecord, signRecord, unnumbered } from '../../proto/records.ts'
-import { type LooseToken } from '../../proto/token.ts'
+import type { LooseToken } from '../../proto/token.ts'
 import type { bankTricks } from '../experiments/file/manifest.ts'
 import type { SeededRandom } from '../shared/random.ts'
 import { type Bystander, keyOf, savings } from './bystanders.ts'

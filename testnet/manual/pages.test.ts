@@ -125,10 +125,10 @@ describe('the page of settings', () => {
       const config = JSON.parse(original)
       const names = key.replaceAll('[]', '.0').split('.')
       const last = names.pop()!
-      const parent = names.reduce(
-        (fields, name) => (value === undefined ? fields?.[name] : (fields[name] ??= {})),
-        config,
-      )
+      const parent = names.reduce((fields, name) => {
+        if (value !== undefined) fields[name] ??= {}
+        return fields?.[name]
+      }, config)
       if (parent) parent[last] = value
       fs.writeFileSync(file, JSON.stringify(config))
       try {

@@ -1,7 +1,7 @@
 // Which options of a search go together. One that is silently ignored makes a pass claim more than was tried.
 import { faultsTolerated } from '../../proto/chain.ts'
 import { MupibError } from '../../proto/errors.ts'
-import { type Search } from './seeds.ts'
+import type { Search } from './seeds.ts'
 
 export interface SeedRange {
   readonly from: number

@@ -22,7 +22,7 @@ import {
 } from '../../../proto/statements.ts'
 import { isoTime } from '../../../proto/time.ts'
 import { groupDigest, verifyPayload, verifyToken } from '../../../proto/token.ts'
-import { CertificateChecks } from '../../common/http/identity.ts'
+import type { CertificateChecks } from '../../common/http/identity.ts'
 import { UnpaidStorage } from '../../common/party/unpaid-storage.ts'
 import type { Change, Context } from '../context.ts'
 import type { FindingKind, Findings } from '../evidence/findings.ts'

@@ -1,7 +1,7 @@
 // Changes settlements outside the ordinary path: restores those of a lost store, and carries out rulings on frozen ones.
 import { toHex } from '../../../proto/bytes.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'
-import { type SignedStatement, type Transfer } from '../../../proto/statements.ts'
+import type { SignedStatement, Transfer } from '../../../proto/statements.ts'
 import type { Change, Context } from '../context.ts'
 import type { BlockOf, Settlement } from '../settlement/money-tables.ts'
 import { isRoundedShare, type VendorTotals, wholeShareOf } from '../settlement/rules.ts'

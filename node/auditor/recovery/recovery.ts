@@ -8,7 +8,7 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import { toHex } from '../../../proto/bytes.ts'
 import { MupibError } from '../../../proto/errors.ts'
-import { type SignedStatement, type Transfer } from '../../../proto/statements.ts'
+import type { SignedStatement, Transfer } from '../../../proto/statements.ts'
 import type { CertificateChecks } from '../../common/http/identity.ts'
 import type { LedgerClient } from '../../common/ledger-client/types.ts'
 import { identityOf } from '../../common/party/party-home.ts'

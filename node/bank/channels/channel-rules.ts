@@ -2,7 +2,7 @@
 // BE1 The client's money is in escrow, on disk, before the bank sends its signature, which promises that money.
 //    BE2 to BE4 are in node/common/channel/escrow/rules.ts.
 
-import { type ChannelSignatures, type ChannelTerms } from '../../../proto/channel/terms.ts'
+import type { ChannelSignatures, ChannelTerms } from '../../../proto/channel/terms.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import { checkTerms, type EscrowChannel, outagePauseMs } from '../../common/channel/escrow/rules.ts'

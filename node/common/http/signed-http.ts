@@ -10,7 +10,7 @@ import { sign, verify } from '../../../proto/crypto/keys.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import { certificateBytes, certificateToText } from '../../../proto/payment/certificate-text.ts'
 import { type Role, roles } from '../../../proto/records.ts'
-import { type CertificateChecks, type Identity } from './identity.ts'
+import type { CertificateChecks, Identity } from './identity.ts'
 import { codeOf, type SharedKey, sharedKey } from './shared-key.ts'
 
 const signedHeaders = {

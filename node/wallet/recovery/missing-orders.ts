@@ -1,6 +1,6 @@
 // Compares a bank's list of orders with the store, to find tokens that the account has paid for and the wallet lacks.
 import type { Digest } from '../../../proto/crypto/hash.ts'
-import { MupibError } from '../../../proto/errors.ts'
+import type { MupibError } from '../../../proto/errors.ts'
 import { FieldReader } from '../../../proto/field-reader.ts'
 import { limits } from '../../../proto/limits.ts'
 import { type CallLimits, silentMs } from '../../common/http/client.ts'

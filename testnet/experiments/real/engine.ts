@@ -39,7 +39,7 @@ import { bringBack, finishCertifying, finishStoreChecks } from './healing.ts'
 import { Observer } from './observer.ts'
 import { readPromises } from './promises.ts'
 import { finishReading, settle } from './reading.ts'
-import { type RealRun } from './real-run.ts'
+import type { RealRun } from './real-run.ts'
 import { Recorder } from './recorder.ts'
 
 /** A call counts as unanswered after so many view timeouts: more than three dead leaders in a row and a pause between two dials take. */

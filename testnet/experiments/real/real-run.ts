@@ -1,8 +1,8 @@
 // What the parts of the real engine share during one run.
-import { Probes } from '../../load/probes.ts'
-import { type RunningNetwork } from '../../network/network.ts'
+import type { Probes } from '../../load/probes.ts'
+import type { RunningNetwork } from '../../network/network.ts'
 import type { FaultContext } from './faults/fault.ts'
-import { Observer } from './observer.ts'
+import type { Observer } from './observer.ts'
 
 /** Everything that a run is made of once it stands. */
 export interface RealRun extends FaultContext {
