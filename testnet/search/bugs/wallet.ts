@@ -30,6 +30,11 @@ export const walletBugs: readonly PlantedBug[] = [
     'a wallet that has once failed to reach its auditor never pays again',
     change(
       'node/wallet/recovery/recovery.ts',
+      'implements RecoveryHooks {',
+      'implements RecoveryHooks {\ngaveUp: unknown',
+    ),
+    change(
+      'node/wallet/recovery/recovery.ts',
       'refuseOldCopy(this.#context).catch(error => {',
       'refuseOldCopy(this.#context).catch(error => {\nif (BUG) this.gaveUp = error',
     ),
