@@ -60,7 +60,11 @@ export function addFormerNames(registry: prometheus.Registry): void {
     help: 'The same as process_resident_memory_bytes',
     registers: [registry],
     collect() {
-      this.set(process.memoryUsage.rss())
+      try {
+        this.set(process.memoryUsage.rss())
+      } catch {
+        // Node reads this from /proc. A process without free descriptors keeps the last value, and serves its other metrics.
+      }
     },
   })
   new prometheus.Counter({
