@@ -9,7 +9,7 @@ import { readOldGenesis } from './old/genesis.ts'
 import { Survey } from './survey.ts'
 import { jsonOf, linesOf, unpackFixture } from './testing/fixture.ts'
 
-// migrate.test.ts runs the new validators, which takes seconds
+// migrate.slow.test.ts runs the new validators, which takes seconds
 vi.mock('./dismissals.ts', () => ({ repeatDismissals: async () => {} }))
 
 const dir = unpackFixture()

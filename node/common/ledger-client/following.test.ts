@@ -1,4 +1,4 @@
-// What one validator can make a follower keep. client.test.ts follows over real connections.
+// What one validator can make a follower keep. client.slow.test.ts follows over real connections.
 import { expect, it, vi } from 'vitest'
 import type { ClientFrame } from '../../../proto/wire/client-messages.ts'
 import { Following } from './following.ts'

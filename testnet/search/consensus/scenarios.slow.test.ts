@@ -1,5 +1,5 @@
 // Replays scenarios/*.txt on real validators and compares what happens with what the file says.
-// `UPDATE_SCENARIOS=1 npx vitest run testnet/search/consensus/scenarios.test.ts` rewrites them, for review as a diff.
+// `UPDATE_SCENARIOS=1 npx vitest run testnet/search/consensus/scenarios.slow.test.ts` rewrites them, for review as a diff.
 import * as fs from 'node:fs'
 import * as path from 'node:path'
 import { expect, test } from 'vitest'

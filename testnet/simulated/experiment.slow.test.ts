@@ -145,7 +145,7 @@ const given = Object.values(faults).flatMap(group => group.flatMap(Object.keys))
 
 describe('every rule holds in spite of faults', () => {
   it('tries all that there are', () => {
-    // these need another network, and have a test below or in planted-bugs.test.ts
+    // these need another network, and have a test below or in planted-bugs.slow.test.ts
     const elsewhere = [
       'join',
       'remove',
