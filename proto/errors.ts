@@ -12,6 +12,8 @@ export const errorCodes = [
   'bad_key',
   'bad_certificate',
   'bad_proof',
+  'bad_charter',
+  'bad_snapshot',
   // who sent it
   'not_admitted',
   'wrong_role',
@@ -26,6 +28,16 @@ export const errorCodes = [
   'blocked',
   'too_early',
   'conflict',
+  'no_change',
+  'not_refundable',
+  // paid HTTP calls
+  'payment_required',
+  'payment_pending',
+  'payment_declined',
+  'price_too_high',
+  'over_budget',
+  'response_gone',
+  'ambiguous_path',
   // what the ledger answers (certified refusals)
   'number_used',
   'previous_mismatch',
@@ -54,6 +66,8 @@ export const errorCodes = [
   'needs_rejoin',
   'store_behind',
   'outcome_differs',
+  'upgrade_needed',
+  'not_owner',
   // the local machine
   'port_taken',
   'too_many_files',
@@ -67,6 +81,7 @@ export const errorCodes = [
   'bad_genesis',
   'bad_config',
   'bad_input',
+  'bad_passphrase',
   'refused',
   'bug',
 ] as const
