@@ -37,10 +37,11 @@ export async function serveParty(
     logBugs(party.server, log)
     addMetrics(party.server, home, party.state)
     addCopyRoute(party.server, home)
-    await runService(party, home, http => {
+    const onReady = (http: string): void => {
       log.info({ event: 'ready', http }, 'ready')
       output.progress(`${party.title} answers at ${http}; Ctrl-C stops it`)
-    })
+    }
+    await runService(party, home, onReady, log)
   })
 }
 

@@ -52,6 +52,17 @@ const framing = { bytes: 32 * 1024, pieces: 256, bytesPerPiece: 128 } as const
 
 const closedCodes: readonly unknown[] = ['ECONNRESET', 'EPIPE']
 
+/** Says why a request got no reply: nobody is there, or the server's TLS certificate is not acceptable. */
+function unreachable({ url, party }: HttpRequest, cause: NodeJS.ErrnoException): MupibError {
+  if (/CERT|UNABLE_TO_VERIFY/.test(cause.code ?? ''))
+    return new MupibError('unreachable', `the TLS certificate of ${url.origin} is refused: ${cause.message}`, {
+      hint: 'to trust a private CA, name the PEM file of its certificate in NODE_EXTRA_CA_CERTS',
+      cause,
+    })
+  const message = `${party ? `${party} does not answer` : 'nothing answers'} at ${url.origin}`
+  return new MupibError('unreachable', message, { hint: 'is it running?', cause })
+}
+
 /** Throws `unreachable`, `timeout`, `too_large` (the reply), and `stopped` if the signal aborts. */
 export async function exchange(request: HttpRequest): Promise<HttpReply> {
   const { url, party, signal } = request
@@ -88,14 +99,7 @@ export async function exchange(request: HttpRequest): Promise<HttpReply> {
         if (error instanceof MupibError) throw error
         // any number of idle connections may have closed meanwhile, but a new one should work
         if (error instanceof Unanswered && (error.isStale || !isRetried)) continue
-        throw new MupibError(
-          'unreachable',
-          `${party ? `${party} does not answer` : 'nothing answers'} at ${url.origin}`,
-          {
-            hint: 'is it running?',
-            cause: error,
-          },
-        )
+        throw unreachable(request, error as NodeJS.ErrnoException)
       }
     }
   } finally {

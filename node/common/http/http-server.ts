@@ -1,10 +1,11 @@
-// Shared by all HTTP servers: they listen in the same way, cut off slow senders, and limit the number of connections.
+// Shared by all HTTP servers: they cut off slow senders, and limit the number of connections.
 import type { IncomingMessage, Server } from 'node:http'
 import type { Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
-import type { FastifyInstance, FastifyRequest } from 'fastify'
+import type { FastifyRequest } from 'fastify'
 import { MupibError } from '../../../proto/errors.ts'
 import { connectionsMax } from '../runtime/connections-max.ts'
+import { isLoopback } from './listening.ts'
 import { buildValidator } from './schema-compiler.ts'
 
 /** Options for Fastify; times in milliseconds. */
@@ -19,33 +20,7 @@ export const httpServerOptions = {
   http: { headersTimeout: 10_000, connectionsCheckingInterval: 5_000 },
 } as const
 
-/** Listens and returns the server's URL. Throws `port_taken`, `permission`, or else the system's own error. */
-export async function listenAt(server: FastifyInstance, address: { host: string; port: number }): Promise<string> {
-  // Fastify would start a second server for the name's other address, and none of our limits would apply there.
-  const host = address.host === 'localhost' ? '127.0.0.1' : address.host
-  try {
-    await server.listen({ ...address, host })
-  } catch (cause) {
-    const { code } = cause as NodeJS.ErrnoException
-    const where = `${host}:${address.port}`
-    if (code === 'EADDRINUSE')
-      throw new MupibError('port_taken', `something else listens on ${where}`, {
-        hint: 'choose another http port in the config, or 0',
-        cause,
-      })
-    if (code === 'EACCES') throw new MupibError('permission', `may not listen on ${where}`, { cause })
-    throw cause
-  }
-  const bound = server.server.address()
-  const port = typeof bound === 'object' && bound ? bound.port : address.port
-  return `http://${host.includes(':') ? `[${host}]` : host}:${port}`
-}
-
-/** Any port, because a tunnel to another machine has its own. */
-const loopback = /^(127(\.\d{1,3}){3}|localhost|\[::1\])(:\d{1,5})?$/
-
-/** Returns whether a server that listens at this host is reached only from its own machine. */
-export const isLoopback = (host: string): boolean => loopback.test(host) || host === '::1'
+export { isLoopback, listenAt } from './listening.ts'
 
 /**
  * Refuses requests that another site made the browser send. A name that somebody points at this machine (DNS
@@ -53,7 +28,7 @@ export const isLoopback = (host: string): boolean => loopback.test(host) || host
  */
 export function checkSource({ headers }: FastifyRequest): void {
   const { host, origin, 'sec-fetch-site': site = 'none', 'sec-fetch-mode': mode } = headers
-  if (host === undefined || !loopback.test(host))
+  if (host === undefined || !isLoopback(host))
     throw new MupibError('permission', 'this server answers to loopback addresses only', {
       hint: 'a proxy has to send 127.0.0.1 as the Host header',
     })

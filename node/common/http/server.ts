@@ -9,10 +9,12 @@ import { ownFaults, toMupibError } from '../runtime/errors.ts'
 import { removeRunFile, writeRunFile } from '../runtime/run-file.ts'
 import { shutDown } from '../runtime/shut-down.ts'
 import { withResolvers } from '../runtime/with-resolvers.ts'
-import { boundConnections, httpServerOptions, listenAt } from './http-server.ts'
+import { boundConnections, httpServerOptions } from './http-server.ts'
 import type { CertificateChecks, Identity } from './identity.ts'
+import { type HttpAddress, listenAsService, listenAt } from './listening.ts'
 import { Admission } from './rate-limit.ts'
 import { signReply } from './signed-http.ts'
+import type { ServerLog } from './tls.ts'
 
 /** What a server needs to know about its party. */
 export interface ServerOptions {
@@ -57,6 +59,7 @@ const statusOf = (error: MupibError): number => {
     case 'too_late':
     case 'already_settled':
     case 'claim_low':
+    case 'not_refundable':
       return 409
     case 'rate_limited':
       return 429
@@ -64,6 +67,7 @@ const statusOf = (error: MupibError): number => {
     case 'timeout':
     case 'stopped':
     case 'too_many_files':
+    case 'not_owner':
       return 503
     default:
       return ownFaults.includes(error.code) ? 500 : 400
@@ -160,17 +164,20 @@ export interface Service {
  */
 export async function runService(
   service: Service,
-  home: { readonly http: { host: string; port: number }; readonly runFile: string },
-  onReady: (http: string) => void,
+  home: { readonly http: HttpAddress; readonly runFile: string },
+  onReady: (url: string) => void,
+  log: ServerLog = { info() {}, warn() {} },
 ): Promise<void> {
   const { promise: stopped, resolve: stop } = withResolvers()
   process.once('SIGINT', stop)
   process.once('SIGTERM', stop)
   const run = async (): Promise<void> => {
-    const http = await listen(service.server, home.http)
+    const { http, https } = await listenAsService(service.server, home.http, log).catch(error => {
+      throw toMupibError(error)
+    })
     const startedAt = new Date().toISOString()
     writeRunFile(home.runFile, { pid: process.pid, startedAt, peerId: service.peerId, multiaddrs: [], http })
-    onReady(http)
+    onReady(https ?? http)
     await Promise.race([stopped, service.failed])
   }
   // what ended the service comes first, so it is reported rather than an error while stopping it

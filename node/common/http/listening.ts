@@ -1,0 +1,89 @@
+// Where a service listens: the `http` setting of its config, with or without TLS.
+import { once } from 'node:events'
+import type { Server } from 'node:net'
+import type { FastifyInstance } from 'fastify'
+import { MupibError } from '../../../proto/errors.ts'
+import type { FieldReader } from '../../../proto/field-reader.ts'
+import { besideFile } from '../runtime/files.ts'
+import { createTlsFront, reloadOnHangUp, type ServerLog, type TlsFiles } from './tls.ts'
+
+export interface HttpAddress {
+  readonly host: string
+  /** 0 lets the system choose. */
+  readonly port: number
+  readonly tls?: TlsFiles | undefined
+}
+
+/** Reads `tls` from the `http` setting of a config file, if it is there. Throws `bad_config`. */
+export function readTlsSetting(http: FieldReader, configFile: string): { readonly tls?: TlsFiles } {
+  const fields = http.object('tls')
+  if (!http.has('tls')) return {}
+  const tls = { cert: besideFile(configFile, fields.text('cert')), key: besideFile(configFile, fields.text('key')) }
+  fields.end()
+  return { tls }
+}
+
+/** The URLs of a service that listens. */
+export interface Listening {
+  /** Without TLS. If the service has a certificate, this is a second port on loopback, for its operator's commands. */
+  readonly http: string
+  readonly https?: string
+}
+
+/** Any port, because a tunnel to another machine has its own. */
+const loopback = /^(127(\.\d{1,3}){3}|localhost|\[::1\])(:\d{1,5})?$/
+
+/** Returns whether a server that listens at this host is reached only from its own machine. */
+export const isLoopback = (host: string): boolean => loopback.test(host) || host === '::1'
+
+/** Runs `listen` and returns the URL of `server`. Throws `port_taken`, `permission`, or else the system's own error. */
+async function bind(
+  scheme: 'http' | 'https',
+  server: Server,
+  { host: name, port }: HttpAddress,
+  listen: (address: { host: string; port: number }) => Promise<unknown>,
+): Promise<string> {
+  // Fastify would start a second server for the name's other address, and none of our limits would apply there.
+  const host = name === 'localhost' ? '127.0.0.1' : name
+  try {
+    await listen({ host, port })
+  } catch (cause) {
+    const { code } = cause as NodeJS.ErrnoException
+    if (code === 'EADDRINUSE')
+      throw new MupibError('port_taken', `something else listens on ${host}:${port}`, {
+        hint: 'choose another http port in the config, or 0',
+        cause,
+      })
+    if (code === 'EACCES') throw new MupibError('permission', `may not listen on ${host}:${port}`, { cause })
+    throw cause
+  }
+  const bound = server.address()
+  return `${scheme}://${host.includes(':') ? `[${host}]` : host}:${typeof bound === 'object' && bound ? bound.port : port}`
+}
+
+/** Listens without TLS and returns the server's URL. Throws `port_taken`, `permission`, or else the system's own error. */
+export const listenAt = (server: FastifyInstance, address: HttpAddress): Promise<string> =>
+  bind('http', server.server, address, where => server.listen(where))
+
+/** Warns if other machines can reach a server that has no certificate. */
+export function warnIfUnencrypted({ host, tls }: Omit<HttpAddress, 'port'>, log: ServerLog): void {
+  if (tls || isLoopback(host)) return
+  const message = `listening on ${host} without TLS: whoever is on the way can read every request; give it a certificate, or a proxy in front`
+  log.warn({ event: 'no_tls' }, message)
+}
+
+/** Listens as a service's config says. Throws like `listenAt`, and `bad_config` if the certificate is unusable. */
+export async function listenAsService(
+  server: FastifyInstance,
+  address: HttpAddress,
+  log: ServerLog,
+): Promise<Listening> {
+  warnIfUnencrypted(address, log)
+  if (!address.tls) return { http: await listenAt(server, address) }
+  const { front, close } = createTlsFront(server.server, address.tls)
+  server.addHook('onClose', close)
+  const http = await listenAt(server, { host: '127.0.0.1', port: 0 })
+  const https = await bind('https', front, address, where => once(front.listen(where), 'listening'))
+  reloadOnHangUp(front, address.tls, log)
+  return { http, https }
+}

@@ -1,0 +1,92 @@
+// TLS for our HTTP services: a certificate and its key from files, read again on SIGHUP.
+import type { Server as HttpServer } from 'node:http'
+import type { Socket } from 'node:net'
+import { createSecureContext, createServer, type Server } from 'node:tls'
+import { MupibError } from '../../../proto/errors.ts'
+import { connectionsMax } from '../runtime/connections-max.ts'
+import { readTextFile } from '../runtime/network-files.ts'
+
+/** Paths of two PEM files: the server's certificate followed by its chain, and its private key. */
+export interface TlsFiles {
+  readonly cert: string
+  readonly key: string
+}
+
+/** Where a server reports what its operator should know. A pino logger fits. */
+export interface ServerLog {
+  info(fields: { readonly event: string }, message: string): void
+  warn(fields: { readonly event: string }, message: string): void
+}
+
+/** Returns the contents of the files, as Node's servers take them. Throws `bad_config` or `permission`. */
+export function readTls(files: TlsFiles): { readonly cert: string; readonly key: string } {
+  const pair = { cert: readTextFile(files.cert, 'the TLS certificate'), key: readTextFile(files.key, 'the TLS key') }
+  try {
+    // Node takes an empty file for a missing option, and would then fail every handshake.
+    if (!pair.cert || !pair.key) throw new Error('a file is empty')
+    createSecureContext(pair)
+  } catch (cause) {
+    const reason = (cause as Error).message
+    throw new MupibError('bad_config', `${files.cert} and ${files.key} are no TLS certificate and its key: ${reason}`, {
+      hint: 'both must be PEM files, and the key must not be encrypted',
+      cause,
+    })
+  }
+  return pair
+}
+
+/**
+ * Has a TLS or HTTPS server read its files again on every SIGHUP, until it closes. Open connections go on. If the new
+ * files are unusable, the server warns and keeps the certificate that it has.
+ */
+export function reloadOnHangUp(server: Server, files: TlsFiles, log: ServerLog): void {
+  const reload = (): void => {
+    try {
+      server.setSecureContext(readTls(files))
+      log.info({ event: 'tls_reloaded' }, `read ${files.cert} again`)
+    } catch (error) {
+      log.warn({ event: 'tls_not_reloaded' }, `the old certificate stays in use: ${(error as Error).message}`)
+    }
+  }
+  process.on('SIGHUP', reload)
+  server.once('close', () => process.off('SIGHUP', reload))
+}
+
+const handshakeLimitMs = 10_000
+
+/**
+ * Creates a TLS server that hands each connection to `plain` after its handshake, so that all limits of `plain` apply.
+ * When too many handshakes are unfinished, it ends the oldest. Throws like `readTls`.
+ */
+export function createTlsFront(plain: HttpServer, files: TlsFiles): { readonly front: Server; close(): Promise<void> } {
+  const front = createServer({ ...readTls(files), handshakeTimeout: handshakeLimitMs, ALPNProtocols: ['http/1.1'] })
+  const most = Math.ceil(connectionsMax() / 4)
+  const open = new Set<Socket>()
+  const handshaking = new Map<string, Socket>()
+  const endsOf = (socket: Socket): string => `${socket.remoteAddress} ${socket.remotePort} ${socket.localAddress}`
+  front.on('connection', (socket: Socket) => {
+    const ends = endsOf(socket)
+    open.add(socket)
+    handshaking.set(ends, socket)
+    socket.once('close', () => {
+      open.delete(socket)
+      if (handshaking.get(ends) === socket) handshaking.delete(ends)
+    })
+    const [oldest] = handshaking
+    if (!oldest || handshaking.size <= most) return
+    handshaking.delete(oldest[0])
+    oldest[1].destroy()
+  })
+  // Node only reports a handshake that has timed out, and leaves its connection open.
+  front.on('tlsClientError', (_error, socket) => socket.destroy())
+  front.on('secureConnection', socket => {
+    handshaking.delete(endsOf(socket))
+    plain.emit('connection', socket.setNoDelay())
+  })
+  const close = (): Promise<void> =>
+    new Promise(resolve => {
+      front.close(() => resolve())
+      for (const socket of open) socket.destroy()
+    })
+  return { front, close }
+}
