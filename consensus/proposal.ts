@@ -17,7 +17,7 @@ import {
   roundOf,
   type Turn,
 } from './state.ts'
-import { addBlock, chainTo, confirmedOutcome } from './tree.ts'
+import { addBlock, chainTo, confirmedOutcome, isSealed } from './tree.ts'
 import { idleProposalAt, viewTimeoutMs } from './work.ts'
 
 /** A parent, with the proof that a child may extend it. */
@@ -42,7 +42,10 @@ export function askToBuild(turn: Turn): void {
   turn.effects.push({ type: 'build', view: core.view, parent: core.building })
 }
 
-/** Rule 2, second half: proposes the chosen records. If their parent has been overtaken, drops them and asks again. */
+/**
+ * Rule 2, second half: proposes the chosen records. If their parent has been overtaken, drops them and asks again.
+ * After a seal it proposes none (11a).
+ */
 export function propose(turn: Turn, view: number, parent: Digest, records: readonly Digest[]): void {
   const { core } = turn
   if (view !== core.view || parent !== core.building) return
@@ -51,7 +54,7 @@ export function propose(turn: Turn, view: number, parent: Digest, records: reado
   if (round.own.proposal || round.own.nullify || !maySign(core, view)) return
   const extension = findExtension(turn)
   if (extension?.parent.digest !== parent) return
-  const proposal = createProposal(turn, extension, records)
+  const proposal = createProposal(turn, extension, isSealed(core, parent) ? [] : records)
   core.firstSigned = Math.min(core.firstSigned, view)
   round.own.proposal = proposal
   round.proposal = proposal

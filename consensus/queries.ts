@@ -1,6 +1,8 @@
 // What a shell may ask a core between steps. Nothing here changes the core.
 import type { Proposal, QuorumCertificate, Vote } from '../proto/chain.ts'
 import type { Digest } from '../proto/crypto/hash.ts'
+import { epochOfView } from '../proto/views.ts'
+import { otherEpochOf, sealOf } from './boundary.ts'
 import { clockOffsetMs } from './pace.ts'
 import {
   type Core,
@@ -21,9 +23,11 @@ export const heldVotesOf = (core: Core, validator: number): HeldVotes | undefine
 
 /**
  * Answers a peer's `fetchCertificate`: with what leads out of the view, or with the newest finalization if the view
- * is decided.
+ * is decided, or with the one that ended its epoch.
  */
 export function certificatesFor(core: Core, view: number): QuorumCertificate[] {
+  const seal = sealOf(core, epochOfView(view))
+  if (seal) return [seal]
   if (view <= finalView(core)) return core.final.certificate ? [core.final.certificate] : []
   return entryCertificates(core, (view <= forgottenView(core) ? core.finalizedView : view) + 1)
 }
@@ -33,7 +37,7 @@ export function certificatesFor(core: Core, view: number): QuorumCertificate[] {
  * already held for a past view.
  */
 export const isCertificateMissing = (core: Core, view: number): boolean =>
-  view > forgottenView(core) && (view >= core.view || !core.rounds.get(view)?.nullification)
+  core.signing !== 'ended' && view > forgottenView(core) && (view >= core.view || !core.rounds.get(view)?.nullification)
 
 /** Returns whether an answer to `fetchBlock` is still awaited. */
 export const isBlockMissing = (core: Core, digest: Digest): boolean => core.fetching.has(digest)
@@ -44,6 +48,7 @@ export const isBlockMissing = (core: Core, digest: Digest): boolean => core.fetc
  * (5c). `now` is the local time, as for `step`.
  */
 export function isWanted(core: Core, message: Message, now: number): boolean {
+  if (core.signing === 'ended' || otherEpochOf(core, message) !== undefined) return false
   if (message.type === 'proposal') return isProposalWanted(core, message.proposal)
   if (message.type === 'certificate') return isCertificateWanted(core, message.certificate)
   return isVoteWanted(core, message.vote, now)

@@ -1,12 +1,17 @@
 // Rule 8: what a core restores from its journal, when it may sign after a start, and what it resends.
 import type { Block, Proposal, QuorumCertificate, Vote } from '../proto/chain.ts'
+import { epochOfView, firstViewOf } from '../proto/views.ts'
+import { sealOf } from './boundary.ts'
 import {
   bounds,
   type Core,
+  decidedView,
   entryCertificates,
   finalView,
   forgottenView,
+  isStandby,
   journal,
+  newNode,
   noVotes,
   type OwnRecord,
   report,
@@ -22,11 +27,13 @@ import { nextRepeat } from './work.ts'
 /** Creates a core in the state that its journal describes. It signs nothing until `start` and what follows (rule 8). */
 export function createCore(config: CoreConfig, restored: Restored): Core {
   const { tip, certificate, rejoin } = restored
-  const tipView = tip.block.header.view
+  const epoch = config.seals?.length ?? 0
+  const tipView = decidedView(tip.block, epoch)
   const core: Core = {
     config,
+    epoch,
     ...sizesOf(config.validators),
-    final: { ...tip, certificate },
+    final: { ...tip, certificate: certificate && epochOfView(certificate.view) === epoch ? certificate : undefined },
     finalizedView: tipView,
     view: tipView + 1,
     witnessedFrom: tipView + 1,
@@ -40,13 +47,14 @@ export function createCore(config: CoreConfig, restored: Restored): Core {
     unsaved: new Set(),
     heard: new Map(),
     assistedAt: new Map(),
-    signing: 'asking',
+    sealSentAt: new Map(),
+    signing: isStandby(config) ? 'standby' : 'asking',
     signFrom: 0,
     firstSigned: Number.POSITIVE_INFINITY,
     suspendedView: undefined,
     rejoin,
     answered: new Set(),
-    ownAtStart: ownRecordOf(restored),
+    ownAtStart: ownRecordOf(restored, tipView),
     pending: new Set(),
     pendingSince: 0,
     recentlyFinal: new Set(),
@@ -67,10 +75,10 @@ export function createCore(config: CoreConfig, restored: Restored): Core {
   return core
 }
 
-function ownRecordOf({ tip, journal: entries }: Restored): OwnRecord {
+function ownRecordOf({ journal: entries }: Restored, tipView: number): OwnRecord {
   const ballots = entries.flatMap(entry => (entry.type === 'ownVote' ? [entry.vote] : []))
   const proposals = entries.flatMap(entry => (entry.type === 'ownProposal' ? [entry.proposal.block.digest] : []))
-  return { decidedView: tip.block.header.view, ballots, proposals }
+  return { decidedView: tipView, ballots, proposals }
 }
 
 /** The store's state may be ahead of the journal, so entries for views up to the tip are ignored. */
@@ -89,7 +97,8 @@ function restoreEntry(core: Core, entry: JournalEntry): void {
       restoreCertificate(core, entry.certificate)
       break
     case 'newestVotes':
-      core.newest.set(entry.validator, entry.held)
+      // In an earlier epoch the index may have been another validator's.
+      if (entry.held.view >= firstViewOf(core.epoch)) core.newest.set(entry.validator, entry.held)
       break
     case 'signFrom':
       core.signFrom = Math.max(core.signFrom, entry.view)
@@ -125,14 +134,8 @@ function restoreOwnProposal(core: Core, proposal: Proposal): void {
 
 function restoreBlock(core: Core, block: Block): void {
   if (block.header.height <= core.final.block.header.height || core.blocks.has(block.digest)) return
-  core.blocks.set(block.digest, {
-    block,
-    needed: false,
-    execution: 'none',
-    outcome: undefined,
-    failure: undefined,
-    journaled: true,
-  })
+  if (block.header.view < firstViewOf(core.epoch)) return
+  core.blocks.set(block.digest, newNode(block, true))
 }
 
 function restoreCertificate(core: Core, certificate: QuorumCertificate): void {
@@ -157,6 +160,7 @@ export function staySuspended(turn: Turn): void {
 /** Rules 8b and 8c: counts an answer, and suspends this node if the answer holds a vote that the journal lacks. */
 export function takeHeldVotes(turn: Turn, from: number, held: HeldVotes | undefined): void {
   const { core } = turn
+  if (from >= core.config.validators || isStandby(core.config)) return
   if (from !== core.config.self) core.answered.add(from)
   if (!held || !isUnknownToJournal(core, held) || held.view <= (core.suspendedView ?? 0)) return
   core.suspendedView = held.view
@@ -187,7 +191,8 @@ function isUnknownToJournal(core: Core, held: HeldVotes): boolean {
 /** Rules 8b and 8d: returns true when this node becomes entitled to sign. */
 export function mayStartSigning(turn: Turn): boolean {
   const { core } = turn
-  if (core.signing === 'may' || core.signing === 'stopped' || core.answered.size < core.quorum - 1) return false
+  if (core.signing !== 'asking' && core.signing !== 'suspended') return false
+  if (core.answered.size < core.quorum - 1) return false
   if (core.signing === 'suspended' && core.suspendedView !== undefined) {
     if (!core.rejoin || finalView(core) <= core.suspendedView) return false
     // Not from the tip's view on: while this node catches up, much later views are decided.
@@ -210,7 +215,8 @@ export function mayStartSigning(turn: Turn): boolean {
 export function whatPeersMayLack(core: Core): Message[] {
   const certified = [...core.certified.values()].sort((a, b) => b.view - a.view)
   const newest = [certified.find(({ kind }) => kind === 'finalize'), certified[0]]
-  const certificates = new Set([core.final.certificate, ...newest, ...entryCertificates(core, core.view)])
+  const final = core.final.certificate ?? sealOf(core, core.epoch - 1)
+  const certificates = new Set([final, ...newest, ...entryCertificates(core, core.view)])
   const messages: Message[] = []
   for (const certificate of certificates) if (certificate) messages.push({ type: 'certificate', certificate })
   if (core.signing !== 'may') return messages

@@ -62,12 +62,21 @@
 //        times what they took, and an age limit of four times their blocks' age on arrival. Once there are n−f of them, j
 //        becomes what they needed. So does k if that is less, or if they took longer than the present timeout: others can
 //        decide without a node whose timer is short.
+// 11. A core serves one epoch, which has its own views and validators. A block that accepts a charter is a seal.
+//     a. Descendants of a seal are empty. These closing blocks exist because a seal may get no finalization of its own.
+//     b. Upon a finalization of a seal or a closing block: commit up to the seal, pass the finalization on, and end.
+//     c. The next core starts on the seal, in its epoch's first view. It asks for held votes anew (8a), and only cores of
+//        its epoch answer. So a store that lost votes of an ended epoch cannot sign in that epoch again.
+//     d. Upon a message of an ended epoch: send its sender the finalization that ended it, at most once in T. Upon one of
+//        a later epoch, or a start on a seal: fetch what ends the current view.
+//     e. A standby follows and signs nothing. It fetches what ends the current view where a validator would time out.
 //
 // A step's first effect writes its own votes, proposals and blocks, so they are on disk before any other effect.
 // Votes and certificates are in tally.ts, blocks in tree.ts, proposals in proposal.ts, work and timer in work.ts,
-// restarts in restart.ts, timeouts in pace.ts.
+// restarts in restart.ts, timeouts in pace.ts, the end of an epoch in boundary.ts.
 import type { Ballot, Block, Proposal, QuorumCertificate, Vote } from '../proto/chain.ts'
 import { type Digest, zeroDigest } from '../proto/crypto/hash.ts'
+import { meetOtherEpoch } from './boundary.ts'
 import { learnFromView } from './pace.ts'
 import { askToBuild, judge, propose } from './proposal.ts'
 import { askHeldVotes, mayStartSigning, staySuspended, takeHeldVotes, whatPeersMayLack } from './restart.ts'
@@ -75,9 +84,11 @@ import {
   broadcast,
   type Core,
   elapsedAt,
+  fetchCertificate,
   finalView,
   forgottenView,
   isInWindow,
+  isStandby,
   journal,
   leaderAt,
   maySign,
@@ -112,7 +123,16 @@ import {
   stopIfOutcomeDiffers,
 } from './tree.ts'
 import type { Effect, FinalBlock, Input } from './types.ts'
-import { addWork, armTimer, dropWork, nextRepeat, observeWork, repeatNullify, viewDeadline } from './work.ts'
+import {
+  addWork,
+  armTimer,
+  dropWork,
+  fetchIfOverdue,
+  nextRepeat,
+  observeWork,
+  repeatNullify,
+  viewDeadline,
+} from './work.ts'
 
 export { createCore } from './restart.ts'
 export type { Core } from './state.ts'
@@ -122,6 +142,7 @@ export type { Core } from './state.ts'
  * in order. If there is a `persist`, it comes first.
  */
 export function step(core: Core, input: Input, now: number): Effect[] {
+  if (core.signing === 'ended') return []
   const turn: Turn = { core, now, entries: [], urgent: false, effects: [] }
   core.elapsed = elapsedAt(core, now)
   core.lastNow = now
@@ -162,13 +183,16 @@ function absorb(turn: Turn, input: Input): void {
       propose(turn, input.view, input.parent, input.records)
       break
     case 'executed':
-      takeOutcome(turn, input.digest, { outcome: input.outcome })
+      takeOutcome(turn, input.digest, input)
       break
     case 'unexecutable':
       takeOutcome(turn, input.digest, { failure: input.reason })
       break
     case 'linkUp':
       resendTo(turn, input.peer)
+      break
+    case 'otherEpoch':
+      meetOtherEpoch(turn, input.peer, input.epoch)
       break
     case 'heldVotes':
       takeHeldVotes(turn, input.from, input.held)
@@ -187,12 +211,14 @@ function applyRules(turn: Turn): void {
   let isDone: boolean
   do {
     isDone = !commitFinal(turn)
+    if (turn.core.signing === 'ended') return
     if (mayStartSigning(turn)) startSigning(turn)
     executeNeeded(turn)
     observeWork(turn.core)
     if (voteOnProposal(turn) || giveUpOnView(turn)) isDone = false
   } while (!isDone)
   repeatNullify(turn)
+  fetchIfOverdue(turn)
   fetchIfBehind(turn)
   askToBuild(turn)
 }
@@ -219,8 +245,12 @@ function start(turn: Turn): void {
   const { core } = turn
   core.enteredAt = core.elapsed
   report(turn, { type: 'entered', view: core.view, leader: leaderAt(core, core.view), by: 'start' })
-  askHeldVotes(turn)
-  staySuspended(turn)
+  if (!isStandby(core.config)) {
+    askHeldVotes(turn)
+    staySuspended(turn)
+  }
+  // The others may be several epochs ahead, and then send nothing that this core can use.
+  if (core.epoch > 0 && !core.final.certificate) fetchCertificate(turn, core.view)
   for (const digest of core.certified.keys()) needBlock(turn, digest)
   forgetFarBehind(core)
 }
@@ -366,12 +396,18 @@ function takeBlock(turn: Turn, block: Block): void {
   checkOutcomes(turn, block.digest)
 }
 
-function takeOutcome(turn: Turn, digest: Digest, result: { outcome: Digest } | { failure: string }): void {
+function takeOutcome(
+  turn: Turn,
+  digest: Digest,
+  result: { outcome: Digest; isSeal?: boolean } | { failure: string },
+): void {
   const node = turn.core.blocks.get(digest)
   if (node?.execution !== 'running') return
   node.execution = 'outcome' in result ? 'done' : 'failed'
-  if ('outcome' in result) node.outcome = result.outcome
-  else node.failure = result.failure
+  if ('outcome' in result) {
+    node.outcome = result.outcome
+    node.isSealed ||= result.isSeal === true
+  } else node.failure = result.failure
   checkOutcomes(turn, digest)
 }
 
@@ -401,7 +437,8 @@ function voteOnProposal(turn: Turn): boolean {
   if (judgement.verdict === 'hold') core.held = judgement
   if (judgement.verdict === 'hold' || !node) return false
   execute(turn, node)
-  if (node.outcome === undefined) return false
+  // A block that fails at once is refused in the next pass.
+  if (node.outcome === undefined) return node.execution === 'failed'
   if (!node.journaled) journal(turn, { type: 'block', block }, true)
   node.journaled = true
   cast(turn, { kind: 'notarize', view: round.view, digest: block.digest, outcome: node.outcome })

@@ -11,6 +11,7 @@ import {
   type Vote,
 } from '../proto/chain.ts'
 import type { Digest } from '../proto/crypto/hash.ts'
+import { firstViewOf } from '../proto/views.ts'
 import type { CoreConfig, CoreEvent, Effect, HeldVotes, JournalEntry, Message } from './types.ts'
 
 /** Limits on what the core keeps and sends. */
@@ -76,9 +77,11 @@ export interface BlockNode {
   failure: string | undefined
   /** True if the journal holds the block. */
   journaled: boolean
+  /** True for a seal and its descendants. Known once the block is executed. */
+  isSealed: boolean
 }
 
-/** The newest final block here. The certificate finalizes it or a later block, and is absent only for genesis. */
+/** The newest final block here. The certificate finalizes it or a later block, and is absent only for genesis and seals. */
 export interface FinalTip {
   readonly block: Block
   readonly outcome: Digest
@@ -88,9 +91,9 @@ export interface FinalTip {
 /**
  * Whether this node may sign (rules 8 and 4c). It is still `asking` others for its votes, `may` sign, is `suspended`
  * because its journal lacks some of them, or has `stopped` because its outcome or final chain differs from the
- * certified one.
+ * certified one. A `standby` never signs, and neither does a core whose epoch has `ended` (rule 11).
  */
-export type Signing = 'asking' | 'may' | 'suspended' | 'stopped'
+export type Signing = 'asking' | 'may' | 'suspended' | 'stopped' | 'standby' | 'ended'
 
 /**
  * What this node had signed according to its journal at the start. The journal need not hold anything from before
@@ -122,6 +125,7 @@ export interface Held {
 
 export interface Core {
   readonly config: CoreConfig
+  readonly epoch: number
   readonly quorum: number
   readonly faults: number
   final: FinalTip
@@ -146,6 +150,8 @@ export interface Core {
   /** Newest view, up to the current one, in which each other validator was heard since the start. */
   readonly heard: Map<number, number>
   readonly assistedAt: Map<number, number>
+  /** When each peer that is in an ended epoch was last sent its seal's finalization. */
+  readonly sealSentAt: Map<number, number>
   signing: Signing
   /** This node signs no vote for an earlier view (rule 8d). */
   signFrom: number
@@ -213,7 +219,28 @@ export function roundOf(core: Core, view: number): Round {
   return round
 }
 
-export const finalView = (core: Core): number => core.final.block.header.view
+/** Returns a block above the tip that is neither needed nor executed yet. */
+export const newNode = (block: Block, journaled: boolean): BlockNode => ({
+  block,
+  needed: false,
+  execution: 'none',
+  outcome: undefined,
+  failure: undefined,
+  journaled,
+  isSealed: false,
+})
+
+/** Rule 11c: returns the view up to which all are decided. That includes every view of earlier epochs. */
+export const decidedView = (tip: Block, epoch: number): number => Math.max(tip.header.view, firstViewOf(epoch) - 1)
+
+export const finalView = (core: Core): number => decidedView(core.final.block, core.epoch)
+
+export const isStandby = ({ self, validators }: CoreConfig): boolean => self >= validators
+
+export function viewOf(message: Message): number {
+  if (message.type === 'vote') return message.vote.view
+  return message.type === 'proposal' ? message.proposal.block.header.view : message.certificate.view
+}
 
 /**
  * Rule 7c: returns the view up to which no votes or certificates are kept. This node signs nothing there any more,

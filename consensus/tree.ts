@@ -1,7 +1,18 @@
 // The tree of blocks above the final tip: which are fetched, executed, committed (rule 7) and dropped.
 import type { Block, QuorumCertificate } from '../proto/chain.ts'
 import { type Digest, zeroDigest } from '../proto/crypto/hash.ts'
-import { type BlockNode, bounds, broadcast, type Core, finalView, forgottenView, report, type Turn } from './state.ts'
+import { endEpoch } from './boundary.ts'
+import {
+  type BlockNode,
+  bounds,
+  broadcast,
+  type Core,
+  finalView,
+  forgottenView,
+  newNode,
+  report,
+  type Turn,
+} from './state.ts'
 import { forgetFinalViews } from './tally.ts'
 import type { FinalBlock } from './types.ts'
 
@@ -11,14 +22,7 @@ export function addBlock(turn: Turn, block: Block): void {
   const isWanted = core.fetching.delete(block.digest) || core.certified.has(block.digest)
   if (core.blocks.has(block.digest) || !canBecomeFinal(core, block)) return
   if (block.header.view <= forgottenView(core) && block.header.view > workedView(core)) return
-  core.blocks.set(block.digest, {
-    block,
-    needed: false,
-    execution: 'none',
-    outcome: undefined,
-    failure: undefined,
-    journaled: false,
-  })
+  core.blocks.set(block.digest, newNode(block, false))
   core.revision++
   if (isWanted) needBlock(turn, block.digest)
 }
@@ -84,12 +88,22 @@ function isParentReady(core: Core, block: Block): boolean {
   return node?.execution === 'done' && node.outcome === parentOutcome
 }
 
-/** Executes a block if its parent's state is available. */
+/** Executes a block if its parent's state is available. Rule 11a: records after a seal are never executed. */
 export function execute(turn: Turn, node: BlockNode): void {
   if (node.execution !== 'none' || !isParentReady(turn.core, node.block)) return
+  node.isSealed = isSealed(turn.core, node.block.header.parent)
+  if (node.isSealed && node.block.records.length > 0) {
+    node.execution = 'failed'
+    node.failure = 'it holds records after the seal'
+    checkOutcomes(turn, node.block.digest)
+    return
+  }
   node.execution = 'running'
   turn.effects.push({ type: 'execute', block: node.block })
 }
+
+/** Returns whether an executed block is a seal or descends from one. Another branch may have another seal, or none. */
+export const isSealed = (core: Core, digest: Digest): boolean => core.blocks.get(digest)?.isSealed ?? false
 
 /** Executes every needed block that can be. */
 export function executeNeeded(turn: Turn): void {
@@ -168,16 +182,20 @@ function finalBlocks(
   return blocks
 }
 
-function commit(turn: Turn, blocks: readonly FinalBlock[], certificate: QuorumCertificate): void {
+/** Commits a final chain, but only up to its seal: validators need not agree on the last closing block (rule 11b). */
+function commit(turn: Turn, chain: readonly FinalBlock[], certificate: QuorumCertificate): void {
   const { core } = turn
+  const seal = chain.findIndex(({ block }) => isSealed(core, block.digest))
+  const blocks = seal < 0 ? chain : chain.slice(0, seal + 1)
   const last = blocks.at(-1)
   if (!last) return
-  turn.effects.push({ type: 'commit', blocks, certificate })
+  turn.effects.push({ type: 'commit', blocks, certificate, ...(seal >= 0 && { closing: chain.slice(seal + 1) }) })
   for (const { block } of blocks) {
     core.blocks.delete(block.digest)
     forgetRecords(core, block.records)
   }
   moveTip(turn, last, certificate)
+  if (seal >= 0) endEpoch(turn, certificate)
 }
 
 function forgetRecords(core: Core, records: readonly Digest[]): void {
@@ -221,7 +239,7 @@ function endNeedlessFetches(core: Core): void {
  */
 function canBecomeFinal(core: Core, { header }: Block): boolean {
   const tip = core.final.block.header
-  if (header.view <= tip.view) return false
+  if (header.view <= finalView(core)) return false
   return header.parent === core.final.block.digest || header.height > tip.height + 1
 }
 

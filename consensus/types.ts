@@ -27,9 +27,11 @@ export interface FinalBlock {
 
 export interface CoreConfig {
   readonly network: Digest
-  /** Number of validators, n. */
+  /** For each epoch that has ended, the finalization that proves its seal. Their number is this core's epoch. */
+  readonly seals?: readonly QuorumCertificate[]
+  /** Number of this epoch's validators, n. */
   readonly validators: number
-  /** This validator's index in genesis. */
+  /** This validator's index in the epoch's list. Here and for peers, numbers from n on are those of standbys. */
   readonly self: number
   readonly timing: Timing
   readonly signer: Signer
@@ -73,16 +75,20 @@ export type Input =
   | { readonly type: 'built'; readonly view: number; readonly parent: Digest; readonly records: readonly Digest[] }
   /**
    * Answer to `execute`: the outcome, or why the block can never be valid. There is none while something is missing.
+   * `isSeal`: the block accepts a charter, and so ends the epoch.
    */
-  | { readonly type: 'executed'; readonly digest: Digest; readonly outcome: Digest }
+  | { readonly type: 'executed'; readonly digest: Digest; readonly outcome: Digest; readonly isSeal?: boolean }
   | { readonly type: 'unexecutable'; readonly digest: Digest; readonly reason: string }
   /** A stream to a validator came up (again), so it may have missed anything sent before. */
   | { readonly type: 'linkUp'; readonly peer: number }
+  /** A peer sent a message of another epoch. The shell has neither verified it nor passed it on. */
+  | { readonly type: 'otherEpoch'; readonly peer: number; readonly epoch: number }
   /** One validator's answer to `askHeldVotes`; undefined if it holds none. */
   | { readonly type: 'heldVotes'; readonly from: number; readonly held: HeldVotes | undefined }
   /**
    * Answer to `catchUp`: the shell fetched, verified, executed and stored final blocks up to this one. The
-   * certificate finalizes the tip or a later block, because a long run is stored in pieces.
+   * certificate finalizes the tip or a later block, because a long run is stored in pieces. If the tip is a seal, the
+   * shell creates the next core instead.
    */
   | { readonly type: 'advanced'; readonly tip: FinalBlock; readonly certificate: QuorumCertificate }
   /** Answer to `catchUp`: the certificate finalizes a chain that does not contain the tip. */
@@ -111,7 +117,7 @@ export type JournalEntry =
 /** What a shell reads from its store at a start: the state, and the journal above it in the order of writing. */
 export interface Restored {
   readonly tip: FinalBlock
-  /** Finalizes the tip; absent only if the tip is the genesis block. */
+  /** Finalizes the tip; absent only if the tip is the genesis block or a seal. */
   readonly certificate: QuorumCertificate | undefined
   readonly journal: readonly JournalEntry[]
   /** An operator allows a store that lost votes to sign again. */
@@ -148,14 +154,20 @@ export type Effect =
   | { readonly type: 'catchUp'; readonly certificate: QuorumCertificate }
   /**
    * These blocks are final, parents first; the certificate finalizes the last. Store the state and answer the
-   * clients.
+   * clients. If `closing` is present, the last block is a seal and this core has ended. The certificate then finalizes the
+   * last of the seal's executed descendants in `closing`, if there are any. They serve as its proof and are not stored.
    */
-  | { readonly type: 'commit'; readonly blocks: readonly FinalBlock[]; readonly certificate: QuorumCertificate }
+  | {
+      readonly type: 'commit'
+      readonly blocks: readonly FinalBlock[]
+      readonly certificate: QuorumCertificate
+      readonly closing?: readonly FinalBlock[]
+    }
   /** These blocks lost and will never be final, so their state can be dropped. */
   | { readonly type: 'abandon'; readonly digests: readonly Digest[] }
   /**
    * Ask all validators for the votes that they hold of this node's key, until enough have answered. Answers:
-   * `heldVotes`.
+   * `heldVotes`, only from cores of the same epoch, because no other core holds this epoch's votes.
    */
   | { readonly type: 'askHeldVotes' }
   | { readonly type: 'evidence'; readonly evidence: Evidence }

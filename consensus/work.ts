@@ -1,7 +1,17 @@
 // Rule 1: what counts as work, and when the only timer runs out.
 import type { Digest } from '../proto/crypto/hash.ts'
 import { limits } from '../proto/limits.ts'
-import { bounds, broadcast, type Core, entryCertificates, finalView, leaderAt, maySign, type Turn } from './state.ts'
+import {
+  bounds,
+  broadcast,
+  type Core,
+  entryCertificates,
+  fetchCertificate,
+  finalView,
+  leaderAt,
+  maySign,
+  type Turn,
+} from './state.ts'
 import { chainTo } from './tree.ts'
 
 /** Marks well-formed records held here as pending, until they are final or dropped. */
@@ -105,6 +115,12 @@ export function repeatNullify(turn: Turn): void {
   broadcast(turn, { type: 'vote', vote })
 }
 
+/** Rule 11e. A standby sends nothing by which the others could notice that it is behind. */
+export function fetchIfOverdue(turn: Turn): void {
+  const { core } = turn
+  if (core.signing === 'standby' && core.elapsed >= viewDeadline(core)) fetchCertificate(turn, core.view)
+}
+
 /** Arms the timer for the next moment at which something changes by time alone, or disarms it. */
 export function armTimer(turn: Turn): void {
   const at = nextWake(turn)
@@ -114,6 +130,7 @@ export function armTimer(turn: Turn): void {
 }
 
 function nextWake({ core, now }: Turn): number | undefined {
+  if (core.signing === 'standby' && core.elapsed < viewDeadline(core)) return now + viewDeadline(core) - core.elapsed
   if (!maySign(core, core.view)) return undefined
   const round = core.rounds.get(core.view)
   const moments = [round?.own.nullify ? core.repeat?.at : viewDeadline(core)]
