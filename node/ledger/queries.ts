@@ -5,6 +5,7 @@ import type { Digest } from '../../proto/crypto/hash.ts'
 import { zeroDigest } from '../../proto/crypto/hash.ts'
 import type { RecordKind, SequenceHead, SignedRecord } from '../../proto/records.ts'
 import { sequenceOf, signingRoles } from './admission.ts'
+import { type Horizon, isPruned, prunedError } from './pruning.ts'
 import { OpenPublication } from './publications.ts'
 import {
   type CertificateRow,
@@ -31,15 +32,20 @@ export interface TokenHistory {
   readonly consumed: SignedUse | undefined
 }
 
-/** Returns a token's history by its serial; undefined if no such token was published. */
+/**
+ * Returns a token's history by its serial; undefined if no such token was published. Throws `pruned` if it lies behind
+ * the store's horizon.
+ */
 export function tokenHistory(
   state: StateReader,
   bank: Digest,
   publication: number,
   index: number,
+  horizon?: Horizon,
 ): TokenHistory | undefined {
   const row = getRow(state, publicationRow, bank, publication)
   if (!row || index >= row.count) return undefined
+  if (isPruned(row, horizon)) throw prunedError('this token, which has expired', horizon!)
   const segment = new OpenPublication(bank, publication, row, state).segmentOf(index)
   const slot = index % segmentTokens
   const use = segment.useOf(slot)

@@ -14,6 +14,7 @@ export const prefixes = {
   block: 0x20, // height (8) → final block with its certificate
   heightByDigest: 0x21, // block digest (32) → height (8)
   history: 0x22, // height (8) → subtrees of the history tree that the block before this one completes
+  charter: 0x23, // epoch (2) → its charter with the proof by the validators before it
 
   journal: 0x30, // view (8), entry tag (1), [block digest (32)] → entry of the consensus journal
   newestVotes: 0x31, // validator (2) → the newest votes seen of it
@@ -84,6 +85,7 @@ export const metaKey = (name: string): Uint8Array => keyOf(prefixes.meta, Buffer
 export const batchMarkerKey = (slot: number): Uint8Array => shortKey(prefixes.batchMarker, slot)
 export const blockKey = (height: number): Uint8Array => numberKey(prefixes.block, height)
 export const historyKey = (height: number): Uint8Array => numberKey(prefixes.history, height)
+export const charterKey = (epoch: number): Uint8Array => shortKey(prefixes.charter, epoch)
 export const heightByDigestKey = (digest: Digest): Uint8Array => digestKey(prefixes.heightByDigest, digest)
 /** Journal entries sort by view, so everything below the final view is one range. */
 export const journalKey = (view: number, tag: number, digest?: Digest): Uint8Array =>

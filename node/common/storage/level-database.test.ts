@@ -146,8 +146,19 @@ describe('opening', () => {
       await database.close()
     }))
 
+  test('a store that got the newest format keeps it', () =>
+    withTempFolder(async folder => {
+      await makeStore(folder, 1)
+      for (const operations of [[newestFormatOperation], [{ type: 'delete', key: blockKey(1) }]] as const) {
+        const database = await open(folder)
+        await database.write(operations, { sync: true })
+        expect(database.get(metaKey('format'))).toEqual(Uint8Array.of(4))
+        await database.close()
+      }
+    }))
+
   test.for([
-    [4, 'store_newer'],
+    [5, 'store_newer'],
     [0, 'store_corrupt'],
   ] as const)('format %i is refused as %s', ([format, code]) =>
     withTempFolder(async folder => {

@@ -23,6 +23,7 @@ import {
   wholeRange,
 } from './database.ts'
 import { CorruptionError, storeLocked, toStoreError } from './errors.ts'
+import { formatKey, newestFormat, usualFormat } from './format.ts'
 import { type KeyRange, metaKey, prefixes } from './keys.ts'
 import { type FilesReport, storeFolderState, verifyStoreFiles } from './leveldb-files.ts'
 import { storeLimits } from './limits.ts'
@@ -30,13 +31,6 @@ import { Scan } from './scan.ts'
 import { Snapshots } from './snapshots.ts'
 import { pointerBytes, ValueLog } from './value-log.ts'
 
-/**
- * The format that this program writes; it also reads the earlier ones. The second brought the value log, the third
- * rows that leave out what follows from others.
- */
-const newestFormat = 3
-
-const formatKey = metaKey('format')
 const genesisKey = metaKey('genesis')
 const valueLogKey = metaKey('value-log')
 
@@ -308,6 +302,7 @@ class LevelStore implements LevelDatabase {
         expected: toHex(genesisHash),
       })
     }
+    this.#isLabelled = format[0]! >= usualFormat
     this.#batchNumber = await verifyBatchRing(this)
   }
 
@@ -448,8 +443,9 @@ class LevelStore implements LevelDatabase {
       else if (op.type === 'put') batch.put(op.key, toStored(op.key, op.value, spare))
       else batch.del(op.key)
     }
+    // First, so that the batch itself may name a newer format.
+    if (!this.#isLabelled) add({ type: 'put', key: formatKey, value: Uint8Array.of(usualFormat) })
     for (const { ops } of joined) ops.forEach(add)
-    if (!this.#isLabelled) add({ type: 'put', key: formatKey, value: Uint8Array.of(newestFormat) })
     if (pointers) add({ type: 'put', key: valueLogKey, value: new Writer(8).u64(this.#values.length).finish() })
     // Last, so that every record of the log ends in a batch number and a checksum.
     add(batchMarker(number))

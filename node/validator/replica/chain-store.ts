@@ -17,9 +17,11 @@ import {
 import { decodeRecordVerdict } from '../../../proto/verdict.ts'
 import type { Database, WriteOp } from '../../common/storage/database.ts'
 import { CorruptionError, ofStore } from '../../common/storage/errors.ts'
+import { newestFormatOperation } from '../../common/storage/format.ts'
 import {
   answerKey,
   blockKey,
+  charterKey,
   heightByDigestKey,
   historyKey,
   metaKey,
@@ -33,6 +35,7 @@ import {
 import { tokensIn } from '../../ledger/judgement.ts'
 import { writeValidLeaves } from '../../ledger/leaf-writer.ts'
 import type { Answer } from '../../ledger/leaves.ts'
+import { type Horizon, prunedError } from '../../ledger/pruning.ts'
 import { publishedHashes } from '../../ledger/publications.ts'
 
 /** A final block as stored. */
@@ -52,6 +55,8 @@ export interface StoredBlock {
 export interface StoredAnswer extends Answer {
   readonly height: number
   readonly place: number
+  /** True if the record's bytes and the leaves of its payments were dropped. */
+  readonly isPruned?: boolean
 }
 
 /** A record that is not final. */
@@ -62,6 +67,9 @@ export interface PendingRecord {
 }
 
 const tipKey = metaKey('tip')
+const horizonKey = metaKey('horizon')
+/** Stands for the number of payments' leaves in the answer to a pruned record. */
+const prunedMark = 0xffff
 /** Stands before an abridged publication. No kind of record has this number. */
 const abridgedMark = 0xff
 
@@ -94,6 +102,7 @@ function decodeStored(bytes: Uint8Array): StoredBlock {
 
 function encodeAnswer(answer: StoredAnswer): Uint8Array {
   const writer = new Writer(512).u64(answer.height).u32(answer.place).bytes(answer.leaf)
+  if (answer.isPruned) return writer.u32(prunedMark).finish()
   if (answer.allValidFor) return writer.u32(0).text(answer.allValidFor).finish()
   writer.u32(answer.transactions.length)
   for (const leaf of answer.transactions) writer.bytes(leaf)
@@ -105,7 +114,8 @@ function decodeAnswer(record: Digest, bytes: Uint8Array): StoredAnswer {
   const height = reader.u64()
   const place = reader.u32()
   const leaf = reader.bytes(limits.recordBytes)
-  const count = reader.count(limits.blockTransactions)
+  const count = reader.count(prunedMark)
+  if (count === prunedMark) return { record, height, place, leaf, transactions: [], isPruned: true }
   const transactions = Array.from({ length: count }, () => reader.bytes(limits.recordBytes))
   const allValidFor = reader.remaining > 0 ? reader.text(limits.nameBytes) : undefined
   reader.end()
@@ -175,13 +185,39 @@ export function forgottenRecordOperations(digest: Digest): WriteOp[] {
   ]
 }
 
+/** Returns operations that store a charter with its proof. They belong in the batch that commits its seal. */
+export function charterOperations(epoch: number, certified: Uint8Array): WriteOp[] {
+  return [{ type: 'put', key: charterKey(epoch), value: certified }, newestFormatOperation]
+}
+
+/** Returns operations that record how far a store is pruned. */
+export function horizonOperations({ time, runningTime }: Horizon): WriteOp[] {
+  const value = new Writer(16).u64(time).u64(runningTime).finish()
+  return [{ type: 'put', key: horizonKey, value }, newestFormatOperation]
+}
+
 /** Reads the final chain. If something is missing that must be there, the store is damaged. */
 export class ChainStore {
+  /** How far the store is pruned; undefined for an archive. It changes only while the validator is stopped. */
+  readonly horizon: Horizon | undefined
   readonly #database: Database
   #tip: StoredBlock | undefined
 
   constructor(database: Database) {
     this.#database = database
+    const stored = database.get(horizonKey)
+    const reader = stored && new Reader(stored)
+    this.horizon = reader && { time: reader.u64(), runningTime: reader.u64() }
+  }
+
+  /** Returns what `charterOperations` stored, from epoch 1 on. */
+  charters(): Uint8Array[] {
+    const charters: Uint8Array[] = []
+    for (;;) {
+      const next = this.#database.get(charterKey(charters.length + 1))
+      if (!next) return charters
+      charters.push(next)
+    }
   }
 
   /** Returns the height of the last final block; undefined for an empty store. */
@@ -207,7 +243,10 @@ export class ChainStore {
     return bytes && new Reader(bytes).u64()
   }
 
-  /** Returns the whole answer, for which the record's tokens may have to be hashed. Throws `store_corrupt`. */
+  /**
+   * Returns the whole answer, for which the record's tokens may have to be hashed. That of a pruned record lacks the
+   * leaves of its payments. Throws `store_corrupt`.
+   */
   answer(record: Digest): StoredAnswer | undefined {
     const stored = this.#storedAnswer(record)
     const member = stored?.allValidFor
@@ -222,7 +261,7 @@ export class ChainStore {
     })
   }
 
-  /** Returns the answer without the leaves of its payments, which is cheaper. */
+  /** Returns the answer without the leaves of its payments, which is cheaper and is never pruned. */
   decision(record: Digest): Pick<StoredAnswer, 'height' | 'place' | 'leaf'> | undefined {
     return this.#storedAnswer(record)
   }
@@ -237,7 +276,24 @@ export class ChainStore {
     return this.#database.has(answerKey(record))
   }
 
-  /** Returns a pending or final record as it was signed. Throws `store_corrupt`. */
+  /** Returns whether the record is final and its bytes were dropped. */
+  isPruned(record: Digest): boolean {
+    return this.horizon !== undefined && this.#storedAnswer(record)?.isPruned === true
+  }
+
+  /** Creates the error for whoever asks for the bytes or payments of a pruned record. */
+  prunedError(digest: Digest): Error {
+    const { height } = this.#storedAnswer(digest)!
+    return prunedError(`record ${digest}, which block ${height} decided`, this.horizon!, { digest, height })
+  }
+
+  /** Returns a final record as it was signed; undefined if it is not final. Throws `pruned`, `store_corrupt`. */
+  finalRecord(digest: Digest): Uint8Array | undefined {
+    if (this.isPruned(digest)) throw this.prunedError(digest)
+    return this.isDecided(digest) ? this.recordBytes(digest) : undefined
+  }
+
+  /** Returns a pending or final record as it was signed; undefined also if it is pruned. Throws `store_corrupt`. */
   recordBytes(digest: Digest): Uint8Array | undefined {
     const bytes = this.#database.get(recordKey(digest))
     if (bytes?.[0] !== abridgedMark) return bytes

@@ -1,0 +1,39 @@
+// Says what a validator may forget. From rules 2 on, no verdict reads the hashes or uses of an expired publication
+// (V3), so a store may drop those rows and keep only their hashes in the state tree. Its root stays that of an archive.
+import { MupibError } from '../../proto/errors.ts'
+import { isoTime } from '../../proto/time.ts'
+import { getRow, ledgerRow, type PublicationRow } from './rows.ts'
+import type { StateReader } from './state.ts'
+
+/** How far a store is pruned. Both times are in milliseconds. */
+export interface Horizon {
+  /** Token blocks and returns up to this block time are dropped, unless they consumed a token that is kept. */
+  readonly time: number
+  /** Tokens that had expired by this time are dropped. It leaves out all outages, since they extend a token's life (E7). */
+  readonly runningTime: number
+}
+
+/** Returns the horizon that lies `keepMs` before the block with this state and time. */
+export function horizonAt(state: StateReader, blockTime: number, keepMs: number): Horizon {
+  const time = Math.max(0, blockTime - keepMs)
+  return { time, runningTime: Math.max(0, time - getRow(state, ledgerRow)!.outageMs) }
+}
+
+/** Returns the horizon of a store that was pruned to both. */
+export function laterHorizon(a: Horizon | undefined, b: Horizon | undefined): Horizon | undefined {
+  return a && b ? { time: Math.max(a.time, b.time), runningTime: Math.max(a.runningTime, b.runningTime) } : (a ?? b)
+}
+
+/** Returns whether a store with this horizon has dropped the tokens of a publication. An archive has no horizon. */
+export function isPruned({ expiry, outageMs }: PublicationRow, horizon: Horizon | undefined): boolean {
+  return horizon !== undefined && horizon.runningTime + outageMs > expiry
+}
+
+/** Creates the error for whoever asks about something that a store has dropped. */
+export function prunedError(what: string, horizon: Horizon, fields: Record<string, unknown> = {}): MupibError {
+  return new MupibError('pruned', `this validator has pruned ${what}`, {
+    hint: 'ask an archive, which is a validator or standby that never prunes',
+    prunedUntil: isoTime(horizon.time),
+    ...fields,
+  })
+}
