@@ -102,14 +102,22 @@ export class Lone {
   readonly log: Effect[] = []
   /** The application's answer; undefined leaves the execution open. */
   answer: (block: Block) => Digest | 'unexecutable' | undefined = toyOutcome
+  /** A block with one of these records is a seal. */
+  readonly charters = new Set<Digest>()
   #timerAt: number | undefined
 
   constructor(
-    options: { self?: number; validators?: number; restored?: Partial<Restored>; mayNotSignYet?: boolean } = {},
+    options: {
+      self?: number
+      validators?: number
+      seals?: readonly QuorumCertificate[]
+      restored?: Partial<Restored>
+      mayNotSignYet?: boolean
+    } = {},
   ) {
-    const { self = 0, validators = 4, restored = {}, mayNotSignYet = false } = options
+    const { self = 0, validators = 4, seals = [], restored = {}, mayNotSignYet = false } = options
     const empty: Restored = { tip: genesis, certificate: undefined, journal: [], rejoin: false }
-    this.core = createCore(configOf(self, validators, defaultTiming), { ...empty, ...restored })
+    this.core = createCore({ ...configOf(self, validators, defaultTiming), seals }, { ...empty, ...restored })
     this.feed({ type: 'start' })
     if (!mayNotSignYet) for (const from of this.others()) this.feed({ type: 'heldVotes', from, held: undefined })
   }
@@ -135,9 +143,10 @@ export class Lone {
     for (const effect of effects) {
       if (effect.type !== 'execute') continue
       const outcome = this.answer(effect.block)
-      const { digest } = effect.block
+      const { digest, records } = effect.block
+      const isSeal = records.some(record => this.charters.has(record))
       if (outcome === 'unexecutable') all.push(...this.feed({ type: 'unexecutable', digest, reason: 'no' }))
-      else if (outcome) all.push(...this.feed({ type: 'executed', digest, outcome }))
+      else if (outcome) all.push(...this.feed({ type: 'executed', digest, outcome, isSeal }))
     }
     return all
   }
