@@ -2,6 +2,7 @@
 // canonical encoding and never over JSON text, names the network in everything that is signed.
 
 import { toHex, Writer } from './bytes.ts'
+import { type Governance, writeNamedKeys } from './charter/charter.ts'
 import { type Digest, digestOf, sha256Hex } from './crypto/hash.ts'
 import { peerIdOf } from './crypto/peer-id.ts'
 import { derToPem, pemToDer } from './crypto/pem.ts'
@@ -80,6 +81,8 @@ export interface Genesis {
   /** A validator's index here is its index in votes and in the rotation of leaders. */
   readonly validators: readonly GenesisValidator[]
   readonly members: readonly GenesisMember[]
+  /** Without it, a network starts with rules 1 and no governors. */
+  readonly governance?: Governance
 }
 
 /** What is given to make a genesis; peer ids and fingerprints follow from keys and certificates. */
@@ -110,17 +113,10 @@ export function createGenesis(content: GenesisContent): Genesis {
  * right.
  */
 export function parseGenesis(json: string): Genesis {
-  const file = parseStrictJson(json, limits.genesisChars, 'bad_genesis').object([
-    'format',
-    'network',
-    'time',
-    'timing',
-    'limits',
-    'authority',
-    'roots',
-    'validators',
-    'members',
-  ])
+  const file = parseStrictJson(json, limits.genesisChars, 'bad_genesis').object(
+    ['format', 'network', 'time', 'timing', 'limits', 'authority', 'roots', 'validators', 'members'],
+    ['governance'],
+  )
   file.format.integer(genesisFormat, genesisFormat)
   const names = new Distinct('another name: it is taken')
   const keys = new Distinct('another key: it is taken')
@@ -134,6 +130,7 @@ export function parseGenesis(json: string): Genesis {
     roots: file.roots.list(1, limits.roots).map(root => readPem(root, fingerprints)),
     validators: file.validators.list(1, limits.validators).map(entry => readValidator(entry, names, keys)),
     members: file.members.list(0, limits.members).map(entry => readMember(entry, names, keys, fingerprints)),
+    ...(file.governance ? { governance: readGovernance(file.governance, names, keys) } : {}),
   }
   if (!genesis.roots.some(root => root.fingerprint === genesis.authority.fingerprint))
     file.authority.refuse('the fingerprint and key of one of the roots')
@@ -142,7 +139,7 @@ export function parseGenesis(json: string): Genesis {
 
 /** The file's text; `parseGenesis` of it gives the same genesis. */
 export function genesisToJson(genesis: Genesis): string {
-  const { authority, timing } = genesis
+  const { authority, timing, governance } = genesis
   const file = {
     format: genesisFormat,
     network: genesis.name,
@@ -178,6 +175,11 @@ export function genesisToJson(genesis: Genesis): string {
       },
       ...(member.role === 'bank' ? { tokenValue: member.tokenValue.toString() } : {}),
     })),
+    governance: governance && {
+      rules: governance.rules,
+      governors: governance.governors.map(({ name, publicKey }) => ({ name, publicKey: toHex(publicKey) })),
+      threshold: governance.threshold,
+    },
   }
   return `${JSON.stringify(file, undefined, 2)}\n`
 }
@@ -214,6 +216,9 @@ export function encodeGenesis(genesis: Genesis): Uint8Array {
       .bytes(member.certificateDer)
       .u64(member.tokenValue)
   }
+  // A genesis without this field keeps the hash that it had before the field existed.
+  const { governance } = genesis
+  if (governance) writeNamedKeys(writer.u16(governance.rules), governance.governors).u16(governance.threshold)
   return writer.finish()
 }
 
@@ -321,6 +326,17 @@ function readValidator(field: JsonField, names: Distinct, keys: Distinct): Genes
   const peerId = peerIdOf(publicKey)
   if (entry.peerId.value !== peerId) entry.peerId.refuse(`${peerId}, the peer id of the key above`)
   return { name, publicKey, peerId }
+}
+
+function readGovernance(field: JsonField, names: Distinct, keys: Distinct): Governance {
+  const entry = field.object(['rules', 'governors', 'threshold'])
+  const governors = entry.governors.list(0, limits.governors).map(governor => {
+    const { name, publicKey } = governor.object(['name', 'publicKey'])
+    names.add(readName(name), name)
+    return { name: readName(name), publicKey: readKey(publicKey, keys) }
+  })
+  const threshold = entry.threshold.integer(Math.min(1, governors.length), governors.length)
+  return { rules: entry.rules.integer(1, 0xffff), governors, threshold }
 }
 
 function readMember(field: JsonField, names: Distinct, keys: Distinct, fingerprints: Distinct): GenesisMember {

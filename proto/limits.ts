@@ -5,8 +5,18 @@ const KiB = 1024
 const MiB = 1024 * KiB
 
 export const limits = {
-  /** Validators in a genesis file. */
+  /** Validators in a genesis file or a charter. */
   validators: 128,
+  /** Standbys in a charter. */
+  standbys: 32,
+  /** Governors in a genesis file or a charter. */
+  governors: 32,
+  /** Signatures on a charter: at most the present validators, the next ones and the authority. */
+  charterSignatures: 257,
+  /** Bytes of a charter with its signatures and its certified answer. */
+  certifiedCharterBytes: 64 * KiB,
+  /** Epochs of a network. Their views are whole numbers below 2⁵³. */
+  epochs: 8_192,
   /** Banks and auditors that a ledger may ever admit. */
   members: 4096,
   /** Certificates that one member may ever have, renewals included. */

@@ -1,34 +1,57 @@
 // Verdict proofs: what the ledger decided about a record, a transaction or a token, checkable offline from the
-// genesis alone. A proof leads from the leaf by Merkle paths to a block's outcome, and from there to a finalization
-// certificate (finality.ts).
+// genesis alone. A proof is the part of a validator's answer (answer.ts) that concerns one of them.
+import {
+  type Certifiers,
+  fail,
+  type ProvedBlock,
+  provedBlock,
+  provedRecord,
+  provedTransaction,
+  proving,
+  type RecordPath,
+  recordOf,
+} from './answer.ts'
 import { bytesOfHex, fromHex, toHex } from './bytes.ts'
-import { decodeHeader, headerBytes, headerDigest, outcomeOf, quorumOf, verifyQuorumCertificate } from './chain.ts'
-import { type Digest, domainPrefix } from './crypto/hash.ts'
-import { type SignatureCheck, verify } from './crypto/keys.ts'
-import { leafBytes, merklePath, merkleRoot, merkleRootOfLeaves, rootFromPath } from './crypto/merkle.ts'
+import { headerBytes } from './chain.ts'
+import { epochOfView, firstViewOf } from './charter/charter.ts'
+import { type Epochs, epochsOf } from './charter/epochs.ts'
+import type { Digest } from './crypto/hash.ts'
+import { verify } from './crypto/keys.ts'
+import { merklePath, rootFromPath } from './crypto/merkle.ts'
 import { MupibError } from './errors.ts'
-import { checkFinality, decodeFinality } from './finality.ts'
-import { type Genesis, genesisHash, validatorKeys } from './genesis.ts'
+import { decodeFinality } from './finality.ts'
+import type { Genesis } from './genesis.ts'
 import { type JsonField, parseStrictJson } from './json.ts'
 import { limits } from './limits.ts'
 import {
-  decodeRecordVerdict,
   decodeTransactionVerdict,
   type RecordVerdict,
-  recordLeafHash,
   type TokenVerdict,
   type TransactionVerdict,
   transactionLeafHash,
 } from './verdict.ts'
 import type { RecordAnswer } from './wire/client-messages.ts'
 
+export {
+  type BlockAnswer,
+  fail,
+  type ProvedAnswer,
+  type ProvedBlock,
+  proving,
+  verifyAnswer,
+  verifyBlock,
+} from './answer.ts'
+
 export const proofFormat = 'mupib-proof/1'
+/** The format of a proof that carries charters. */
+export const charteredProofFormat = 'mupib-proof/2'
 
 /**
  * A proof. In its file (JSON) bytes and digests are lower-case hex: `format` "mupib-proof/1" · `network` genesis hash
  * · `header`, `verdictRoot`, `stateRoot`, `historyRoot` of the record's block · `record` {`leaf`, `index`, `count`,
  * `path`} · `transaction` {`leaf`, `path`}, `token` (position in the transaction), if the proof is about one ·
- * `finality` what proves the block final with these roots (`encodeFinality`).
+ * `finality` what proves the block final with these roots (`encodeFinality`) · in format 2, `charters` from epoch 1 to
+ * that of the certificate (`encodeCertifiedCharter`).
  */
 export interface VerdictProof {
   readonly network: Digest
@@ -36,33 +59,12 @@ export interface VerdictProof {
   readonly verdictRoot: Digest
   readonly stateRoot: Digest
   readonly historyRoot: Digest
-  readonly record: {
-    readonly leaf: Uint8Array
-    readonly index: number
-    readonly count: number
-    readonly path: readonly Digest[]
-  }
+  readonly record: RecordPath
   readonly transaction: { readonly leaf: Uint8Array; readonly path: readonly Digest[] } | undefined
   readonly token: number | undefined
   readonly finality: Uint8Array
-}
-
-/** The block that holds what was proved, and by whom it is certified. */
-export interface ProvedBlock {
-  readonly height: number
-  /** Milliseconds since 1970. */
-  readonly time: number
-  readonly block: Digest
-  /** Validators (indices in genesis) whose signatures make the finalization. */
-  readonly signers: readonly number[]
-}
-
-/** What a record's answer proves. */
-export interface ProvedAnswer extends ProvedBlock {
-  readonly digest: Digest
-  readonly verdict: RecordVerdict
-  /** One for each transaction of a token block or return, in order. */
-  readonly transactions: readonly TransactionVerdict[]
+  /** Absent while the validators are those of genesis. */
+  readonly charters?: readonly Uint8Array[]
 }
 
 /** What a proof file proves; `transaction` and `token` are there if it is about one. */
@@ -75,114 +77,15 @@ export interface Proved extends ProvedBlock {
   readonly validators: readonly string[]
 }
 
-/** Throws `bad_proof`. */
-export const fail = (why: string): never => {
-  throw new MupibError('bad_proof', why)
-}
-
-/** Runs a check; whatever it throws becomes `bad_proof`. */
-export function proving<T>(what: string, check: () => T): T {
-  try {
-    return check()
-  } catch (cause) {
-    if (cause instanceof MupibError && cause.code === 'bad_proof') throw cause
-    const why = cause instanceof Error ? cause.message : String(cause)
-    throw new MupibError('bad_proof', `${what}: ${why}`, { cause })
-  }
-}
-
-type FinalHeader = Pick<RecordAnswer, 'header' | 'verdictRoot' | 'stateRoot' | 'historyRoot' | 'finality'>
-
-/** Checks that the block of the header is final with the outcome that its roots make. */
-function provedBlock(
-  of: FinalHeader,
-  network: Digest,
-  keys: readonly Uint8Array[],
-  check: SignatureCheck,
-): ProvedBlock {
-  const header = proving('header', () => decodeHeader(of.header))
-  if (header.network !== network) fail('the header is of another network')
-  const digest = headerDigest(header)
-  const outcome = proving('roots', () => outcomeOf(of.verdictRoot, of.stateRoot, of.historyRoot))
-  const finality = proving('finality', () => decodeFinality(of.finality))
-  const { certificate } = finality
-  checkFinality({ height: header.height, digest, outcome }, finality)
-  if (!verifyQuorumCertificate(network, certificate, keys, check))
-    fail(`the certificate lacks valid signatures of ${quorumOf(keys.length)} validators`)
-  const signers = certificate.signatures.map(({ signer }) => signer)
-  return { height: header.height, time: header.time, block: digest, signers }
-}
-
-function provedRecord(record: VerdictProof['record'], verdictRoot: Digest): RecordVerdict {
-  const path = proving('record path', () => record.path.map(bytesOfHex))
-  const root = proving('record path', () => rootFromPath(recordLeafHash(record.leaf), record.index, record.count, path))
-  if (toHex(root) !== verdictRoot) fail('the record is not among those of the block')
-  return proving('record leaf', () => decodeRecordVerdict(record.leaf))
-}
-
-/**
- * Checks a validator's answer against the network's genesis hash and the validators' keys, and returns what it
- * proves. Throws `bad_proof` with the reason.
- */
-export function verifyAnswer(
-  answer: RecordAnswer,
-  network: Digest,
-  keys: readonly Uint8Array[],
-  check: SignatureCheck = verify,
-): ProvedAnswer {
-  const verdict = provedRecord(recordOf(answer), answer.verdictRoot)
-  const transactions = provedTransactions(answer.transactionLeaves, verdict)
-  return { digest: verdict.record, verdict, transactions, ...provedBlock(answer, network, keys, check) }
-}
-
-/** A block as its validators certified it, with the leaves of all its records. */
-export interface BlockAnswer extends FinalHeader {
-  readonly recordLeaves: readonly Uint8Array[]
-}
-
-/** Checks a block against the network's genesis hash and the validators' keys. Throws `bad_proof` with the reason. */
-export function verifyBlock(
-  answer: BlockAnswer,
-  network: Digest,
-  keys: readonly Uint8Array[],
-  check: SignatureCheck = verify,
-): ProvedBlock & { readonly records: readonly RecordVerdict[] } {
-  const { recordLeaves, verdictRoot } = answer
-  if (toHex(merkleRoot(recordLeaves.map(recordLeafHash))) !== verdictRoot)
-    fail('the records are not those of the block')
-  const records = recordLeaves.map(leaf => proving('record leaf', () => decodeRecordVerdict(leaf)))
-  return { ...provedBlock(answer, network, keys, check), records }
-}
-
-function provedTransactions(leaves: readonly Uint8Array[], record: RecordVerdict): TransactionVerdict[] {
-  if (leaves.length !== record.transactions)
-    fail(`${leaves.length} transactions where the record has ${record.transactions}`)
-  const root = merkleRootOfLeaves(leaves.length, index => leafBytes(domainPrefix('transactionLeaf'), leaves[index]!))
-  if (root !== record.transactionsRoot) fail('the transactions are not those of the record')
-  return leaves.map(provedTransaction)
-}
-
-function provedTransaction(leaf: Uint8Array, index?: number): TransactionVerdict {
-  const transaction = proving('transaction leaf', () => decodeTransactionVerdict(leaf))
-  if (index !== undefined && transaction.index !== index) fail('the transaction stands in another place')
-  return transaction
-}
-
-const recordOf = (answer: RecordAnswer): VerdictProof['record'] => ({
-  leaf: answer.recordLeaf,
-  index: answer.leafIndex,
-  count: answer.leafCount,
-  path: answer.path,
-})
-
 /**
  * Makes a proof of an answer: about the record as a whole (a publication's finality, a refusal), about one of its
  * transactions, or about one token by its position in the transaction. The answer is taken as verified. Throws
- * `not_found` if there is no such part.
+ * `not_found` if there is no such part. Given `Epochs` in place of the genesis hash, it adds the charters that a
+ * verifier needs.
  */
 export function createProof(
   answer: RecordAnswer,
-  network: Digest,
+  network: Digest | Epochs,
   about: { readonly transaction?: number; readonly token?: number } = {},
 ): VerdictProof {
   const { header, verdictRoot, stateRoot, historyRoot, finality, transactionLeaves } = answer
@@ -192,8 +95,9 @@ export function createProof(
   if (token !== undefined && !(leaf && decodeTransactionVerdict(leaf).tokens[token]))
     throw new MupibError('not_found', `the transaction has no token ${token}`)
   const path = leaf ? merklePath(transactionLeaves.map(transactionLeafHash), index!).map(toHex) : []
+  const charters = typeof network === 'string' ? [] : network.chartersFor(epochOfAnswer(answer))
   return {
-    network,
+    network: typeof network === 'string' ? network : network.network,
     header,
     verdictRoot,
     stateRoot,
@@ -202,23 +106,34 @@ export function createProof(
     transaction: leaf ? { leaf, path } : undefined,
     token,
     finality,
+    ...(charters.length > 0 ? { charters } : {}),
   }
 }
 
+/** Returns the epoch whose validators are said to certify an answer or a proof. Throws `bad_proof`. */
+export const epochOfAnswer = ({ finality }: { readonly finality: Uint8Array }): number =>
+  epochOfView(proving('finality', () => decodeFinality(finality)).certificate.view)
+
 /**
- * Checks a proof against a genesis alone and returns what it proves. Needs nothing of Node. Throws `bad_proof` with
- * the reason.
+ * Checks a proof against a genesis alone, or against the charters that the caller knows too, and returns what it
+ * proves. Needs nothing of Node. Throws `bad_proof` with the reason.
  */
-export function verifyProof(proof: VerdictProof, genesis: Genesis): Proved {
-  const network = genesisHash(genesis)
-  if (proof.network !== network) fail('the proof is of another network, or this is another genesis')
+export function verifyProof(proof: VerdictProof, known: Genesis | Epochs): Proved {
+  const own = epochsOf(known)
+  if (proof.network !== own.network) fail('the proof is of another network, or this is another genesis')
+  const epochs = proof.charters ? own.extendedBy(proof.charters) : own
   const record = provedRecord(proof.record, proof.verdictRoot)
   const transaction = proof.transaction && provedByPath(proof.transaction, record)
   const token =
     proof.token === undefined ? undefined : (transaction?.tokens[proof.token] ?? fail('there is no such token'))
-  const block = provedBlock(proof, network, validatorKeys(genesis), verify)
-  const validators = block.signers.map(signer => genesis.validators[signer]!.name)
-  return { ...block, network: genesis.name, record, transaction, token, validators }
+  // A proof omits charters that left the validators as they were. Checking it with the newest known keys gives those
+  // keys no more power, since they could as well sign in their own epoch.
+  const newest = firstViewOf(epochs.present.number)
+  const certifiers: Certifiers = { keysFor: (view, height) => epochs.keysFor(Math.min(view, newest), height) }
+  const block = provedBlock(proof, epochs.network, certifiers, verify)
+  const list = (epochs.at(block.epoch) ?? epochs.present).validators
+  const validators = block.signers.map(signer => list[signer]!.name)
+  return { ...block, network: epochs.genesis.name, record, transaction, token, validators }
 }
 
 function provedByPath(part: NonNullable<VerdictProof['transaction']>, record: RecordVerdict): TransactionVerdict {
@@ -252,9 +167,9 @@ export function answerFromJson(json: unknown): RecordAnswer {
 
 /** The text of a proof file. */
 export function proofToJson(proof: VerdictProof): string {
-  const { record, transaction, token } = proof
+  const { record, transaction, token, charters } = proof
   const file = {
-    format: proofFormat,
+    format: charters ? charteredProofFormat : proofFormat,
     network: proof.network,
     header: toHex(proof.header),
     verdictRoot: proof.verdictRoot,
@@ -264,6 +179,7 @@ export function proofToJson(proof: VerdictProof): string {
     ...(transaction ? { transaction: { leaf: toHex(transaction.leaf), path: transaction.path } } : {}),
     ...(token === undefined ? {} : { token }),
     finality: toHex(proof.finality),
+    ...(charters ? { charters: charters.map(toHex) } : {}),
   }
   return `${JSON.stringify(file, undefined, 2)}\n`
 }
@@ -272,9 +188,9 @@ export function proofToJson(proof: VerdictProof): string {
 export function parseProof(json: string): VerdictProof {
   const file = parseStrictJson(json, limits.proofBytes, 'bad_proof').object(
     ['format', 'network', 'header', 'verdictRoot', 'stateRoot', 'historyRoot', 'record', 'finality'],
-    ['transaction', 'token'],
+    ['transaction', 'token', 'charters'],
   )
-  file.format.oneOf([proofFormat])
+  file.format.oneOf([file.charters ? charteredProofFormat : proofFormat])
   const record = file.record.object(['leaf', 'index', 'count', 'path'])
   const transaction = file.transaction?.object(['leaf', 'path'])
   if (file.token && !transaction) file.token.refuse('absent, or beside a transaction')
@@ -293,7 +209,12 @@ export function parseProof(json: string): VerdictProof {
     transaction: transaction && { leaf: transaction.leaf.hex(limits.proofBytes), path: readPath(transaction.path) },
     token: file.token?.integer(0, limits.blockTokens - 1),
     finality: file.finality.hex(limits.proofBytes),
+    ...(file.charters ? { charters: readCharters(file.charters) } : {}),
   }
 }
+
+/** Reads a file's list of certified charters in hex. */
+export const readCharters = (field: JsonField): Uint8Array[] =>
+  field.list(1, limits.epochs).map(charter => charter.hex(limits.certifiedCharterBytes))
 
 const readPath = (field: JsonField): Digest[] => field.list(0, limits.merkleDepth).map(digest => digest.digest())

@@ -1,10 +1,11 @@
 // The records that the ledger orders. A record is its canonical content followed by the signer's signature
 // (record-signature.ts) over the content's digest. The digest names the record; signature bytes never identify
-// anything, not even their length. Signers number their records in sequences, except channel records, which have no
-// number.
+// anything, not even their length. Signers number their records in sequences, except channel records and charters, which
+// have no number.
 import { bytesOfHex, concatBytes, Reader, Writer } from './bytes.ts'
 import { type ChannelClaim, readClaim, writeClaim } from './channel/claims.ts'
 import { type ChannelSignatures, type ChannelTerms, encodeTerms, readTerms } from './channel/terms.ts'
+import { readSignedCharter, type SignedCharter, writeSignedCharter } from './charter/charter.ts'
 import { type Digest, digestOf, zeroDigest } from './crypto/hash.ts'
 import { type SignatureCheck, type SigningKey, sign, signatureBytes, verify } from './crypto/keys.ts'
 import { MupibError } from './errors.ts'
@@ -22,6 +23,7 @@ export const recordKinds = {
   tokenBlock: 5,
   channelOpen: 6,
   channelClose: 7,
+  charter: 8,
 } as const
 export type RecordKind = keyof typeof recordKinds
 
@@ -122,7 +124,7 @@ export interface TokenBlock extends Heading {
   readonly transactions: readonly Payment[]
 }
 
-/** What channel records have in place of a number and predecessor. Not encoded. */
+/** What channel records and charters have in place of a number and predecessor. Not encoded. */
 export const unnumbered = { number: 1, previous: zeroDigest } as const
 
 interface Unnumbered extends Heading {
@@ -149,7 +151,21 @@ export interface ChannelClose extends Unnumbered {
   readonly claim: ChannelClaim
 }
 
-export type LedgerRecord = Membership | Revocation | Publication | Return | TokenBlock | ChannelOpen | ChannelClose
+/** Ends an epoch. Valid by the signatures inside it, whichever member submits it. */
+export interface CharterRecord extends Heading, SignedCharter {
+  readonly kind: 'charter'
+  readonly number: typeof unnumbered.number
+}
+
+export type LedgerRecord =
+  | Membership
+  | Revocation
+  | Publication
+  | Return
+  | TokenBlock
+  | ChannelOpen
+  | ChannelClose
+  | CharterRecord
 
 /** A record with its digest and signature. `bytes` is content ‖ signature, as sent. */
 export interface SignedRecord<T extends LedgerRecord = LedgerRecord> {
@@ -160,8 +176,8 @@ export interface SignedRecord<T extends LedgerRecord = LedgerRecord> {
 }
 
 /** Returns whether records of this kind have no number, so that each is decided by itself. */
-export const isUnnumbered = (kind: RecordKind): kind is 'channelOpen' | 'channelClose' =>
-  kind === 'channelOpen' || kind === 'channelClose'
+export const isUnnumbered = (kind: RecordKind): kind is 'channelOpen' | 'channelClose' | 'charter' =>
+  kind === 'channelOpen' || kind === 'channelClose' || kind === 'charter'
 
 const kindNames = new Map(Object.entries(recordKinds).map(([name, tag]) => [tag as number, name as RecordKind]))
 
@@ -231,6 +247,8 @@ export function recordContent(record: LedgerRecord): Uint8Array {
     }
     case 'channelClose':
       return writeClaim(writer.digest(record.channel).u32(record.nonce), record.claim).finish()
+    case 'charter':
+      return writeSignedCharter(writer, record).finish()
   }
 }
 
@@ -394,6 +412,8 @@ function readBody(kind: RecordKind, reader: Reader, heading: Heading, content: U
         nonce: reader.u32(),
         claim: readClaim(reader),
       }
+    case 'charter':
+      return { kind, ...heading, ...unnumbered, ...readSignedCharter(reader) }
   }
 }
 

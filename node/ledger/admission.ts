@@ -56,6 +56,7 @@ export const signingRoles: Readonly<Record<RecordKind, readonly Role[]>> = {
   tokenBlock: ['auditor'],
   channelOpen: ['bank', 'auditor'],
   channelClose: ['bank', 'auditor'],
+  charter: ['authority', 'bank', 'auditor'],
 }
 
 /** Returns the sequence to which a member's record belongs. */
@@ -124,6 +125,9 @@ function kindRefusal(state: StateReader, record: LedgerRecord, { member }: Signe
       return openRefusal(state, record, at)
     case 'channelClose':
       return closeRefusal(state, record, at)
+    case 'charter':
+      // A charter is never refused: `charterFault` keeps a bad one out of blocks (G6).
+      return undefined
   }
 }
 

@@ -12,12 +12,15 @@
 //    of all outages, and deadlines are extended by it, so nobody loses money because the ledger could not take a
 //    record in time. What a client may add over time is limited in budget.ts (E8, E9).
 
+import { type Epoch, foundingEpoch } from '../../proto/charter/approval.ts'
+import type { Charter } from '../../proto/charter/charter.ts'
 import type { Digest } from '../../proto/crypto/hash.ts'
-import { defaultLimits } from '../../proto/genesis.ts'
+import { defaultLimits, type Genesis } from '../../proto/genesis.ts'
 import { limits } from '../../proto/limits.ts'
 import {
   type ChannelClose,
   type ChannelOpen,
+  type CharterRecord,
   channelChecks,
   countedBytes,
   type LedgerRecord,
@@ -31,6 +34,8 @@ import { type Refusal, reasons, type TrustStep, type Verdict } from '../../proto
 import { examine, type NumberReuse } from './admission.ts'
 import { type BudgetLimits, chargeBudgets, overBudget } from './budget.ts'
 import { applyClose, applyOpen } from './channels.ts'
+import { applyCharter, charterFault, epochFault } from './charters.ts'
+import { blockCost } from './cost.ts'
 import { type Presented, tokensIn, verdictOf } from './judgement.ts'
 import { writeTransactionLeaves } from './leaf-writer.ts'
 import { type Answer, answerOf, channelAnswer, refusalAnswer, verdictRoot } from './leaves.ts'
@@ -67,6 +72,8 @@ export interface BlockLimits {
   readonly quietMs: number
   /** Budget of each client over time (E8). */
   readonly budget: BudgetLimits
+  /** Epoch 0, which the first charter must follow. Without it, no block with a charter is valid. */
+  readonly founding?: Epoch
 }
 
 /** The result of a block: what validators vote on, the answer to each record in order, and evidence against signers. */
@@ -77,6 +84,8 @@ export interface Executed {
   readonly evidence: readonly NumberReuse[]
   /** Tokens by verdict. */
   readonly verdicts: Readonly<Record<Verdict, number>>
+  /** The charter that the block accepted, which makes it the seal of its epoch. */
+  readonly charter: Charter | undefined
 }
 
 /** The block can never be valid on this parent. The draft is then worthless. */
@@ -95,25 +104,44 @@ export const blockLimits: BlockLimits = {
 }
 
 /**
+ * An idle network decides a block in each idle interval, sometimes a little late. Without one in two intervals, it
+ * stood still (E7).
+ */
+const quietIdles = 2
+
+/** Returns the limits of a network's blocks. They enter the state root, so no charter changes them. */
+export function blockLimitsOf(genesis: Genesis): BlockLimits {
+  const { limits, timing, validators } = genesis
+  return {
+    ...blockLimits,
+    records: limits.proposalRecords,
+    quietMs: quietIdles * timing.idleMs,
+    budget: { clientBytesPerDay: limits.clientBytesPerDay, blockBytes: blockCost(validators.length) },
+    founding: foundingEpoch(genesis),
+  }
+}
+
+/**
  * Executes a block on a draft of its parent's state. The records have passed `checkForm`, and their signatures hold
- * (`signerKey`). Times in milliseconds.
+ * (`signerKey`). Times in milliseconds. Throws `upgrade_needed` if this program lacks the rules in force.
  */
 export function executeBlock(
   draft: StateDraft,
-  header: Moment,
+  header: Moment & { readonly view?: number },
   parentTime: number,
   records: readonly SignedRecord[],
   most: BlockLimits = blockLimits,
 ): Executed | Invalid {
   if (header.time <= parentTime) return { invalid: 'its time is not after its parent' }
   const before = { height: header.height, time: parentTime }
-  const excess = overLimit(records, most) ?? overBudget(draft, records, before)
+  const excess =
+    epochFault(draft, header.view, records.length) ?? overLimit(records, most) ?? overBudget(draft, records, before)
   if (excess) return { invalid: excess }
   countOutage(draft, header.time - parentTime - most.quietMs)
   const ofChannels = records.reduce((sum, { record }) => sum + channelChecks(record), 0)
   const checks = new BlockChecks(most.checks, ofChannels)
   if (checks.isExceeded) return { invalid: overChecks(most) }
-  const execution = new Execution(draft, { height: header.height, time: header.time }, checks)
+  const execution = new Execution(draft, { height: header.height, time: header.time }, checks, most.founding)
   let kindBefore = 0
   for (const signed of records) {
     const kind = recordKinds[signed.record.kind]
@@ -185,8 +213,11 @@ class Execution {
   readonly #refused = new Set<string>()
   readonly #decisionsBefore: number
   #decisions: number
+  readonly #founding: Epoch | undefined
+  #charter: Charter | undefined
 
-  constructor(draft: StateDraft, at: Moment, checks: BlockChecks) {
+  constructor(draft: StateDraft, at: Moment, checks: BlockChecks, founding: Epoch | undefined) {
+    this.#founding = founding
     this.#draft = draft
     this.#at = at
     this.#checks = checks
@@ -198,6 +229,8 @@ class Execution {
 
   /** Runs one record. Returns why the whole block is invalid, or undefined. */
   run(signed: SignedRecord): string | undefined {
+    const fault = signed.record.kind === 'charter' ? this.#charterFault(signed.record) : undefined
+    if (fault) return `is a charter that is not valid: ${fault}`
     const { admission, found } = examine(this.#draft, signed, this.#at, this.#judge.signerOf(signed.record.signer))
     if (admission === 'ahead') {
       if (!this.#refused.has(this.#nameOf(signed, signed.record.number - 1))) return 'comes before what it needs'
@@ -215,6 +248,11 @@ class Execution {
     return undefined
   }
 
+  #charterFault(record: CharterRecord): string | undefined {
+    if (this.#charter) return 'the block has ended its epoch already'
+    return this.#founding ? charterFault(this.#draft, record, this.#at, this.#founding) : 'genesis is not known'
+  }
+
   /** @param charge what follows from the answers and also becomes part of the state */
   finish(charge: (answers: readonly Answer[]) => void): Executed {
     this.#publications.flush(this.#draft)
@@ -230,6 +268,7 @@ class Execution {
       answers,
       evidence: this.#evidence,
       verdicts,
+      charter: this.#charter,
     }
   }
 
@@ -269,6 +308,10 @@ class Execution {
       case 'channelOpen':
       case 'channelClose':
         return this.#applyChannel(record, digest, sequence)
+      case 'charter':
+        applyCharter(this.#draft, record.charter, this.#at)
+        this.#charter = record.charter
+        break
       default:
         record satisfies never
     }

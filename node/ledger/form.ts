@@ -67,6 +67,8 @@ function checkKind(record: LedgerRecord): void {
       if (fault) fail('channel_terms', `terms.${fault.field}`, `${fault.field} of a channel's terms`, fault.hint)
       break
     }
+    case 'charter':
+    // `charterFault` checks a charter's form last, so that only an approved one costs a check of each key.
     case 'revocation':
     case 'channelClose':
       break

@@ -2,6 +2,7 @@
 // records. A record of the authority takes effect at the next height, so a whole block is judged by one set of
 // members.
 import { bytesEqual } from '../../proto/bytes.ts'
+import type { NamedKey } from '../../proto/charter/charter.ts'
 import type { Digest } from '../../proto/crypto/hash.ts'
 import { limits } from '../../proto/limits.ts'
 import type { CertificateFacts, Membership, Revocation, Role } from '../../proto/records.ts'
@@ -9,6 +10,7 @@ import type { Refusal } from '../../proto/verdict.ts'
 import {
   type CertificateRow,
   certificateRow,
+  epochRow,
   getRow,
   keyRow,
   ledgerRow,
@@ -32,7 +34,8 @@ export interface LedgerFacts {
   readonly timing: { readonly settlementMs: number }
   readonly authority: { readonly fingerprint: Digest; readonly publicKey: Uint8Array }
   /** Their names and keys are never given to members. */
-  readonly validators: readonly { readonly name: string; readonly publicKey: Uint8Array }[]
+  readonly validators: readonly NamedKey[]
+  readonly governance?: { readonly rules: number }
   readonly members: readonly {
     readonly name: string
     readonly role: 'bank' | 'auditor'
@@ -45,12 +48,21 @@ export interface LedgerFacts {
 /** The authority is the first member, and has no name row. */
 const authorityMember = 0
 
-/** Writes the state described by genesis. */
-export function initialState({ timing, authority, validators, members }: LedgerFacts, draft: StateDraft): void {
-  for (const { name, publicKey } of validators) {
+/** Keeps the names and keys of validators and standbys from ever becoming a member's. */
+export function reserveNodes(draft: StateDraft, nodes: readonly NamedKey[]): void {
+  for (const { name, publicKey } of nodes) {
     putRow(draft, nameRow, reserved, name)
     putRow(draft, keyRow, reserved, publicKey)
   }
+}
+
+/** Writes the state described by genesis. */
+export function initialState(
+  { timing, authority, validators, members, governance }: LedgerFacts,
+  draft: StateDraft,
+): void {
+  reserveNodes(draft, validators)
+  if (governance) putRow(draft, epochRow, { epoch: 0, rules: governance.rules, sealHeight: 0 })
   const { fingerprint } = authority
   const authorityRow = { role: 'authority', name: 'authority', tokenValue: 0n, endedFrom: 0 } as const
   putRow(draft, memberRow, { ...authorityRow, certificates: [fingerprint] }, authorityMember)

@@ -2,6 +2,7 @@
 // duplicate checks nor repeated records need are not kept.
 import { bytesOfHex, concatBytes, Reader, toHex, Writer } from '../../proto/bytes.ts'
 import { type ChannelTerms, encodeTerms, readTerms } from '../../proto/channel/terms.ts'
+import { type Charter, readCharter, writeCharter } from '../../proto/charter/charter.ts'
 import type { Digest } from '../../proto/crypto/hash.ts'
 import { signatureBytes } from '../../proto/crypto/keys.ts'
 import { assert } from '../../proto/errors.ts'
@@ -69,6 +70,10 @@ export const statePrefixes = {
   channelTerms: 18,
   /** certificate → what is spent of its budget (E8), block time of the charge */
   budget: 19,
+  /** → epoch, version of the rules, height of the last seal; absent means epoch 0 and rules 1 */
+  epoch: 20,
+  /** → the charter in force; absent in epoch 0 */
+  charter: 21,
 } as const
 
 /**
@@ -138,6 +143,25 @@ export const ledgerRow: Row<[], LedgerCounters> = {
     outageMs: reader.u64(),
     settlementMs: reader.u64(),
   })),
+}
+
+export interface EpochRow {
+  readonly epoch: number
+  readonly rules: number
+  /** Height of the block that accepted the epoch's charter; 0 in epoch 0. */
+  readonly sealHeight: number
+}
+
+export const epochRow: Row<[], EpochRow> = {
+  key: () => Uint8Array.of(statePrefixes.epoch),
+  encode: row => new Writer(12).u16(row.epoch).u16(row.rules).u64(row.sealHeight).finish(),
+  decode: reading(reader => ({ epoch: reader.u16(), rules: reader.u16(), sealHeight: reader.u64() })),
+}
+
+export const charterRow: Row<[], Charter> = {
+  key: () => Uint8Array.of(statePrefixes.charter),
+  encode: charter => writeCharter(new Writer(1024), charter).finish(),
+  decode: reading(readCharter),
 }
 
 export interface MemberRow {

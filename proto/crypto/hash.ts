@@ -58,6 +58,8 @@ export const domains = {
   orderName: 'mupib/1/order-name',
   orderAlias: 'mupib/1/order-alias',
   sealedOrders: 'mupib/1/sealed-orders',
+  charter: 'mupib/1/charter',
+  charterSignature: 'mupib/1/charter-signature',
 } as const
 
 export type Domain = keyof typeof domains

@@ -1,0 +1,69 @@
+// Charters in the ledger's state: which epoch and rules are in force, and when a block may end the epoch.
+// G6 A block with a charter that is not valid (G1 to G5, proto/charter/approval.ts) is invalid. A charter never gets
+//    a certified refusal, because that would stop programs that do not know the kind.
+// G7 A charter reserves its validators' and standbys' names and keys as genesis does, and takes none of a member.
+// G8 The block that accepts a charter is the seal. Its descendants in the views of the ended epoch are empty.
+// G9 A program that lacks the rules in force executes no block of their epoch.
+import { approvalFault, type Epoch, epochOfCharter } from '../../proto/charter/approval.ts'
+import { type Charter, epochOfView, requireRules, ruleVersions } from '../../proto/charter/charter.ts'
+import type { CharterRecord } from '../../proto/records.ts'
+import { isAlive, type Moment, reserveNodes, signerOf } from './members.ts'
+import { charterRow, type EpochRow, epochRow, getRow, keyRow, nameRow, putRow, reserved } from './rows.ts'
+import type { StateDraft, StateReader } from './state.ts'
+
+const unchartered: EpochRow = { epoch: 0, rules: ruleVersions.first, sealHeight: 0 }
+
+/** Returns the epoch and rules of the next block. After a seal, they are those of its charter. */
+export const epochIn = (state: StateReader): EpochRow => getRow(state, epochRow) ?? unchartered
+
+export const rulesIn = (state: StateReader): number => epochIn(state).rules
+
+/** Returns the validators, standbys and governors of the next block. `founding` is epoch 0, from genesis. */
+export function presentEpoch(state: StateReader, founding: Epoch): Epoch {
+  const charter = getRow(state, charterRow)
+  return charter ? epochOfCharter(charter) : founding
+}
+
+/** Returns whether a block of this view on this state only serves to finalize a seal (G8). */
+export const isClosing = (state: StateReader, view: number): boolean => epochOfView(view) < epochIn(state).epoch
+
+/** Returns why a block of this view cannot follow this state (G8), or undefined. Throws `upgrade_needed` (G9). */
+export function epochFault(state: StateReader, view: number | undefined, records: number): string | undefined {
+  const { epoch, rules } = epochIn(state)
+  const own = view === undefined ? epoch : epochOfView(view)
+  if (own > epoch) return `its view is of epoch ${own}, which has not begun`
+  if (own < epoch) return records > 0 ? `it has records after the seal of epoch ${own}` : undefined
+  requireRules(rules)
+  return undefined
+}
+
+/**
+ * Returns why a block at this moment may not contain the charter, or undefined if it may (G6). Mempools and leaders
+ * must ask, because `admission` does not look at charters. One that the ledger has accepted has a fault too.
+ */
+export function charterFault(
+  state: StateReader,
+  record: CharterRecord,
+  at: Moment,
+  founding: Epoch,
+): string | undefined {
+  const signer = signerOf(state, record.signer, at.height)
+  if (!signer || !isAlive(signer, at)) return 'its submitter is no member'
+  return takenByMember(state, record.charter) ?? approvalFault(record, presentEpoch(state, founding), at.time)
+}
+
+function takenByMember(state: StateReader, { validators, standbys, governors }: Charter): string | undefined {
+  const isMember = (holder: number | undefined): boolean => holder !== undefined && holder !== reserved
+  const nodes = [...validators, ...standbys]
+  const named = nodes.find(({ name }) => isMember(getRow(state, nameRow, name)))
+  if (named) return `${named.name} is the name of a member`
+  const keyed = [...nodes, ...governors].find(({ publicKey }) => isMember(getRow(state, keyRow, publicKey)))
+  return keyed && `${keyed.name} has the key of a member`
+}
+
+/** Applies a charter without a fault. It is in force from the next height. */
+export function applyCharter(draft: StateDraft, charter: Charter, at: Moment): void {
+  reserveNodes(draft, [...charter.validators, ...charter.standbys])
+  putRow(draft, epochRow, { epoch: charter.epoch, rules: charter.rules, sealHeight: at.height })
+  putRow(draft, charterRow, charter)
+}
