@@ -2,7 +2,6 @@
 // block's outcome, and from there to a finalization certificate (finality.ts).
 import { bytesOfHex, toHex } from './bytes.ts'
 import { decodeHeader, headerDigest, outcomeOf, quorumOf, verifyQuorumCertificate } from './chain.ts'
-import { epochOfView } from './charter/charter.ts'
 import { type Digest, domainPrefix } from './crypto/hash.ts'
 import { type SignatureCheck, verify } from './crypto/keys.ts'
 import { leafBytes, merkleRoot, merkleRootOfLeaves, rootFromPath } from './crypto/merkle.ts'
@@ -15,6 +14,7 @@ import {
   recordLeafHash,
   type TransactionVerdict,
 } from './verdict.ts'
+import { epochOfView } from './views.ts'
 import type { RecordAnswer } from './wire/client-messages.ts'
 
 /** Says whose keys certify what. `Epochs` (charter/epochs.ts) does so from genesis and the charters. */

@@ -13,7 +13,6 @@ import {
 } from './answer.ts'
 import { bytesOfHex, fromHex, toHex } from './bytes.ts'
 import { headerBytes } from './chain.ts'
-import { epochOfView, firstViewOf } from './charter/charter.ts'
 import { type Epochs, epochsOf } from './charter/epochs.ts'
 import type { Digest } from './crypto/hash.ts'
 import { verify } from './crypto/keys.ts'
@@ -30,6 +29,7 @@ import {
   type TransactionVerdict,
   transactionLeafHash,
 } from './verdict.ts'
+import { epochOfView, firstViewOf } from './views.ts'
 import type { RecordAnswer } from './wire/client-messages.ts'
 
 export {

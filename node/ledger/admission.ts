@@ -7,8 +7,10 @@
 // A5 Does not name the last record of its sequence: refused, like everything that follows a refused record.
 // A6 Breaks a rule of its own kind: refused.
 import { bytesOfHex } from '../../proto/bytes.ts'
+import { ruleVersions } from '../../proto/charter/charter.ts'
 import { type Digest, zeroDigest } from '../../proto/crypto/hash.ts'
 import { assert } from '../../proto/errors.ts'
+import { isDenomination } from '../../proto/payment/denominations.ts'
 import {
   isUnnumbered,
   type LedgerRecord,
@@ -19,6 +21,7 @@ import {
 } from '../../proto/records.ts'
 import type { Refusal } from '../../proto/verdict.ts'
 import { closeRefusal, openRefusal } from './channels.ts'
+import { rulesIn } from './charters.ts'
 import { isAlive, type Moment, membershipRefusal, revocationRefusal, type Signer, signerOf } from './members.ts'
 import { getRow, ledgerRow, type Place, recordRow, refusedRow, type Sequence, sequenceRow } from './rows.ts'
 import type { StateReader } from './state.ts'
@@ -106,6 +109,9 @@ export function examine(
   return refusal ? refuse(refusal) : { admission: 'ready', found: { signer, sequence } }
 }
 
+const mayIssue = (state: StateReader, value: bigint, base: bigint): boolean =>
+  value === base || (rulesIn(state) >= ruleVersions.denominations && isDenomination(value, base))
+
 function kindRefusal(state: StateReader, record: LedgerRecord, { member }: Signer, at: Moment): Refusal | undefined {
   switch (record.kind) {
     case 'membership':
@@ -113,7 +119,7 @@ function kindRefusal(state: StateReader, record: LedgerRecord, { member }: Signe
     case 'revocation':
       return revocationRefusal(state, record)
     case 'publication':
-      if (record.value !== member.tokenValue) return 'token_value'
+      if (!mayIssue(state, record.value, member.tokenValue)) return 'token_value'
       // an auditor that accepts a payment at the last moment must still have time to settle it
       if (record.expiry < record.payBy + getRow(state, ledgerRow)!.settlementMs) return 'times'
       return record.expiry < at.time ? 'times' : undefined

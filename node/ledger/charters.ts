@@ -5,8 +5,9 @@
 // G8 The block that accepts a charter is the seal. Its descendants in the views of the ended epoch are empty.
 // G9 A program that lacks the rules in force executes no block of their epoch.
 import { approvalFault, type Epoch, epochOfCharter } from '../../proto/charter/approval.ts'
-import { type Charter, epochOfView, requireRules, ruleVersions } from '../../proto/charter/charter.ts'
+import { type Charter, requireRules, ruleVersions } from '../../proto/charter/charter.ts'
 import type { CharterRecord } from '../../proto/records.ts'
+import { epochOfView } from '../../proto/views.ts'
 import { isAlive, type Moment, reserveNodes, signerOf } from './members.ts'
 import { charterRow, type EpochRow, epochRow, getRow, keyRow, nameRow, putRow, reserved } from './rows.ts'
 import type { StateDraft, StateReader } from './state.ts'

@@ -31,11 +31,6 @@ export function requireRules(rules: number): void {
   )
 }
 
-/** Every vote signs its view, so the view names the epoch whose keys check the vote. */
-export const viewsPerEpoch = 2 ** 40
-export const epochOfView = (view: number): number => Math.floor(view / viewsPerEpoch)
-export const firstViewOf = (epoch: number): number => epoch * viewsPerEpoch
-
 export interface NamedKey {
   readonly name: string
   readonly publicKey: Uint8Array

@@ -10,9 +10,10 @@ import { decodeFinality, type Finality, type OutcomeAt } from '../finality.ts'
 import type { Genesis } from '../genesis.ts'
 import { limits } from '../limits.ts'
 import { type CharterRecord, decodeRecord, type SignedRecord } from '../records.ts'
+import { epochOfView } from '../views.ts'
 import type { RecordAnswer } from '../wire/client-messages.ts'
 import { approvalFault, type Epoch, epochOfCharter, foundingEpoch } from './approval.ts'
-import { charterDigest, epochOfView } from './charter.ts'
+import { charterDigest } from './charter.ts'
 
 /** Encodes a charter's record with the answer that the validators of the epoch before it certified. */
 export function encodeCertifiedCharter(record: Uint8Array, answer: RecordAnswer): Uint8Array {
