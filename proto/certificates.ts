@@ -10,6 +10,7 @@ import { publicKeyFault } from './crypto/public-key.ts'
 import { MupibError } from './errors.ts'
 import type { Genesis } from './genesis.ts'
 import { limits } from './limits.ts'
+import { type Currency, currencyText, parseCurrency } from './money.ts'
 import { type CertificateFacts, isName, type Role, roles } from './records.ts'
 import { isoTime } from './time.ts'
 
@@ -23,6 +24,8 @@ export const roleExtension = '1.3.6.1.4.1.32473.17.1'
  * each.
  */
 export const replacedKeysExtension = '1.3.6.1.4.1.32473.17.2'
+/** A third, in a bank's certificate: a UTF8String with its currency and the decimals, such as `EUR:2`. */
+export const currencyExtension = '1.3.6.1.4.1.32473.17.3'
 
 /** A parsed certificate of the form that this file defines. `checkIssuer` says who issued it. */
 export interface Certificate {
@@ -33,6 +36,8 @@ export interface Certificate {
   readonly issuer: string
   /** The person's earlier public keys, as hex. Trust belongs to the person, not to the key. */
   readonly replacedKeys: readonly string[]
+  /** Only a bank names one. */
+  readonly currency?: Currency
   /** Positive, as hex. */
   readonly serialNumber: string
   readonly der: Uint8Array
@@ -120,9 +125,15 @@ export function refuse(what: string): never {
 /** The distinguished name of a party. */
 export const subjectOf = (name: string, role: Role): string => `CN=${name}, OU=${role}, O=mupib`
 
+/** Encodes a short ASCII text as a UTF8String. */
+const derText = (text: string): Uint8Array<ArrayBuffer> =>
+  Uint8Array.of(0x0c, text.length, ...new TextEncoder().encode(text))
+
 /** The value of the role's extension. */
-export const roleValue = (role: Role): Uint8Array<ArrayBuffer> =>
-  Uint8Array.of(0x0c, role.length, ...new TextEncoder().encode(role))
+export const roleValue = (role: Role): Uint8Array<ArrayBuffer> => derText(role)
+
+/** The value of the currency's extension. */
+export const currencyValue = (currency: Currency): Uint8Array<ArrayBuffer> => derText(currencyText(currency))
 
 /** By their encoded identifiers. */
 const attributes: Readonly<Record<string, string>> = { '0603550403': 'CN', '060355040b': 'OU', '060355040a': 'O' }
@@ -175,7 +186,16 @@ function parse(der: Uint8Array): Certificate {
     notAfter: notAfter!,
   }
   if (!(facts.notBefore >= 0 && facts.notBefore <= facts.notAfter)) refuse('it ends before it begins')
-  return { facts, role, name, issuer: nameOf(issuer!), replacedKeys, serialNumber, der }
+  const currency = currencyOf(extensions.get(currencyExtension), role)
+  return { facts, role, name, issuer: nameOf(issuer!), replacedKeys, ...(currency && { currency }), serialNumber, der }
+}
+
+function currencyOf(value: Uint8Array | undefined, role: Role): Currency | undefined {
+  if (!value) return undefined
+  const currency = parseCurrency(toLatin1(contentOf(value, 0x0c)))
+  if (role !== 'bank' || !bytesEqual(value, currencyValue(currency)))
+    refuse('its currency lacks the decimals, or it is of no bank')
+  return currency
 }
 
 function roleOf(value: Uint8Array | undefined): Role {
@@ -206,6 +226,7 @@ const knownExtensions = new Map([
   ['551d23', '2.5.29.35'],
   ['2b0601040181fd591101', roleExtension],
   ['2b0601040181fd591102', replacedKeysExtension],
+  ['2b0601040181fd591103', currencyExtension],
 ])
 
 /** Returns the values of extensions by identifier. */

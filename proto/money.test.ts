@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { limits } from './limits.ts'
-import { createAmount, multiplyAmount, parseAmount } from './money.ts'
+import { createAmount, formatAmount, multiplyAmount, parseAmount, parseCurrency } from './money.ts'
 
 const bad = expect.objectContaining({ code: 'bad_input' })
 
@@ -28,4 +28,27 @@ it('stays in range', () => {
   expect(() => multiplyAmount(most, 2)).toThrow(bad)
   expect(() => multiplyAmount(createAmount(1n), -1)).toThrow(bad)
   expect(multiplyAmount(createAmount(5n), 3n)).toBe(15n)
+})
+
+const euro = parseCurrency('EUR')
+
+it('a currency has its usual decimals unless others are named', () => {
+  expect(['EUR', 'JPY', 'EUR:4', 'CREDIT'].map(text => parseCurrency(text).decimals)).toEqual([2, 0, 4, 2])
+  for (const text of ['', 'eur', 'E', 'EUR:', 'EUR:19', 'EUR:02', '<b>'])
+    expect(() => parseCurrency(text), text).toThrow('not a currency')
+})
+
+it('amounts are shown in major units only with a currency', () => {
+  const shown = [1999n, '5', 0, -120n, 'none'].map(amount => formatAmount(amount, euro))
+  expect(shown).toEqual(['19.99 EUR', '0.05 EUR', '0.00 EUR', '-1.20 EUR', 'none'])
+  expect(formatAmount(1999n, parseCurrency('JPY'))).toBe('1999 JPY')
+  expect(formatAmount(1999n, undefined)).toBe('1999')
+})
+
+it('a bare number means minor units, and one with its unit major units', () => {
+  const texts = ['20', '20EUR', '19.99EUR', '19.9 eur', '0.010EUR', '92233720368547758.07EUR']
+  expect(texts.map(text => parseAmount(text, euro))).toEqual([20n, 2000n, 1999n, 1990n, 1n, 2n ** 63n - 1n])
+  for (const text of ['19.99', '19.999EUR', '19.99USD', '1.2.3EUR', '.5EUR', '-1EUR', '92233720368547758.08EUR'])
+    expect(() => parseAmount(text, euro), text).toThrow(expect.objectContaining({ code: 'bad_input' }))
+  expect(() => parseAmount('19.99EUR')).toThrow('no currency is known here')
 })

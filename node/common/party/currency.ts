@@ -1,0 +1,57 @@
+// Finds the currency in which people read and write amounts. Banks name it in their certificates, so it reaches every
+// party with genesis or with the news of members. Tills and auditors add up the money of all banks, so there is one
+// currency for a network: where banks name different ones, amounts stay in minor units.
+import { dirname, join } from 'node:path'
+import { parseCertificate } from '../../../proto/certificates.ts'
+import { type Genesis, genesisHash } from '../../../proto/genesis.ts'
+import { type Currency, currencyText, parseCurrency } from '../../../proto/money.ts'
+import { Members } from '../../../proto/payment/members.ts'
+import { genesisFileOf, readConfig, statOf, writeAtomic } from '../runtime/files.ts'
+import { readGenesis } from '../runtime/network-files.ts'
+
+interface Knowledge {
+  readonly genesis: Genesis
+  readonly members: Members
+}
+
+/** By certificate, because a till asks for every page that it shows. */
+const named = new WeakMap<Uint8Array, Currency | undefined>()
+
+function namedIn(der: Uint8Array | undefined): Currency | undefined {
+  if (der && !named.has(der)) named.set(der, parseCertificate(der).currency)
+  return der && named.get(der)
+}
+
+/** Returns the currency as an open party knows it. Of each bank, the newest certificate that names one counts. */
+export function currencyOf({ genesis, members }: Knowledge): Currency | undefined {
+  const derOf = (fingerprint: string): Uint8Array | undefined =>
+    members.admittedCertificate(fingerprint) ??
+    genesis.members.find(({ certificate }) => certificate.fingerprint === fingerprint)?.certificateDer
+  const all = members
+    .all('bank')
+    .filter(({ hasEnded }) => !hasEnded)
+    .flatMap(({ certificates }) =>
+      certificates.flatMap(({ fingerprint }) => namedIn(derOf(fingerprint)) ?? []).slice(-1),
+    )
+  return new Set(all.map(currencyText)).size === 1 ? all[0] : undefined
+}
+
+const noteBeside = (genesisFile: string): string => join(dirname(genesisFile), 'currency.json')
+
+/** Returns the currency for a command that opens no store; undefined if there is none, or the folder has no genesis. */
+export function currencyIn(dir: string): Currency | undefined {
+  const file = genesisFileOf(dir)
+  if (!statOf(file)) return undefined
+  const genesis = readGenesis(file)
+  const note = statOf(noteBeside(file)) && readConfig(noteBeside(file))
+  if (note?.text('network') !== genesisHash(genesis)) return currencyOf({ genesis, members: new Members(genesis) })
+  return note.has('currency') ? parseCurrency(note.text('currency')) : undefined
+}
+
+/** Notes beside the genesis file that the ledger has changed the currency, so that `currencyIn` finds it. */
+export function noteCurrency(home: Knowledge & { readonly dir: string }): void {
+  const [now, noted] = [currencyOf(home), currencyIn(home.dir)].map(currency => currency && currencyText(currency))
+  if (now === noted) return
+  const note = { network: genesisHash(home.genesis), currency: now }
+  writeAtomic(noteBeside(genesisFileOf(home.dir)), `${JSON.stringify(note, undefined, 2)}\n`)
+}
