@@ -69,9 +69,14 @@ export type ClientMessage =
   | { readonly type: 'fetchRecord'; readonly digest: Digest }
   /** The bytes of a decided record; undefined if the validator does not have them. */
   | { readonly type: 'record'; readonly record: Uint8Array | undefined }
+  /** Answered with `charters`. A validator of a network without charters may not know this request. */
+  | { readonly type: 'queryCharters'; readonly after: number }
+  /** The next few charters after the epoch that was asked for, each as `encodeCertifiedCharter` writes it. */
+  | { readonly type: 'charters'; readonly charters: readonly Uint8Array[] }
   /** Ends the request with this id. */
   | { readonly type: 'cancel' }
   | { readonly type: 'queryStatus' }
+  /** Also sent unasked, with id 0, when an epoch begins. */
   | { readonly type: 'status'; readonly status: ValidatorStatus }
   | {
       readonly type: 'error'
@@ -159,6 +164,10 @@ function clientMessageToWire(message: ClientMessage): mupib.ClientFrame.$Propert
       return { fetchRecord: bytesOfHex(message.digest) }
     case 'record':
       return { record: { record: message.record ?? null } }
+    case 'queryCharters':
+      return { queryCharters: message.after }
+    case 'charters':
+      return { charters: { charters: [...message.charters] } }
     case 'cancel':
       return { cancel: {} }
     case 'queryStatus':
@@ -213,6 +222,10 @@ function clientMessageFromWire(frame: mupib.ClientFrame.$Shape): ClientMessage {
       return { type: 'fetchRecord', digest: readDigest(frame.fetchRecord, 'digest') }
     case 'record':
       return { type: 'record', record: maybe(frame.record.record) }
+    case 'queryCharters':
+      return { type: 'queryCharters', after: frame.queryCharters }
+    case 'charters':
+      return { type: 'charters', charters: frame.charters.charters ?? [] }
     case 'cancel':
       return { type: 'cancel' }
     case 'queryStatus':

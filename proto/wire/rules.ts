@@ -49,6 +49,7 @@ export const fetchRequestRule: MessageRule = {
   3: choice(wide),
   4: inner({ 1: wide, 2: number(limits.fetchBytes) }),
   5: choice(number(limits.validators - 1)),
+  6: number(limits.epochs - 1),
 }
 
 // Without a least size, a range could hold a million records. Each becomes an object before any is checked.
@@ -82,6 +83,9 @@ export const recordAnswerRule: MessageRule = {
   10: some(finalityBytes),
 }
 
+/** Charters in one frame. */
+export const chartersAtOnce = 8
+
 /** Record kinds are numbered from 1 on. */
 const kindMost = Math.max(...Object.values(recordKinds))
 const kind = number(kindMost)
@@ -102,4 +106,6 @@ export const clientFrameRule: MessageRule = {
   13: inner({ 1: text(64), 2: text(limits.messageBytes), 3: optional(text(limits.messageBytes)), 4: optional(wide) }),
   14: choice(digest),
   15: inner({ 1: optional(some(limits.recordBytes)) }),
+  16: choice(number(limits.epochs - 1)),
+  17: inner({ 1: many(chartersAtOnce, limits.certifiedCharterBytes) }),
 }

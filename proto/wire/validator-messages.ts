@@ -23,8 +23,8 @@ export type FetchRequest =
   | { readonly type: 'certificates'; readonly view: number }
   /** Final blocks from a height on: about this many bytes, but at least one block. */
   | { readonly type: 'range'; readonly fromHeight: number; readonly bytes: number }
-  /** The votes that the receiver holds of the validator with this index. */
-  | { readonly type: 'heldVotes'; readonly validator: number }
+  /** The votes that the receiver holds of the validator with this index. A receiver in another epoch refuses. */
+  | { readonly type: 'heldVotes'; readonly validator: number; readonly epoch?: number }
 
 /** A final block with its records, in the order of the block. */
 export interface FinalBlockBytes {
@@ -91,12 +91,13 @@ export function encodeFetchRequest(request: FetchRequest): Uint8Array {
     case 'range':
       return encode({ range: { fromHeight: request.fromHeight, bytes: request.bytes } }).finish()
     case 'heldVotes':
-      return encode({ heldVotes: request.validator }).finish()
+      return encode({ heldVotes: request.validator, epoch: request.epoch ?? 0 }).finish()
   }
 }
 
 export function decodeFetchRequest(bytes: Uint8Array): FetchRequest {
   const request = mupib.FetchRequest.decode(checked(bytes, fetchRequestRule, limits.requestBytes))
+  if (request.epoch && request.body !== 'heldVotes') malformed('an epoch in a request that has none')
   switch (request.body) {
     case 'records':
       return { type: 'records', digests: readDigests(request.records) }
@@ -111,7 +112,7 @@ export function decodeFetchRequest(bytes: Uint8Array): FetchRequest {
         bytes: request.range.bytes || malformed('a range of no bytes'),
       }
     case 'heldVotes':
-      return { type: 'heldVotes', validator: request.heldVotes }
+      return { type: 'heldVotes', validator: request.heldVotes, ...(request.epoch ? { epoch: request.epoch } : {}) }
     default:
       return malformed('an empty request')
   }

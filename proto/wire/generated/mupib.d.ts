@@ -184,6 +184,9 @@ export namespace mupib {
         /** FetchRequest heldVotes. */
         heldVotes?: (number|null);
 
+        /** FetchRequest epoch. */
+        epoch: number;
+
         /** FetchRequest body. */
         body?: ("records"|"block"|"certificates"|"range"|"heldVotes");
 
@@ -226,6 +229,9 @@ export namespace mupib {
             /** FetchRequest heldVotes */
             heldVotes?: (number|null);
 
+            /** FetchRequest epoch */
+            epoch?: (number|null);
+
             /** FetchRequest body */
             body?: ("records"|"block"|"certificates"|"range"|"heldVotes");
 
@@ -240,6 +246,7 @@ export namespace mupib {
           certificates?: number|Long|null;
           range?: mupib.Range.$Shape|null;
           heldVotes?: number|null;
+          epoch?: number|null;
           $unknowns?: Uint8Array[];
         } & (
           ({ body?: undefined; records?: null; block?: null; certificates?: null; range?: null; heldVotes?: null }|{ body?: "records"; records: Uint8Array; block?: null; certificates?: null; range?: null; heldVotes?: null }|{ body?: "block"; records?: null; block: Uint8Array; certificates?: null; range?: null; heldVotes?: null }|{ body?: "certificates"; records?: null; block?: null; certificates: number|Long; range?: null; heldVotes?: null }|{ body?: "range"; records?: null; block?: null; certificates?: null; range: mupib.Range.$Shape; heldVotes?: null }|{ body?: "heldVotes"; records?: null; block?: null; certificates?: null; range?: null; heldVotes: number })
@@ -841,8 +848,14 @@ export namespace mupib {
         /** ClientFrame record. */
         record?: (mupib.FetchedRecord.$Properties|null);
 
+        /** ClientFrame queryCharters. */
+        queryCharters?: (number|null);
+
+        /** ClientFrame charters. */
+        charters?: (mupib.CharterList.$Properties|null);
+
         /** ClientFrame body. */
-        body?: ("submit"|"received"|"queryRecord"|"querySequence"|"sequenceHead"|"answer"|"follow"|"followed"|"cancel"|"queryStatus"|"status"|"failure"|"fetchRecord"|"record");
+        body?: ("submit"|"received"|"queryRecord"|"querySequence"|"sequenceHead"|"answer"|"follow"|"followed"|"cancel"|"queryStatus"|"status"|"failure"|"fetchRecord"|"record"|"queryCharters"|"charters");
 
         /**
          * Encodes the specified ClientFrame message. Does not implicitly {@link mupib.ClientFrame.verify|verify} messages.
@@ -913,8 +926,14 @@ export namespace mupib {
             /** ClientFrame record */
             record?: (mupib.FetchedRecord.$Properties|null);
 
+            /** ClientFrame queryCharters */
+            queryCharters?: (number|null);
+
+            /** ClientFrame charters */
+            charters?: (mupib.CharterList.$Properties|null);
+
             /** ClientFrame body */
-            body?: ("submit"|"received"|"queryRecord"|"querySequence"|"sequenceHead"|"answer"|"follow"|"followed"|"cancel"|"queryStatus"|"status"|"failure"|"fetchRecord"|"record");
+            body?: ("submit"|"received"|"queryRecord"|"querySequence"|"sequenceHead"|"answer"|"follow"|"followed"|"cancel"|"queryStatus"|"status"|"failure"|"fetchRecord"|"record"|"queryCharters"|"charters");
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -937,9 +956,11 @@ export namespace mupib {
           failure?: mupib.Failure.$Shape|null;
           fetchRecord?: Uint8Array|null;
           record?: mupib.FetchedRecord.$Shape|null;
+          queryCharters?: number|null;
+          charters?: mupib.CharterList.$Shape|null;
           $unknowns?: Uint8Array[];
         } & (
-          ({ body?: undefined; submit?: null; received?: null; queryRecord?: null; querySequence?: null; sequenceHead?: null; answer?: null; follow?: null; followed?: null; cancel?: null; queryStatus?: null; status?: null; failure?: null; fetchRecord?: null; record?: null }|{ body?: "submit"; submit: mupib.Submit.$Shape; received?: null; queryRecord?: null; querySequence?: null; sequenceHead?: null; answer?: null; follow?: null; followed?: null; cancel?: null; queryStatus?: null; status?: null; failure?: null; fetchRecord?: null; record?: null }|{ body?: "received"; submit?: null; received: mupib.Received.$Shape; queryRecord?: null; querySequence?: null; sequenceHead?: null; answer?: null; follow?: null; followed?: null; cancel?: null; queryStatus?: null; status?: null; failure?: null; fetchRecord?: null; record?: null }|{ body?: "queryRecord"; submit?: null; received?: null; queryRecord: Uint8Array; querySequence?: null; sequenceHead?: null; answer?: null; follow?: null; followed?: null; cancel?: null; queryStatus?: null; status?: null; failure?: null; fetchRecord?: null; record?: null }|{ body?: "querySequence"; submit?: null; received?: null; queryRecord?: null; querySequence: mupib.Sequence.$Shape; sequenceHead?: null; answer?: null; follow?: null; followed?: null; cancel?: null; queryStatus?: null; status?: null; failure?: null; fetchRecord?: null; record?: null }|{ body?: "sequenceHead"; submit?: null; received?: null; queryRecord?: null; querySequence?: null; sequenceHead: mupib.SequenceHead.$Shape; answer?: null; follow?: null; followed?: null; cancel?: null; queryStatus?: null; status?: null; failure?: null; fetchRecord?: null; record?: null }|{ body?: "answer"; submit?: null; received?: null; queryRecord?: null; querySequence?: null; sequenceHead?: null; answer: mupib.RecordAnswer.$Shape; follow?: null; followed?: null; cancel?: null; queryStatus?: null; status?: null; failure?: null; fetchRecord?: null; record?: null }|{ body?: "follow"; submit?: null; received?: null; queryRecord?: null; querySequence?: null; sequenceHead?: null; answer?: null; follow: mupib.Follow.$Shape; followed?: null; cancel?: null; queryStatus?: null; status?: null; failure?: null; fetchRecord?: null; record?: null }|{ body?: "followed"; submit?: null; received?: null; queryRecord?: null; querySequence?: null; sequenceHead?: null; answer?: null; follow?: null; followed: number|Long; cancel?: null; queryStatus?: null; status?: null; failure?: null; fetchRecord?: null; record?: null }|{ body?: "cancel"; submit?: null; received?: null; queryRecord?: null; querySequence?: null; sequenceHead?: null; answer?: null; follow?: null; followed?: null; cancel: mupib.Cancel.$Shape; queryStatus?: null; status?: null; failure?: null; fetchRecord?: null; record?: null }|{ body?: "queryStatus"; submit?: null; received?: null; queryRecord?: null; querySequence?: null; sequenceHead?: null; answer?: null; follow?: null; followed?: null; cancel?: null; queryStatus: mupib.QueryStatus.$Shape; status?: null; failure?: null; fetchRecord?: null; record?: null }|{ body?: "status"; submit?: null; received?: null; queryRecord?: null; querySequence?: null; sequenceHead?: null; answer?: null; follow?: null; followed?: null; cancel?: null; queryStatus?: null; status: mupib.Status.$Shape; failure?: null; fetchRecord?: null; record?: null }|{ body?: "failure"; submit?: null; received?: null; queryRecord?: null; querySequence?: null; sequenceHead?: null; answer?: null; follow?: null; followed?: null; cancel?: null; queryStatus?: null; status?: null; failure: mupib.Failure.$Shape; fetchRecord?: null; record?: null }|{ body?: "fetchRecord"; submit?: null; received?: null; queryRecord?: null; querySequence?: null; sequenceHead?: null; answer?: null; follow?: null; followed?: null; cancel?: null; queryStatus?: null; status?: null; failure?: null; fetchRecord: Uint8Array; record?: null }|{ body?: "record"; submit?: null; received?: null; queryRecord?: null; querySequence?: null; sequenceHead?: null; answer?: null; follow?: null; followed?: null; cancel?: null; queryStatus?: null; status?: null; failure?: null; fetchRecord?: null; record: mupib.FetchedRecord.$Shape })
+          ({ body?: undefined; submit?: null; received?: null; queryRecord?: null; querySequence?: null; sequenceHead?: null; answer?: null; follow?: null; followed?: null; cancel?: null; queryStatus?: null; status?: null; failure?: null; fetchRecord?: null; record?: null; queryCharters?: null; charters?: null }|{ body?: "submit"; submit: mupib.Submit.$Shape; received?: null; queryRecord?: null; querySequence?: null; sequenceHead?: null; answer?: null; follow?: null; followed?: null; cancel?: null; queryStatus?: null; status?: null; failure?: null; fetchRecord?: null; record?: null; queryCharters?: null; charters?: null }|{ body?: "received"; submit?: null; received: mupib.Received.$Shape; queryRecord?: null; querySequence?: null; sequenceHead?: null; answer?: null; follow?: null; followed?: null; cancel?: null; queryStatus?: null; status?: null; failure?: null; fetchRecord?: null; record?: null; queryCharters?: null; charters?: null }|{ body?: "queryRecord"; submit?: null; received?: null; queryRecord: Uint8Array; querySequence?: null; sequenceHead?: null; answer?: null; follow?: null; followed?: null; cancel?: null; queryStatus?: null; status?: null; failure?: null; fetchRecord?: null; record?: null; queryCharters?: null; charters?: null }|{ body?: "querySequence"; submit?: null; received?: null; queryRecord?: null; querySequence: mupib.Sequence.$Shape; sequenceHead?: null; answer?: null; follow?: null; followed?: null; cancel?: null; queryStatus?: null; status?: null; failure?: null; fetchRecord?: null; record?: null; queryCharters?: null; charters?: null }|{ body?: "sequenceHead"; submit?: null; received?: null; queryRecord?: null; querySequence?: null; sequenceHead: mupib.SequenceHead.$Shape; answer?: null; follow?: null; followed?: null; cancel?: null; queryStatus?: null; status?: null; failure?: null; fetchRecord?: null; record?: null; queryCharters?: null; charters?: null }|{ body?: "answer"; submit?: null; received?: null; queryRecord?: null; querySequence?: null; sequenceHead?: null; answer: mupib.RecordAnswer.$Shape; follow?: null; followed?: null; cancel?: null; queryStatus?: null; status?: null; failure?: null; fetchRecord?: null; record?: null; queryCharters?: null; charters?: null }|{ body?: "follow"; submit?: null; received?: null; queryRecord?: null; querySequence?: null; sequenceHead?: null; answer?: null; follow: mupib.Follow.$Shape; followed?: null; cancel?: null; queryStatus?: null; status?: null; failure?: null; fetchRecord?: null; record?: null; queryCharters?: null; charters?: null }|{ body?: "followed"; submit?: null; received?: null; queryRecord?: null; querySequence?: null; sequenceHead?: null; answer?: null; follow?: null; followed: number|Long; cancel?: null; queryStatus?: null; status?: null; failure?: null; fetchRecord?: null; record?: null; queryCharters?: null; charters?: null }|{ body?: "cancel"; submit?: null; received?: null; queryRecord?: null; querySequence?: null; sequenceHead?: null; answer?: null; follow?: null; followed?: null; cancel: mupib.Cancel.$Shape; queryStatus?: null; status?: null; failure?: null; fetchRecord?: null; record?: null; queryCharters?: null; charters?: null }|{ body?: "queryStatus"; submit?: null; received?: null; queryRecord?: null; querySequence?: null; sequenceHead?: null; answer?: null; follow?: null; followed?: null; cancel?: null; queryStatus: mupib.QueryStatus.$Shape; status?: null; failure?: null; fetchRecord?: null; record?: null; queryCharters?: null; charters?: null }|{ body?: "status"; submit?: null; received?: null; queryRecord?: null; querySequence?: null; sequenceHead?: null; answer?: null; follow?: null; followed?: null; cancel?: null; queryStatus?: null; status: mupib.Status.$Shape; failure?: null; fetchRecord?: null; record?: null; queryCharters?: null; charters?: null }|{ body?: "failure"; submit?: null; received?: null; queryRecord?: null; querySequence?: null; sequenceHead?: null; answer?: null; follow?: null; followed?: null; cancel?: null; queryStatus?: null; status?: null; failure: mupib.Failure.$Shape; fetchRecord?: null; record?: null; queryCharters?: null; charters?: null }|{ body?: "fetchRecord"; submit?: null; received?: null; queryRecord?: null; querySequence?: null; sequenceHead?: null; answer?: null; follow?: null; followed?: null; cancel?: null; queryStatus?: null; status?: null; failure?: null; fetchRecord: Uint8Array; record?: null; queryCharters?: null; charters?: null }|{ body?: "record"; submit?: null; received?: null; queryRecord?: null; querySequence?: null; sequenceHead?: null; answer?: null; follow?: null; followed?: null; cancel?: null; queryStatus?: null; status?: null; failure?: null; fetchRecord?: null; record: mupib.FetchedRecord.$Shape; queryCharters?: null; charters?: null }|{ body?: "queryCharters"; submit?: null; received?: null; queryRecord?: null; querySequence?: null; sequenceHead?: null; answer?: null; follow?: null; followed?: null; cancel?: null; queryStatus?: null; status?: null; failure?: null; fetchRecord?: null; record?: null; queryCharters: number; charters?: null }|{ body?: "charters"; submit?: null; received?: null; queryRecord?: null; querySequence?: null; sequenceHead?: null; answer?: null; follow?: null; followed?: null; cancel?: null; queryStatus?: null; status?: null; failure?: null; fetchRecord?: null; record?: null; queryCharters?: null; charters: mupib.CharterList.$Shape })
         );
     }
 
@@ -1514,6 +1535,63 @@ export namespace mupib {
 
         /** Shape of a FetchedRecord. */
         type $Shape = mupib.FetchedRecord.$Properties;
+    }
+
+    /**
+     * Properties of a CharterList.
+     * @deprecated Use mupib.CharterList.$Properties instead.
+     */
+    interface ICharterList extends mupib.CharterList.$Properties {
+    }
+
+    /** Represents a CharterList. */
+    class CharterList {
+
+        /**
+         * Constructs a new CharterList.
+         * @param [properties] Properties to set
+         */
+        constructor(properties?: mupib.CharterList.$Properties);
+
+        /** Unknown fields preserved while decoding when enabled */
+        $unknowns?: Uint8Array[];
+
+        /** CharterList charters. */
+        charters: Uint8Array[];
+
+        /**
+         * Encodes the specified CharterList message. Does not implicitly {@link mupib.CharterList.verify|verify} messages.
+         * @param message CharterList message or plain object to encode
+         * @param [writer] Writer to encode to
+         * @returns Writer
+         */
+        static encode(message: mupib.CharterList.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+
+        /**
+         * Decodes a CharterList message from the specified reader or buffer.
+         * @param reader Reader or buffer to decode from
+         * @param [length] Message length if known beforehand
+         * @returns {mupib.CharterList & mupib.CharterList.$Shape} CharterList
+         * @throws {Error} If the payload is not a reader or valid buffer
+         * @throws {$protobuf.util.ProtocolError} If required fields are missing
+         */
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): mupib.CharterList & mupib.CharterList.$Shape;
+    }
+
+    namespace CharterList {
+
+        /** Properties of a CharterList. */
+        interface $Properties {
+
+            /** CharterList charters */
+            charters?: (Uint8Array[]|null);
+
+            /** Unknown fields preserved while decoding when enabled */
+            $unknowns?: Uint8Array[];
+        }
+
+        /** Shape of a CharterList. */
+        type $Shape = mupib.CharterList.$Properties;
     }
 
     /**
