@@ -5,9 +5,20 @@ import * as path from 'node:path'
 import { MupibError } from '../../../proto/errors.ts'
 import { readPeers } from '../runtime/network-files.ts'
 
+/** A node whose addresses end with its peer id. */
+export interface ListedNode {
+  readonly name: string
+  readonly peerId: string
+  readonly multiaddrs: readonly string[]
+}
+
+export const withoutPeerId = (address: string): string => address.split('/p2p/')[0]!
+
 export interface AddressBook {
   /** Returns a validator's addresses; none if the file has none. */
   addresses(name: string): readonly string[]
+  /** Returns the nodes that can be dialled without knowing the charter that names them. */
+  nodes(): ListedNode[]
   close(): void
 }
 
@@ -29,6 +40,11 @@ export function openAddressBook(
   let timer: NodeJS.Timeout | undefined
   const book: AddressBook = {
     addresses: name => peers.get(name) ?? [],
+    nodes: () =>
+      [...peers].flatMap(([name, multiaddrs]) => {
+        const peerId = multiaddrs.map(address => address.split('/p2p/')[1]).find(Boolean)
+        return peerId ? [{ name, peerId, multiaddrs }] : []
+      }),
     close() {
       clearTimeout(timer)
       watcher.close()

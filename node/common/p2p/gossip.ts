@@ -104,9 +104,12 @@ function createRegistrar(host: Host) {
         protocol,
         (stream: Stream, connection: Connection) => {
           const peerId = connection.remotePeer.toString()
-          if (host.roleOf(peerId) !== 'validator') {
+          const role = host.roleOf(peerId)
+          if (role !== 'validator') {
             stream.abort(new Error('gossip is for validators'))
-            return host.penalize(peerId, networkLimits.penaltyWrongRole, 'gossip_wrong_role')
+            // A guest may know another epoch's lists than this node.
+            if (role !== 'guest') host.penalize(peerId, networkLimits.penaltyWrongRole, 'gossip_wrong_role')
+            return
           }
           if (shares.waitMs(peerId) > 0) return stream.abort(new Error('too much gossip'))
           return handler(limitTime(stream, peerId, shares), connection)

@@ -14,12 +14,13 @@ import { concatBytes } from '../../../proto/bytes.ts'
 import { signingKeyFromSeed } from '../../../proto/crypto/keys.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import { connectionsMax } from '../runtime/connections-max.ts'
+import { withoutPeerId } from './address-book.ts'
 import { MuxerGuard } from './guarded-muxer.ts'
 import { admitSocket, guardSocket, Strangers } from './guarded-sockets.ts'
 import { withJoinedWrites } from './joined-writes.ts'
 import { networkLimits } from './limits.ts'
 import { noiseCrypto, onlyEd25519 } from './noise-crypto.ts'
-import { type PeerRole, Places } from './places.ts'
+import { isNode, type PeerRole, Places } from './places.ts'
 import { createPeerScore, type PeerScore } from './score.ts'
 
 /** An event for the network's log; `kind` is stable. */
@@ -68,7 +69,7 @@ export interface Host {
   roleOf(peerId: string): PeerRole | undefined
   /** Returns the name of a protocol on this network: `/mupib/<tag>/<name>/1`. */
   protocol(name: string): string
-  /** Connects, unless already connected. Throws `unreachable`. */
+  /** Connects, unless already connected. Ignores the peer ids in the addresses, because keys change. Throws `unreachable`. */
   dial(peerId: string, multiaddrs: readonly string[]): Promise<void>
   /** Opens a stream on the newest connection. Throws `unreachable`. */
   openStream(peerId: string, protocol: string): Promise<Stream>
@@ -112,7 +113,7 @@ function createNode(
   hasRoom: (peerId: PeerId) => boolean,
   connectionsMost: number,
 ): Promise<Libp2p> {
-  const guard = new MuxerGuard(peerId => options.isAdmitted(peerId) === 'validator')
+  const guard = new MuxerGuard(peerId => isNode(options.isAdmitted(peerId)))
   const strangers = new Strangers(Math.min(networkLimits.pendingConnections, connectionsMost / 4))
   return createLibp2p({
     start: false,
@@ -352,7 +353,7 @@ export async function createHost(options: HostOptions): Promise<Host> {
       if (connections.has(peerId)) return
       try {
         await node.dial(
-          multiaddrs.map(address => toMultiaddr(address.includes('/p2p/') ? address : `${address}/p2p/${peerId}`)),
+          multiaddrs.map(address => toMultiaddr(`${withoutPeerId(address)}/p2p/${peerId}`)),
           // they are tried in turn, and a silent one must not use up the time of the others
           { signal: deadline(multiaddrs.length * networkLimits.dialTimeoutMs) },
         )

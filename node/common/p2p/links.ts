@@ -7,6 +7,7 @@ import { FramedStream, isPeersFault, type StreamEnd } from './framed-stream.ts'
 import type { Host } from './host.ts'
 import { networkLimits } from './limits.ts'
 import { createOutgoing } from './outgoing.ts'
+import { isNode, nodeRoles } from './places.ts'
 import { TimeShares } from './time-shares.ts'
 
 export interface LinksOptions {
@@ -46,7 +47,7 @@ export async function createLinks(options: LinksOptions): Promise<Links> {
     stream.abort('local')
   }
 
-  await host.handle(protocol, ['validator'], (raw, peerId) => {
+  await host.handle(protocol, nodeRoles, (raw, peerId) => {
     const stream: FramedStream = new FramedStream(raw, {
       frameBytesMax: limits.frameBytes,
       queueBytesMax: 0,
@@ -78,7 +79,7 @@ export async function createLinks(options: LinksOptions): Promise<Links> {
     host,
     protocol,
     random: options.random,
-    isWanted: peerId => host.roleOf(peerId) === 'validator',
+    isWanted: peerId => isNode(host.roleOf(peerId)),
     framing: () => ({
       frameBytesMax: limits.frameBytes,
       queueBytesMax: networkLimits.linkQueueBytes,

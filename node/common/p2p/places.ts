@@ -1,8 +1,16 @@
 // Limits how many clients a host has, so that they cannot use up its file descriptors.
 import { networkLimits } from './limits.ts'
 
-/** `user` and `vendor` are the two ends of a channel; they are peers only of each other. */
-export type PeerRole = 'validator' | 'bank' | 'auditor' | 'authority' | 'user' | 'vendor'
+/**
+ * `validator` includes standbys. A `guest` is a node outside the present epoch's lists, such as a retired validator.
+ * `user` and `vendor` are the two ends of a channel; they are peers only of each other.
+ */
+export type PeerRole = 'validator' | 'guest' | 'bank' | 'auditor' | 'authority' | 'user' | 'vendor'
+
+/** The roles that have links and may send requests. */
+export const nodeRoles: readonly PeerRole[] = ['validator', 'guest']
+
+export const isNode = (role: PeerRole | undefined): boolean => role !== undefined && nodeRoles.includes(role)
 
 /** What the places need of their host. */
 interface Peers {
@@ -11,7 +19,7 @@ interface Peers {
 }
 
 /** These always get in: the network needs its validators, and the authority revokes whoever takes the places. */
-const isClient = (role: PeerRole | undefined): boolean => role !== 'validator' && role !== 'authority'
+const isClient = (role: PeerRole | undefined): boolean => !isNode(role) && role !== 'authority'
 
 export class Places {
   readonly #host: Peers

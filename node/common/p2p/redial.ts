@@ -26,6 +26,8 @@ export interface RedialerOptions {
 export interface Redialer {
   /** Takes effect at the next attempt; a pausing peer is dialled at once. */
   setAddresses(peerId: string, multiaddrs: readonly string[]): void
+  /** Replaces the list. A peer that it leaves out keeps its connection, but is not dialled again. */
+  setPeers(peers: readonly RedialPeer[]): void
   stop(): void
 }
 
@@ -87,7 +89,7 @@ export function createRedialer(options: RedialerOptions): Redialer {
   }
 
   const dial = async (peerId: string, target: Target): Promise<void> => {
-    const isWanted = (): boolean => !isStopped && !host.isConnected(peerId)
+    const isWanted = (): boolean => targets.get(peerId) === target && !host.isConnected(peerId)
     try {
       if (isWanted() && target.multiaddrs.length > 0) await host.dial(peerId, target.multiaddrs)
     } catch (error) {
@@ -121,8 +123,8 @@ export function createRedialer(options: RedialerOptions): Redialer {
     },
   })
 
-  for (const { peerId, multiaddrs } of options.peers) {
-    if (peerId === host.peerId || targets.has(peerId)) continue
+  const add = ({ peerId, multiaddrs }: RedialPeer): void => {
+    if (isStopped || peerId === host.peerId || targets.has(peerId)) return
     const backoff = createBackoff({ firstMs: networkLimits.redialFirstMs, capMs: networkLimits.redialCapMs, random })
     const target: Target = {
       multiaddrs,
@@ -136,14 +138,29 @@ export function createRedialer(options: RedialerOptions): Redialer {
     if (host.isConnected(peerId)) target.connectedAt = performance.now()
     schedule(peerId, target, politeMs(peerId))
   }
+  options.peers.forEach(add)
+
+  const setAddresses = (peerId: string, multiaddrs: readonly string[]): void => {
+    const target = targets.get(peerId)
+    if (target === undefined) return
+    target.multiaddrs = multiaddrs
+    target.backoff.reset()
+    schedule(peerId, target, 0)
+  }
 
   return {
-    setAddresses(peerId, multiaddrs) {
-      const target = targets.get(peerId)
-      if (target === undefined) return
-      target.multiaddrs = multiaddrs
-      target.backoff.reset()
-      schedule(peerId, target, 0)
+    setAddresses,
+    setPeers(peers) {
+      for (const [peerId, { timer }] of targets) {
+        if (peers.some(peer => peer.peerId === peerId)) continue
+        clearTimeout(timer)
+        targets.delete(peerId)
+      }
+      for (const peer of peers) {
+        if (!targets.has(peer.peerId)) add(peer)
+        // A file that lacks a peer's addresses does not make them wrong.
+        else if (peer.multiaddrs.length > 0) setAddresses(peer.peerId, peer.multiaddrs)
+      }
     },
     stop() {
       isStopped = true

@@ -9,6 +9,7 @@ import { FramedStream, isPeersFault } from './framed-stream.ts'
 import type { Host } from './host.ts'
 import { networkLimits } from './limits.ts'
 import { createOutgoing } from './outgoing.ts'
+import { isNode, nodeRoles } from './places.ts'
 import { TimeShares } from './time-shares.ts'
 
 const kinds = { request: 0, answer: 1, refusal: 2 } as const
@@ -127,7 +128,7 @@ export async function createRequests(options: RequestsOptions): Promise<Requests
     await stream.drained()
   }
 
-  await host.handle(protocol, ['validator'], (raw, peerId) => {
+  await host.handle(protocol, nodeRoles, (raw, peerId) => {
     const stream: FramedStream = new FramedStream(raw, {
       frameBytesMax,
       readBytesMax: requestHeaderBytes + networkLimits.requestBytes,
@@ -181,7 +182,7 @@ export async function createRequests(options: RequestsOptions): Promise<Requests
     host,
     protocol,
     random: options.random,
-    isWanted: peerId => host.roleOf(peerId) === 'validator',
+    isWanted: peerId => isNode(host.roleOf(peerId)),
     framing: peerId => ({
       frameBytesMax,
       queueBytesMax: networkLimits.requestsOutgoing * (networkLimits.requestBytes + requestHeaderBytes),

@@ -8,7 +8,7 @@ import { createOutgoing } from './outgoing.ts'
 import type { PeerRole } from './places.ts'
 import { createRedialer } from './redial.ts'
 
-type ClientRole = Exclude<PeerRole, 'validator' | 'user' | 'vendor'>
+type ClientRole = Exclude<PeerRole, 'validator' | 'guest' | 'user' | 'vendor'>
 
 /** The validator's end of a session. */
 export interface Session extends Pick<FramedStream, 'isOpen' | 'bufferedBytes' | 'send' | 'drained' | 'close'> {
