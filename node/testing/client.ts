@@ -347,6 +347,8 @@ export interface Founding {
   readonly moreAuditors?: readonly string[]
   readonly timing?: Partial<GenesisTiming>
   readonly limits?: Partial<GenesisLimits>
+  /** The version of the ledger's rules; by default genesis names none, as in the releases. */
+  readonly rules?: number
 }
 
 /**
@@ -354,8 +356,8 @@ export interface Founding {
  * `keyOf('auditor')`).
  */
 export async function createTestNetwork(founding: Founding = {}): Promise<TestNetwork> {
-  const { validators: count = 1, moreAuditors, timing, limits } = founding
-  const genesis = await testGenesis(count, moreAuditors, timing, limits)
+  const { validators: count = 1, moreAuditors, timing, limits, rules } = founding
+  const genesis = await testGenesis(count, moreAuditors, timing, limits, rules)
   const dir = fs.mkdtempSync(path.join(os.tmpdir(), 'mupib-client-'))
   const genesisFile = path.join(dir, 'genesis.json')
   fs.writeFileSync(genesisFile, genesisToJson(genesis))

@@ -91,12 +91,14 @@ export async function testGenesis(
   moreAuditors: readonly string[] = [],
   timing: Partial<GenesisTiming> = {},
   limits: Partial<GenesisLimits> = {},
+  rules?: number,
 ): Promise<Genesis> {
   const content = await genesisContent(validators, moreAuditors)
   return createGenesis({
     ...content,
     timing: { ...content.timing, ...timing },
     limits: { ...content.limits, ...limits },
+    ...(rules !== undefined && { governance: { rules, governors: [], threshold: 0 } }),
   })
 }
 
