@@ -5,6 +5,8 @@ import * as x509 from '@peculiar/x509'
 import { bytesEqual, fromHex, toHex } from './bytes.ts'
 import {
   type Certificate,
+  currencyExtension,
+  currencyValue,
   parseCertificate,
   refuse,
   replacedKeysExtension,
@@ -16,6 +18,7 @@ import {
 import { sha256 } from './crypto/hash.ts'
 import { type SigningKey, signatureBytes, signUntagged, spkiOf } from './crypto/keys.ts'
 import { MupibError } from './errors.ts'
+import type { Currency } from './money.ts'
 import { isName, type Role } from './records.ts'
 
 interface Validity {
@@ -37,6 +40,8 @@ export interface CertificateRequest extends Validity {
   readonly name: string
   readonly role: Exclude<Role, 'authority'>
   readonly publicKey: Uint8Array
+  /** For banks. */
+  readonly currency?: Currency | undefined
   /** For users and vendors, as hex. */
   readonly replacedKeys?: readonly string[]
   readonly serialNumber?: string
@@ -88,7 +93,7 @@ function derOctets(bytes: Uint8Array): Uint8Array<ArrayBuffer> {
   return Uint8Array.of(0x04, ...short, ...bytes)
 }
 
-function extensionsOf({ role, publicKey, issuerKey, replacedKeys = [] }: Creation): x509.Extension[] {
+function extensionsOf({ role, publicKey, issuerKey, currency, replacedKeys = [] }: Creation): x509.Extension[] {
   const isRoot = role === 'authority'
   const usage = isRoot
     ? x509.KeyUsageFlags.keyCertSign | x509.KeyUsageFlags.cRLSign
@@ -101,6 +106,7 @@ function extensionsOf({ role, publicKey, issuerKey, replacedKeys = [] }: Creatio
     new x509.SubjectKeyIdentifierExtension(keyIdentifier(publicKey)),
     new x509.AuthorityKeyIdentifierExtension(keyIdentifier(issuerKey.publicKey)),
     new x509.Extension(roleExtension, false, roleValue(role)),
+    ...(currency ? [new x509.Extension(currencyExtension, false, currencyValue(currency))] : []),
     ...(replacedKeys.length > 0
       ? [new x509.Extension(replacedKeysExtension, false, derOctets(fromHex(replacedKeys.join(''))))]
       : []),
@@ -114,6 +120,7 @@ interface Creation extends Validity {
   /** Undefined if self-signed. */
   readonly issuerName: string | undefined
   readonly issuerKey: SigningKey
+  readonly currency?: Currency | undefined
   readonly replacedKeys?: readonly string[]
   readonly serialNumber?: string
 }
