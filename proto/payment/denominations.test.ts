@@ -8,10 +8,11 @@ test('a token is worth the base value times a power of two, up to 2^20', () => {
   expect([19n, 20n, 21n].map(power => isDenomination(5n * 2n ** power, 5n))).toEqual([true, true, false])
 })
 
-test('an auditor has no base value, and no value exceeds the largest amount', () => {
+test('an auditor has no base value, and only a base value exceeds 2^32', () => {
   expect(isDenomination(0n, 0n)).toBe(false)
   expect(denominationsOf(0n)).toEqual([])
-  expect(denominationsOf(limits.amount / 2n)).toEqual([limits.amount / 2n, limits.amount - 1n])
+  expect(denominationsOf(2n ** 31n)).toEqual([2n ** 31n, 2n ** 32n])
+  expect(denominationsOf(limits.amount)).toEqual([limits.amount])
 })
 
 test('the list of values ends at the largest that a bank offers', () => {
