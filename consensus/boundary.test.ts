@@ -102,6 +102,15 @@ describe('11c: the next core', () => {
     expect(proposals).toMatchObject([{ parentCertificate: undefined, nullifications: [] }])
   })
 
+  test('has work without any record, until its first block is final', () => {
+    expect(only(inNextEpoch().log, 'build')).toMatchObject([{ view: first }])
+    const lone = inNextEpoch({ self: 1 })
+    const empty = child(seal, first)
+    lone.propose(empty)
+    expect(only(lone.certificate('notarize', empty), 'build')).toEqual([])
+    expect(only(lone.wait(timeoutMs), 'build')).toMatchObject([{ view: first + 1 }])
+  })
+
   test('takes no closing block and no vote of the ended epoch from its journal', () => {
     const old = vote(1, 'notarize', closing)
     const journal = [

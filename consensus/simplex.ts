@@ -67,6 +67,7 @@
 //     b. Upon a finalization of a seal or a closing block: commit up to the seal, pass the finalization on, and end.
 //     c. The next core starts on the seal, in its epoch's first view. It asks for held votes anew (8a), and only cores of
 //        its epoch answer. So a store that lost votes of an ended epoch cannot sign in that epoch again.
+//        Until the epoch has a final block, there is work: banks wait for a certificate of the new list.
 //     d. Upon a message of an ended epoch: send its sender the finalization that ended it, at most once in T. Upon one of
 //        a later epoch, or a start on a seal: fetch what ends the current view.
 //     e. A standby follows and signs nothing. It fetches what ends the current view where a validator would time out.
@@ -88,6 +89,7 @@ import {
   finalView,
   forgottenView,
   isInWindow,
+  isOnSeal,
   isStandby,
   journal,
   leaderAt,
@@ -250,7 +252,7 @@ function start(turn: Turn): void {
     staySuspended(turn)
   }
   // The others may be several epochs ahead, and then send nothing that this core can use.
-  if (core.epoch > 0 && !core.final.certificate) fetchCertificate(turn, core.view)
+  if (isOnSeal(core)) fetchCertificate(turn, core.view)
   for (const digest of core.certified.keys()) needBlock(turn, digest)
   forgetFarBehind(core)
 }

@@ -235,6 +235,9 @@ export const decidedView = (tip: Block, epoch: number): number => Math.max(tip.h
 
 export const finalView = (core: Core): number => decidedView(core.final.block, core.epoch)
 
+/** Returns whether the tip is the seal of the epoch before, so that this one has no final block yet. */
+export const isOnSeal = (core: Core): boolean => core.final.block.header.view < firstViewOf(core.epoch)
+
 export const isStandby = ({ self, validators }: CoreConfig): boolean => self >= validators
 
 export function viewOf(message: Message): number {

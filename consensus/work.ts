@@ -8,6 +8,7 @@ import {
   entryCertificates,
   fetchCertificate,
   finalView,
+  isOnSeal,
   leaderAt,
   maySign,
   type Turn,
@@ -51,13 +52,13 @@ function hasPendingRecord(core: Core): boolean {
 /**
  * Rule 1b: returns when the oldest notarized block with records that are not final becomes work, on the core's clock.
  * A missing block may have some. The oldest counts rather than the newest, so that a child notarized too late to help
- * does not delay the next one.
+ * does not delay the next one. An epoch's first block is work at once, and until it is final (11c).
  */
 function unfinishedSince(core: Core): number | undefined {
   const end = chainEnd(core)
-  if (end.digest === core.final.block.digest) return undefined
+  if (end.digest === core.final.block.digest) return isOnSeal(core) ? core.enteredAt : undefined
   const { nodes, complete } = chainTo(core, end.digest)
-  const carrier = nodes.find(({ block }) => block.records.length > 0)
+  const carrier = nodes.find(({ block }) => block.records.length > 0 || isOnSeal(core))
   if (complete && !carrier) return undefined
   const oldest = complete && carrier ? carrier.block.header.view : end.view
   const notarizedAt = core.rounds.get(oldest)?.notarizedAt ?? core.rounds.get(end.view)?.notarizedAt
