@@ -1,5 +1,5 @@
 // A vendor's config.json, in addition to what all services have: {"bank", "auditors"?, "checkTokens"?, "prices"?,
-// "trustFloor"?, "channels"?}.
+// "refuseUnlisted"?, "trustFloor"?, "responses"?, "channels"?}.
 
 import type { FieldReader } from '../../proto/field-reader.ts'
 import { limits } from '../../proto/limits.ts'
@@ -16,6 +16,10 @@ export interface VendorSettings {
   readonly checkTokens: boolean
   /** Catalogue: prices of items in minor units. */
   readonly prices: ReadonlyMap<string, bigint>
+  /** Whether to refuse items that the catalogue does not list. Otherwise the buyer sets their price. */
+  readonly refuseUnlisted: boolean
+  /** How long a paywall keeps a response for repeats of its request, and how many bytes of them in all. */
+  readonly responses: { readonly keepSeconds: number; readonly storeBytes: number }
   /** Smallest block size W of users whose payments it accepts; undefined if it does not ask. */
   readonly trustFloor: number | undefined
 }
@@ -51,6 +55,13 @@ function readPrices(config: FieldReader): ReadonlyMap<string, bigint> {
   return prices
 }
 
+function readResponses(fields: FieldReader): VendorSettings['responses'] {
+  const keepSeconds = fields.integer('keepSeconds', 1, 365 * 86_400, 86_400)
+  const storeBytes = fields.integer('storeBytes', 1, Number.MAX_SAFE_INTEGER, 256 * 1024 * 1024)
+  fields.end()
+  return { keepSeconds, storeBytes }
+}
+
 const readOwn = (config: FieldReader): RawSettings => ({
   bank: config.text('bank'),
   auditors: config.has('auditors')
@@ -58,6 +69,8 @@ const readOwn = (config: FieldReader): RawSettings => ({
     : undefined,
   checkTokens: config.boolean('checkTokens', true),
   prices: readPrices(config),
+  refuseUnlisted: config.boolean('refuseUnlisted', false),
+  responses: readResponses(config.object('responses')),
   trustFloor: config.has('trustFloor') ? config.integer('trustFloor', 1, limits.blockTokens) : undefined,
   channels: readChannelSettings(config),
 })

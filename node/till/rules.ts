@@ -1,8 +1,8 @@
 // What a vendor decides by itself, without clock, store or network.
 // VS1 A payment names this vendor and an auditor that the vendor accepts. The certificate is for the holder's key,
 //    and every token belongs to that holder.
-// VS2 Its price is above 0, equals the sum of its tokens' values, and matches the catalogue if the item is listed. No
-//    token appears twice.
+// VS2 Its price is above 0, equals the sum of its tokens' values, and matches the catalogue if the item is listed. A
+//    vendor may refuse items that are not. Every token has a value that its bank may issue, and none appears twice.
 // VS3 It is not dated ahead, its deadline is no further away than genesis allows, and none of its tokens is past its
 //    payBy.
 // VS4 The holder signed it. The bank signed each token, unless the vendor leaves that check to the ledger.
@@ -20,6 +20,7 @@ import { bytesEqual, bytesOfHex } from '../../proto/bytes.ts'
 import type { Digest } from '../../proto/crypto/hash.ts'
 import type { GenesisTiming } from '../../proto/genesis.ts'
 import { limits } from '../../proto/limits.ts'
+import { isDenomination } from '../../proto/payment/denominations.ts'
 import type { Members } from '../../proto/payment/members.ts'
 import type { PresentedPayment } from '../../proto/payment/payment.ts'
 import type { AnswerName } from '../../proto/statements.ts'
@@ -35,6 +36,7 @@ export type TakeRefusal =
   | 'token_twice'
   | 'price'
   | 'catalogue_price'
+  | 'unlisted_item'
   | 'deadline_passed'
   | 'deadline_too_late'
   | 'dated_ahead'
@@ -50,6 +52,7 @@ export interface TakeContext {
   readonly auditors: readonly string[]
   readonly members: Members
   readonly prices: ReadonlyMap<string, bigint>
+  readonly refuseUnlisted: boolean
   readonly checkTokens: boolean
   /** How far clocks may differ, and how long a payment may run. */
   readonly timing: Pick<GenesisTiming, 'driftMs' | 'paymentMs'>
@@ -87,18 +90,19 @@ export function refusalOf(
 
 function priceRefusal(
   { details, tokens }: PresentedPayment,
-  { prices, members }: TakeContext,
-): 'unknown_bank' | 'price' | 'catalogue_price' | undefined {
+  { prices, refuseUnlisted, members }: TakeContext,
+): 'unknown_bank' | 'price' | 'catalogue_price' | 'unlisted_item' | undefined {
   let worth = 0n
   for (const { group } of tokens) {
     const bank = members.bankOf(group.bank)
     if (!bank) return 'unknown_bank'
-    if (group.value !== bank.tokenValue) return 'price'
+    if (!isDenomination(group.value, bank.tokenValue)) return 'price'
     worth += group.value
   }
   if (details.price <= 0n || details.price !== worth) return 'price'
   const listed = prices.get(details.item)
-  return listed === undefined || listed === details.price ? undefined : 'catalogue_price'
+  if (listed === undefined) return refuseUnlisted ? 'unlisted_item' : undefined
+  return listed === details.price ? undefined : 'catalogue_price'
 }
 
 function tokenRefusal({ tokens }: PresentedPayment, { network, members }: TakeContext): 'token_signature' | undefined {

@@ -77,6 +77,9 @@ export class Sales {
   readonly #signal: AbortSignal
   readonly #recovery: RecoveryHooks
   readonly #context: TakeContext
+  /** For HTTP calls, whose prices the paywall checks. */
+  readonly #callContext: TakeContext
+  readonly #onSettled = new Set<(sale: Sale) => void>()
   readonly #open = new Map<Digest, OpenSale>()
   /** Payments that are being checked. If the same payment arrives twice at once, it becomes one sale. */
   readonly #taking = new SingleFlight<Digest, Sale>()
@@ -96,9 +99,11 @@ export class Sales {
     this.#recovery = recovery
     this.#retries = new Retries(till.signal)
     this.#lastNumber = lastNumber
-    const { auditors, prices, checkTokens } = home.own
+    const { auditors, prices, refuseUnlisted, checkTokens } = home.own
     const { network, name: vendor, members } = home
-    this.#context = { network, vendor, auditors, members, prices, checkTokens, timing: home.genesis.timing }
+    const { timing } = home.genesis
+    this.#context = { network, vendor, auditors, members, prices, refuseUnlisted, checkTokens, timing }
+    this.#callContext = { ...this.#context, prices: new Map(), refuseUnlisted: false }
   }
 
   /**
@@ -108,8 +113,28 @@ export class Sales {
    */
   async take(given: UserPayment, wait = false): Promise<SaleAnswer> {
     const digest = paymentDigest(this.#home.network, given.payment)
-    const sale = this.#find(digest) ?? (await this.#taking.run(digest, () => this.#createSale(digest, given)))
-    return this.#answer(sale, wait)
+    const create = (): Promise<Sale> => this.#createSale(digest, given, this.#context)
+    return this.#answer(this.find(digest) ?? (await this.#taking.run(digest, create)), wait)
+  }
+
+  /** Checks the payment for an HTTP call as `take` would, except against the catalogue. Stores nothing. */
+  async checkCall(digest: Digest, given: UserPayment): Promise<void> {
+    await this.#check(digest, given, this.#callContext)
+    this.#unpaid.check(toHex(given.payment.holder))
+  }
+
+  /**
+   * Makes a sale of a payment that has passed `checkCall`, and returns once it is stored. The digest covers the tokens'
+   * signatures, so they are not checked again. Idempotent. Throws like `take`.
+   */
+  async takeCall(digest: Digest, given: UserPayment): Promise<void> {
+    const context = { ...this.#callContext, checkTokens: false }
+    if (!this.find(digest)) await this.#taking.run(digest, () => this.#createSale(digest, given, context))
+  }
+
+  /** Calls the listener for each sale that is delivered or refused from now on, once that is stored. It must not throw. */
+  onSettled(listener: (sale: Sale) => void): void {
+    this.#onSettled.add(listener)
   }
 
   /**
@@ -117,24 +142,30 @@ export class Sales {
    * if `holder` is given and the sale is another user's.
    */
   async saleStatus(digest: Digest, wait: boolean, holder?: Uint8Array): Promise<SaleAnswer> {
-    const sale = this.#find(digest)
+    const sale = this.find(digest)
     if (!sale || (holder && !bytesEqual(sale.given.payment.holder, holder))) throw notTaken(digest)
     return wait ? this.#answer(sale, true) : toAnswer(sale)
   }
 
-  #find(digest: Digest): Sale | undefined {
+  find(digest: Digest): Sale | undefined {
     return this.#open.get(digest)?.sale ?? this.#store.sale(digest)
   }
 
-  /** Checks a new payment (VS1 to VS4), signs its presentation, and stores both before the auditor is asked. */
-  async #createSale(digest: Digest, given: UserPayment): Promise<Sale> {
+  /** Throws unless a new payment meets VS1 to VS4 and the vendor's demands for trust. */
+  async #check(digest: Digest, given: UserPayment, context: TakeContext): Promise<void> {
     const { payment } = given
     const certificate = this.#checks.check(given.certificate, ['user'], Date.now())
-    const refusal = refusalOf(payment, digest, certificate.facts.publicKey, this.#context, Date.now())
+    const refusal = refusalOf(payment, digest, certificate.facts.publicKey, context, Date.now())
     if (refusal) throw new MupibError('refused', `the payment is not taken: ${refusal}`, { reason: refusal })
     this.#home.members.current('auditor', payment.auditor, Date.now())
+    await this.#checkTrust(payment.auditor, toHex(payment.holder))
+  }
+
+  /** Checks a new payment, signs its presentation, and stores both before the auditor is asked. */
+  async #createSale(digest: Digest, given: UserPayment, context: TakeContext): Promise<Sale> {
+    const { payment } = given
+    await this.#check(digest, given, context)
     const user = toHex(payment.holder)
-    await this.#checkTrust(payment.auditor, user)
     // No await may come between this check and the count, or all payments that arrive together would pass.
     this.#unpaid.check(user)
     // The sale counts as unpaid until it is delivered, because a user can make the auditor leave it open.
@@ -274,6 +305,7 @@ export class Sales {
       const { item, price } = details
       if (state === 'delivered') this.#unpaid.forgive(toHex(holder), tokens)
       this.#log({ kind: state, payment: sale.digest, item, price, reason })
+      for (const listener of this.#onSettled) listener(sale)
     }
     for (const wake of [...open.listeners]) wake()
   }
@@ -284,7 +316,7 @@ export class Sales {
    */
   async #answer(sale: Sale, wait: boolean): Promise<SaleAnswer> {
     const open = this.#open.get(sale.digest)
-    if (!open) return toAnswer(this.#find(sale.digest) ?? sale)
+    if (!open) return toAnswer(this.find(sale.digest) ?? sale)
     const canAnswer = (): boolean => this.#signal.aborted || !isOpen(open.sale.state) || (!wait && open.attempts > 0)
     if (canAnswer()) return toAnswer(open.sale)
     const ready = withResolvers()
@@ -302,7 +334,7 @@ export class Sales {
 
   /** Returns a sale with everything that was signed about it. Throws `not_found`. */
   sale(digest: Digest): Sale {
-    const sale = this.#find(digest)
+    const sale = this.find(digest)
     if (!sale) throw notTaken(digest)
     return sale
   }

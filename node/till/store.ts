@@ -102,18 +102,19 @@ const tables = {
 }
 
 export class VendorStore {
-  readonly #database: Database
+  /** A paywall keeps its tables here too, so that one sync covers a response and its sale. */
+  readonly database: Database
   readonly #network: Digest
   /** Each auditor's newest authorization. Includes those still being written, so that no older one overwrites them. */
   readonly #newest = new Map<string, SignedStatement<Authorization>>()
 
   constructor(database: Database, network: Digest) {
-    this.#database = database
+    this.database = database
     this.#network = network
   }
 
   close(): Promise<void> {
-    return this.#database.close()
+    return this.database.close()
   }
 
   /** Stores a new sale. */
@@ -148,7 +149,7 @@ export class VendorStore {
   }
 
   #newestOf(auditor: string): SignedStatement<Authorization> | undefined {
-    const stored = this.#newest.has(auditor) ? undefined : tables.newestAuthorization.get(this.#database, [auditor])
+    const stored = this.#newest.has(auditor) ? undefined : tables.newestAuthorization.get(this.database, [auditor])
     if (stored) this.#newest.set(auditor, stored)
     return this.#newest.get(auditor)
   }
@@ -167,12 +168,12 @@ export class VendorStore {
   }
 
   #write(operations: readonly WriteOp[]): Promise<void> {
-    return this.#database.write(operations, { sync: true })
+    return this.database.write(operations, { sync: true })
   }
 
   sale(digest: Digest): Sale | undefined {
-    const row = tables.sale.get(this.#database, [digest])
-    const status = tables.saleStatus.get(this.#database, [digest])
+    const row = tables.sale.get(this.database, [digest])
+    const status = tables.saleStatus.get(this.database, [digest])
     if (!row || !status) return undefined
     const { number, takenAt, given, presentation } = row
     return {
@@ -186,13 +187,13 @@ export class VendorStore {
   }
 
   async openSales(): Promise<Digest[]> {
-    return (await tables.openSale.list(this.#database)).map(({ key: [digest] }) => digest)
+    return (await tables.openSale.list(this.database)).map(({ key: [digest] }) => digest)
   }
 
   /** Yields the sales newest first, except for those with the given numbers, and from `before` on. */
   async *sales(except?: ReadonlySet<number>, before = Number.MAX_SAFE_INTEGER): AsyncGenerator<Sale> {
     const range = tables.saleByNumber.range({ before: [before], reverse: true })
-    for await (const row of readInPages(this.#database, range)) {
+    for await (const row of readInPages(this.database, range)) {
       const { key, value } = tables.saleByNumber.decodeRow(...row)
       if (!except?.has(key[0])) yield this.sale(value.digest)!
     }
@@ -207,7 +208,7 @@ export class VendorStore {
 
   /** Returns whether an auditor has ever ordered a transfer to this vendor at a bank. */
   wasPaidAt(bank: string): boolean {
-    return tables.paidAt.has(this.#database, [bank])
+    return tables.paidAt.has(this.database, [bank])
   }
 
   putPaidAt(bank: string): Promise<void> {
@@ -219,12 +220,12 @@ export class VendorStore {
    * 0 if there is none.
    */
   lossOf(name: string): number {
-    return tables.loss.get(this.#database, [name])?.recoveredAt ?? 0
+    return tables.loss.get(this.database, [name])?.recoveredAt ?? 0
   }
 
   /** Returns the till's last finished replay to a bank or an auditor. */
   lastReplayTo(name: string): Replay | undefined {
-    return tables.loss.get(this.#database, [name])?.brought
+    return tables.loss.get(this.database, [name])?.brought
   }
 
   putLoss(name: string, recoveredAt: number, replay?: Replay): Promise<void> {
@@ -232,7 +233,7 @@ export class VendorStore {
   }
 
   async lastNumber(): Promise<number> {
-    const [last] = await tables.saleByNumber.list(this.#database, { reverse: true, limit: 1 })
+    const [last] = await tables.saleByNumber.list(this.database, { reverse: true, limit: 1 })
     return last?.key[0] ?? 0
   }
 }

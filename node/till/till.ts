@@ -28,6 +28,11 @@ export interface TillOptions {
   readonly first?: () => Promise<void>
 }
 
+/** The parts of a till with which a paywall checks a payment first, and presents it later. */
+export interface CallSupport extends Pick<TillContext, 'home' | 'store' | 'failStop' | 'signal'> {
+  readonly sales: Pick<Sales, 'checkCall' | 'takeCall' | 'find' | 'saleStatus' | 'onSettled'>
+}
+
 export class Till {
   readonly home: TillHome
   readonly store: VendorStore
@@ -35,6 +40,8 @@ export class Till {
   /** Rejects if the till cannot continue. */
   readonly failed: Promise<never> = this.#failStop.failed
   readonly #ending = new AbortController()
+  /** What a paywall works with. */
+  readonly forCalls: CallSupport
   readonly #news: MemberNews
   readonly #sales: Sales
   readonly #recovery: TillRecovery
@@ -51,6 +58,7 @@ export class Till {
     const context: TillContext = { home, store, auditors, checks, failStop: this.#failStop, log, signal }
     this.#recovery = new TillRecovery(context, news, () => this.#sales.answersStored())
     this.#sales = new Sales(context, this.#recovery, lastNumber)
+    this.forCalls = { ...context, sales: this.#sales }
     news.onChange(() => auditors.noteMembers())
     this.failed.catch(() => {})
   }

@@ -49,7 +49,7 @@ function writeTokens(writer: Writer, tokens: readonly LooseToken[]): Writer {
   writer.u16(runs.length)
   for (const [at, run] of runs.entries()) {
     const { bank, publication, value, issuedAt, payBy, expiry } = run[0]!.group
-    const isNewBank = bank !== runs[at - 1]?.[0]!.group.bank
+    const isNewBank = bank !== runs[at - 1]?.[0]?.group.bank
     writer.boolean(isNewBank)
     if (isNewBank) writer.digest(bank)
     writer.u64(publication).u64(value).u64(issuedAt).u64(payBy).u64(expiry).u16(run.length)

@@ -1,0 +1,90 @@
+// Opens all that a vendor runs: its till, its channels and their routes. The heavy modules load only when they are needed.
+
+import { join } from 'node:path'
+import { bytesEqual } from '../../proto/bytes.ts'
+import { MupibError } from '../../proto/errors.ts'
+import { CertificateChecks } from '../common/http/identity.ts'
+import type { Service } from '../common/http/server.ts'
+import { identityOf } from '../common/party/party-home.ts'
+import { statOf } from '../common/runtime/files.ts'
+import { abandon, shutDown } from '../common/runtime/shut-down.ts'
+import type { VendorChannels, VendorChannelsOptions } from './channels/channels.ts'
+import type { VendorHome } from './home.ts'
+import type { Till, TillOptions } from './till.ts'
+
+type Options = Pick<VendorChannelsOptions, 'log' | 'step'> & Pick<TillOptions, 'database'>
+
+/** Opens a vendor with its routes, which do not listen yet. Throws like `openVendor`. */
+export async function openVendorService(
+  home: VendorHome,
+  options: Options,
+): Promise<Service & { readonly till: Till }> {
+  const { createVendorServer } = await import('./service.ts')
+  const { till, channels } = await openVendor(home, options)
+  const checks = new CertificateChecks(home.roots, home.members)
+  return {
+    till,
+    server: createVendorServer(till, { identity: identityOf(home), checks }, channels),
+    peerId: '',
+    failed: channels ? Promise.race([till.failed, channels.failed]) : till.failed,
+    close: () =>
+      shutDown(
+        () => channels?.close(),
+        () => till.close(),
+      ),
+  }
+}
+
+/** Returns a warning if a vendor lists prices, and yet takes any price for other items. */
+export function unlistedWarning({ name, own }: VendorHome): string | undefined {
+  if (own.prices.size === 0 || own.refuseUnlisted) return undefined
+  return `${name} lists prices, but for any other item the buyer sets the price; to refuse those, put "refuseUnlisted": true into its config.json`
+}
+
+/**
+ * Opens a till and its channels. The channels resume before the sales, because a dispute window may be running. Throws
+ * what opening either throws.
+ */
+export async function openVendor(home: VendorHome, options: Options) {
+  const { Till } = await import('./till.ts')
+  let channels: VendorChannels | undefined
+  const first = async (): Promise<void> => {
+    channels = await openChannels(home, options)
+  }
+  const till = await Till.open({ home, ...options, first }).catch(error => abandon(error, channels))
+  return { till, channels }
+}
+
+/**
+ * Opens a vendor's channels if its config has them, and loads their modules only then. Throws `bad_config`, and what
+ * opening them throws.
+ */
+async function openChannels(home: VendorHome, options: Options): Promise<VendorChannels | undefined> {
+  const settings = home.own.channels
+  if (!settings) return checkNoneOpen(home)
+  const { VendorChannels } = await import('./channels/channels.ts')
+  return VendorChannels.open({ home, settings, ...options })
+}
+
+/** Throws `bad_config` if a till that takes no channels still has money to claim in some. */
+async function checkNoneOpen(home: VendorHome): Promise<undefined> {
+  if (!statOf(join(home.dir, 'channels'))) return
+  const store = await (await import('../common/channel/store.ts')).openChannelStore(home)
+  try {
+    const open = (await store.unsettled()).find(channel => {
+      const status = store.certified(channel)?.status
+      if (!status || status.state === 'settled' || Date.now() >= status.windowEnd) return false
+      // Only a channel with something to claim counts. Otherwise a client could keep the till from starting by never
+      // closing its channel.
+      const isPaid = store.payment(channel, 1) && bytesEqual(store.channel(channel)!.terms.vendor, home.key.publicKey)
+      return isPaid || store.progress(channel)?.claim
+    })
+    if (open)
+      throw new MupibError('bad_config', `the config has no "channels", but channel ${open} is not settled`, {
+        field: 'channels',
+        hint: `put the settings back until all are closed: mupib channel close ${open} --vendor ${home.name}`,
+      })
+  } finally {
+    await store.close()
+  }
+}
