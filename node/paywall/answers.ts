@@ -1,0 +1,97 @@
+// The responses that a paywall gives in its own name: JSON for programs, and a page for browsers.
+
+import { MupibError } from '../../proto/errors.ts'
+import { toJson } from '../../proto/formatting.ts'
+import { encodeHeader, headerNames, type PaymentRequired, x402Version } from '../../proto/x402/headers.ts'
+import type { StoredResponse } from './call-store.ts'
+import type { Ask, Call, Outcome } from './calls.ts'
+import { paymentPage } from './page.ts'
+import type { Seller } from './seller.ts'
+
+/** A request that has a price. */
+export interface Demand extends Ask {
+  readonly method: string
+  readonly url: string
+  readonly isBrowser: boolean
+}
+
+function answer(status: number, type: string, text: string, more: StoredResponse['headers']): StoredResponse {
+  const body = Buffer.from(text)
+  const headers = { 'content-type': `${type}; charset=utf-8`, 'content-length': String(body.length) }
+  return { status, headers: { ...headers, 'cache-control': 'no-store', ...more }, body }
+}
+
+export const errorAnswer = (status: number, error: MupibError, headers: StoredResponse['headers'] = {}) =>
+  answer(status, 'application/json', `${toJson({ error: error.toJSON() })}\n`, headers)
+
+function termsHeader(seller: Seller, demand: Demand, error?: string): Record<string, string> {
+  const accepts = [seller.requirementsOf(demand)]
+  const required: PaymentRequired = { x402Version, ...(error ? { error } : {}), resource: { url: demand.url }, accepts }
+  return { [headerNames.required]: encodeHeader(required) }
+}
+
+/** Returns the answer to a request without a payment. */
+export function unpaidAnswer(seller: Seller, demand: Demand): StoredResponse {
+  const { price, url, method, isBrowser } = demand
+  const vendor = seller.home.name
+  const terms = termsHeader(seller, demand)
+  if (isBrowser) {
+    const page = paymentPage({ vendor, method, url, price, priceText: seller.format(price) })
+    const policy = { 'content-security-policy': "default-src 'none'; style-src 'unsafe-inline'" }
+    return answer(402, 'text/html', page, { ...terms, ...policy })
+  }
+  const hint = `mupib fetch URL --max-price ${price}`
+  const message = `${vendor} asks ${seller.format(price)} for this call`
+  return errorAnswer(402, new MupibError('payment_required', message, { hint, price, vendor }), terms)
+}
+
+/** Returns the header PAYMENT-RESPONSE. */
+export const outcomeHeader = (seller: Seller, ...of: Parameters<Seller['paymentResponseOf']>) => ({
+  [headerNames.response]: encodeHeader(seller.paymentResponseOf(...of)),
+})
+
+/** Returns the headers to add to a paid response. It is marked private, or a shared cache would give it to others. */
+export function paidHeaders(seller: Seller, call: Call, outcome: Outcome, cacheControl: unknown) {
+  const directives = String(cacheControl ?? '').split(/\s*,\s*/)
+  const kept = directives.filter(directive => !/^(public|private|s-maxage=.*|)$/i.test(directive))
+  return { ...outcomeHeader(seller, call, outcome), 'cache-control': ['private', ...kept].join(', ') }
+}
+
+/** Returns the answer to a request with a payment, if the handler has not run for this request or its response stays back. */
+export function outcomeAnswer(
+  seller: Seller,
+  demand: Demand,
+  call: Call | undefined,
+  outcome: Outcome,
+): StoredResponse {
+  const headers = outcomeHeader(seller, call, outcome, outcome.kind === 'paid')
+  switch (outcome.kind) {
+    case 'paid': {
+      const { response } = outcome
+      const gone = 'this call is paid, but its response was a stream, was interrupted or is no longer stored'
+      if (!response) return errorAnswer(410, new MupibError('response_gone', gone), headers)
+      const paid = paidHeaders(seller, call!, outcome, response.headers['cache-control'])
+      return { ...response, headers: { ...response.headers, ...paid } }
+    }
+    case 'pending': {
+      const hint = 'send the same request with the same payment again'
+      const error = new MupibError('payment_pending', 'the payment is not decided yet', { hint })
+      return errorAnswer(402, error, { ...headers, 'retry-after': '1' })
+    }
+    case 'declined': {
+      const { reason } = outcome.answer
+      return errorAnswer(
+        402,
+        new MupibError('payment_declined', `the payment was declined: ${reason}`, { reason }),
+        headers,
+      )
+    }
+    case 'refused':
+    case 'not_charged': {
+      const { kind, reason } = outcome
+      const message = `the payment ${kind === 'refused' ? 'is not taken' : 'was not charged, and is used up'}: ${reason}`
+      const error = new MupibError('payment_required', message, { hint: 'make a new payment', reason })
+      return errorAnswer(402, error, { ...headers, ...termsHeader(seller, demand, reason) })
+    }
+  }
+}

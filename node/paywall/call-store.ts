@@ -1,0 +1,132 @@
+// What a paywall remembers in its till's store: which payments have run a handler, and the responses for repeats.
+
+import { Reader, Writer } from '../../proto/bytes.ts'
+import type { Digest } from '../../proto/crypto/hash.ts'
+import { type Codec, codec, column, table } from '../common/party/table.ts'
+import { SingleFlight } from '../common/runtime/mutex.ts'
+import type { Database, WriteOp } from '../common/storage/database.ts'
+import type { CallSupport } from '../till/till.ts'
+
+/** A handler's whole response. */
+export interface StoredResponse {
+  readonly status: number
+  readonly headers: Readonly<Record<string, string | readonly string[]>>
+  readonly body: Uint8Array
+}
+
+/** A payment that the paywall has accepted for a call. */
+export interface Claim {
+  /** SHA-256 of the buyer's secret. */
+  readonly secret: Digest
+  /** `paying`: the payment is presented first, and the handler has not begun. `run`: it has begun. */
+  readonly stage: 'paying' | 'run'
+  /** Why the payment will never be presented, if that is known. */
+  readonly failure?: string
+}
+
+const responseCodec: Codec<StoredResponse> = {
+  encode: ({ status, headers, body }) => new Writer().u16(status).text(JSON.stringify(headers)).bytes(body).finish(),
+  decode(row) {
+    const reader = new Reader(row)
+    return { status: reader.u16(), headers: JSON.parse(reader.text(row.length)), body: reader.bytes(row.length) }
+  },
+}
+
+const payment = column.hex(32)
+
+const tables = {
+  claim: table(0x57, [payment], codec.json<Claim>()),
+  /** By the time at which a claim may be deleted, and its payment. */
+  claimByEnd: table(0x58, [column.number, payment], codec.flag),
+  response: table(0x59, [payment], responseCodec),
+  /** By the time at which a response was stored, and its payment: its size. */
+  responseByTime: table(0x5a, [column.number, payment], codec.number),
+  /** The sum of those sizes. */
+  responseBytes: table(0x5b, [], codec.number),
+}
+
+/** About what the keys of a response take. */
+const overheadBytes = 128
+const sweptAtOnce = 1_024
+const sweepMsMax = 60_000
+
+export class CallStore {
+  readonly #till: CallSupport
+  readonly #database: Database
+  readonly #keepMs: number
+  readonly #sweeping = new SingleFlight<'sweep', void>()
+  /** Includes writes that have not finished. */
+  #responseBytes: number
+
+  constructor(till: CallSupport) {
+    this.#till = till
+    this.#database = till.store.database
+    this.#keepMs = till.home.own.responses.keepSeconds * 1_000
+    this.#responseBytes = tables.responseBytes.get(this.#database, []) ?? 0
+    const timer = setInterval(() => void this.sweep(), Math.min(this.#keepMs, sweepMsMax)).unref()
+    till.signal.addEventListener('abort', () => clearInterval(timer))
+  }
+
+  claim(digest: Digest): Claim | undefined {
+    return tables.claim.get(this.#database, [digest])
+  }
+
+  response(digest: Digest): StoredResponse | undefined {
+    return tables.response.get(this.#database, [digest])
+  }
+
+  /** Stores a claim with a sync. It stays at least until the payment's deadline, after which the till refuses the payment. */
+  putClaim(digest: Digest, claim: Claim, deadline: number): Promise<void> {
+    const end = deadline + this.#till.home.genesis.timing.driftMs + this.#keepMs
+    return this.#write([tables.claim.put([digest], claim), tables.claimByEnd.put([end, digest], true)], true)
+  }
+
+  /** Stores a response. Without `sync`, the next synced write makes it durable, such as that of its sale. */
+  async putResponse(digest: Digest, response: StoredResponse, sync: boolean): Promise<void> {
+    const size = response.body.length + JSON.stringify(response.headers).length + overheadBytes
+    const rows = [tables.response.put([digest], response), tables.responseByTime.put([Date.now(), digest], size)]
+    await this.#write([...rows, this.#count(size)], sync)
+    if (this.#responseBytes > this.#till.home.own.responses.storeBytes) void this.sweep()
+  }
+
+  /** Deletes what is too old, and the oldest responses while there are too many bytes of them. Never rejects. */
+  sweep(): Promise<void> {
+    const sweepAll = async (): Promise<void> => {
+      while (await this.#sweepResponses());
+      while (await this.#sweepClaims());
+    }
+    return this.#sweeping.run('sweep', () => sweepAll().catch(this.#till.failStop.stop))
+  }
+
+  /** Returns whether it has deleted any. Makes a tenth more room than it must, so that a full store is not swept at every call. */
+  async #sweepResponses(): Promise<boolean> {
+    const { storeBytes } = this.#till.home.own.responses
+    const oldest = await tables.responseByTime.list(this.#database, { limit: sweptAtOnce })
+    const excess = this.#responseBytes > storeBytes ? this.#responseBytes - 0.9 * storeBytes : 0
+    const deletions: WriteOp[] = []
+    let freed = 0
+    for (const { key, value: size } of oldest) {
+      if (freed >= excess && key[0] + this.#keepMs > Date.now()) break
+      deletions.push(tables.responseByTime.delete(key), tables.response.delete([key[1]]))
+      freed += size
+    }
+    if (freed > 0) await this.#write([...deletions, this.#count(-freed)], false)
+    return freed > 0
+  }
+
+  async #sweepClaims(): Promise<boolean> {
+    const ended = await tables.claimByEnd.list(this.#database, { before: [Date.now()], limit: sweptAtOnce })
+    const deletions = ended.flatMap(({ key }) => [tables.claimByEnd.delete(key), tables.claim.delete([key[1]])])
+    if (ended.length > 0) await this.#write(deletions, false)
+    return ended.length > 0
+  }
+
+  #count(bytes: number): WriteOp {
+    this.#responseBytes += bytes
+    return tables.responseBytes.put([], this.#responseBytes)
+  }
+
+  #write(operations: readonly WriteOp[], sync: boolean): Promise<void> {
+    return this.#till.failStop.guard(this.#database.write(operations, { sync }))
+  }
+}

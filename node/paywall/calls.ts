@@ -1,0 +1,206 @@
+// The life of a paid call, whatever server it came through: check, claim, run the handler, store, present, answer.
+// PW1 A payment is taken only for the request that its item names, and at that request's price.
+// PW2 A payment's claim is on disk before its handler begins, and a claimed payment never runs a handler again.
+// PW3 A payment is presented only after its handler has succeeded in time, and its response is stored. The exceptions
+//    are streams, which are presented on their status line, and calls that settle first.
+// PW4 A response leaves only once the auditor has approved its payment.
+// PW5 A buyer who has just wasted a handler's work has to settle first.
+
+import { setTimeout as pause } from 'node:timers/promises'
+import { toHex } from '../../proto/bytes.ts'
+import { type Digest, sha256Hex } from '../../proto/crypto/hash.ts'
+import { paymentDigest } from '../../proto/payment/payment.ts'
+import type { CallPayment } from '../../proto/x402/payload.ts'
+import { isOutcomeUnknown, toMupibError } from '../common/runtime/errors.ts'
+import { createLru } from '../common/runtime/lru.ts'
+import { stoppedError } from '../common/runtime/mutex.ts'
+import { atMost } from '../common/runtime/timers.ts'
+import { withResolvers } from '../common/runtime/with-resolvers.ts'
+import type { SaleAnswer } from '../till/json.ts'
+import type { CallSupport } from '../till/till.ts'
+import { CallStore, type Claim, type StoredResponse } from './call-store.ts'
+
+/** What the seller asks for one request. */
+export interface Ask {
+  readonly item: string
+  readonly price: bigint
+  readonly timeoutSeconds: number
+  readonly settlesFirst: boolean
+}
+
+/** What a handler has produced so far: a whole response, or only the status of a stream. */
+export interface Produced {
+  readonly status: number
+  readonly response?: StoredResponse | undefined
+  /** Of a stream: whether the buyer is still connected. */
+  readonly isAwaited?: () => boolean
+}
+
+/** A payment with its names. */
+export interface Call extends CallPayment {
+  readonly digest: Digest
+  /** The buyer's public key in hex. */
+  readonly user: string
+}
+
+/** Runs the application's handler. Never rejects. */
+export type Handler = () => Promise<Produced>
+
+export type Outcome =
+  /** Without a response, this was a stream, or the response is no longer stored. */
+  | { readonly kind: 'paid'; readonly answer: SaleAnswer; readonly response?: StoredResponse | undefined }
+  | { readonly kind: 'declined'; readonly answer: SaleAnswer }
+  | { readonly kind: 'pending' }
+  | { readonly kind: 'refused' | 'not_charged'; readonly reason: string }
+
+/** How long a request waits for the auditor, or for an earlier copy of itself, in milliseconds. */
+const pendingMs = 10_000
+/** How long the paywall waits to store the response of a call that is paid already. */
+const paidRunMs = 600_000
+/** How long a buyer has to settle first (PW5). */
+const distrustMs = 600_000
+
+/** Returns the stable word for why the till does not take a payment. Throws the error again if a repeat may succeed. */
+export function reasonOf(error: unknown): string {
+  const { code, fields } = toMupibError(error)
+  if (isOutcomeUnknown(code)) throw error
+  return typeof fields.reason === 'string' ? fields.reason : code
+}
+
+export class Calls {
+  readonly store: CallStore
+  readonly #till: CallSupport
+  /** Payments that a request is working on. Each promise resolves when it is done. */
+  readonly #busy = new Map<Digest, Promise<true>>()
+  /** Until when buyers have to settle first, by the monotonic clock. */
+  readonly #distrusted = createLru<string, number>(100_000)
+
+  constructor(till: CallSupport) {
+    this.#till = till
+    this.store = new CallStore(till)
+    till.sales.onSettled(({ given, authorization }) => {
+      const { answer, reason } = authorization?.statement ?? {}
+      if (answer === 'declined' && reason !== 'deadline_passed') this.#distrust(toHex(given.payment.holder))
+    })
+  }
+
+  callOf(given: CallPayment): Call {
+    const { payment } = given
+    return { ...given, digest: paymentDigest(this.#till.home.network, payment), user: toHex(payment.holder) }
+  }
+
+  /**
+   * Serves a request that brings a payment, and runs `handler` if no request has done so for this payment. Throws if the
+   * till has stopped or could not decide; the buyer should then send the same payment again.
+   */
+  async serve(call: Call, ask: Ask, handler: Handler): Promise<Outcome> {
+    if (call.payment.details.item !== ask.item) return { kind: 'refused', reason: 'wrong_item' }
+    const giveUpAt = performance.now() + pendingMs
+    for (let other = this.#busy.get(call.digest); other; other = this.#busy.get(call.digest))
+      if (!(await atMost(Math.max(0, giveUpAt - performance.now()), other))) return { kind: 'pending' }
+    const done = withResolvers<true>()
+    this.#busy.set(call.digest, done.promise)
+    try {
+      this.#checkRunning()
+      const claim = this.store.claim(call.digest)
+      if (claim) return await this.#repeat(call, claim, handler)
+      // The claim has aged out, or the buyer gave the payment to the till itself.
+      if (this.#till.sales.find(call.digest)) return await this.#verdict(call, undefined)
+      return await this.#first(call, ask, handler)
+    } finally {
+      this.#busy.delete(call.digest)
+      done.resolve(true)
+    }
+  }
+
+  /** Returns why the till would not take a payment (PW1), or undefined. Stores nothing. Throws like `serve`. */
+  async refusalOf(call: Call, { item, price }: Pick<Ask, 'item' | 'price'>): Promise<string | undefined> {
+    if (call.payment.details.item !== item) return 'wrong_item'
+    if (call.payment.details.price !== price) return 'wrong_price'
+    if (this.#till.sales.find(call.digest)) return undefined
+    return this.#till.sales.checkCall(call.digest, call).then(() => undefined, reasonOf)
+  }
+
+  /** Presents a payment that `refusalOf` has passed, without a handler. Throws like `serve`. */
+  async settle(call: Call): Promise<Outcome> {
+    return (await this.#present(call)) ?? this.#verdict(call, undefined)
+  }
+
+  async #first(call: Call, ask: Ask, handler: Handler): Promise<Outcome> {
+    const reason = await this.refusalOf(call, ask)
+    if (reason) return { kind: 'refused', reason }
+    if (ask.settlesFirst || performance.now() < (this.#distrusted.get(call.user) ?? 0)) {
+      await this.#claim(call, { stage: 'paying' })
+      return this.#payThenRun(call, handler)
+    }
+    await this.#claim(call, { stage: 'run' })
+    const leftMs = call.payment.details.deadline - Date.now()
+    const produced = await atMost(Math.max(0, leftMs), handler())
+    this.#checkRunning()
+    if (!produced) {
+      // A buyer who sets short deadlines would have the handler work for nothing, like one who is declined.
+      if (leftMs < ask.timeoutSeconds * 500) this.#distrust(call.user)
+      return this.#giveUp(call, 'deadline_passed')
+    }
+    const { status, response, isAwaited } = produced
+    if (status >= 400) return this.#giveUp(call, 'handler_failed')
+    if (response) await this.store.putResponse(call.digest, response, false)
+    let outcome = (await this.#present(call)) ?? (await this.#verdict(call, response))
+    // No repeat could fetch a stream, so it is held back for as long as its buyer waits.
+    while (outcome.kind === 'pending' && !response && isAwaited?.())
+      outcome = await pause(100).then(() => this.#verdict(call, undefined))
+    return outcome
+  }
+
+  async #payThenRun(call: Call, handler: Handler): Promise<Outcome> {
+    const outcome = await this.settle(call)
+    if (outcome.kind !== 'paid') return outcome
+    await this.#claim(call, { stage: 'run' })
+    const response = (await atMost(paidRunMs, handler()))?.response
+    if (response) await this.store.putResponse(call.digest, response, true)
+    return { ...outcome, response }
+  }
+
+  /** Goes on where an earlier request with this payment ended, perhaps with a crash. */
+  async #repeat(call: Call, claim: Claim, handler: Handler): Promise<Outcome> {
+    if (claim.secret !== sha256Hex(call.secret)) return { kind: 'refused', reason: 'wrong_secret' }
+    if (claim.failure) return { kind: 'not_charged', reason: claim.failure }
+    if (claim.stage === 'paying') return this.#payThenRun(call, handler)
+    const response = this.store.response(call.digest)
+    if (!response && !this.#till.sales.find(call.digest)) return { kind: 'not_charged', reason: 'interrupted' }
+    return (await this.#present(call)) ?? this.#verdict(call, response)
+  }
+
+  /** Hands the payment to the till, which presents it. Returns an outcome only if the till no longer takes it. */
+  async #present(call: Call): Promise<Outcome | undefined> {
+    const reason = await this.#till.sales.takeCall(call.digest, call).then(() => undefined, reasonOf)
+    return reason === undefined ? undefined : this.#giveUp(call, reason)
+  }
+
+  /** Waits a while for the auditor's final answer. */
+  async #verdict({ digest }: Call, response: StoredResponse | undefined): Promise<Outcome> {
+    const { sales } = this.#till
+    const answer = await atMost(pendingMs, sales.saleStatus(digest, true))
+    if (answer?.answer === 'delivered') return { kind: 'paid', answer, response }
+    if (answer?.answer === 'declined') return { kind: 'declined', answer }
+    this.#checkRunning()
+    return { kind: 'pending' }
+  }
+
+  async #giveUp(call: Call, reason: string): Promise<Outcome> {
+    await this.#claim(call, { stage: 'run', failure: reason })
+    return { kind: 'not_charged', reason }
+  }
+
+  #claim({ digest, secret, payment }: Call, claim: Omit<Claim, 'secret'>): Promise<void> {
+    return this.store.putClaim(digest, { ...claim, secret: sha256Hex(secret) }, payment.details.deadline)
+  }
+
+  #distrust(user: string): void {
+    this.#distrusted.set(user, performance.now() + distrustMs)
+  }
+
+  #checkRunning(): void {
+    if (this.#till.signal.aborted || this.#till.failStop.hasFailed) throw stoppedError()
+  }
+}

@@ -1,0 +1,85 @@
+// `openTill`: runs a vendor's till inside an application. It answers the vendor's commands as `mupib vendor serve` does.
+
+import { EventEmitter } from 'node:events'
+import { networkId } from '../../proto/x402/headers.ts'
+import { listenAsService } from '../common/http/listening.ts'
+import { checkUnexpired } from '../common/party/party-home.ts'
+import { addMetrics } from '../common/party/service-metrics.ts'
+import { addCopyRoute } from '../common/party/store-copies.ts'
+import { toMupibError } from '../common/runtime/errors.ts'
+import { removeRunFile, runOnce, writeRunFile } from '../common/runtime/run-file.ts'
+import { abandon, shutDown } from '../common/runtime/shut-down.ts'
+import { tokenValueMaxOf } from '../till/bank.ts'
+import { openVendorHome } from '../till/home.ts'
+import { saleToJson } from '../till/json.ts'
+import type { Till as InnerTill } from '../till/till.ts'
+import { openVendorService, unlistedWarning } from '../till/vendor.ts'
+import { Seller, sellerKey } from './seller.ts'
+import type { Till, TillEvents, TillOptions } from './types.ts'
+
+const warnOnConsole: Seller['warn'] = (message, cause) => console.warn(`mupib: ${message}`, ...(cause ? [cause] : []))
+
+/** How often a till asks its bank whether it issues larger tokens now, in milliseconds. */
+const askBankMs = 60_000
+
+/**
+ * Opens the till of the vendor in a folder, such as `.mupib/vendors/shop`. Only one process can have it open. Throws
+ * `already_running`, `bad_config`, `certificate_dead`, and what opening a store throws.
+ */
+export async function openTill(dir: string, { vendor, onWarning = warnOnConsole }: TillOptions = {}): Promise<Till> {
+  const home = openVendorHome(dir, vendor)
+  checkUnexpired(home)
+  const warning = unlistedWarning(home)
+  if (warning) onWarning(warning)
+  let opened!: Till
+  await runOnce(home.runFile, async () => {
+    const { till, server, failed, close: closeVendor } = await openVendorService(home, {})
+    const close = (): Promise<void> =>
+      shutDown(
+        () => removeRunFile(home.runFile),
+        () => server.close(),
+        closeVendor,
+      )
+    try {
+      addMetrics(server, home)
+      addCopyRoute(server, home)
+      const { http } = await listenAsService(server, home.http, { info() {}, warn: (_, text) => onWarning(text) })
+      const startedAt = new Date().toISOString()
+      writeRunFile(home.runFile, { pid: process.pid, startedAt, peerId: '', multiaddrs: [], http })
+      opened = await publicTill(till, { onWarning, close })
+    } catch (error) {
+      await abandon(toMupibError(error), { close })
+    }
+    // On a later turn, so that an application without a listener ends with this error, as it does with any emitter's.
+    failed.catch(error => setImmediate(() => opened.emit('error', error)))
+  })
+  return opened
+}
+
+/** Returns a till as applications see it. Call it once for each till. */
+export async function publicTill(
+  till: InnerTill,
+  { onWarning = warnOnConsole, close = () => till.close() }: TillOptions & { close?: () => Promise<void> } = {},
+): Promise<Till> {
+  const { home, signal, sales } = till.forCalls
+  const seller = new Seller(till.forCalls, onWarning)
+  const askBank = async (): Promise<void> => {
+    seller.tokenValueMax = await tokenValueMaxOf(home, signal).catch(() => seller.tokenValueMax)
+  }
+  await askBank()
+  const timer = setInterval(askBank, askBankMs).unref()
+  signal.addEventListener('abort', () => clearInterval(timer))
+
+  const events = new EventEmitter<TillEvents>()
+  sales.onSettled(sale => {
+    if (sale.state !== 'delivered' || events.listenerCount('sale') === 0) return
+    const { number, payment, time, user, item, price } = saleToJson(sale)
+    const via = seller.calls.store.claim(payment) ? 'paywall' : 'till'
+    // An exception in a listener belongs to the application, and must not pass through the till.
+    process.nextTick(() => events.emit('sale', { number, payment, time, user, item, price: Number(price), via }))
+  })
+
+  let closed: Promise<void> | undefined
+  const members = { name: home.name, network: networkId(home.network), close: () => (closed ??= close()) }
+  return Object.defineProperty(Object.assign(events, members), sellerKey, { value: seller })
+}

@@ -1,0 +1,205 @@
+// `paywall`: middleware that asks for a payment before a handler runs. calls.ts has the rules; this file is their HTTP.
+
+import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from 'node:http'
+import { MupibError } from '../../proto/errors.ts'
+import { headerNames, readPaymentSignature } from '../../proto/x402/headers.ts'
+import { itemOf } from '../../proto/x402/item.ts'
+import { readPayload } from '../../proto/x402/payload.ts'
+import { toMupibError } from '../common/runtime/errors.ts'
+import { passingCodes } from '../common/runtime/parts.ts'
+import { type Demand, errorAnswer, outcomeAnswer, outcomeHeader, paidHeaders, unpaidAnswer } from './answers.ts'
+import type { StoredResponse } from './call-store.ts'
+import { type Call, type Outcome, reasonOf } from './calls.ts'
+import { HeldResponse } from './held-response.ts'
+import { peekBody } from './request-body.ts'
+import { Routes, splitTarget } from './routes.ts'
+import { type Seller, sellerOf } from './seller.ts'
+import type { CallInfo, Paywall, PaywallOptions, PriceFunction, Prices, Till } from './types.ts'
+
+const MiB = 1024 * 1024
+
+interface Route {
+  readonly name: string
+  readonly price: bigint | PriceFunction<unknown>
+  readonly timeoutSeconds: number
+  readonly settlesFirst: boolean
+}
+
+/** One request on its way through the paywall. */
+interface Exchange {
+  /** The request as the framework passed it. */
+  readonly given: object
+  /** Express cuts the path at which middleware is mounted off `url`, and keeps the whole in `originalUrl`. */
+  readonly request: IncomingMessage & { readonly originalUrl?: string }
+  readonly response: ServerResponse
+  readonly next: () => unknown
+  /** Set once the handler runs. */
+  held?: HeldResponse
+}
+
+/**
+ * Returns middleware that charges for the routes in `prices`, and lets all others pass. Throws `bad_input` for a route or
+ * a fixed price that cannot work.
+ */
+export function paywall<Request = IncomingMessage>(
+  till: Till,
+  prices: Prices<Request>,
+  options: PaywallOptions = {},
+): Paywall {
+  const wall = new Wall(sellerOf(till), prices as Prices<unknown>, options)
+  return (given, reply, next) => {
+    const request = 'raw' in given ? given.raw : given
+    const response = 'raw' in reply ? reply.raw : reply
+    const exchange: Exchange = { given, request, response, next }
+    let route: Route | undefined
+    try {
+      route = wall.routeOf(exchange)
+    } catch (error) {
+      return send(exchange, errorAnswer(400, toMupibError(error)))
+    }
+    if (!route || route.price === 0n) return void next()
+    // Fastify keeps the headers of earlier hooks, such as those for CORS, to itself until it answers.
+    if ('raw' in reply) setHeaders(response, (reply as { getHeaders?(): OutgoingHttpHeaders }).getHeaders?.() ?? {})
+    void wall
+      .charge(exchange, route)
+      .catch(error => wall.answerToError(error))
+      .then(answer => answer && send(exchange, answer))
+  }
+}
+
+function setHeaders(response: ServerResponse, headers: OutgoingHttpHeaders | StoredResponse['headers']): void {
+  for (const [name, value] of Object.entries(headers)) if (value !== undefined) response.setHeader(name, value)
+}
+
+function send({ response, held }: Exchange, answer: StoredResponse): void {
+  if (held) held.replace(answer)
+  else if (response.headersSent) response.destroy()
+  else {
+    setHeaders(response, answer.headers)
+    response.statusCode = answer.status
+    response.end(answer.body)
+  }
+}
+
+/** Says in an error which route it is about. */
+function aboutRoute(name: string, error: unknown): MupibError {
+  const { code, message, hint } = toMupibError(error)
+  return new MupibError(code, `${name}: ${message}`, hint ? { hint } : {})
+}
+
+class Wall {
+  readonly #seller: Seller
+  readonly #routes: Routes<Route>
+  readonly #requestBytesMax: number
+  readonly #responseBytesMax: number
+
+  constructor(seller: Seller, prices: Prices<unknown>, options: PaywallOptions) {
+    this.#seller = seller
+    const { requestBytesMax = 8 * MiB, responseBytesMax = MiB } = options
+    if (![requestBytesMax, responseBytesMax].every(bytes => Number.isSafeInteger(bytes) && bytes >= 0))
+      throw new MupibError('bad_input', 'requestBytesMax and responseBytesMax are whole numbers of bytes')
+    this.#requestBytesMax = requestBytesMax
+    this.#responseBytesMax = responseBytesMax
+    const routes = Object.entries(prices).map(([name, entry]): [string, Route] => {
+      const priced = typeof entry === 'object' && entry !== null ? entry : { price: entry }
+      try {
+        const price = typeof priced.price === 'function' ? priced.price : seller.amountOf(priced.price)
+        const timeoutSeconds = seller.timeoutOf(priced.timeoutSeconds ?? options.timeoutSeconds)
+        return [name, { name, price, timeoutSeconds, settlesFirst: priced.settleFirst === true }]
+      } catch (error) {
+        throw aboutRoute(name, error)
+      }
+    })
+    this.#routes = new Routes(routes)
+  }
+
+  /** Throws `ambiguous_path`. Below a mount path, a route may be written with or without it. */
+  routeOf({ request: { method = 'GET', url = '/', originalUrl = url } }: Exchange): Route | undefined {
+    const find = (target: string): Route | undefined => this.#routes.find(method, splitTarget(target).path)
+    return find(originalUrl) ?? (url === originalUrl ? undefined : find(url))
+  }
+
+  /** Returns the response to send, or undefined if the handler's own is on its way. */
+  async charge(exchange: Exchange, route: Route): Promise<StoredResponse | undefined> {
+    const seller = this.#seller
+    const demand = await this.#demandOf(exchange, route)
+    if (demand.price === 0n) return void (await exchange.next())
+    const header = exchange.request.headers[headerNames.signature]
+    if (header === undefined) return unpaidAnswer(seller, demand)
+    let call: Call
+    try {
+      const { network } = seller.home
+      call = seller.calls.callOf(readPayload(readPaymentSignature(String(header), network), network))
+    } catch (error) {
+      return outcomeAnswer(seller, demand, undefined, { kind: 'refused', reason: reasonOf(error) })
+    }
+    const outcome = await seller.calls.serve(call, demand, () => this.#run(exchange, call).produced)
+    if (!exchange.held) return outcomeAnswer(seller, demand, call, outcome)
+    return this.#afterHandler(exchange, exchange.held, demand, call, outcome)
+  }
+
+  async #demandOf({ given, request }: Exchange, route: Route): Promise<Demand> {
+    const { method = 'GET', headers } = request
+    const body = await peekBody(request, this.#requestBytesMax)
+    let { price } = route
+    if (typeof price === 'function') {
+      const computed = await price(given, body)
+      try {
+        price = this.#seller.amountOf(computed)
+      } catch (error) {
+        throw aboutRoute(route.name, error)
+      }
+    }
+    const { path, query } = splitTarget(request.originalUrl ?? request.url ?? '/')
+    const isTls = 'encrypted' in request.socket || headers['x-forwarded-proto'] === 'https'
+    const url = `${isTls ? 'https' : 'http'}://${headers.host ?? headers[':authority'] ?? ''}${path}${query}`
+    const isBrowser = headers.accept?.includes('text/html') ?? false
+    return { ...route, price, item: itemOf({ method, url, path, body }), method, url, isBrowser }
+  }
+
+  /** Starts the handler, with its response held back. */
+  #run(exchange: Exchange, call: Call): HeldResponse {
+    const held = new HeldResponse(exchange.response, this.#responseBytesMax)
+    exchange.held = held
+    const price = Number(call.payment.details.price)
+    const payment: CallInfo = { payment: call.digest, user: call.user, price, signal: held.signal }
+    for (const request of [exchange.given, exchange.request]) Object.assign(request, { payment })
+    const run = async (): Promise<unknown> => exchange.next()
+    run().catch(error => {
+      held.break(500)
+      this.#seller.warn(`the handler of ${call.payment.details.item} has thrown`, error)
+    })
+    return held
+  }
+
+  /** Releases the handler's response, or returns the one that replaces it. */
+  #afterHandler({ response }: Exchange, held: HeldResponse, demand: Demand, call: Call, outcome: Outcome) {
+    const seller = this.#seller
+    const failure = outcome.kind === 'not_charged' ? outcome.reason : undefined
+    if (failure === 'deadline_passed') {
+      const error = new MupibError('timeout', "the response was not ready by the payment's deadline")
+      return errorAnswer(504, error, outcomeHeader(seller, call, outcome))
+    }
+    if (outcome.kind !== 'paid' && failure !== 'handler_failed') return outcomeAnswer(seller, demand, call, outcome)
+    if (held.brokenWith) {
+      const error = new MupibError('unreachable', 'the handler has failed before its response was whole')
+      return errorAnswer(held.brokenWith, error, outcomeHeader(seller, call, outcome))
+    }
+    held.release(paidHeaders(seller, call, outcome, response.getHeader('cache-control')))
+    return undefined
+  }
+
+  /** Returns the answer to a request that has ended with an error. Passing that to `next` would run a plain handler for free. */
+  answerToError(error: unknown): StoredResponse {
+    const failure = toMupibError(error)
+    const { code } = failure
+    const isOurs = error instanceof MupibError
+    if (isOurs && code === 'too_large') return errorAnswer(413, failure, { connection: 'close' })
+    if (isOurs && passingCodes.includes(code)) return errorAnswer(code === 'rate_limited' ? 429 : 503, failure)
+    const isBadPrice = isOurs && code === 'bad_input'
+    if (isBadPrice) this.#seller.warn(failure.message)
+    else this.#seller.warn('a request with a price has failed', error)
+    // The message of any other error is not for the seller's clients.
+    return errorAnswer(500, isBadPrice ? failure : new MupibError(code, 'the seller has failed; its log says why'))
+  }
+}

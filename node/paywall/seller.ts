@@ -1,0 +1,123 @@
+// What stands behind the till that an application holds: its paid calls, its terms, and which prices it can ask.
+
+import { MupibError } from '../../proto/errors.ts'
+import { formatAmount, parseAmount } from '../../proto/money.ts'
+import { certificateToText } from '../../proto/payment/certificate-text.ts'
+import { denominationsOf } from '../../proto/payment/denominations.ts'
+import {
+  networkId,
+  type PaymentResponse,
+  type Requirements,
+  requirementsOf,
+  type Terms,
+} from '../../proto/x402/headers.ts'
+import { headerTokensMax } from '../../proto/x402/payload.ts'
+import { currencyOf } from '../common/party/currency.ts'
+import type { TillHome } from '../till/home.ts'
+import type { CallSupport } from '../till/till.ts'
+import { type Ask, type Call, Calls, type Outcome } from './calls.ts'
+import type { Price, Till, TillOptions } from './types.ts'
+
+/** The property under which a public till has its seller. */
+export const sellerKey = Symbol.for('mupib.seller')
+
+/** Throws `usage` if this is not what `openTill` gave. */
+export function sellerOf(till: Till): Seller {
+  const seller = (till as { [sellerKey]?: Seller } | undefined)?.[sellerKey]
+  if (seller) return seller
+  throw new MupibError('usage', 'that is not an open till', { hint: 'const till = await openTill(FOLDER)' })
+}
+
+const defaultTimeoutSeconds = 30
+
+const failureReasons = {
+  pending: 'settlement_pending',
+  declined: 'payment_declined',
+  refused: 'payment_refused',
+  not_charged: 'not_charged',
+} as const
+
+export class Seller {
+  readonly home: TillHome
+  readonly calls: Calls
+  readonly warn: NonNullable<TillOptions['onWarning']>
+  /** The largest token that the vendor's bank issues; undefined while the bank has not said. */
+  tokenValueMax: bigint | undefined
+  /** What the terms of all calls share. */
+  readonly vendorTerms: Pick<Terms, 'vendor' | 'certificate' | 'auditors'>
+  /** The longest life of a payment in this network. */
+  readonly timeoutSecondsMax: number
+
+  constructor(till: CallSupport, warn: Seller['warn']) {
+    this.home = till.home
+    this.calls = new Calls(till)
+    this.warn = warn
+    const { name, certificate, own, genesis } = till.home
+    this.vendorTerms = { vendor: name, certificate: certificateToText(certificate), auditors: own.auditors }
+    this.timeoutSecondsMax = Math.max(1, Math.floor(genesis.timing.paymentMs / 1_000))
+  }
+
+  /** Returns a price in minor units. Throws `bad_input` if it is none, or if no payment of it fits into a header. */
+  amountOf(price: Price): bigint {
+    const amount = parseAmount(String(price), currencyOf(this.home))
+    const { name, tokenValue } = this.home.members.named('bank', this.home.own.bank)
+    const refuse = (why: string, hint: string): never => {
+      throw new MupibError('bad_input', `a price of ${this.format(amount)} ${why}`, { hint })
+    }
+    if (amount % tokenValue !== 0n)
+      refuse(
+        `cannot be paid: the smallest token of ${name} is worth ${this.format(tokenValue)}`,
+        'ask for a multiple of that',
+      )
+    let rest: bigint = amount
+    let tokens = 0n
+    for (const value of denominationsOf(tokenValue, this.tokenValueMax).toSorted((a, b) => (a < b ? 1 : -1))) {
+      tokens += rest / value
+      rest %= value
+    }
+    if (tokens > headerTokensMax)
+      refuse(
+        `takes ${tokens} tokens of ${name}, and at most ${headerTokensMax} fit into a header`,
+        this.tokenValueMax === tokenValue ? 'ask for less, or use a bank that issues denominations' : 'ask for less',
+      )
+    return amount
+  }
+
+  /** Returns an amount for people, in the network's currency if it has one. */
+  format(amount: bigint): string {
+    return formatAmount(amount, currencyOf(this.home))
+  }
+
+  /** Returns the timeout to ask for. Throws `bad_input` if the network does not allow the one that is wanted. */
+  timeoutOf(wanted: number | undefined): number {
+    const most = this.timeoutSecondsMax
+    if (wanted === undefined) return Math.min(defaultTimeoutSeconds, most)
+    if (Number.isInteger(wanted) && wanted >= 1 && wanted <= most) return wanted
+    throw new MupibError('bad_input', `a timeout is a whole number of seconds from 1 to ${most} in this network`)
+  }
+
+  requirementsOf(ask: Ask): Requirements {
+    return requirementsOf(this.home.network, { ...ask, ...this.vendorTerms })
+  }
+
+  /** Returns the content of PAYMENT-RESPONSE. Without a call, the payment could not be read. */
+  paymentResponseOf(call: Call | undefined, outcome: Outcome, isGone = false): PaymentResponse {
+    const { receipt, authorization, reason } = {
+      ...('answer' in outcome ? outcome.answer : {}),
+      ...('reason' in outcome ? { reason: outcome.reason } : {}),
+    }
+    return {
+      success: outcome.kind === 'paid',
+      transaction: call?.digest ?? '',
+      network: networkId(this.home.network),
+      ...(call ? { payer: call.user } : {}),
+      ...(outcome.kind === 'paid' ? {} : { errorReason: failureReasons[outcome.kind] }),
+      extra: {
+        ...(receipt ? { receipt } : {}),
+        ...(authorization ? { authorization } : {}),
+        ...(reason ? { reason } : {}),
+        ...(isGone ? { responseGone: true } : {}),
+      },
+    }
+  }
+}

@@ -1,0 +1,170 @@
+// The seller's side for servers that use the middleware of the x402 packages: a facilitator and a scheme, as plain objects.
+// The scheme's hooks lead each call through calls.ts, so that it runs at most once there too.
+
+import { MupibError } from '../../proto/errors.ts'
+import { parseAmount } from '../../proto/money.ts'
+import { asset, isPayableIn, networkId, type Requirements, scheme, x402Version } from '../../proto/x402/headers.ts'
+import { itemOf } from '../../proto/x402/item.ts'
+import { readPayload } from '../../proto/x402/payload.ts'
+import { toMupibError } from '../common/runtime/errors.ts'
+import { withResolvers } from '../common/runtime/with-resolvers.ts'
+import { type Ask, type Call, type Outcome, type Produced, reasonOf } from './calls.ts'
+import { bytesOfParsed } from './request-body.ts'
+import { type Seller, sellerOf } from './seller.ts'
+import type { Till } from './types.ts'
+import type { Facilitator, HookContext, ServerScheme, SettleResult, X402Payment } from './x402-types.ts'
+
+/** Reads a payment with the requirements that the server holds it to. Throws `malformed`, `wrong_network`, `bad_input`. */
+function readCall(seller: Seller, { payload }: X402Payment, requirements: Requirements): { call: Call; ask: Ask } {
+  const { network, name } = seller.home
+  const { amount, payTo, maxTimeoutSeconds: timeoutSeconds, extra } = requirements
+  if (!isPayableIn(network, requirements) || payTo !== name)
+    throw new MupibError('wrong_network', `this till takes payments to ${name} in ${networkId(network)}`)
+  const settlesFirst = extra?.paymentFlow === 'upfront'
+  const ask = { item: String(extra?.item), price: parseAmount(amount), timeoutSeconds, settlesFirst }
+  return { call: seller.calls.callOf(readPayload(payload, network)), ask }
+}
+
+/** Returns a facilitator that checks and presents payments with this till. */
+export function facilitator(till: Till): Facilitator {
+  const seller = sellerOf(till)
+  const check = async (payment: X402Payment, requirements: Requirements) => {
+    try {
+      const { call, ask } = readCall(seller, payment, requirements)
+      return { call, reason: await seller.calls.refusalOf(call, ask) }
+    } catch (error) {
+      return { call: undefined, reason: reasonOf(error) }
+    }
+  }
+  return {
+    getSupported: async () => ({
+      kinds: [{ x402Version, scheme, network: till.network }],
+      extensions: [],
+      signers: {},
+    }),
+    async verify(payment, requirements) {
+      const { call, reason } = await check(payment, requirements)
+      return reason ? { isValid: false, invalidReason: reason } : { isValid: true, payer: call!.user }
+    },
+    async settle(payment, requirements) {
+      const { call, reason } = await check(payment, requirements)
+      return seller.paymentResponseOf(call, reason ? { kind: 'refused', reason } : await seller.calls.settle(call!))
+    },
+  }
+}
+
+/** A call that `Calls.serve` is working on. */
+interface Serving {
+  readonly call: Call
+  readonly outcome: Promise<Outcome>
+  /** Whether this request may run the handler. */
+  readonly isAdmitted: boolean
+  readonly produce: (produced: Produced) => void
+}
+
+/** Starts to serve a call, and returns once the handler may run or the outcome is known. */
+async function begin(seller: Seller, { paymentPayload, requirements }: HookContext): Promise<Serving> {
+  const { call, ask } = readCall(seller, paymentPayload, requirements)
+  const [admitted, produced] = [withResolvers<true>(), withResolvers<Produced>()]
+  const outcome = seller.calls.serve(call, ask, () => {
+    admitted.resolve(true)
+    return produced.promise
+  })
+  const isAdmitted = await Promise.race([admitted.promise, outcome.then(() => false)])
+  return { call, outcome, isAdmitted, produce: produced.resolve }
+}
+
+const responseBytesMax = 1024 * 1024
+
+/** Their middleware can repeat only JSON and HTML. Any other response counts as a stream. */
+function producedOf({ transportContext }: HookContext): Produced {
+  const { responseBody: body, responseHeaders } = transportContext as {
+    readonly responseBody?: Buffer
+    readonly responseHeaders?: Record<string, string>
+  }
+  const type = responseHeaders?.['content-type'] ?? ''
+  const canRepeat = body && body.length <= responseBytesMax && /json|text\/html/.test(type)
+  return canRepeat && !responseHeaders?.['content-encoding']
+    ? { status: 200, response: { status: 200, headers: { 'content-type': type }, body } }
+    : { status: 200, isAwaited: () => true }
+}
+
+/** Returns the result of a call. Their middleware would send an empty 200 for a success, so a lost response is a failure. */
+function resultOf(seller: Seller, { call, isAdmitted }: Serving, outcome: Outcome): SettleResult {
+  const isGone = outcome.kind === 'paid' && !isAdmitted && !outcome.response
+  const result = seller.paymentResponseOf(call, outcome, isGone)
+  return isGone ? { ...result, success: false, errorReason: 'response_gone' } : result
+}
+
+/** Their server only logs what a hook throws, and goes on. So every error has to become an abort. */
+const aborting =
+  <T>(hook: (context: HookContext) => Promise<T>) =>
+  (context: HookContext) =>
+    hook(context).catch(error => ({ abort: true as const, reason: toMupibError(error).code }))
+
+function hooksOf(seller: Seller): ServerScheme['schemeHooks'] {
+  /** By the payload, which is one object throughout a request. */
+  const servings = new WeakMap<object, Serving>()
+  return {
+    onBeforeVerify: aborting(async context => {
+      if (context.requirements.extra.paymentFlow === 'upfront') return undefined
+      const serving = await begin(seller, context)
+      servings.set(context.paymentPayload, serving)
+      const outcome = serving.isAdmitted ? undefined : await serving.outcome
+      if (outcome?.kind === 'refused') return { abort: true as const, reason: outcome.reason }
+      return { skip: true as const, result: { isValid: true, payer: serving.call.user } }
+    }),
+    onAfterVerify: aborting(async ({ paymentPayload }) => {
+      const serving = servings.get(paymentPayload)
+      if (!serving || serving.isAdmitted) return undefined
+      const outcome = await serving.outcome
+      const stored = outcome.kind === 'paid' ? outcome.response : undefined
+      if (!stored) return { skipHandler: true as const }
+      const [contentType, text] = [String(stored.headers['content-type']), Buffer.from(stored.body).toString()]
+      const body: unknown = contentType.includes('text/html') ? text : JSON.parse(text)
+      return { skipHandler: true as const, response: { contentType, body } }
+    }),
+    onBeforeSettle: aborting(async context => {
+      const serving = servings.get(context.paymentPayload) ?? (await begin(seller, context))
+      serving.produce(context.phase === 'before-handler' ? { status: 200 } : producedOf(context))
+      return { skip: true as const, result: resultOf(seller, serving, await serving.outcome) }
+    }),
+    async onVerifiedPaymentCanceled({ paymentPayload }) {
+      const serving = servings.get(paymentPayload)
+      serving?.produce({ status: 500 })
+      await serving?.outcome
+    },
+  }
+}
+
+interface RequestContext {
+  readonly method: string
+  readonly path: string
+  readonly adapter: { getUrl(): string; getBody?(): unknown }
+}
+
+/** Returns the scheme `exact` for this till's network, to register with an `x402ResourceServer`. */
+export function serverScheme(till: Till): ServerScheme {
+  const seller = sellerOf(till)
+  return {
+    scheme,
+    schemeHooks: hooksOf(seller),
+    defaultAssetTransferMethod: 'default',
+    paymentFlows: { default: { supported: ['authorization', 'upfront'], default: 'authorization' } },
+    async parsePrice(price) {
+      return { amount: String(seller.amountOf(typeof price === 'object' ? price.amount : price)), asset }
+    },
+    async enhancePaymentRequirements(requirements) {
+      const { certificate, auditors } = seller.vendorTerms
+      const maxTimeoutSeconds = Math.min(requirements.maxTimeoutSeconds, seller.timeoutSecondsMax)
+      return { ...requirements, maxTimeoutSeconds, extra: { ...requirements.extra, certificate, auditors } }
+    },
+    // A client's scheme is never told the URL, so the server names the item, and does so again for the paid request.
+    async enrichPaymentRequiredResponse({ requirements, transportContext }) {
+      const { method, path, adapter } = (transportContext as { readonly request: RequestContext }).request
+      const item = itemOf({ method, url: adapter.getUrl(), path, body: bytesOfParsed(await adapter.getBody?.()) })
+      const isOurs = (one: Requirements): boolean => one.scheme === scheme && one.network === till.network
+      return requirements.map(one => (isOurs(one) ? { ...one, extra: { ...one.extra, item } } : one))
+    },
+  }
+}
