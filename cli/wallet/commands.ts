@@ -32,20 +32,25 @@ const withWallet = async (
   { user }: UserOptions,
   work: (wallet: Wallet) => Promise<void>,
 ): Promise<void> =>
-  (await operationsModule()).withWallet(output.dir, user, async wallet => {
-    const { state } = wallet
-    const hint = () =>
-      state.openEntries.length > 0 || state.hasFailed ? 'mupib user recover finishes what is open' : undefined
-    try {
-      await underWay(output, hint, () => work(wallet))
-    } finally {
-      const robbed = await robbedBankOf(wallet)
-      if (robbed)
-        output.progress(
-          output.advise(`a key of ${robbed} was revoked: mupib user recover checks what it had told this wallet`),
-        )
-    }
-  })
+  (await operationsModule()).withWallet(
+    output.dir,
+    user,
+    async wallet => {
+      const { state } = wallet
+      const hint = () =>
+        state.openEntries.length > 0 || state.hasFailed ? 'mupib user recover finishes what is open' : undefined
+      try {
+        await underWay(output, hint, () => work(wallet))
+      } finally {
+        const robbed = await robbedBankOf(wallet)
+        if (robbed)
+          output.progress(
+            output.advise(`a key of ${robbed} was revoked: mupib user recover checks what it had told this wallet`),
+          )
+      }
+    },
+    output.json ? undefined : output.progress,
+  )
 
 /**
  * Returns a bank whose key was revoked and that `recover` has to ask again. Never throws, because the command's work is

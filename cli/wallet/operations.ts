@@ -41,15 +41,19 @@ const retryMs = 50
 /** How long to wait for the store, in milliseconds. This is longer than any command needs for one payment. */
 const patienceMs = 300_000
 
+/** After so many attempts, the user learns what the command is waiting for. */
+const quietAttempts = 40
+
 /** Opens a wallet once earlier commands on it are done. Throws `store_locked` if one takes too long. */
-async function openInTurn(dir: string, user: string | undefined): Promise<Wallet> {
+async function openInTurn(dir: string, user: string | undefined, progress?: (text: string) => void): Promise<Wallet> {
   const home = openWalletHome(dir, user)
   const until = performance.now() + patienceMs
-  for (;;) {
+  for (let attempt = 1; ; attempt++) {
     try {
       return await Wallet.open({ home })
     } catch (error) {
       if (toMupibError(error).code !== 'store_locked' || performance.now() > until) throw error
+      if (attempt === quietAttempts) progress?.(`waiting for another program to close the wallet of ${home.name}`)
       await setTimeout(retryMs)
     }
   }
@@ -60,9 +64,11 @@ export async function withWallet(
   dir: string,
   user: string | undefined,
   work: (wallet: Wallet) => Promise<void>,
+  progress?: (text: string) => void,
 ): Promise<void> {
-  const wallet = await openInTurn(dir, user)
+  const wallet = await openInTurn(dir, user, progress)
   try {
+    await wallet.calls.settleOverdue()
     await work(wallet).catch(naming(toHex(wallet.home.key.publicKey), wallet.home.name))
   } finally {
     await wallet.close()

@@ -1,8 +1,8 @@
 // What the parts of a wallet share, and the one interface through which they reach recovery/.
 import type { MemberNews } from '../common/party/members/member-news.ts'
 import type { Counterparties } from './counterparties.ts'
-import type { KeyEpoch, ReturnEntry } from './entries.ts'
-import type { EntryRunner } from './entry-runner.ts'
+import type { Entry, KeyEpoch, ReturnEntry } from './entries.ts'
+import type { EntryRunner, Outcome } from './entry-runner.ts'
 import type { WalletHome } from './home.ts'
 import type { WalletState } from './state.ts'
 
@@ -12,6 +12,8 @@ export interface WalletContext {
   readonly parties: Counterparties
   readonly news: MemberNews
   readonly runner: EntryRunner
+  /** Aborts when the wallet closes. */
+  readonly ending: AbortSignal
 }
 
 /** All that an ordinary payment or return needs from recovery/. A withdrawal needs nothing. */
@@ -23,6 +25,8 @@ export interface RecoveryHooks {
   checkStore(): Promise<void>
   /** Like `checkStore`, but with `isAnyway` it throws only if the store was found to be an old copy. */
   checkStoreForReturn(isAnyway: boolean): Promise<void>
+  /** Continues these open entries, and returns their outcomes in the same order. Never throws. */
+  resume(entries: readonly Entry[]): Promise<Outcome[]>
   /** Makes the next check ask auditor and bank again. */
   forgetStoreCheck(): void
   /**

@@ -190,6 +190,19 @@ export class Counterparties {
     this.#offers.delete(url)
   }
 
+  /**
+   * Returns the certificate that a vendor shows, if it is valid and that vendor's. Throws `bad_certificate`,
+   * `wrong_role`, `certificate_dead`, `bad_signature`.
+   */
+  checkVendor(vendor: string, der: Uint8Array): Certificate {
+    const certificate = this.#checks.check(der, ['vendor'], Date.now())
+    const { name, facts } = certificate
+    if (vendor !== name) throw new MupibError('bad_signature', `${vendor} shows the certificate of ${name}`)
+    if (bytesEqual(facts.publicKey, this.#home.key.publicKey))
+      throw new MupibError('bad_certificate', `${name} has the key of this wallet`)
+    return certificate
+  }
+
   /** Asks for an offer with a signed reply, because the wallet pays the prices in it. */
   async #askOffer(url: string, named: string | undefined): Promise<HeardOffer> {
     const heardAt = performance.now()
@@ -200,11 +213,8 @@ export class Counterparties {
       // nothing.
       throw error.cause instanceof MupibError && error.cause.code === 'certificate_dead' ? error.cause : error
     })
-    const certificate = this.#checks.check(certificateBytes(String(offer.certificate)), ['vendor'], Date.now())
+    const certificate = this.checkVendor(signer, certificateBytes(String(offer.certificate)))
     const { name, facts } = certificate
-    if (signer !== name) throw new MupibError('bad_signature', `${signer} shows the certificate of ${name}`)
-    if (bytesEqual(facts.publicKey, this.#home.key.publicKey))
-      throw new MupibError('bad_certificate', `${name} has the key of this wallet`)
     const fields = new FieldReader(offer, `the offer of ${name}`, 'malformed')
     // Error messages quote the names of bank and auditors, so only valid names are accepted.
     const bank = fields.text('bank')

@@ -53,6 +53,8 @@ export interface PaymentEntry extends Heading {
   readonly state: PaymentState
   readonly authorization: SignedStatement<Authorization> | undefined
   readonly receipt: SignedStatement<Receipt> | undefined
+  /** The payment is for an HTTP call. It travels only in a header of that call, and never goes to the till (U10). */
+  readonly isCall?: boolean
 }
 
 /** Tokens being returned to the bank; `refunded` is there once the ledger has decided. */
@@ -77,6 +79,9 @@ export function isOpenEntry(entry: Entry): boolean {
   }
 }
 
+/** Returns whether release 7235c2e would misread an entry. It would post the payment for an HTTP call to the till (U10). */
+export const needsNewestFormat = (entry: Entry): boolean => entry.kind === 'payment' && entry.isCall === true
+
 /** Returns whether the bank has decided a return, and has refunded fewer tokens than it holds. */
 export const isShortReturn = ({ refunded, payment }: ReturnEntry): boolean =>
   refunded !== undefined && refunded < payment.tokens.length
@@ -95,6 +100,7 @@ export function entryToJson(entry: Entry): Record<string, unknown> {
         vendor: { ...vendor, publicKey: toHex(vendor.publicKey) },
         payment: presentedToJson(payment),
         state,
+        ...(entry.isCall && { call: true }),
         ...(authorization ? { authorization: statementToJson(authorization) } : {}),
         ...(receipt ? { receipt: statementToJson(receipt) } : {}),
       }
@@ -138,6 +144,7 @@ export function entryFromJson(value: unknown, network: Digest, code: ErrorCode):
           ? statementFromJson('authorization', fields.raw('authorization'))
           : undefined,
         receipt: fields.has('receipt') ? statementFromJson('receipt', fields.raw('receipt')) : undefined,
+        ...(fields.boolean('call', false) && { isCall: true }),
       }
     }
     case 'return': {
@@ -167,6 +174,7 @@ export function entryView(entry: Entry): Record<string, unknown> {
         vendor: vendor.name,
         auditor: payment.auditor,
         item,
+        ...(entry.isCall && { call: true }),
         price,
         deadline: isoTime(deadline),
         answer: authorization?.statement.answer,

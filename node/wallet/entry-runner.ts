@@ -41,6 +41,13 @@ export class EntryRunner {
     return run
   }
 
+  /** Like `run`, but waits for another call's work to end, and then does `work` on the entry as that has left it. */
+  async runInTurn<T extends Entry>({ number }: T, work: (entry: T) => Promise<T>): Promise<Outcome<T>> {
+    while (this.#busy.has(number)) await this.#busy.get(number)
+    const entry = this.#state.entry(number) as T
+    return this.run(entry, () => work(entry))
+  }
+
   #failed<T extends Entry>(entry: T, problem: MupibError): Outcome<T> {
     const open = this.#state.openEntries.find(({ number }) => number === entry.number) as T | undefined
     // If writing its tokens failed, an order is closed in memory but still open on disk. That is no refusal.

@@ -14,6 +14,7 @@ import { isoTime } from '../../proto/time.ts'
 import { signPayload } from '../../proto/token.ts'
 import type { MemberNews } from '../common/party/members/member-news.ts'
 import { toMupibError } from '../common/runtime/errors.ts'
+import type { WriteOp } from '../common/storage/database.ts'
 import type { WalletContext } from './context.ts'
 import type { Counterparties, KnownVendor } from './counterparties.ts'
 import type { PaymentEntry } from './entries.ts'
@@ -29,6 +30,15 @@ export interface Purchase {
   readonly price?: bigint
   /** Milliseconds from now until the auditor refuses the payment. */
   readonly deadlineMs?: number
+}
+
+/** What a payment needs to know of its vendor. */
+export type Payee = Omit<KnownVendor, 'bank' | 'channels'>
+
+/** Marks a payment as one for an HTTP call. */
+export interface Call {
+  /** Returns what has to reach the disk in the same write as the payment. If it throws, nothing is stored. */
+  rowsFor(entry: PaymentEntry): readonly WriteOp[]
 }
 
 const defaultDeadlineMs = 120_000
@@ -53,7 +63,7 @@ export class Payments {
   }
 
   /** Signs a payment, and stores it with its tokens pledged. Throws `usage`, `refused`, `certificate_dead`, `insufficient_tokens`. */
-  async begin(purchase: Purchase, vendor: KnownVendor): Promise<PaymentEntry> {
+  async begin(purchase: Purchase, vendor: Payee, call?: Call): Promise<PaymentEntry> {
     const { auditor, details, time } = this.#agree(purchase, vendor)
     const { network, key, members, own } = this.#home
     const { tokenValue } = members.named('bank', own.bank)
@@ -81,15 +91,16 @@ export class Payments {
       state: 'open',
       authorization: undefined,
       receipt: undefined,
+      ...(call && { isCall: true }),
     }
-    await this.#state.record(entry, { type: 'pledge', to: digest, tokens })
+    await this.#state.record(entry, { type: 'pledge', to: digest, tokens }, call?.rowsFor(entry))
     return entry
   }
 
   /** Returns price, auditor and deadline of a purchase. Throws `usage`, `refused`, `certificate_dead`. */
   #agree(
     purchase: Purchase,
-    vendor: KnownVendor,
+    vendor: Payee,
   ): { readonly auditor: string; readonly details: PaymentInformation; readonly time: number } {
     const { auditor } = this.#home.own
     const { paymentMs } = this.#home.genesis.timing
@@ -124,6 +135,11 @@ export class Payments {
       Date.now() <= payment.details.deadline
         ? await this.#parties.vendor<VendorReply>(vendor, 'POST', `/payments${query}`, body)
         : await this.#parties.vendor<VendorReply>(vendor, 'GET', `/payments/${digest}${query}`)
+    return this.hearVendor(entry, reply)
+  }
+
+  /** Stores what a vendor's reply proves about a payment. Throws if a statement in it is forged. */
+  hearVendor(entry: PaymentEntry, reply: VendorReply): Promise<PaymentEntry> {
     return this.#applyReply(entry, reply, 'another')
   }
 

@@ -24,6 +24,11 @@
 // U9 A thief of the bank's key can answer in its name. So after each revocation of one of its keys, the wallet asks the
 //    bank again about the tokens that it wrote off on the bank's word (U4 to U6). Those that are not used come back,
 //    either unchecked or in a return.
+// U10 A payment for an HTTP call goes only to the server that was called. Whatever is left open is settled with the
+//    auditor alone, because a till that got the payment in another way would charge for a call that has failed.
+// U11 An idempotency key has one payment. It gets another only if the auditor has rejected the first, or if the server
+//    says that it will never present the first and the auditor has not seen it.
+// U12 A payment for an HTTP call counts against budgets from the write that stores it until the auditor rejects it.
 
 import type { Digest } from '../../proto/crypto/hash.ts'
 import { assert, MupibError } from '../../proto/errors.ts'
@@ -46,6 +51,10 @@ export interface OwnToken extends LooseToken {
 export type TokenName = string
 
 export const tokenName = ({ group, index }: LooseToken): TokenName => `${group.bank}-${group.publication}-${index}`
+
+/** Returns the sum of the tokens' values, in minor units. */
+export const worthOf = (tokens: readonly LooseToken[]): bigint =>
+  tokens.reduce((sum, { group }) => sum + group.value, 0n)
 
 /** Events that change the state of tokens. */
 export type WalletEvent =

@@ -18,6 +18,7 @@ import {
   totalsAfter,
   type WalletEvent,
 } from './rules.ts'
+import { Spending } from './spending.ts'
 import type { Restoration, WalletStore } from './store.ts'
 
 /** Returns the name of the bank that issued these tokens. They must all be from one bank. */
@@ -26,6 +27,7 @@ export const issuerOf = ({ members, own }: WalletHome, [first]: readonly LooseTo
 
 export class WalletState {
   readonly store: WalletStore
+  readonly spending: Spending
   /** Certificates under which the tokens were issued. */
   readonly #issuers: Set<Digest>
   readonly #home: WalletHome
@@ -34,6 +36,7 @@ export class WalletState {
   #totals: Totals
   #lastNumber: number
   #lastWrite = Promise.resolve()
+  #pledges = 0
   #hasFailed = false
   #restoration: Restoration | undefined
   #lastAuditor: string | undefined
@@ -44,7 +47,9 @@ export class WalletState {
     tokens: Map<TokenName, OwnToken>,
     open: Map<number, Entry>,
     lastNumber: number,
+    spending: Spending,
   ) {
+    this.spending = spending
     this.#home = home
     this.#issuers = new Set([...tokens.values()].map(({ group }) => group.bank))
     this.store = store
@@ -63,7 +68,7 @@ export class WalletState {
     const open = new Map((await store.openEntries()).map(entry => [entry.number, entry]))
     let lastNumber = 0
     for await (const { number } of store.newest(1)) lastNumber = number
-    return new WalletState(home, store, tokens, open, lastNumber)
+    return new WalletState(home, store, tokens, open, lastNumber, await Spending.open(store))
   }
 
   get tokens(): ReadonlyMap<TokenName, OwnToken> {
@@ -162,6 +167,11 @@ export class WalletState {
     return this.#totals
   }
 
+  /** Returns an entry as it is now. One that has just been finished is found only once it is on disk. */
+  entry(number: number): Entry | undefined {
+    return this.#open.get(number) ?? this.store.entry(number)
+  }
+
   /** Entries that are still open, oldest first. */
   get openEntries(): readonly Entry[] {
     return [...this.#open.values()].sort((a, b) => a.number - b.number)
@@ -184,6 +194,11 @@ export class WalletState {
     return found
   }
 
+  /** How many payments were begun since the wallet was opened. */
+  get pledges(): number {
+    return this.#pledges
+  }
+
   nextNumber(): number {
     this.#lastNumber += 1
     return this.#lastNumber
@@ -200,11 +215,22 @@ export class WalletState {
   ): Promise<void> {
     const entries = [recorded].flat()
     for (const entry of entries) if (!this.#open.has(entry.number)) this.store.checkEntry(entry)
+    const counted = entries.flatMap(entry => this.#countSpending(entry))
     for (const entry of entries)
       if (isOpenEntry(entry)) this.#open.set(entry.number, entry)
       else this.#open.delete(entry.number)
     const operations = entries.flatMap(entry => this.store.putEntry(entry))
-    return this.#write([...operations, ...[events].flat().flatMap(event => this.#apply(event)), ...more])
+    return this.#write([...operations, ...[events].flat().flatMap(event => this.#apply(event)), ...counted, ...more])
+  }
+
+  /** Counts a new payment for an HTTP call against budgets, and takes a rejected one out again (U12). */
+  #countSpending(entry: Entry): WriteOp[] {
+    if (entry.kind !== 'payment' || !entry.isCall) return []
+    const { price } = entry.payment.details
+    if (!this.#open.has(entry.number)) return entry.state === 'open' ? this.spending.add(entry.time, price) : []
+    // A payment that came with a backup was never counted in this store.
+    const wasCounted = this.freeOrUnchecked(entry.time) === 'free'
+    return entry.state === 'declined' && wasCounted ? this.spending.add(entry.time, -price) : []
   }
 
   /** Removes an order that was refused, or never sent. */
@@ -220,6 +246,7 @@ export class WalletState {
 
   #apply(event: WalletEvent): WriteOp[] {
     const changes = changesOf(this.#tokens, event)
+    if (event.type === 'pledge') this.#pledges += 1
     if (event.type === 'receive') for (const { group } of event.tokens) this.#issuers.add(group.bank)
     for (const { name, token, state } of changes) {
       const { group, index, signature } = token

@@ -8,12 +8,14 @@ import { groupFromJson, groupToJson } from '../../proto/payment/payment.ts'
 import type { LooseToken, TokenGroup } from '../../proto/token.ts'
 import { type Codec, codec, column, table } from '../common/party/table.ts'
 import type { Database, WriteOp } from '../common/storage/database.ts'
+import { newestFormatOperation } from '../common/storage/format.ts'
 import {
   type Entry,
   entryFromJson,
   entryToJson,
   isOpenEntry,
   type KeyEpoch,
+  needsNewestFormat,
   type Withdrawal,
   type WriteOff,
   writeOffFromJson,
@@ -35,6 +37,18 @@ export interface StoredGroup {
   readonly proof: unknown
   /** First and last index of the tokens of each withdrawal. */
   readonly ranges: readonly (readonly [first: number, last: number])[]
+}
+
+/** The call that an idempotency key stands for (U11). */
+export interface KeyedCall {
+  /** Digest of the call's method, URL and body. */
+  readonly request: string
+  /** The number of its newest payment in the journal. */
+  readonly entry: number
+  /** Where the payment was sent. After a redirect, this is not the URL that the caller has named. */
+  readonly url: string
+  /** The header with the payment, as it was sent. */
+  readonly header: string
 }
 
 /** Earlier versions stored no ranges. For their groups, every index counts as received. */
@@ -97,6 +111,10 @@ const tables = {
   ),
   /** The auditor that the wallet named at its last payment, or when it got its first tokens. */
   lastAuditor: table(0x68, [], codec.json<{ name: string }>()),
+  /** Minutes since 1970 → the sum of the payments for HTTP calls that were signed then, and not rejected (U12). */
+  spending: table(0x69, [column.number], codec.json<bigint, string>({ from: BigInt })),
+  /** Digest of an idempotency key → its call. */
+  keyedCalls: table(0x6a, [column.hex(32)], codec.json<KeyedCall>()),
 }
 
 const tokenKey = ({ group, index }: LooseToken) => [group.bank, group.publication, index] as const
@@ -169,6 +187,7 @@ export class WalletStore {
     return [
       tables.entries.put(key, entryToJson(entry)),
       isOpenEntry(entry) ? tables.openEntries.put(key, true) : tables.openEntries.delete(key),
+      ...(needsNewestFormat(entry) ? [newestFormatOperation] : []),
     ]
   }
 
@@ -243,5 +262,23 @@ export class WalletStore {
 
   lastAuditor(): string | undefined {
     return tables.lastAuditor.get(this.#database, [])?.name
+  }
+
+  putSpending(minute: number, amount: bigint): WriteOp {
+    return tables.spending.put([minute], amount)
+  }
+
+  /** Returns what was spent on HTTP calls in each minute, from this one on. */
+  async spendingFrom(minute: number): Promise<Map<number, bigint>> {
+    const rows = await tables.spending.list(this.#database, { from: [minute] })
+    return new Map(rows.map(({ key, value }) => [key[0], value]))
+  }
+
+  putKeyedCall(key: Digest, call: KeyedCall): WriteOp {
+    return tables.keyedCalls.put([key], call)
+  }
+
+  keyedCall(key: Digest): KeyedCall | undefined {
+    return tables.keyedCalls.get(this.#database, [key])
   }
 }

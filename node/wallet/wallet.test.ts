@@ -993,7 +993,7 @@ describe('a restored wallet', () => {
     await expect(restoreWallet(file, fresh, dir, undefined)).rejects.toThrow(/holds a network/)
     const good = JSON.parse(fs.readFileSync(file, 'utf8'))
     for (const [change, error] of [
-      [{ format: 'mupib-wallet/2' }, /format must be/],
+      [{ format: 'mupib-wallet/3' }, /format must be/],
       [{ encrypted: { N: 2 } }, /N must be/],
       [{ network: 'ab'.repeat(32) }, /of another network/],
       [{ seed: 'ab'.repeat(32) }, /the key of its certificate/],

@@ -15,7 +15,9 @@ import type { WalletContext } from './context.ts'
 import { Counterparties } from './counterparties.ts'
 import type { Entry, PaymentEntry, ReturnEntry, Withdrawal } from './entries.ts'
 import { EntryRunner, type Outcome } from './entry-runner.ts'
+import { Funds } from './funds.ts'
 import { checkBankServes, type WalletHome } from './home.ts'
+import { CallPayments } from './http/call-payments.ts'
 import { Orders } from './orders.ts'
 import { Payments, type Purchase } from './payments.ts'
 import type { LeftAtBank } from './recovery/missing-orders.ts'
@@ -33,6 +35,9 @@ export interface WalletOptions {
 export class Wallet {
   readonly home: WalletHome
   readonly state: WalletState
+  /** Payments for HTTP calls. */
+  readonly calls: CallPayments
+  readonly #funds: Funds
   readonly #context: WalletContext
   readonly #orders: Orders
   readonly #payments: Payments
@@ -45,13 +50,15 @@ export class Wallet {
     // Every call in progress listens to this signal, so there is no limit to its listeners.
     setMaxListeners(0, this.#ending.signal)
     const parties = new Counterparties(home, news, this.#ending.signal)
-    this.#context = { home, state, news, parties, runner: new EntryRunner(state) }
+    this.#context = { home, state, news, parties, runner: new EntryRunner(state), ending: this.#ending.signal }
     this.#orders = new Orders(this.#context)
     this.#payments = new Payments(this.#context)
     this.#recovery = new Recovery(this.#context, this.#orders, this.#payments)
+    this.#funds = new Funds(this.#context, this.#orders, this.#recovery)
+    this.calls = new CallPayments(this.#context, this.#payments, this.#recovery, this.#funds)
   }
 
-  /** Opens the store. Open entries wait for `recover`. Throws what opening a store throws, `not_admitted`. */
+  /** Opens the store. Open entries wait for `recover`, except HTTP calls. Throws like opening a store, `not_admitted`. */
   static async open({ home, database }: WalletOptions): Promise<Wallet> {
     const opened = database ?? (await openLevelDatabase(home.store, { genesisHash: bytesOfHex(home.network) }))
     const store = new WalletStore(opened, home.network)
@@ -84,6 +91,13 @@ export class Wallet {
     const outcome = await this.#context.runner.run(entry, () => this.#orders.send(entry, true))
     if (outcome.problem) throw outcome.problem
     return outcome.entry
+  }
+
+  /** Withdraws tokens for an amount in minor units. Throws `bad_input`, and like `withdraw`. */
+  async withdrawAmount(amount: bigint): Promise<Withdrawal[]> {
+    this.checkOpen()
+    checkUnexpired(this.home)
+    return this.#funds.withdraw(amount)
   }
 
   /**
@@ -214,6 +228,11 @@ export class Wallet {
     const entries: Entry[] = []
     for await (const entry of this.state.store.newest(limit)) entries.push(entry)
     return entries
+  }
+
+  /** Throws `stopped` once the wallet is closed. */
+  checkOpen(): void {
+    if (this.#ending.signal.aborted) throw new MupibError('stopped', 'the wallet is closed')
   }
 
   /** Ends calls in progress and closes the store. */

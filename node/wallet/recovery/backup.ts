@@ -1,4 +1,4 @@
-// A wallet in one file (mupib-wallet/1): key, certificate, tokens, and open entries. Whoever reads it can spend the
+// A wallet in one file (mupib-wallet/1 or /2): key, certificate, tokens, and open entries. Whoever reads it can spend the
 // tokens, so only its owner may read it, and it can be encrypted: AES-256-GCM with a key derived from a passphrase by
 // scrypt (RFC 7914).
 
@@ -17,13 +17,22 @@ import { isoTime } from '../../../proto/time.ts'
 import type { TokenGroup } from '../../../proto/token.ts'
 import type { WriteOp } from '../../common/storage/database.ts'
 import type { WalletContext } from '../context.ts'
-import { type Entry, entryFromJson, entryToJson, type WriteOff, writeOffFromJson, writeOffToJson } from '../entries.ts'
+import {
+  type Entry,
+  entryFromJson,
+  entryToJson,
+  needsNewestFormat,
+  type WriteOff,
+  writeOffFromJson,
+  writeOffToJson,
+} from '../entries.ts'
 import type { WalletSettings } from '../home.ts'
 import { noTotals, type OwnToken, type TokenState, tokenName } from '../rules.ts'
 import type { WalletState } from '../state.ts'
 import { anyIndex, type StoredGroup, type WalletStore } from '../store.ts'
 
-const backupFormat = 'mupib-wallet/1'
+/** The second format is written only for entries that a reader of the first would misread (`needsNewestFormat`). */
+const backupFormats = ['mupib-wallet/1', 'mupib-wallet/2'] as const
 
 /** The contents of a backup. */
 export interface Backup {
@@ -86,7 +95,7 @@ export async function backupText(
     .map(each => ({ ...each, tokens: each.tokens.filter(of => of.group.expiry > now && !names.has(tokenName(of))) }))
     .filter(({ tokens }) => tokens.length > 0)
   const content = {
-    format: backupFormat,
+    format: backupFormats[entries.some(needsNewestFormat) ? 1 : 0],
     createdAt: isoTime(now),
     network: home.network,
     name: home.name,
@@ -104,16 +113,16 @@ export async function backupText(
     ...(ended.length > 0 && { writeOffs: ended.map(writeOffToJson) }),
   }
   const text = toJson(content)
-  return `${passphrase === undefined ? text : encrypt(text, passphrase)}\n`
+  return `${passphrase === undefined ? text : encrypt(text, passphrase, content.format)}\n`
 }
 
-function encrypt(text: string, passphrase: string): string {
+function encrypt(text: string, passphrase: string, format: string): string {
   const salt = randomBytes(saltBytes)
   const iv = randomBytes(ivBytes)
   const cipher = createCipheriv('aes-256-gcm', scryptSync(passphrase, salt, keyBytes, scryptOptions), iv)
   const content = Buffer.concat([cipher.update(text, 'utf8'), cipher.final()])
   const parameters = { ...scrypt, salt: toHex(salt), iv: toHex(iv), tag: toHex(cipher.getAuthTag()) }
-  return toJson({ format: backupFormat, encrypted: { ...parameters, content: content.toString('base64') } })
+  return toJson({ format, encrypted: { ...parameters, content: content.toString('base64') } })
 }
 
 /** Opens the `encrypted` part of a backup with the first passphrase that fits. Throws `bad_input`. */
@@ -161,7 +170,7 @@ function readRanges(publication: FieldReader): StoredGroup['ranges'] {
 /** Returns the content of a backup, decrypted if it is encrypted. Throws `bad_input`. */
 export function decryptBackup(value: unknown, passphrases: readonly string[]): unknown {
   const fields = new FieldReader(value, 'backup', 'bad_input')
-  if (fields.raw('format') !== backupFormat) fields.fail('format', `"${backupFormat}"`)
+  fields.oneOf('format', backupFormats)
   if (!fields.has('encrypted')) return value
   const opened = decrypt(fields.object('encrypted'), passphrases)
   fields.end()

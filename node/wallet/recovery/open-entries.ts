@@ -53,15 +53,16 @@ export class OpenEntries {
 
   /**
    * Asks the vendor first, because it has the item. If the payment is still open then, asks the auditor, and after an
-   * approval the vendor again, for the receipt.
+   * approval the vendor again, for the receipt. About a payment for an HTTP call, it asks only the auditor (U10).
    */
   async #resumePayment(entry: PaymentEntry): Promise<Outcome<PaymentEntry>> {
     const { home, runner } = this.#context
-    const asked = await runner.run(entry, () => this.#payments.askVendor(entry, false))
+    const asked = await runner.run(entry, async () => (entry.isCall ? entry : this.#payments.askVendor(entry, false)))
     const hasEnded = home.members.hasEnded('auditor', entry.payment.auditor)
     if (asked.entry.state === 'claim' && !hasEnded) {
       // The auditor may have lost its approval, and then the tokens come back.
-      const isUnsold = asked.problem?.code === 'not_found' || asked.entry.receipt?.statement.outcome === 'refused'
+      const isUnsold =
+        entry.isCall || asked.problem?.code === 'not_found' || asked.entry.receipt?.statement.outcome === 'refused'
       const ruled = await runner.run(asked.entry, () => reclaimTokens(this.#context, asked.entry, isUnsold))
       // `too_early` comes before the vendor's problem: it tells the user that a later attempt can bring the tokens back.
       if (ruled.entry.state !== 'claim' || ruled.problem?.code === 'too_early') return ruled
@@ -70,7 +71,7 @@ export class OpenEntries {
     if (asked.entry.state !== 'open') return asked
     if (hasEnded) return runner.run(asked.entry, () => this.#endStranded(asked.entry))
     const ruled = await runner.run(asked.entry, () => this.#payments.inquire(asked.entry))
-    if (ruled.entry.state !== 'claim' || asked.problem) return ruled
+    if (ruled.entry.state !== 'claim' || asked.problem || entry.isCall) return ruled
     return runner.run(ruled.entry, () => this.#payments.askVendor(ruled.entry, false))
   }
 

@@ -10,7 +10,7 @@ import type { MupibError } from '../../../proto/errors.ts'
 import { toMupibError } from '../../common/runtime/errors.ts'
 import { Mutex } from '../../common/runtime/mutex.ts'
 import type { RecoveryHooks, WalletContext } from '../context.ts'
-import type { KeyEpoch, ReturnEntry } from '../entries.ts'
+import type { Entry, KeyEpoch, ReturnEntry } from '../entries.ts'
 import type { Outcome } from '../entry-runner.ts'
 import { checkBankServes } from '../home.ts'
 import type { Orders } from '../orders.ts'
@@ -73,6 +73,10 @@ export class Recovery implements RecoveryHooks {
 
   shrinkReturn(entry: ReturnEntry, epoch: KeyEpoch): Promise<ReturnEntry | undefined> {
     return shrinkReturn(this.#context, entry, epoch)
+  }
+
+  resume(entries: readonly Entry[]): Promise<Outcome[]> {
+    return this.#openEntries.resume(entries)
   }
 
   /** Takes the steps at the top of this file. If one of them fails, the later ones still run. */

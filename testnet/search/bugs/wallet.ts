@@ -58,8 +58,8 @@ export const walletBugs: readonly PlantedBug[] = [
     'a wallet sends a payment while it is still writing it down',
     change(
       'node/wallet/payments.ts',
-      "await this.#state.record(entry, { type: 'pledge', to: digest, tokens })",
-      "const noted = this.#state.record(entry, { type: 'pledge', to: digest, tokens })\nawait (BUG ? void noted.catch(() => {}) : noted)",
+      "await this.#state.record(entry, { type: 'pledge', to: digest, tokens }, call?.rowsFor(entry))",
+      "const noted = this.#state.record(entry, { type: 'pledge', to: digest, tokens }, call?.rowsFor(entry))\nawait (BUG ? void noted.catch(() => {}) : noted)",
     ),
     change(
       'node/wallet/entry-runner.ts',

@@ -1,0 +1,35 @@
+// The command `fetch`: a curl that pays.
+import { outputFile } from '../terminal/output-paths.ts'
+import type { Command } from '../terminal/program.ts'
+import type { FetchFlags } from './fetching.ts'
+
+const append = (value: string, before: readonly string[] = []): string[] => [...before, value]
+
+/** Adds `fetch`. */
+export function addFetchCommand(program: Command): void {
+  program
+    .command('fetch <url>')
+    .description('call a URL, pay if it asks for that, and print the body')
+    .option('--max-price <amount>', 'the most that the call may cost; needed unless it is a dry run')
+    .option(
+      '--budget <amount>',
+      'the most that all paid calls of the wallet may cost in a day, or per /minute, /hour, /week, /month',
+    )
+    .option('--top-up <amount>', 'withdraw this much from the account if the wallet holds too little')
+    .option('--idempotency-key <key>', 'calls with the same key are paid once, and get the same response')
+    .option('--dry-run', 'send the request without a payment, and show what it would cost')
+    .option('-X, --request <method>', 'the method (default: GET, or POST with --data)')
+    .option('-H, --header <header>', 'a header, as "Name: value"; may be repeated', append)
+    .option('-d, --data <data>', 'the body; @FILE reads it from a file, @- from stdin', append)
+    .option('-o, --output <file>', 'write the body to this file', outputFile)
+    .option('--allow-plain-http', 'also pay another machine without TLS')
+    .option('--user <name>', 'whose wallet, where --dir is the directory of a network')
+    .examples(
+      'mupib fetch http://127.0.0.1:3000/articles/1 --dry-run --user alice',
+      'mupib fetch http://127.0.0.1:3000/articles/1 --max-price 5 --budget 500/day --top-up 200 --user alice',
+      `mupib fetch http://127.0.0.1:3000/ask -H 'content-type: application/json' -d @question.json --max-price 20 --idempotency-key question-7 --user alice`,
+    )
+    .does(async (output, url: string, flags: FetchFlags) =>
+      (await import('./fetching.ts')).runFetch(output, url, flags),
+    )
+}

@@ -1,0 +1,163 @@
+// The payments for HTTP calls: signs them within the user's limits, and stores what servers and the auditor say about
+// them. It sends none of them; paying-client.ts or an x402 client does that (U10).
+import { randomBytes } from 'node:crypto'
+import type { Digest } from '../../../proto/crypto/hash.ts'
+import { MupibError } from '../../../proto/errors.ts'
+import { formatAmount } from '../../../proto/money.ts'
+import { certificateBytes } from '../../../proto/payment/certificate-text.ts'
+import { paymentDigest } from '../../../proto/payment/payment.ts'
+import { encodeHeader, type Requirements, type Terms, termsOf, x402Version } from '../../../proto/x402/headers.ts'
+import { headerBytesMax, payloadOf, readPayload, secretBytes } from '../../../proto/x402/payload.ts'
+import { currencyOf } from '../../common/party/currency.ts'
+import { checkUnexpired } from '../../common/party/party-home.ts'
+import { atMost } from '../../common/runtime/timers.ts'
+import type { RecoveryHooks, WalletContext } from '../context.ts'
+import type { PaymentEntry } from '../entries.ts'
+import type { Outcome } from '../entry-runner.ts'
+import type { Funds } from '../funds.ts'
+import { checkBankServes } from '../home.ts'
+import type { Payments, VendorReply } from '../payments.ts'
+import type { Budget } from '../spending.ts'
+import { OverdueCalls } from './overdue-calls.ts'
+
+/** Amounts in minor units. */
+export interface CallLimits {
+  readonly maxPrice: bigint
+  readonly budget: Budget | undefined
+  /** What to withdraw if the wallet runs out; 0 for nothing. */
+  readonly topUp: bigint
+}
+
+/** The request that a payment is for. */
+export interface PaidRequest {
+  readonly url: string
+  /** Digest of its method, URL and body. */
+  readonly request: Digest
+  /** Digest of its idempotency key. */
+  readonly key: Digest | undefined
+}
+
+/** A stored payment, in the forms in which it is sent. */
+export interface SignedCall {
+  readonly entry: PaymentEntry
+  readonly payload: Record<string, unknown>
+  readonly header: string
+}
+
+/** How long a user waits for the tokens of overdue calls, in milliseconds. A silent auditor must not block the wallet. */
+const overdueMsMax = 3_000
+
+export class CallPayments {
+  readonly #context: WalletContext
+  readonly #payments: Payments
+  readonly #recovery: RecoveryHooks
+  readonly #funds: Funds
+  readonly #overdue: OverdueCalls
+
+  constructor(context: WalletContext, payments: Payments, recovery: RecoveryHooks, funds: Funds) {
+    this.#context = context
+    this.#payments = payments
+    this.#recovery = recovery
+    this.#funds = funds
+    this.#overdue = new OverdueCalls(context.state, recovery, context.ending)
+    this.#overdue.watch()
+  }
+
+  /** Waits briefly until the tokens of calls that are past their deadline are back. Never throws. */
+  async settleOverdue(): Promise<void> {
+    await atMost(overdueMsMax, this.#overdue.settle())
+  }
+
+  /** Throws `price_too_high`, `over_budget`. */
+  checkLimits({ vendor, price }: Terms, { maxPrice, budget }: CallLimits): void {
+    const { home, state } = this.#context
+    const shown = (amount: bigint): string => formatAmount(amount, currencyOf(home))
+    if (price > maxPrice)
+      throw new MupibError(
+        'price_too_high',
+        `${vendor} asks for ${shown(price)}, and at most ${shown(maxPrice)} is allowed`,
+        {
+          price: String(price),
+        },
+      )
+    if (!budget) return
+    const spent = state.spending.spentIn(budget.per)
+    if (spent + price <= budget.amount) return
+    const room = `${shown(spent)} of ${shown(budget.amount)} per ${budget.per} are spent`
+    throw new MupibError('over_budget', `a price of ${shown(price)} exceeds the budget: ${room}`, {
+      hint: 'wait, or raise the budget; a failed call counts until its deadline has passed',
+      price: String(price),
+      spent: String(spent),
+    })
+  }
+
+  /**
+   * Signs and stores a payment on a server's terms. Throws only if nothing was signed: like `checkLimits`,
+   * `Payments.begin` and `Funds.pay`, and for a bad certificate.
+   */
+  async sign(accepted: Requirements, limits: CallLimits, request?: PaidRequest): Promise<SignedCall> {
+    const { home, state, parties, news, ending } = this.#context
+    if (ending.aborted) throw new MupibError('stopped', 'the wallet is closed')
+    checkUnexpired(home)
+    const terms = termsOf(accepted)
+    const { vendor: name, item, price, auditors } = terms
+    this.checkLimits(terms, limits)
+    await Promise.all([news.refresh({ role: 'auditor', name: home.own.auditor }), this.#recovery.checkStore()])
+    checkBankServes(home)
+    const { publicKey } = parties.checkVendor(name, certificateBytes(terms.certificate)).facts
+    const url = request ? new URL(request.url).origin : ''
+    const payee = { name, url, publicKey, auditors, prices: new Map() }
+    const deadlineMs = Math.min(terms.timeoutSeconds * 1_000, home.genesis.timing.paymentMs)
+    let signed: SignedCall | undefined
+    const rowsFor = (entry: PaymentEntry) => {
+      signed = this.#encode(entry, accepted)
+      if (request?.key === undefined) return []
+      const { key, ...call } = request
+      return [state.store.putKeyedCall(key, { ...call, entry: entry.number, header: signed.header })]
+    }
+    await this.#funds.pay({ price, deadlineMs, topUp: limits.topUp }, () => {
+      // Nothing is awaited between this check and the payment's entry, so concurrent calls cannot share what is left.
+      this.checkLimits(terms, limits)
+      return this.#payments.begin({ vendor: name, item, price, deadlineMs }, payee, { rowsFor })
+    })
+    this.#overdue.watch()
+    return signed!
+  }
+
+  /** Throws `too_large` for a header that servers would refuse. */
+  #encode(entry: PaymentEntry, accepted: Requirements): SignedCall {
+    const { payment } = entry
+    const certificate = this.#context.home.certificate.der
+    const payload = payloadOf({ certificate, payment, secret: randomBytes(secretBytes) })
+    const header = encodeHeader({ x402Version, accepted, payload })
+    if (header.length <= headerBytesMax) return { entry, payload, header }
+    throw new MupibError('too_large', `a payment of ${payment.tokens.length} tokens does not fit into a header`, {
+      hint: 'tokens of few withdrawals take less room: mupib user return --all, then withdraw them at once',
+    })
+  }
+
+  /** Returns the open payment that a payload of this wallet holds. */
+  openWith(payload: unknown): PaymentEntry | undefined {
+    const { home, state } = this.#context
+    const digest = paymentDigest(home.network, readPayload(payload, home.network).payment)
+    return state.openEntries.filter(entry => entry.kind === 'payment').find(entry => entry.digest === digest)
+  }
+
+  /**
+   * Stores what the statements from a server prove. Forged ones change nothing: the payment stays open, and the auditor
+   * is asked after its deadline.
+   */
+  async hear(entry: PaymentEntry, reply: VendorReply): Promise<PaymentEntry> {
+    const heard = await this.#context.runner.runInTurn(entry, async now =>
+      now.state === 'declined' ? now : this.#payments.hearVendor(now, reply),
+    )
+    return heard.entry
+  }
+
+  /** Asks the auditor about a payment that is still open. The problem is `too_early` if nobody has presented it yet. */
+  inquire(entry: PaymentEntry): Promise<Outcome<PaymentEntry>> {
+    return this.#context.runner.runInTurn(entry, async now =>
+      now.state === 'open' ? this.#payments.inquire(now) : now,
+    )
+  }
+}

@@ -1,0 +1,122 @@
+// The wallet of the library: `openWallet`, and `clientScheme` for x402's own clients. Checks what applications pass in.
+import { MupibError } from '../../../proto/errors.ts'
+import { parseAmount } from '../../../proto/money.ts'
+import { isPayableIn, networkId, scheme } from '../../../proto/x402/headers.ts'
+import { currencyOf } from '../../common/party/currency.ts'
+import { openWalletHome } from '../home.ts'
+import { worthOf } from '../rules.ts'
+import { periodMinutes } from '../spending.ts'
+import { Wallet as Purse } from '../wallet.ts'
+import type { CallLimits } from './call-payments.ts'
+import { PayingClient } from './paying-client.ts'
+import type { ClientScheme, SpendingLimits, Wallet, WalletPayment } from './public-types.ts'
+
+const purses = new WeakMap<Wallet, Purse>()
+
+/**
+ * Opens a wallet. Only one program can have it open. Throws `bad_config`, `store_locked`.
+ * @param dir the wallet's folder, or a network's if `user` names the wallet in it
+ */
+export async function openWallet(dir: string, { user }: { readonly user?: string } = {}): Promise<Wallet> {
+  if (typeof dir !== 'string') throw new MupibError('usage', 'openWallet needs the folder of a wallet')
+  const purse = await Purse.open({ home: openWalletHome(dir, user) })
+  await purse.calls.settleOverdue()
+  return publicWallet(purse)
+}
+
+/** Returns the library's view of a wallet. */
+export function publicWallet(purse: Purse): Wallet {
+  const { home, state } = purse
+  const client = new PayingClient(purse)
+  const wallet: Wallet = {
+    name: home.name,
+    network: networkId(home.network),
+    fetch(options) {
+      const limits = { ...readLimits(purse, options), allowsPlainHttp: options.allowPlainHttp === true }
+      return async (input, init) => (await client.fetch(limits, input, init)).response
+    },
+    balance: () => ({
+      available: Number(worthOf(state.tokensIn('free').filter(({ group }) => group.payBy > Date.now()))),
+      pledged: Number(worthOf(state.tokensIn('pledged'))),
+    }),
+    async withdraw(amount) {
+      await purse.withdrawAmount(readAmount(purse, 'the amount', amount))
+    },
+    payments: (limit = 100) => newestPayments(purse, limit),
+    close: () => purse.close(),
+  }
+  purses.set(wallet, purse)
+  return wallet
+}
+
+async function newestPayments({ state }: Purse, limit: number): Promise<WalletPayment[]> {
+  const payments: WalletPayment[] = []
+  for await (const entry of state.store.newest(Number.POSITIVE_INFINITY)) {
+    if (payments.length >= limit) break
+    if (entry.kind !== 'payment') continue
+    const { vendor, item, price } = entry.payment.details
+    payments.push({
+      payment: entry.digest,
+      time: new Date(entry.time),
+      vendor,
+      item,
+      price: Number(price),
+      state: entry.state,
+    })
+  }
+  return payments
+}
+
+/** Throws `bad_input` with the amount's name. */
+function readAmount({ home }: Purse, name: string, value: unknown): bigint {
+  const isExact = typeof value === 'bigint' || typeof value === 'string' || Number.isSafeInteger(value)
+  try {
+    return parseAmount(isExact ? String(value) : '', currencyOf(home))
+  } catch (cause) {
+    const { message, hint } = cause as MupibError
+    throw new MupibError('bad_input', `${name} is ${String(value)}: ${message}`, { ...(hint && { hint }), cause })
+  }
+}
+
+/** Throws `usage`, `bad_input`. A misspelt limit is refused, because the wallet would otherwise pay without it. */
+export function readLimits(purse: Purse, limits: SpendingLimits | undefined): CallLimits {
+  const { maxPrice, budget, topUp, ...rest } = limits ?? {}
+  const unknown = Object.keys(rest).find(name => name !== 'allowPlainHttp')
+  if (unknown !== undefined)
+    throw new MupibError('usage', `there is no limit "${unknown}"`, {
+      hint: 'the limits are maxPrice, budget and topUp',
+    })
+  if (maxPrice === undefined) throw new MupibError('usage', 'say with maxPrice what one call may cost at most')
+  if (budget !== undefined && !Object.hasOwn(periodMinutes, budget?.per))
+    throw new MupibError('usage', `a budget is { amount, per }, per one of: ${Object.keys(periodMinutes).join(', ')}`)
+  return {
+    maxPrice: readAmount(purse, 'maxPrice', maxPrice),
+    budget: budget && { amount: readAmount(purse, 'the budget', budget.amount), per: budget.per },
+    topUp: topUp === undefined ? 0n : readAmount(purse, 'topUp', topUp),
+  }
+}
+
+/**
+ * Returns the scheme with which an x402 client pays from this wallet. Such a client has no idempotency keys, and decides
+ * itself where it sends a payment.
+ */
+export function clientScheme(wallet: Wallet, limits: SpendingLimits): ClientScheme {
+  const purse = purses.get(wallet)
+  if (!purse) throw new MupibError('usage', 'clientScheme needs a wallet from openWallet')
+  const { calls, home } = purse
+  const checked = readLimits(purse, limits)
+  return {
+    scheme,
+    async createPaymentPayload(x402Version, requirements) {
+      if (!isPayableIn(home.network, requirements))
+        throw new MupibError('wrong_network', `this wallet pays only in ${wallet.network}`)
+      return { x402Version, payload: (await calls.sign(requirements, checked)).payload }
+    },
+    schemeHooks: {
+      async onPaymentResponse({ paymentPayload, settleResponse }) {
+        const entry = calls.openWith(paymentPayload.payload)
+        if (entry && settleResponse?.extra) await calls.hear(entry, settleResponse.extra)
+      },
+    },
+  }
+}

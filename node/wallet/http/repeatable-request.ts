@@ -1,0 +1,89 @@
+// An HTTP request whose body is in memory, so that it can be sent first without and then with a payment. It also decides
+// where that payment may go: whoever reads the header can fetch the response that it pays for.
+import { type Digest, sha256Hex } from '../../../proto/crypto/hash.ts'
+import { MupibError } from '../../../proto/errors.ts'
+import { headerNames } from '../../../proto/x402/headers.ts'
+import type { PaidRequestInit } from './public-types.ts'
+
+/** Returns the form in which an idempotency key is stored. */
+export const keyDigest = (idempotencyKey: string): Digest => sha256Hex(Buffer.from(idempotencyKey))
+
+/** `URL` has brought every spelling of these addresses into one form. */
+const isLoopback = ({ hostname }: URL): boolean => /^(localhost|127(\.\d+){3}|\[::1\])$/.test(hostname)
+
+export class RepeatableRequest {
+  readonly idempotencyKey: string | undefined
+  /** Digest of the idempotency key. */
+  readonly key: Digest | undefined
+  /** Digest of method, URL and body. */
+  readonly digest: Digest
+  readonly origin: string
+  readonly signal: AbortSignal | undefined
+  readonly #url: string
+  readonly #init: RequestInit & { readonly method: string; readonly headers: Headers }
+
+  private constructor(request: Request, body: Buffer | null, { idempotencyKey, ...init }: PaidRequestInit) {
+    const { url, method, headers, redirect } = request
+    this.idempotencyKey = idempotencyKey
+    this.key = idempotencyKey === undefined ? undefined : keyDigest(idempotencyKey)
+    this.digest = sha256Hex(Buffer.from(JSON.stringify([method, url, sha256Hex(body ?? Buffer.alloc(0))])))
+    this.origin = new URL(url).origin
+    this.signal = init.signal ?? undefined
+    this.#url = url
+    // Node's fetch can send a Blob again after a redirect, but not a buffer.
+    this.#init = { ...init, method, headers, redirect, body: body && new Blob([body]) }
+  }
+
+  /** Takes the arguments of `fetch`. Throws `bad_input`. */
+  static async of(input: string | URL | Request, init: PaidRequestInit = {}): Promise<RepeatableRequest> {
+    const { idempotencyKey } = init
+    if (idempotencyKey !== undefined && (typeof idempotencyKey !== 'string' || idempotencyKey === ''))
+      throw new MupibError('bad_input', 'an idempotency key is a text that is not empty')
+    let request: Request
+    try {
+      request = new Request(input, { ...init, signal: null })
+    } catch (cause) {
+      throw new MupibError('bad_input', (cause as Error).message, { cause })
+    }
+    if (!/^https?:/.test(request.url)) throw new MupibError('bad_input', 'a URL begins with http:// or https://')
+    const signal = init.signal ?? (input instanceof Request ? input.signal : null)
+    return new RepeatableRequest(request, request.body && Buffer.from(await request.arrayBuffer()), { ...init, signal })
+  }
+
+  /** Throws `unreachable`, or the signal's reason. */
+  send(): Promise<Response> {
+    return this.#fetch(this.#url, this.#init)
+  }
+
+  /** Like `send`, but follows no redirect, because the payment would go along. */
+  sendPaid(url: string, header: string): Promise<Response> {
+    const headers = new Headers(this.#init.headers)
+    headers.set(headerNames.signature, header)
+    return this.#fetch(url, { ...this.#init, headers, redirect: 'manual' })
+  }
+
+  async #fetch(url: string, init: RequestInit): Promise<Response> {
+    try {
+      return await fetch(url, init)
+    } catch (cause) {
+      this.signal?.throwIfAborted()
+      const { message } = ((cause as Error).cause ?? cause) as Error
+      throw new MupibError('unreachable', `no answer from ${this.origin}${message ? `: ${message}` : ''}`, { cause })
+    }
+  }
+
+  /** Returns the URL that has answered 402. Throws `refused` if a payment must not go there. */
+  urlToPay(answer: Response, allowsPlainHttp: boolean): string {
+    const url = new URL(answer.redirected ? answer.url : this.#url)
+    // A redirect may have changed the method, and the request's own headers are not meant for another server.
+    if (answer.redirected && (url.origin !== this.origin || !['GET', 'HEAD'].includes(this.#init.method)))
+      throw new MupibError('refused', `the request was redirected to ${url.href}, which asks for a payment`, {
+        hint: 'call that URL if you want to pay there',
+      })
+    if (url.protocol === 'http:' && !isLoopback(url) && !allowsPlainHttp)
+      throw new MupibError('refused', `${url.origin} asks for a payment without TLS`, {
+        hint: 'use https; in a network that you trust, set allowPlainHttp (--allow-plain-http)',
+      })
+    return url.href
+  }
+}
