@@ -18,6 +18,7 @@ import { dyingAt, kept } from '../testing/parties/stores.ts'
 import { eventually } from '../testing/waiting.ts'
 import type { SaleAnswer, SaleRow } from './json.ts'
 import { eachSale } from './operations.ts'
+import { unlistedWarning } from './vendor.ts'
 
 const worlds: PartyWorld[] = []
 
@@ -87,6 +88,17 @@ describe('a till', () => {
     expect(await till.sales()).toMatchObject([{ number: 1, digest, state: 'delivered' }])
     expect(await call(url, 'GET', '/offer')).toMatchObject({ name: 'kiosk', bank: 'bank', auditors: ['auditor'] })
     await expect(call(url, 'GET', '/sales')).rejects.toMatchObject({ code: 'bad_signature' })
+  })
+
+  it('refuses unlisted items if it is told to, and warns if it lists prices and does not (VS2)', async () => {
+    const { world, tokens, pay } = await setUp()
+    const { till } = await world.till('kiosk', { prices: { coffee: '1' }, refuseUnlisted: true })
+    const tea = await pay([tokens[0]!], { item: 'tea' })
+    await expect(till.take(tea)).rejects.toMatchObject({ code: 'refused', fields: { reason: 'unlisted_item' } })
+    expect(await till.take(await pay([tokens[0]!], { item: 'coffee' }))).toMatchObject({ answer: 'delivered' })
+    const lax = await world.till('stall', { prices: { coffee: '1' } })
+    const warnings = [till, lax.till].map(({ home }) => unlistedWarning(home))
+    expect(warnings).toEqual([undefined, expect.stringContaining('"refuseUnlisted": true')])
   })
 
   it('waits for the verdict, and delivers or refuses by it', async () => {
@@ -170,7 +182,8 @@ describe('a till', () => {
       ['holder_mismatch', await pay([a, inGroup({ holder: bob.key.publicKey })])],
       ['too_many_tokens', await pay(Array(1_025).fill(a))],
       ['unknown_bank', await pay([inGroup({ bank: 'ab'.repeat(32) })])],
-      ['price', await pay([inGroup({ value: 2n })], { price: 2n })],
+      ['price', await pay([inGroup({ value: 3n })], { price: 3n })],
+      ['token_signature', await pay([inGroup({ value: 2n })], { price: 2n })],
     ] as const)
       await expect(till.take(given), reason).rejects.toMatchObject({ code: 'refused', fields: { reason } })
     const asVendor = await identify(world.net, 'vendor', 'kiosk')
