@@ -45,6 +45,11 @@ export function addBenchCommand(program: Command): void {
       4,
     )
     .option('--auditors <n>', 'of purchases: auditors among which the users are divided', wholeNumber(1, 16), 1)
+    .option(
+      '--tokens <n>',
+      'of sync: compare a restore with block sync, on a history of so many tokens',
+      wholeNumber(10_000, 100_000_000),
+    )
     .addOption(warmUpOption())
     .addOption(outOption())
     .addOption(new Option('--peer <name>', 'measure throughput in turns with another ledger').choices(['cometbft']))

@@ -12,6 +12,8 @@ export interface BenchOptions {
   readonly validators: number
   /** Processes among which the users of `purchases` are divided; default 1. */
   readonly auditors?: number
+  /** Makes `sync` compare a restore with block sync, on a history of so many tokens. */
+  readonly tokens?: number
 }
 
 export interface BenchRow {

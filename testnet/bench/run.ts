@@ -40,6 +40,7 @@ const ignoring: Readonly<Record<keyof BenchOptions, readonly string[]>> = {
   seconds: ['locks'],
   validators: ['scaling', 'engines', 'locks', 'channel', 'crypto'],
   auditors: benchNames.filter(name => name !== 'purchases'),
+  tokens: benchNames.filter(name => name !== 'sync'),
   warmUp: ['cometbft', 'idle', 'engines', 'sync-live', 'sizes', 'console', 'locks', 'claims', 'crypto'],
 }
 
