@@ -10,7 +10,10 @@ import { metaKey } from './keys.ts'
 export const usualFormat = 3
 export const newestFormat = 4
 
+// The rows that a store keeps about itself.
 export const formatKey = metaKey('format')
+export const genesisKey = metaKey('genesis')
+export const valueLogKey = metaKey('value-log')
 
 /** Belongs in every batch that writes a row of format 4. */
 export const newestFormatOperation: WriteOp = { type: 'put', key: formatKey, value: Uint8Array.of(newestFormat) }

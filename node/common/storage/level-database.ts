@@ -23,16 +23,13 @@ import {
   wholeRange,
 } from './database.ts'
 import { CorruptionError, storeLocked, toStoreError } from './errors.ts'
-import { formatKey, newestFormat, usualFormat } from './format.ts'
-import { type KeyRange, metaKey, prefixes } from './keys.ts'
+import { formatKey, genesisKey, newestFormat, usualFormat, valueLogKey } from './format.ts'
+import { type KeyRange, prefixes } from './keys.ts'
 import { type FilesReport, storeFolderState, verifyStoreFiles } from './leveldb-files.ts'
 import { storeLimits } from './limits.ts'
 import { Scan } from './scan.ts'
 import { Snapshots } from './snapshots.ts'
 import { pointerBytes, ValueLog } from './value-log.ts'
-
-const genesisKey = metaKey('genesis')
-const valueLogKey = metaKey('value-log')
 
 /** What the checksum of a pointer covers in place of the key, so that no value is ever taken for a pointer. */
 function pointerKey(key: Uint8Array): Uint8Array {

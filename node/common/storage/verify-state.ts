@@ -35,19 +35,20 @@ interface Expected {
 
 /**
  * Reads every page and every row of the final state; nothing may be written meanwhile.
+ * @param excuse names the rows that a pruned store may lack
  * @throws CorruptionError with the first damaged, missing or stray page or row
  */
-export async function verifyState(database: Database, root: Uint8Array): Promise<StateReport> {
-  const entries = new EntryTable()
-  const pages = await verifyPages(database, toLatin1(root), entries)
-  for await (const [key, row] of database.iterate(rangeOf(prefixes.stateRow))) {
-    const stateKey = key.subarray(1)
-    const found = entries.take(hashKey(stateKey), hashRow(stateKey, row))
-    if (found !== 'match') throw damaged(found === 'stray' ? 'a stray state row' : 'a damaged state row', key)
-  }
-  const missing = entries.firstLeft()
-  if (missing !== undefined) throw damaged('a state row is missing, its key hashes to', missing)
-  return { rows: entries.size, pages }
+export async function verifyState(
+  database: Database,
+  root: Uint8Array,
+  excuse?: (verifier: StateVerifier) => Promise<void>,
+): Promise<StateReport> {
+  const verifier = new StateVerifier(root)
+  for await (const [key, bytes] of database.iterate(rangeOf(prefixes.statePage))) verifier.page(key, bytes)
+  verifier.endPages()
+  for await (const [key, row] of database.iterate(rangeOf(prefixes.stateRow))) verifier.row(key, row)
+  await excuse?.(verifier)
+  return verifier.end()
 }
 
 function damaged(what: string, bytes: Uint8Array): CorruptionError {
@@ -55,36 +56,66 @@ function damaged(what: string, bytes: Uint8Array): CorruptionError {
 }
 
 /**
- * Pages are stored level by level, and within a level in the order of their parents, so one pass over both is enough.
+ * Takes all pages in the order of their keys, then all rows in any order. Pages are stored level by level, and within
+ * a level in the order of their parents, so one pass is enough. Its methods throw CorruptionError.
  */
-async function verifyPages(database: Database, root: HashText, entries: EntryTable): Promise<number> {
-  let expected: Expected[] = root === emptyHash ? [] : [{ key: statePageKey(0, root), hash: root }]
-  let below: Expected[] = []
-  let next = 0
-  let depth = 0
-  let pages = 0
-  for await (const [key, bytes] of database.iterate(rangeOf(prefixes.statePage))) {
-    if (next === expected.length) {
-      expected = below
-      below = []
-      next = 0
-      depth++
+export class StateVerifier {
+  readonly #entries = new EntryTable()
+  /** The pages of the present level, and those of the next that are known so far. */
+  #level: Expected[]
+  #below: Expected[] = []
+  #next = 0
+  #depth = 0
+  #pages = 0
+
+  constructor(root: Uint8Array) {
+    const hash = toLatin1(root)
+    this.#level = hash === emptyHash ? [] : [{ key: statePageKey(0, hash), hash }]
+  }
+
+  page(key: Uint8Array, bytes: Uint8Array): void {
+    if (this.#next === this.#level.length) {
+      this.#level = this.#below
+      this.#below = []
+      this.#next = 0
+      this.#depth++
     }
-    const wanted = expected[next++]
+    const wanted = this.#level[this.#next++]
     if (wanted === undefined) throw damaged('a stray page', key)
     if (!bytesEqual(key, wanted.key)) {
       const isStray = Buffer.compare(key, wanted.key) < 0
       throw isStray ? damaged('a stray page', key) : damaged('a page is missing:', wanted.key)
     }
     if (!isPage(bytes) || hashPage(bytes) !== wanted.hash) throw damaged('a damaged page', key)
-    const page = toPage(depth, '', bytes)
-    if (isBucket(bytes)) addEntries(entries, page, key)
-    else addChildren(below, page, key)
-    pages++
+    const page = toPage(this.#depth, '', bytes)
+    if (isBucket(bytes)) addEntries(this.#entries, page, key)
+    else addChildren(this.#below, page, key)
+    this.#pages++
   }
-  const missing = expected[next] ?? below[0]
-  if (missing !== undefined) throw damaged('a page is missing:', missing.key)
-  return pages
+
+  endPages(): void {
+    const missing = this.#level[this.#next] ?? this.#below[0]
+    if (missing !== undefined) throw damaged('a page is missing:', missing.key)
+  }
+
+  /** @param key as in the store, with its prefix */
+  row(key: Uint8Array, row: Uint8Array): void {
+    const stateKey = key.subarray(1)
+    const found = this.#entries.take(hashKey(stateKey))
+    if (found === undefined) throw damaged('a stray state row', key)
+    if (found !== hashRow(stateKey, row).slice(16)) throw damaged('a damaged state row', key)
+  }
+
+  /** Allows a row to be missing. Returns whether the tree has a row under this key. */
+  excuse(stateKey: Uint8Array): boolean {
+    return this.#entries.take(hashKey(stateKey)) !== undefined
+  }
+
+  end(): StateReport {
+    const missing = this.#entries.firstLeft()
+    if (missing !== undefined) throw damaged('a state row is missing, its key hashes to', missing)
+    return { rows: this.#entries.size, pages: this.#pages }
+  }
 }
 
 function addEntries(entries: EntryTable, page: Page, key: Uint8Array): void {
@@ -133,8 +164,8 @@ class EntryTable {
     this.#insert(index)
   }
 
-  /** Finds a row's entry and marks it as seen. */
-  take(keyHash: HashText, rowHash: HashText): 'match' | 'differs' | 'stray' {
+  /** Marks a row's entry as seen, and returns the second half of its row hash; undefined if there is no entry. */
+  take(keyHash: HashText): string | undefined {
     const wantedKey = keyHash.slice(16)
     const mask = this.#slots.length - 1
     for (let slot = this.#slotOf(wordOf(keyHash)); this.#slots[slot] !== 0; slot = (slot + 1) & mask) {
@@ -142,9 +173,9 @@ class EntryTable {
       const { chunk, offset } = this.#at(index)
       if (chunk.toString('latin1', offset, offset + 16) !== wantedKey) continue
       this.#taken[index] = 1
-      return chunk.toString('latin1', offset + 16, offset + entryBytes) === rowHash.slice(16) ? 'match' : 'differs'
+      return chunk.toString('latin1', offset + 16, offset + entryBytes)
     }
-    return 'stray'
+    return undefined
   }
 
   /** Returns the second half of the key hash of an entry whose row is missing. */

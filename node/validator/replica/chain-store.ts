@@ -1,20 +1,10 @@
-// The final chain on disk: blocks with their proofs, their records, and the certified answer to each record. What
-// follows from other rows is left out, and put back when it is read (docs/design/storage.md#derived-data-is-not-stored).
+// The final chain on disk: blocks with their proofs, their records, and the certified answer to each record.
+// chain-rows.ts has their encodings.
 import { concatBytes, Reader, Writer } from '../../../proto/bytes.ts'
-import { type Block, decodeBlock, encodeBlock } from '../../../proto/chain.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'
-import { decodeFinality, encodeFinality, type Finality } from '../../../proto/finality.ts'
+import type { Finality } from '../../../proto/finality.ts'
 import { type History, historyPath, restoreHistory } from '../../../proto/history.ts'
-import { limits } from '../../../proto/limits.ts'
-import {
-  decodeHashedRecord,
-  digestOfRecordBytes,
-  hasPayments,
-  type Publication,
-  recordContent,
-  type SignedRecord,
-} from '../../../proto/records.ts'
-import { decodeRecordVerdict } from '../../../proto/verdict.ts'
+import type { Publication, SignedRecord } from '../../../proto/records.ts'
 import type { Database, WriteOp } from '../../common/storage/database.ts'
 import { CorruptionError, ofStore } from '../../common/storage/errors.ts'
 import { newestFormatOperation } from '../../common/storage/format.ts'
@@ -24,102 +14,38 @@ import {
   charterKey,
   heightByDigestKey,
   historyKey,
-  metaKey,
   numberOfKey,
   pendingRecordKey,
   prefixes,
   rangeOf,
   recordKey,
-  stateRowKey,
 } from '../../common/storage/keys.ts'
-import { tokensIn } from '../../ledger/judgement.ts'
-import { writeValidLeaves } from '../../ledger/leaf-writer.ts'
 import type { Answer } from '../../ledger/leaves.ts'
 import { type Horizon, prunedError } from '../../ledger/pruning.ts'
-import { publishedHashes } from '../../ledger/publications.ts'
+import {
+  abridged,
+  decodeAnswer,
+  decodeHorizon,
+  decodeStored,
+  encodeAnswer,
+  encodeHorizon,
+  encodeStored,
+  horizonKey,
+  type StoredAnswer,
+  type StoredBlock,
+  storedState,
+  tipKey,
+  wholeAnswer,
+  wholeRecord,
+} from './chain-rows.ts'
 
-/** A final block as stored. */
-export interface StoredBlock {
-  readonly block: Block
-  readonly outcome: Digest
-  readonly verdictRoot: Digest
-  readonly stateRoot: Digest
-  readonly historyRoot: Digest
-  /** Hash of each record's leaf, in order; the verdict root covers them. */
-  readonly leafHashes: readonly Uint8Array[]
-  /** Undefined for genesis, and if a later block proves this one final too. */
-  readonly finality: Finality | undefined
-}
-
-/** Where a record was decided, and the leaves with the decision. */
-export interface StoredAnswer extends Answer {
-  readonly height: number
-  readonly place: number
-  /** True if the record's bytes and the leaves of its payments were dropped. */
-  readonly isPruned?: boolean
-}
+export type { StoredAnswer, StoredBlock }
 
 /** A record that is not final. */
 export interface PendingRecord {
   readonly digest: Digest
   /** True if only a proposal brought it. */
   readonly isProposedOnly: boolean
-}
-
-const tipKey = metaKey('tip')
-const horizonKey = metaKey('horizon')
-/** Stands for the number of payments' leaves in the answer to a pruned record. */
-const prunedMark = 0xffff
-/** Stands before an abridged publication. No kind of record has this number. */
-const abridgedMark = 0xff
-
-function encodeStored(stored: StoredBlock): Uint8Array {
-  const writer = new Writer(1024)
-    .bytes(encodeBlock(stored.block))
-    .digest(stored.outcome)
-    .digest(stored.verdictRoot)
-    .digest(stored.stateRoot)
-    .digest(stored.historyRoot)
-    .u32(stored.leafHashes.length)
-  for (const hash of stored.leafHashes) writer.fixed(hash, 32)
-  writer.boolean(stored.finality !== undefined)
-  if (stored.finality) writer.bytes(encodeFinality(stored.finality))
-  return writer.finish()
-}
-
-function decodeStored(bytes: Uint8Array): StoredBlock {
-  const reader = new Reader(bytes)
-  const block = decodeBlock(reader.bytes(limits.frameBytes))
-  const outcome = reader.digest()
-  const verdictRoot = reader.digest()
-  const stateRoot = reader.digest()
-  const historyRoot = reader.digest()
-  const leafHashes = Array.from({ length: reader.count(limits.proposalRecords) }, () => reader.fixed(32))
-  const finality = reader.boolean() ? decodeFinality(reader.bytes(limits.frameBytes)) : undefined
-  reader.end()
-  return { block, outcome, verdictRoot, stateRoot, historyRoot, leafHashes, finality }
-}
-
-function encodeAnswer(answer: StoredAnswer): Uint8Array {
-  const writer = new Writer(512).u64(answer.height).u32(answer.place).bytes(answer.leaf)
-  if (answer.isPruned) return writer.u32(prunedMark).finish()
-  if (answer.allValidFor) return writer.u32(0).text(answer.allValidFor).finish()
-  writer.u32(answer.transactions.length)
-  for (const leaf of answer.transactions) writer.bytes(leaf)
-  return writer.finish()
-}
-
-function decodeAnswer(record: Digest, bytes: Uint8Array): StoredAnswer {
-  const reader = new Reader(bytes)
-  const height = reader.u64()
-  const place = reader.u32()
-  const leaf = reader.bytes(limits.recordBytes)
-  const count = reader.count(prunedMark)
-  if (count === prunedMark) return { record, height, place, leaf, transactions: [], isPruned: true }
-  const transactions = Array.from({ length: count }, () => reader.bytes(limits.recordBytes))
-  const allValidFor = reader.remaining > 0 ? reader.text(limits.nameBytes) : undefined
-  reader.end()
-  return { record, height, place, leaf, transactions, allValidFor }
 }
 
 /**
@@ -170,11 +96,9 @@ export function heldRecordOperations(
 export const canBeAbridged = (signed: SignedRecord): signed is SignedRecord<Publication> =>
   signed.record.kind === 'publication' && signed.record.hashes.length > 32
 
-/** Returns the operation that stores a publication with only its first hash, so that it can still be decoded. */
-export function abridgingOperation({ digest, record, signature }: SignedRecord<Publication>): WriteOp {
-  const content = recordContent({ ...record, hashes: record.hashes.subarray(0, 32) })
-  const value = concatBytes(Uint8Array.of(abridgedMark), content, signature)
-  return { type: 'put', key: recordKey(digest), value, isLasting: true }
+/** Returns the operation that stores a publication without the hashes that the state holds. */
+export function abridgingOperation(signed: SignedRecord<Publication>): WriteOp {
+  return { type: 'put', key: recordKey(signed.digest), value: abridged(signed), isLasting: true }
 }
 
 /** Returns operations that delete a pending record that did not become final. */
@@ -191,9 +115,8 @@ export function charterOperations(epoch: number, certified: Uint8Array): WriteOp
 }
 
 /** Returns operations that record how far a store is pruned. */
-export function horizonOperations({ time, runningTime }: Horizon): WriteOp[] {
-  const value = new Writer(16).u64(time).u64(runningTime).finish()
-  return [{ type: 'put', key: horizonKey, value }, newestFormatOperation]
+export function horizonOperations(horizon: Horizon): WriteOp[] {
+  return [{ type: 'put', key: horizonKey, value: encodeHorizon(horizon) }, newestFormatOperation]
 }
 
 /** Reads the final chain. If something is missing that must be there, the store is damaged. */
@@ -206,8 +129,7 @@ export class ChainStore {
   constructor(database: Database) {
     this.#database = database
     const stored = database.get(horizonKey)
-    const reader = stored && new Reader(stored)
-    this.horizon = reader && { time: reader.u64(), runningTime: reader.u64() }
+    this.horizon = stored && decodeHorizon(stored)
   }
 
   /** Returns what `charterOperations` stored, from epoch 1 on. */
@@ -249,16 +171,9 @@ export class ChainStore {
    */
   answer(record: Digest): StoredAnswer | undefined {
     const stored = this.#storedAnswer(record)
-    const member = stored?.allValidFor
-    if (!member) return stored
-    return ofStore(`the answer to record ${record}`, () => {
-      const bytes = this.recordBytes(record)
-      const signed = bytes && decodeHashedRecord(bytes, record)
-      const leaves = signed && hasPayments(signed) ? writeValidLeaves(tokensIn(signed, member)) : undefined
-      if (leaves?.root !== decodeRecordVerdict(stored.leaf).transactionsRoot)
-        throw new CorruptionError(`the store is damaged: record ${record} does not match its answer`)
-      return { ...stored, transactions: leaves.encoded }
-    })
+    return (
+      stored && ofStore(`the answer to record ${record}`, () => wholeAnswer(stored, () => this.recordBytes(record)))
+    )
   }
 
   /** Returns the answer without the leaves of its payments, which is cheaper and is never pruned. */
@@ -296,17 +211,7 @@ export class ChainStore {
   /** Returns a pending or final record as it was signed; undefined also if it is pruned. Throws `store_corrupt`. */
   recordBytes(digest: Digest): Uint8Array | undefined {
     const bytes = this.#database.get(recordKey(digest))
-    if (bytes?.[0] !== abridgedMark) return bytes
-    return ofStore(`record ${digest}`, () => {
-      const { record, signature } = decodeHashedRecord(bytes.subarray(1), digest)
-      const state = { get: (key: Uint8Array) => this.#database.get(stateRowKey(key)) }
-      const hashes = publishedHashes(state, record.signer, record.number)
-      const whole = concatBytes(recordContent({ ...(record as Publication), hashes }), signature)
-      // those rows were not read through the state tree
-      if (digestOfRecordBytes(whole) !== digest)
-        throw new CorruptionError(`the store is damaged: the state does not match publication ${digest}`)
-      return whole
-    })
+    return bytes && ofStore(`record ${digest}`, () => wholeRecord(digest, bytes, storedState(this.#database)))
   }
 
   /** Returns the records that were pending when the store was last written. */
