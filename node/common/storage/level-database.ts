@@ -49,6 +49,8 @@ export interface OpenOptions {
   readonly createIfMissing?: boolean
   /** Bytes of tables, and of the value log, to verify before the store is used, newest first. */
   readonly tableBytesVerified?: number
+  /** True for a copy that can be loaded again. Its batches are not synced, and a power loss may leave it damaged. */
+  readonly isCache?: boolean
 }
 
 /** A store on disk. */
@@ -180,7 +182,7 @@ async function openStore(location: string, options: OpenOptions, onClose: () => 
   const values = new ValueLog(location)
   try {
     await level.open({ createIfMissing: isNew, errorIfExists: isNew })
-    const store = new LevelStore(level, values, location, opened, onClose)
+    const store = new LevelStore(level, values, location, opened, options, onClose)
     await store.identify(options.genesisHash)
     const logged = store.get(valueLogKey)
     if (logged) await values.open(new Reader(logged).u64(), bytesVerified)
@@ -247,6 +249,7 @@ class LevelStore implements LevelDatabase {
   readonly #snapshots: Snapshots
   readonly #scans = new Set<Scan>()
   readonly #values: ValueLog
+  readonly #isCache: boolean
   readonly #onClose: () => void
   #batchNumber = 0
   /** The first batch names the format, so a store that is only read stays usable for the version that wrote it. */
@@ -256,12 +259,20 @@ class LevelStore implements LevelDatabase {
   #failure: MupibError | undefined
   #closed: Promise<void> | undefined
 
-  constructor(level: Bytes, values: ValueLog, location: string, opened: FilesReport | undefined, onClose: () => void) {
+  constructor(
+    level: Bytes,
+    values: ValueLog,
+    location: string,
+    opened: FilesReport | undefined,
+    { isCache = false }: OpenOptions,
+    onClose: () => void,
+  ) {
     this.#level = level
     this.#snapshots = new Snapshots(level)
     this.#values = values
     this.location = location
     this.opened = opened
+    this.#isCache = isCache
     this.#onClose = onClose
   }
 
@@ -346,8 +357,8 @@ class LevelStore implements LevelDatabase {
   }
 
   /**
-   * Syncs every batch, whatever the caller asks for. LevelDB closes a full log without syncing it, so a power loss
-   * could otherwise take an unsynced batch and leave a later one.
+   * Syncs every batch of a store that is no cache, whatever the caller asks for. LevelDB closes a full log without
+   * syncing it, so a power loss could otherwise take an unsynced batch and leave a later one.
    */
   write(ops: readonly WriteOp[]): Promise<void> {
     return new Promise((resolve, reject) => {
@@ -447,7 +458,7 @@ class LevelStore implements LevelDatabase {
     // Last, so that every record of the log ends in a batch number and a checksum.
     add(batchMarker(number))
     this.#snapshots.beginBatch()
-    await batch.write({ sync: true })
+    await batch.write({ sync: !this.#isCache })
     this.#batchNumber = number
     this.#isLabelled = true
   }
