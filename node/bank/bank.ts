@@ -11,6 +11,7 @@ import type { Digest } from '../../proto/crypto/hash.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Amount } from '../../proto/money.ts'
 import type { GivenBack } from '../../proto/payment/payment.ts'
+import type { Refund, RefundOrder, RefundResult } from '../../proto/payment/refund.ts'
 import { serialText } from '../../proto/payment/serial.ts'
 import { createProof, type VerdictProof } from '../../proto/proof.ts'
 import type { SignedStatement, Transfer } from '../../proto/statements.ts'
@@ -34,6 +35,7 @@ import type { AccountId } from './accounts/accounts.ts'
 import { type AccountWithBalance, Books, type CashBooked } from './accounts/books.ts'
 import { bookCash } from './accounts/cash.ts'
 import { openAccount } from './accounts/opening.ts'
+import { refundPayment, refundsOf } from './accounts/refunds.ts'
 import type { PublicationSummary } from './accounts/statements.ts'
 import { payTransfers, type Transferred, transfersOf, type WhichTransfers } from './accounts/transfers.ts'
 import { Refusals } from './api/refusals.ts'
@@ -76,7 +78,7 @@ export interface BankOptions {
   readonly policy?: IssuePolicy
   /** Continue from the ledger although the store is an old copy. */
   readonly recover?: boolean
-  /** If false, the bank fills no orders and opens no channels, so that the operator can book what an old copy lacks. */
+  /** If false, the bank lets no customer spend money, so that the operator can book what an old copy lacks. */
   readonly spending?: boolean
   /**
    * True if the bank is opened for one command. It then throws `unreachable` rather than wait for the validators for
@@ -104,6 +106,8 @@ export interface DeliveredTokens {
 export interface IssueRequest {
   readonly holder: Uint8Array
   readonly count: number
+  /** Of each token, in minor units; the base value by default. */
+  readonly value?: bigint | undefined
   /** 16 bytes in hex. */
   readonly order?: string
 }
@@ -153,7 +157,7 @@ export class Bank extends Books {
       voided: (...refused) => this.#onVoided(...refused),
     }
     this.#records = new OwnRecords(context, client, handler, sequences)
-    this.#issuer = new Issuer(context, this.#records, policy ?? openPolicy, this.#value)
+    this.#issuer = new Issuer(context, this.#records, policy ?? openPolicy)
     this.#publisher = new Publisher(context, this.#records)
     this.#returns = new Returns(context, this.#records)
     this.#redemptions = new Redemptions(context)
@@ -190,7 +194,8 @@ export class Bank extends Books {
 
   async #start({ recover = false, isForCommand }: BankOptions): Promise<void> {
     const context = this.#context
-    await context.write([context.accounts.putStart(this.#startedAt, recover)])
+    const { accounts, refunds } = context
+    await context.write([accounts.putStart(this.#startedAt, recover), ...refunds.beginListing(accounts.lastEntry())])
     await beginRecoveryOrRefuse(context, recover)
     const heads = await this.#records.resume(recover)
     if (recover) await recoverIssued(context, this.client, this.#returns, heads)
@@ -304,8 +309,13 @@ export class Bank extends Books {
    * `Issuer.issue`.
    */
   async issue(request: IssueRequest): Promise<{ publication: number; count: number; order: string }> {
-    const order = { ...request, order: request.order ?? randomBytes(orderBytes).toString('hex') }
-    return { publication: await this.#issuer.issue(order), count: order.count, order: order.order }
+    const { holder, count, value = this.#value, order = randomBytes(orderBytes).toString('hex') } = request
+    return { publication: await this.#issuer.issue({ holder, count, value, order }), count, order }
+  }
+
+  /** The value of the largest tokens that the bank issues now, in minor units. */
+  get tokenValueMax(): bigint {
+    return this.#issuer.values().at(-1)!
   }
 
   /**
@@ -414,6 +424,16 @@ export class Bank extends Books {
     return { ...(await payTransfers(this.#context, transfers, by, recallUpTo)), startedAt: this.#startedAt }
   }
 
+  /** Moves money for a payment from its vendor to its buyer. Throws like `refundPayment`. */
+  refund(order: RefundOrder, vendor: Certificate): Promise<RefundResult> {
+    return refundPayment(this.#context, order, vendor)
+  }
+
+  /** Returns a page of the refunds that a party gave or got, after the entry with a number. */
+  refundsOf(account: AccountId, after: number): Promise<Refund[]> {
+    return refundsOf(this.#context, account, after)
+  }
+
   /** Sums up the starts after a time, in milliseconds since 1970. */
   startsAfter(time: number): Promise<Starts> {
     return this.#context.accounts.startsAfter(time)
@@ -479,6 +499,7 @@ export class Bank extends Books {
       pid: process.pid,
       state: this.#context.allowsSpending ? 'running' : 'no-spending',
       tokenValue: this.#value,
+      tokenValueMax: this.tokenValueMax,
       entries: this.#context.accounts.lastEntry(),
       ...this.#publisher.counts(),
       returns: this.#records.sequence('return').decided.number,

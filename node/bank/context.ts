@@ -14,6 +14,7 @@ import type { Database, WriteOp } from '../common/storage/database.ts'
 import { AccountStore } from './accounts/account-store.ts'
 import type { AccountId } from './accounts/accounts.ts'
 import { BooksDraft } from './accounts/books-draft.ts'
+import { RefundStore } from './accounts/refund-store.ts'
 import { ReputationStore } from './channels/reputation-store.ts'
 import type { BankHome } from './home.ts'
 import type { RecoveryHooks } from './recovery-hooks.ts'
@@ -36,6 +37,7 @@ export class Context {
   readonly tokens: BankStore
   readonly records: OwnRecordStore
   readonly accounts: AccountStore
+  readonly refunds: RefundStore
   readonly channels: ChannelStore
   readonly reputations: ReputationStore
   readonly recovery: RecoveryHooks
@@ -62,6 +64,7 @@ export class Context {
     this.tokens = new BankStore(database)
     this.records = new OwnRecordStore(database)
     this.accounts = new AccountStore(database)
+    this.refunds = new RefundStore(database)
     this.channels = new ChannelStore(database)
     this.reputations = new ReputationStore(database, this.accounts)
     this.shares = new LedgerShares(home.genesis, database)
@@ -81,7 +84,7 @@ export class Context {
     return verifyAnswer(decodeRecordAnswer(bytes), this.home.network, this.#keys, this.#check)
   }
 
-  /** Checks that a customer may put this much into tokens or a channel. Throws `stopped`, `insufficient_funds`. */
+  /** Checks that a customer may put this much into tokens, a channel or a refund. Throws `stopped`, `insufficient_funds`. */
   checkSpendable(account: AccountId, amount: bigint): Promise<void> {
     this.checkSpending()
     return this.recovery.checkUnpledged(account, amount, 'spending')
@@ -90,9 +93,13 @@ export class Context {
   /** Throws `stopped` if the bank runs with `--no-spending`. */
   checkSpending(): void {
     if (this.allowsSpending) return
-    throw new MupibError('stopped', 'the bank issues no tokens and opens no channels while its books are put right', {
-      hint: 'the bank runs with --no-spending: finish this one afterwards, and begin no other',
-    })
+    throw new MupibError(
+      'stopped',
+      'the bank issues no tokens, opens no channels and refunds nothing while its books are put right',
+      {
+        hint: 'the bank runs with --no-spending: finish this one afterwards, and begin no other',
+      },
+    )
   }
 
   /** Writes all operations or none, synced. */

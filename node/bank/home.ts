@@ -1,5 +1,5 @@
 // A bank's config.json, in addition to what all parties have: {"lifetime": {"payByMs", "settlementMs"},
-// "redemptionMs", "formerKeys": [{"key", "upTo"}], "policy": {"auditor", "minimumBlockSize"}}.
+// "redemptionMs", "formerKeys": [{"key", "upTo"}], "policy": {"auditor", "minimumBlockSize"}, "denominations"}.
 import { resolve } from 'node:path'
 import type { SigningKey } from '../../proto/crypto/keys.ts'
 import { FieldReader } from '../../proto/field-reader.ts'
@@ -14,6 +14,8 @@ const defaultRedemptionMs = 30 * 86_400_000
 
 export interface BankSettings {
   readonly lifetime: TokenLifetime
+  /** Issues tokens above the base value, once the ledger's rules allow them. */
+  readonly hasDenominations: boolean
   /** Time from the expiry of tokens until unspent ones are booked as expired, in milliseconds. */
   readonly redemptionMs: number
   /**
@@ -66,6 +68,7 @@ export function openBankHome(dir: string): BankHome {
     fields.end()
     return {
       lifetime,
+      hasDenominations: config.boolean('denominations', false),
       formerKeys: readFormerKeys(config, folder),
       redemptionMs: config.integer('redemptionMs', 0, tenYearsMs, defaultRedemptionMs),
       policy: readPolicy(config),

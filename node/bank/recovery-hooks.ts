@@ -1,4 +1,4 @@
-// All that withdrawals, returns and channels need from recovery/, which repairs the books after the bank has lost its
+// All that withdrawals, returns, refunds and channels need from recovery/, which repairs the books after the bank has lost its
 // store or its key. Unless one of those has happened, no hook changes the books.
 import type { Digest } from '../../proto/crypto/hash.ts'
 import type { EscrowChannel, SignedOpening } from '../common/channel/escrow/rules.ts'
@@ -24,6 +24,9 @@ export interface RecoveryHooks {
 
   /** Books a change of a lost store's channel that has no escrow yet. Returns false for every other channel. */
   bookLostChannel(draft: BooksDraft, change: ChannelChange): boolean
+
+  /** Collects debts from the owners of accounts that have got money. The caller holds the `books` mutex. */
+  collectDebts(accounts: readonly AccountId[]): Promise<void>
 
   /** Collects debts from the parties whom these stored changes have paid. The caller holds the `books` mutex. */
   collectFromPayouts(changes: readonly ChannelChange[]): Promise<void>

@@ -42,6 +42,7 @@ export const entryKinds = {
   move: 10,
   repay: 11,
   debit: 12,
+  vendor_refund: 13,
 } as const
 export type EntryKind = keyof typeof entryKinds
 
@@ -162,6 +163,13 @@ export const transferEvent = (
  */
 export const cancelEvent = ({ reference, time }: Omit<Occasion, 'amount'>, auditor: AccountId): BookedEvent =>
   event('transfer', auditor, reference, time, { account: auditor, amount: 0n })
+
+/** A vendor gives money back to a buyer. The reference begins with the payment's digest. */
+export const vendorRefundEvent = (
+  { reference, time, amount }: Occasion,
+  vendor: AccountId,
+  buyer: AccountId,
+): BookedEvent => event('vendor_refund', '', reference, time, ...move(vendor, buyer, amount))
 
 /** Unspent tokens of an expired publication become income. */
 export const expireEvent = ({ reference, time, amount }: Occasion): BookedEvent =>

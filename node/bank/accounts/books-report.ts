@@ -36,6 +36,8 @@ export interface BooksReport {
   readonly doubtedChannels: readonly DoubtedChannels[]
   /** Paid, but not in a publication yet. */
   readonly openOrders: { readonly count: number; readonly amount: bigint }
+  /** What vendors have given back to buyers. */
+  readonly refunds: { readonly count: number; readonly amount: bigint }
   /** Publications that thieves of its keys have made, and the value of their tokens. `cash` includes it. */
   readonly stolen: {
     readonly publications: readonly number[]
@@ -111,6 +113,7 @@ async function readPosition(context: Context, replay: Replay): Promise<BooksRepo
     accounts: { count: parties.length, total },
     own,
     openOrders,
+    refunds: replay.refunds,
     ...channels,
     stolen,
     outstandingTokens: publications,
@@ -185,6 +188,7 @@ const publicationBooks = ({ tokens }: Context): Promise<PublicationBooks[]> =>
 class Replay {
   readonly balances = new Map<AccountId, bigint>()
   readonly faults: string[] = []
+  readonly refunds = { count: 0, amount: 0n }
   readonly #accounts: AccountStore
   #count = 0
   #last = 0
@@ -205,6 +209,10 @@ class Replay {
     if (number !== ++this.#count) faults.push(`entry ${number} where ${this.#count} belongs`)
     if (kind === 'transfer' && !orderOf(this.#accounts, entry))
       faults.push(`entry ${number} pays a vendor without an order`)
+    if (kind === 'vendor_refund') {
+      this.refunds.count += 1
+      this.refunds.amount += postings[1]?.amount ?? 0n
+    }
     let sum = 0n
     for (const { account, amount, balance } of postings) {
       sum += amount

@@ -52,6 +52,8 @@ export function orderOf(accounts: AccountStore, { number, kind, scope, reference
 export interface PublicationSummary {
   readonly publication: number
   readonly tokens: number
+  /** Of each token, in minor units. */
+  readonly value: bigint
   readonly holders: number
   readonly state: 'issued' | 'submitted' | 'final'
   readonly digest: string
@@ -71,10 +73,11 @@ export async function listPublications(
   return numbers
     .flatMap(number => tokens.publication(number) ?? [])
     .map(({ record: { record, digest }, shares }) => {
-      const { number, issuedAt, payBy, expiry, hashes } = record
+      const { number, value, issuedAt, payBy, expiry, hashes } = record
       return {
         publication: number,
         tokens: hashes.length / 32,
+        value,
         holders: new Set(shares.map(({ holder }) => toHex(holder))).size,
         state: number <= upTo.final ? 'final' : number <= upTo.submitted ? 'submitted' : 'issued',
         digest,

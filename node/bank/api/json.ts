@@ -2,6 +2,7 @@
 
 import { toHex } from '../../../proto/bytes.ts'
 import type { Json, Plain } from '../../../proto/formatting.ts'
+import { parseAmount } from '../../../proto/money.ts'
 import { groupToJson } from '../../../proto/payment/payment.ts'
 import { proofToJson, type VerdictProof } from '../../../proto/proof.ts'
 import { isoTime } from '../../../proto/time.ts'
@@ -31,6 +32,10 @@ export interface StatementOfJson {
   readonly account: AccountJson
   readonly rows: readonly StatementRowJson[]
 }
+
+/** Reads an amount that a request may leave out. Throws `bad_input`. */
+export const optionalAmount = (text: string | undefined): bigint | undefined =>
+  text === undefined ? undefined : parseAmount(text)
 
 export const accountToJson = ({ key, name, role, balance }: AccountWithBalance): AccountJson => ({
   key,
@@ -101,7 +106,7 @@ export const reputationToJson = ({ findings, ...rest }: Reputation): Json => ({
 })
 
 /** Formats a return with its verdicts and the holder's new balance. */
-export function returnedToJson(bank: Bank, { number, payload, record, tokens, refunded, balance }: Returned) {
+export function returnedToJson(bank: Bank, { number, payload, record, tokens, refunded, amount, balance }: Returned) {
   return {
     return: number,
     digest: payload,
@@ -112,6 +117,7 @@ export function returnedToJson(bank: Bank, { number, payload, record, tokens, re
       reason,
     })),
     refundedTokens: refunded,
+    refundedAmount: amount.toString(),
     balance: balance.toString(),
   }
 }
@@ -119,8 +125,9 @@ export function returnedToJson(bank: Bank, { number, payload, record, tokens, re
 export type PublicationJson = ReturnType<typeof publicationToJson>
 export type BooksJson = Plain<ReturnType<typeof booksToJson>>
 
-export const publicationToJson = ({ issuedAt, payBy, expiry, ...rest }: PublicationSummary) => ({
+export const publicationToJson = ({ value, issuedAt, payBy, expiry, ...rest }: PublicationSummary) => ({
   ...rest,
+  value: value.toString(),
   issuedAt: isoTime(issuedAt),
   payBy: isoTime(payBy),
   expiry: isoTime(expiry),

@@ -21,6 +21,7 @@ import {
   accountToJson,
   booksToJson,
   deliveredToJson,
+  optionalAmount,
   proofJson,
   publicationToJson,
   returnedToJson,
@@ -31,6 +32,7 @@ import {
 interface IssueJson {
   readonly holder: string
   readonly count: number
+  readonly value?: string
   readonly order?: string
 }
 
@@ -38,9 +40,9 @@ interface IssueJson {
 export type BankOperations = ReturnType<typeof bankOperations>
 
 /** Reads an operator's order. Throws `malformed`, `wrong_role`, `certificate_dead`. */
-function orderOf(bank: Bank, { holder, count, order }: IssueJson) {
+function orderOf(bank: Bank, { holder, count, value, order }: IssueJson) {
   bank.checkHolder(holder, order)
-  return { holder: bytesOfHex(holder), count, ...(order === undefined ? {} : { order }) }
+  return { holder: bytesOfHex(holder), count, value: optionalAmount(value), ...(order === undefined ? {} : { order }) }
 }
 
 const cashToJson = ({ bookedBefore, ...account }: CashBooked) => ({

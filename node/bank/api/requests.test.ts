@@ -153,6 +153,7 @@ describe('who may ask what', () => {
         "/redemptions",
         "/redemptions/ended",
         "/redemptions/{record}",
+        "/refunds",
         "/reputation/{key}",
         "/returns",
         "/starts",

@@ -25,7 +25,8 @@ import { entryKinds } from '../accounts/accounts.ts'
 import { misconducts } from '../channels/reputation-store.ts'
 import { statementRowsMax } from './json.ts'
 
-const account = object({ key: hex(32), name: text, role: { type: 'string', enum: partyRoles }, balance: amount })
+const accountFields = { key: hex(32), name: text, role: { type: 'string', enum: partyRoles }, balance: amount }
+const account = object(accountFields)
 const cashBooked = object({ account }, { bookedBefore: time })
 const cashOrder = object({
   account: hex(32),
@@ -38,6 +39,8 @@ const looseToken = object({ group, index: count, signature: hex(64) })
 const delivered = { publication: number, tokens: list(looseToken), proof }
 const order = hex(16)
 const orderCount = { type: 'integer', minimum: 1, maximum: limits.publicationTokens }
+const value = { ...amount, description: 'of each token; the base value by default' }
+const tokenValueMax = { ...amount, description: 'of the largest tokens that the bank issues now' }
 
 const returned = object({ groups, payment: object({ time, signature: hex(64), tokens }) })
 
@@ -59,6 +62,7 @@ const statementQuery = object({}, { format: { type: 'string', enum: ['json', 'cs
 const publicationRow = object({
   publication: number,
   tokens: number,
+  value: amount,
   holders: number,
   state: { type: 'string', enum: ['issued', 'submitted', 'final'] },
   digest: hex(32),
@@ -97,6 +101,7 @@ const books = object(
     ),
     stolen: object({ publications: list(number), amount, returned: amount }),
     openOrders: object({ count, amount }),
+    refunds: object({ count, amount }),
     outstandingTokens: list(
       object({
         publication: number,
@@ -134,7 +139,7 @@ export const bankSchemas = {
   accounts: route('all accounts, or those in use under a name', object({ accounts: list(account) }), {
     querystring: object({}, { name: text }),
   }),
-  account: route('the own account', account),
+  account: route('the own account', object({ ...accountFields, tokenValueMax })),
   deposit: route('books money that came in, once for each reference', cashBooked, { body: cashOrder }),
   debit: route('books money that goes out, once for each reference', cashBooked, { body: cashOrder }),
   withdrawal: route(
@@ -144,12 +149,17 @@ export const bankSchemas = {
       ...delivered,
       record: { type: 'string', description: 'the signed publication, in hex' },
       balance: amount,
+      tokenValueMax,
     }),
-    { body: object({ order, count: orderCount }) },
+    { body: object({ order, count: orderCount }, { value }) },
   ),
   withdrawals: route(
     'own orders whose tokens have not expired; the same order again gives the same tokens; a recovered one got its name from the bank, which had lost its store and filled the order again',
-    object({ orders: list(object({ order, count: orderCount, publication: number, recovered: { type: 'boolean' } })) }),
+    object({
+      orders: list(
+        object({ order, count: orderCount, value: amount, publication: number, recovered: { type: 'boolean' } }),
+      ),
+    }),
   ),
   return: route(
     'unspent tokens back; what the ledger takes back is refunded',
@@ -159,6 +169,7 @@ export const bankSchemas = {
       record: hex(32),
       tokens: list(object({ serial: text, verdict: text, reason: text })),
       refundedTokens: count,
+      refundedAmount: amount,
       balance: amount,
     }),
     { body: returned },
@@ -232,7 +243,7 @@ export const bankSchemas = {
       { tokens: list(looseToken), proof, count: number, published: { const: false } },
     ),
     {
-      body: object({ holder: hex(32), count: orderCount }, { order }),
+      body: object({ holder: hex(32), count: orderCount }, { order, value }),
       querystring: object({}, { publish: { type: 'string', enum: ['0', '1'] } }),
     },
   ),

@@ -20,11 +20,13 @@ import {
   accountToJson,
   deliveredToJson,
   nextPageAfter,
+  optionalAmount,
   returnedToJson,
   statementToCsv,
   statementToJson,
 } from './json.ts'
 import type { BankOperations } from './operations.ts'
+import { addRefundRoutes } from './refund-routes.ts'
 import { checkSignedSince } from './refusals.ts'
 import { bankSchemas } from './schemas.ts'
 
@@ -63,6 +65,7 @@ export function createBankServer(bank: Bank, operations: BankOperations, options
   addPartyRoutes(server, bank)
   addOperatorRoutes(server, operations, bank)
   addTokenRoutes(server, operations, bank)
+  addRefundRoutes(server, bank)
   addChannelRoutes(server, bank)
   addMemberRoutes(server, bank.members, () => bank.startedAt)
   return server
@@ -84,9 +87,10 @@ function addPartyRoutes(server: FastifyInstance, bank: Bank): void {
   const accountOf = (request: FastifyRequest): AccountId => bank.accountOf(callerOf(request))
   const holderOf = (request: FastifyRequest): Uint8Array => bytesOfHex(accountOf(request))
   const { withdrawal, redemption, transfer, statement, statementOf } = bankSchemas
-  server.get('/account', { config: parties, schema: bankSchemas.account }, request =>
-    accountToJson(bank.account(accountOf(request))),
-  )
+  server.get('/account', { config: parties, schema: bankSchemas.account }, request => ({
+    ...accountToJson(bank.account(accountOf(request))),
+    tokenValueMax: bank.tokenValueMax,
+  }))
   server.get<{ Querystring: StatementQuery }>(
     '/statement',
     { config: { ...parties, isScan: true }, schema: statement },
@@ -97,23 +101,26 @@ function addPartyRoutes(server: FastifyInstance, bank: Bank): void {
     { schema: statementOf },
     (request, reply) => sendStatement(reply, request.query, bank, request.params.key),
   )
-  server.post<{ Body: { order: string; count: number } }>(
+  server.post<{ Body: { order: string; count: number; value?: string } }>(
     '/withdrawals',
     { config: { access: ['user'], work: workOf.withdrawal }, schema: withdrawal },
     async (request, reply) => {
+      const asked = { ...request.body, value: optionalAmount(request.body.value) }
       const delivered = await bank.refusals.guard(reply, () =>
-        bank.issueFinal({ ...request.body, holder: holderOf(request) }, read => server.scan(request, read)),
+        bank.issueFinal({ ...asked, holder: holderOf(request) }, read => server.scan(request, read)),
       )
       const { balance } = bank.account(accountOf(request))
-      return { order: delivered.order, ...deliveredToJson(delivered), record: toHex(delivered.record), balance }
+      const { order, record } = delivered
+      return { order, ...deliveredToJson(delivered), record: toHex(record), balance, tokenValueMax: bank.tokenValueMax }
     },
   )
   server.get('/withdrawals', { config: { access: ['user'] }, schema: bankSchemas.withdrawals }, async request => {
     const orders = await bank.ordersOf(holderOf(request), read => server.scan(request, read))
     return {
-      orders: orders.map(({ order, count, publication, isRenamed }) => ({
+      orders: orders.map(({ order, count, value, publication, isRenamed }) => ({
         order,
         count,
+        value,
         publication,
         recovered: isRenamed,
       })),
@@ -219,17 +226,16 @@ function addTokenRoutes(server: FastifyInstance, operations: BankOperations, ban
   server.get<{ Params: { number: string } }>('/publications/:number/proof', { schema: proof }, ({ params }) =>
     operations.proof(Number(params.number)),
   )
-  server.post<{ Body: { holder: string; count: number; order?: string }; Querystring: { publish?: string } }>(
-    '/issue',
-    { schema: issue },
-    ({ body, query, signed }, reply) => {
-      // Without a name from the operator, the nonce names the order, so that a replay of the request issues nothing
-      // new.
-      const order = { order: signed!.facts.nonce, ...body }
-      return bank.refusals.guard<object>(reply, () =>
-        query.publish === '0' ? operations.issue(order) : operations.issueFinal(order),
-      )
-    },
-  )
+  server.post<{
+    Body: { holder: string; count: number; value?: string; order?: string }
+    Querystring: { publish?: string }
+  }>('/issue', { schema: issue }, ({ body, query, signed }, reply) => {
+    // Without a name from the operator, the nonce names the order, so that a replay of the request issues nothing
+    // new.
+    const order = { order: signed!.facts.nonce, ...body }
+    return bank.refusals.guard<object>(reply, () =>
+      query.publish === '0' ? operations.issue(order) : operations.issueFinal(order),
+    )
+  })
   server.post('/publish', { schema: publish }, () => operations.publish())
 }

@@ -79,7 +79,7 @@ function restoreOrder(
   const known = tokens.order(account, share.order)
   const stands = known !== undefined && known.refusal === undefined
   // The old copy has the order as paid but unpublished, so the holder owes nothing.
-  if (stands && known.publication === 0 && known.count === share.count) {
+  if (stands && known.publication === 0 && known.count === share.count && known.value === value) {
     const occasion = { reference: `${account}/${share.order}`, time: Date.now(), amount: createAmount(amount) }
     draft.mustPost(lostPriceEvent(occasion, 'tokens'))
     draft.add(...tokens.putOrder({ ...known, publication }))
@@ -89,7 +89,16 @@ function restoreOrder(
   // another name.
   const order = stands ? aliasOf(issued, share, key) : share.order
   draft.add(
-    ...tokens.putOrder({ ...share, order, amount, entry: 0, publication, refusal: undefined, isRenamed: stands }),
+    ...tokens.putOrder({
+      ...share,
+      order,
+      value,
+      amount,
+      entry: 0,
+      publication,
+      refusal: undefined,
+      isRenamed: stands,
+    }),
   )
   return { ...share, order, owed: amount }
 }

@@ -2,22 +2,26 @@
 // waiting orders. Whatever interrupts this, repeating the order leads to the same tokens, once.
 
 import { bytesEqual, bytesOfHex, toHex } from '../../../proto/bytes.ts'
+import { foundingEpoch } from '../../../proto/charter/approval.ts'
+import { ruleVersions } from '../../../proto/charter/charter.ts'
 import { type SigningKey, signatureBytes } from '../../../proto/crypto/keys.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import { limits } from '../../../proto/limits.ts'
 import { createAmount } from '../../../proto/money.ts'
+import { denominationsOf } from '../../../proto/payment/denominations.ts'
 import { type Publication, signRecord } from '../../../proto/records.ts'
 import type { LooseToken } from '../../../proto/token.ts'
 import { groupDigest, signToken, type TokenGroup, TokenHasher } from '../../../proto/token.ts'
 import type { Refusal } from '../../../proto/verdict.ts'
 import { KeyedMutex, SingleFlight, stoppedError } from '../../common/runtime/mutex.ts'
 import type { WriteOp } from '../../common/storage/database.ts'
+import { newestFormatOperation } from '../../common/storage/format.ts'
 import { type AccountId, issueEvent, refundEvent } from '../accounts/accounts.ts'
 import type { Context } from '../context.ts'
 import { fundsError, noAccountError } from '../errors.ts'
 import type { OwnRecords } from './own-records.ts'
 import type { IssuePolicy } from './policy.ts'
-import { checkOrder, type HolderShare, nextPublication, sealedOrderBytes, type TokenOrder } from './rules.ts'
+import { checkOrder, type HolderShare, nextPublication, sealedOrderBytes, type ValuedOrder } from './rules.ts'
 import { sealOrders } from './sealed-orders.ts'
 import type { Issued, PaidOrder } from './store.ts'
 import { createTokenUse } from './token-use.ts'
@@ -31,8 +35,6 @@ export class Issuer {
   readonly #context: Context
   readonly #records: OwnRecords
   readonly #policy: IssuePolicy
-  /** Value of each token, in minor units. */
-  readonly #value: bigint
   readonly #filling = new SingleFlight<string, void>()
   /**
    * Admits one order of each holder to the `books` mutex, so that a holder with many orders cannot delay the others.
@@ -41,11 +43,19 @@ export class Issuer {
   #orders: readonly Waiter[] = []
   #isIssuing = false
 
-  constructor(context: Context, records: OwnRecords, policy: IssuePolicy, value: bigint) {
+  constructor(context: Context, records: OwnRecords, policy: IssuePolicy) {
     this.#context = context
     this.#records = records
     this.#policy = policy
-    this.#value = value
+  }
+
+  /** Returns the values of the tokens that the bank issues now, in minor units, from its base value up. */
+  values(): bigint[] {
+    const { members, name, own, genesis } = this.#context.home
+    const { tokenValue } = members.named('bank', name)
+    return own.hasDenominations && foundingEpoch(genesis).rules >= ruleVersions.denominations
+      ? denominationsOf(tokenValue)
+      : [tokenValue]
   }
 
   /**
@@ -60,9 +70,9 @@ export class Issuer {
   /**
    * Debits the holder's account and issues the tokens. Resolves with the number of their publication once both are
    * stored. Idempotent. Throws `bad_input`, `too_large`, `no_account`, `insufficient_funds`,
-   * `conflict`, `rate_limited`, `stopped`, and the policy's refusal.
+   * `conflict`, `token_value`, `rate_limited`, `stopped`, and the policy's refusal.
    */
-  async issue(order: TokenOrder): Promise<number> {
+  async issue(order: ValuedOrder): Promise<number> {
     checkOrder(order)
     const account = toHex(order.holder)
     if (!this.#context.tokens.order(account, order.order)) {
@@ -83,16 +93,19 @@ export class Issuer {
     throw new MupibError(paid.refusal, `order ${order} was refused: ${paid.refusal}`, { hint, refunded: true })
   }
 
-  async #debit(order: TokenOrder): Promise<PaidOrder> {
+  async #debit(order: ValuedOrder): Promise<PaidOrder> {
     const account = toHex(order.holder)
     const known = this.#context.tokens.order(account, order.order)
     if (known) {
       if (known.count !== order.count)
         throw new MupibError('conflict', `order ${order.order} was for ${known.count} tokens`, { field: 'count' })
+      if (known.value !== order.value)
+        throw new MupibError('conflict', `order ${order.order} was for tokens of ${known.value}`, { field: 'value' })
       return this.checkRefused(order.holder, order.order)
     }
+    this.#checkValue(order.value)
     const draft = this.#context.draft()
-    const amount = this.#value * BigInt(order.count)
+    const amount = order.value * BigInt(order.count)
     if (amount > limits.amount) throw fundsError(draft.balanceOf(account), amount)
     await this.#context.checkSpendable(account, amount)
     const time = Date.now()
@@ -101,8 +114,26 @@ export class Issuer {
     if (!('entry' in posted)) throw fundsError(posted.balance, amount)
     this.#context.shares.take(account, order.count * 32 + sealedOrderBytes)
     const paid = { ...order, amount, entry: posted.entry.number, publication: 0, refusal: undefined }
+    // An earlier version would fill this order with tokens of the base value.
+    if (order.value !== this.values()[0]) draft.add(newestFormatOperation)
     await this.#context.write([...draft.operations, ...this.#context.tokens.putOrder(paid)])
     return paid
+  }
+
+  #checkValue(value: bigint): void {
+    const values = this.values()
+    if (values.includes(value)) return
+    const { name, own } = this.#context.home
+    const lacks = own.hasDenominations
+      ? `larger ones need a charter with rules ${ruleVersions.denominations}`
+      : 'larger ones need "denominations": true in its config.json'
+    throw new MupibError('token_value', `${name} issues no tokens of ${value}`, {
+      field: 'value',
+      hint:
+        values.length > 1
+          ? `it issues ${values[0]} times a power of two, up to ${values.at(-1)}`
+          : `its tokens are worth ${values[0]}; ${lacks}`,
+    })
   }
 
   /**
@@ -144,18 +175,19 @@ export class Issuer {
     const open = waiting.filter(({ holder, order }) => store.order(toHex(holder), order)!.publication === 0)
     if (open.length === 0) return
     const { taken: shares, tokens } = nextPublication(open)
+    const { value } = open[0]!
     const { payByMs, settlementMs } = home.own.lifetime
     const issuedAt = Date.now()
     const times = { issuedAt, payBy: issuedAt + payByMs, expiry: issuedAt + payByMs + settlementMs }
     const { number, previous } = this.#records.next('publication')
-    const terms = { network: home.network, signer: home.fingerprint, number, previous, value: this.#value, ...times }
+    const terms = { network: home.network, signer: home.fingerprint, number, previous, value, ...times }
     const { hashes, signatures } = await signTokens(this.#context, terms, shares, home.key)
     const sealedOrders = sealOrders(shares, hashes, home.key)
     const content: Publication = { kind: 'publication', ...terms, hashes, sealedOrders }
     const record = signRecord(content, home.key)
     await this.#context.write([
       store.putPublication({ record, shares, signatures }),
-      store.putTokenUse(number, createTokenUse(tokens, { bank: home.fingerprint, value: this.#value, ...times })),
+      store.putTokenUse(number, createTokenUse(tokens, { bank: home.fingerprint, value, ...times })),
       store.putExpiring(times.expiry, number),
       ...shares.flatMap(share => store.putOrder({ ...share, publication: number })),
     ])

@@ -33,6 +33,8 @@ interface Claim {
   readonly number: number
   /** Indices of this bank's consumed tokens, by publication. */
   readonly consumed: ReadonlyMap<number, readonly number[]>
+  /** The payments whose tokens are all among those. Their vendors may refund them (BR2). */
+  readonly whole: readonly Digest[]
   readonly givenUp: readonly TransactionVerdict[]
 }
 
@@ -94,7 +96,13 @@ export class Redemptions {
       ? transactions.filter(payment => isNamed(payment) && isSignedBy(user.key, payment))
       : this.#signedOf(record, transactions, user.key, field)
     const consumed = this.#consumedOf(signed.flatMap(({ tokens }) => tokens))
-    return { auditor, record, user: toHex(user.key), number, consumed, givenUp: signed.filter(isNamed) }
+    const { members, name } = this.#context.home
+    const isRedeemed = ({ bank, use }: TokenVerdict): boolean =>
+      use === 'consumed' && members.bankOf(bank)?.name === name
+    const whole = signed
+      .filter(payment => !isNamed(payment) && payment.tokens.every(isRedeemed))
+      .map(({ payload }) => payload)
+    return { auditor, record, user: toHex(user.key), number, consumed, whole, givenUp: signed.filter(isNamed) }
   }
 
   /**
@@ -175,6 +183,7 @@ export class Redemptions {
     if (amount > 0n) draft.mustPost(redeemEvent({ reference: record, time, amount: createAmount(amount) }, auditor))
     const redemption = { auditor, record, user, number, tokens, amount, time }
     draft.add(this.#context.accounts.putRedemption(redemption))
+    for (const payment of claim.whole) draft.add(this.#context.refunds.putRedeemed(payment))
     fresh.set(record, redemption)
     return { record, user, number, tokens, amount, state: 'redeemed' }
   }

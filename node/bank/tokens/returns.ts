@@ -29,6 +29,8 @@ export interface Returned {
   readonly tokens: readonly TokenVerdict[]
   /** Number of tokens that the return has consumed. */
   readonly refunded: number
+  /** Their value, in minor units. */
+  readonly amount: bigint
   /**
    * The balance of the holder's account afterwards, in minor units; 0 if only a later key of the holder has an account.
    */
@@ -81,8 +83,10 @@ export class Returns {
     const deciding = this.#attempts.run(payload, decide, hungUp)
     const { number, digest, answer } = await deciding.finally(() => this.#underWay.delete(payment))
     const verdicts = verdictsOf(answer.transactionLeaves)
-    const [refunded, balance] = [verdicts.filter(isRefundable).length, accounts.balanceOf(account) ?? 0n]
-    return { number, payload, record: digest, tokens: verdicts, refunded, balance }
+    const consumed = payment.tokens.filter((_, at) => isRefundable(verdicts[at]!))
+    const amount = consumed.reduce((sum, { group }) => sum + group.value, 0n)
+    const balance = accounts.balanceOf(account) ?? 0n
+    return { number, payload, record: digest, tokens: verdicts, refunded: consumed.length, amount, balance }
   }
 
   /** Returns a holder's tokens in undecided returns, also in those that still wait for their turn. */

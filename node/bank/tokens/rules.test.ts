@@ -3,7 +3,13 @@ import { limits } from '../../../proto/limits.ts'
 import { userKey } from '../../testing/parties/homes.ts'
 import { nextPublication, sealedOrderBytes, sharedBytesMax } from './rules.ts'
 
-const order = (name: string, count: number) => ({ name, holder: userKey(name).publicKey, order: '', count })
+const order = (name: string, count: number, value = 1n) => ({
+  name,
+  holder: userKey(name).publicKey,
+  order: '',
+  count,
+  value,
+})
 const names = (orders: readonly { name: string; count: number }[]) =>
   orders.map(({ name, count }) => `${name} ${count}`)
 
@@ -24,10 +30,23 @@ it('a publication has one order of each holder', () => {
   expect([names(taken), names(rest)]).toEqual([['alice 1', 'bob 3'], ['alice 2']])
 })
 
+it('B1: a publication has the value of the oldest order, and orders of other values keep their turn', () => {
+  const first = nextPublication([order('alice', 1, 4n), order('alice', 2), order('bob', 3, 8n), order('bob', 4, 4n)])
+  expect([names(first.taken), names(first.rest)]).toEqual([
+    ['alice 1', 'bob 4'],
+    ['bob 3', 'alice 2'],
+  ])
+})
+
 it('a publication has no more orders than it can seal', () => {
   const most = Math.floor(sharedBytesMax / (32 + sealedOrderBytes))
   expect(most * sealedOrderBytes).toBeLessThan(limits.sealedOrdersBytes)
-  const waiting = Array.from({ length: most + 1 }, (_, i) => ({ holder: Buffer.from(`${i}`), order: '', count: 1 }))
+  const waiting = Array.from({ length: most + 1 }, (_, i) => ({
+    holder: Buffer.from(`${i}`),
+    order: '',
+    count: 1,
+    value: 1n,
+  }))
   expect(nextPublication(waiting)).toMatchObject({ tokens: most, rest: [waiting.at(-1)] })
 })
 

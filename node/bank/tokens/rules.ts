@@ -1,5 +1,6 @@
 // What a bank decides about its tokens by itself, without clock, store or network.
-// B1 Tokens are issued in publications. All tokens of one publication have the same value and times.
+// B1 Tokens are issued in publications. All tokens of one publication have the same value and times, so a
+//    mix of values takes one order for each.
 // B2 A publication is persisted whole, signatures included, before it is submitted. Its tokens go out only with its
 //    finality proof.
 // B3 A return is accepted if its holder signed it for this bank, and if it holds only tokens of this bank, each once.
@@ -40,6 +41,11 @@ export interface TokenOrder {
   readonly count: number
 }
 
+/** An order with the value of each of its tokens, in minor units. */
+export interface ValuedOrder extends TokenOrder {
+  readonly value: bigint
+}
+
 /** A holder's tokens in a publication: `count` of them from index `start` on. */
 export interface HolderShare extends TokenOrder {
   readonly start: number
@@ -66,24 +72,28 @@ export function checkOrder({ count, holder, order }: TokenOrder): void {
 export const sharedBytesMax = 64 * 1024
 
 /**
- * Takes the first order of each holder, as many as fit into one publication. The rest waits for the next. Wallets rely
- * on having at most one order in a publication: they treat an order as received once they hold that many tokens of its
- * publication.
+ * Takes each holder's first order for the value of the oldest order, as many as fit into one publication. The rest waits
+ * for the next. Wallets rely on having at most one order in a publication: they treat an order as received once they
+ * hold that many tokens of its publication.
  */
-export function nextPublication<T extends TokenOrder>(
+export function nextPublication<T extends ValuedOrder>(
   waiting: readonly T[],
 ): { readonly taken: readonly (T & HolderShare)[]; readonly rest: readonly T[]; readonly tokens: number } {
   const holders = new Set<string>()
   const taken: (T & HolderShare)[] = []
   const [unserved, served]: [T[], T[]] = [[], []]
   let tokens = 0
+  let isFull = false
   for (const order of waiting) {
     const holder = toHex(order.holder)
     const bytes = (tokens + order.count) * 32 + (taken.length + 1) * sealedOrderBytes
     const fits = taken.length === 0 || bytes <= sharedBytesMax
     if (holders.has(holder)) served.push(order)
-    else if (unserved.length > 0 || !fits) unserved.push(order)
-    else {
+    else if (order.value !== waiting[0]!.value) unserved.push(order)
+    else if (isFull || !fits) {
+      isFull = true
+      unserved.push(order)
+    } else {
       holders.add(holder)
       taken.push({ ...order, start: tokens })
       tokens += order.count

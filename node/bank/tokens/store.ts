@@ -10,7 +10,7 @@ import { codec, column, table } from '../../common/party/table.ts'
 import type { Database, WriteOp } from '../../common/storage/database.ts'
 import { signedAmount } from '../accounts/account-tables.ts'
 import type { AccountId } from '../accounts/accounts.ts'
-import { type HolderShare, orderBytes, type TokenOrder } from './rules.ts'
+import { type HolderShare, orderBytes, type TokenOrder, type ValuedOrder } from './rules.ts'
 import type { TokenUse } from './token-use.ts'
 
 /** An issued publication. */
@@ -22,7 +22,7 @@ export interface Issued {
 }
 
 /** A paid order. */
-export interface PaidOrder extends TokenOrder {
+export interface PaidOrder extends ValuedOrder {
   /** In minor units. */
   readonly amount: bigint
   /** Number of the entry that paid for it; 0 if that was lost with a store. */
@@ -86,7 +86,12 @@ function decodeOrder(bytes: Uint8Array): OrderRow {
   // Rows of earlier versions end here. Those versions renamed every order of a lost store.
   const isRenamed = reader.remaining === 0 ? paid.entry === 0 : reader.boolean()
   reader.end()
-  return { ...paid, isRenamed, refusal: errorCodes.find(known => known === code) }
+  return {
+    ...paid,
+    value: paid.amount / BigInt(paid.count),
+    isRenamed,
+    refusal: errorCodes.find(known => known === code),
+  }
 }
 
 /** Bytes of the bitmap of a publication's tokens. */

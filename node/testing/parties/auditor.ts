@@ -7,6 +7,7 @@ import { toHex } from '../../../proto/bytes.ts'
 import { certificateToPem } from '../../../proto/certificates.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'
 import { signingKeyFromSeed } from '../../../proto/crypto/keys.ts'
+import { createAmount } from '../../../proto/money.ts'
 import { type PresentedPayment, paymentDigest, userPaymentToJson } from '../../../proto/payment/payment.ts'
 import { type Presentation, type SignedStatement, signStatement, statementToJson } from '../../../proto/statements.ts'
 import { keyOf } from '../../../proto/testing/fixtures.ts'
@@ -54,9 +55,16 @@ export class AuditorWorld extends BankWorld {
   }
 
   /** Starts everything. Each auditor has this much money. */
-  static async start(money = 1_000_000n, founding?: Founding): Promise<AuditorWorld> {
+  static async start(
+    money = 1_000_000n,
+    founding?: Founding,
+    bankConfig?: Record<string, unknown>,
+  ): Promise<AuditorWorld> {
     // an auditor that recovers waits for the largest difference between clocks, and for two blocks
-    const founded = await foundBank({ moreAuditors: ['auditor-2'], timing: { driftMs: 1, idleMs: 100 }, ...founding })
+    const founded = await foundBank(
+      { moreAuditors: ['auditor-2'], timing: { driftMs: 1, idleMs: 100 }, ...founding },
+      bankConfig,
+    )
     const { net, bank } = founded
     const world = new AuditorWorld(founded, await openAccount(bank, net, 'vendor', 'vendor-1'))
     for (const name of ['auditor', 'auditor-2']) await openAccount(bank, net, 'auditor', name, money, keyOf(name))
@@ -114,6 +122,13 @@ export class AuditorWorld extends BankWorld {
     const identity = await openAccount(this.bank, this.net, 'user', name, count)
     const { tokens } = await this.bank.issueFinal({ holder: identity.key.publicKey, count })
     return { identity, tokens, key: toHex(identity.key.publicKey) }
+  }
+
+  /** Deposits money for a user, and issues tokens of one value for it. */
+  async withdraw({ key, identity }: TestUser, count: number, value: bigint): Promise<readonly LooseToken[]> {
+    this.#parties += 1
+    await this.bank.deposit(key, createAmount(BigInt(count) * value), `deposit ${this.#parties}`)
+    return (await this.bank.issueFinal({ holder: identity.key.publicKey, count, value })).tokens
   }
 
   identify(role: 'user' | 'vendor', name: string): Promise<Identity> {

@@ -15,7 +15,7 @@ import { type IssuePolicy, openPolicy } from '../../bank/tokens/policy.ts'
 import { type Peer, signedCall } from '../../common/http/client.ts'
 import { CertificateChecks, type Identity } from '../../common/http/identity.ts'
 import { identityOf } from '../../common/party/party-home.ts'
-import { createTestNetwork, type TestNetwork } from '../client.ts'
+import { createTestNetwork, type Founding, type TestNetwork } from '../client.ts'
 import { until } from '../waiting.ts'
 import { admit, identify } from './bank.ts'
 import { writeHome } from './homes.ts'
@@ -54,10 +54,14 @@ export class ServedBank {
     this.#close = close
   }
 
-  /** Starts the bank. It asks `policy` again for each order. */
-  static async start(policy: () => IssuePolicy = () => openPolicy): Promise<ServedBank> {
-    const net = await createTestNetwork()
-    const home = openBankHome(writeHome(net, 'bank'))
+  /** Starts the bank, with `config` in its config.json. It asks `policy` again for each order. */
+  static async start(
+    policy: () => IssuePolicy = () => openPolicy,
+    founding?: Founding,
+    config: Record<string, unknown> = {},
+  ): Promise<ServedBank> {
+    const net = await createTestNetwork(founding)
+    const home = openBankHome(writeHome(net, 'bank', config))
     const bank = await Bank.open({ home, policy: { refusalOf: account => policy().refusalOf(account) } })
     const operator = identityOf(home)
     const checks = new CertificateChecks(home.roots)
@@ -111,8 +115,13 @@ export class ServedBank {
     return identity
   }
 
-  async withdraw(user: Identity, count: number, number = 1): Promise<{ withdrawn: Withdrawn; tokens: LooseToken[] }> {
-    const withdrawn = await this.ask<Withdrawn>(user, 'POST', '/withdrawals', { order: order(number), count })
+  async withdraw(
+    user: Identity,
+    count: number,
+    number = 1,
+    value?: bigint,
+  ): Promise<{ withdrawn: Withdrawn; tokens: LooseToken[] }> {
+    const withdrawn = await this.ask<Withdrawn>(user, 'POST', '/withdrawals', { order: order(number), count, value })
     const tokens = withdrawn.tokens.map(({ group, index, signature }) => ({
       group: groupFromJson(group, 'tokens'),
       index,

@@ -21,10 +21,10 @@ export interface Founded {
   readonly bank: Bank
 }
 
-/** Creates a network with its bank. The caller closes both. */
-export async function foundBank(founding?: Founding): Promise<Founded> {
+/** Creates a network with its bank, which has `config` in its config.json. The caller closes both. */
+export async function foundBank(founding?: Founding, config: Record<string, unknown> = {}): Promise<Founded> {
   const net = await createTestNetwork(founding)
-  return { net, bank: await Bank.open({ home: openBankHome(writeHome(net, 'bank')) }) }
+  return { net, bank: await Bank.open({ home: openBankHome(writeHome(net, 'bank', config)) }) }
 }
 
 function serverOf(bank: Bank): FastifyInstance {

@@ -1,0 +1,143 @@
+// A vendor gives money back to the buyer of a payment, from account to account.
+// BR1 Only the vendor that the holder named in the payment refunds it, and only at the bank of all its tokens.
+// BR2 The bank refunds a payment only once it has redeemed all its tokens for this very payment. Otherwise a user could
+//    turn forged, returned or twice spent tokens into money.
+// BR3 All refunds of a payment together never exceed its price. The auditor keeps what it withheld.
+// BR4 A refund is named by its payment and its reference, and is booked once. Without an amount it takes all that is
+//    left, so it can be repeated without a reference.
+import { toHex } from '../../../proto/bytes.ts'
+import type { Certificate } from '../../../proto/certificates.ts'
+import type { Digest } from '../../../proto/crypto/hash.ts'
+import { MupibError } from '../../../proto/errors.ts'
+import { createAmount } from '../../../proto/money.ts'
+import { type PresentedPayment, paymentDigest } from '../../../proto/payment/payment.ts'
+import {
+  checkRefundOrder,
+  type Refund,
+  type RefundOrder,
+  type RefundResult,
+  refundsPerPage,
+} from '../../../proto/payment/refund.ts'
+import { verifyPayload } from '../../../proto/token.ts'
+import type { Context } from '../context.ts'
+import { fundsError, noAccountError } from '../errors.ts'
+import { unusableOf } from '../tokens/token-use.ts'
+import type { AccountStore } from './account-store.ts'
+import { type AccountId, type Entry, vendorRefundEvent } from './accounts.ts'
+
+/** Checks that the holder signed a payment to this vendor with tokens of this bank (BR1), and returns its digest. */
+function checkPayment({ home }: Context, payment: PresentedPayment, vendor: Certificate): Digest {
+  const { details, holder, tokens, signature } = payment
+  const digest = paymentDigest(home.network, payment)
+  if (tokens.some(({ group }) => toHex(group.holder) !== toHex(holder)) || !verifyPayload(digest, holder, signature))
+    throw new MupibError('bad_signature', 'the payment is not signed by the holder of its tokens', { field: 'payment' })
+  if (details.vendor !== vendor.name)
+    throw new MupibError('wrong_role', `the payment is for ${details.vendor}, not for ${vendor.name}`)
+  if (tokens.some(({ group }) => home.members.bankOf(group.bank)?.name !== home.name))
+    throw new MupibError('not_refundable', `the buyer paid with tokens of another bank than ${home.name}`, {
+      reason: 'other_bank',
+      hint: 'a refund stays within one bank: pay this buyer back in another way',
+    })
+  if (tokens.reduce((sum, { group }) => sum + group.value, 0n) !== details.price)
+    throw new MupibError('bad_input', "the payment's price is not the value of its tokens", { field: 'payment' })
+  return digest
+}
+
+/** BR2. */
+function isRedeemed({ accounts, refunds, tokens }: Context, digest: Digest, payment: PresentedPayment): boolean {
+  if (refunds.isRedeemed(digest)) return true
+  // Earlier versions did not list redeemed payments. For those, the auditor's transfer shows that it was approved.
+  const auditor = accounts.accountNamed('auditor', payment.auditor)
+  const transfer = auditor === undefined ? undefined : accounts.transfer(auditor, digest)
+  if (!transfer || transfer.entry > refunds.unlistedUpTo() || transfer.signed.statement.amount === 0n) return false
+  return payment.tokens.every(({ group, index }) => {
+    const use = tokens.tokenUse(group.publication)
+    return use?.bank === group.bank && index < use.counts.issued && unusableOf(use, [index]) !== undefined
+  })
+}
+
+/** An entry's reference is the payment's digest, and after a slash the vendor's reference if it gave one. */
+const entryReference = (payment: Digest, reference: string | undefined): string =>
+  reference === undefined ? payment : `${payment}/${reference}`
+
+function refundOf(accounts: AccountStore, { number, time, reference, postings }: Entry): Refund {
+  const [vendor, buyer] = postings.map(({ account }) => accounts.account(account)!.name)
+  const named = { payment: reference.slice(0, 64), reference: reference.slice(65) }
+  return { entry: number, time, ...named, amount: postings[1]!.amount, vendor: vendor!, buyer: buyer! }
+}
+
+/** Returns the entry that an order repeats (BR4). Throws `conflict` if that has another amount. */
+function repeatedEntry(
+  { accounts, refunds }: Context,
+  digest: Digest,
+  { payment, amount, reference }: RefundOrder,
+): Entry | undefined {
+  const known = accounts.entryOf('vendor_refund', '', entryReference(digest, reference))
+  const { sum, lastEntry } = refunds.refunded(digest)
+  if (!known) return amount === undefined && sum === payment.details.price ? accounts.entry(lastEntry) : undefined
+  const booked = known.postings[1]!.amount
+  if (amount === undefined ? sum === payment.details.price : amount === booked) return known
+  throw new MupibError('conflict', `"${reference}" is another refund of this payment, of ${booked}`, {
+    field: 'reference',
+    hint: 'give this refund a reference of its own',
+  })
+}
+
+/** Books a new refund. */
+async function book(context: Context, digest: Digest, order: RefundOrder, vendor: AccountId): Promise<Entry> {
+  const { accounts, refunds, recovery } = context
+  const { payment, reference } = order
+  if (!isRedeemed(context, digest, payment))
+    throw new MupibError('too_early', `the bank has not redeemed all tokens of payment ${digest}`, {
+      hint: `try again once ${payment.auditor} has had them verified. If one was invalid, the payment cannot be refunded`,
+    })
+  const { sum } = refunds.refunded(digest)
+  const left = payment.details.price - sum
+  const { amount = left } = order
+  if (amount > left)
+    throw new MupibError('not_refundable', `${left} of the price are left to refund, not ${amount}`, {
+      reason: 'exceeds_price',
+      left: left.toString(),
+    })
+  await context.checkSpendable(vendor, amount)
+  const buyer = accounts.heirOf(toHex(payment.holder))
+  if (buyer === vendor || !accounts.account(buyer)) throw noAccountError(buyer)
+  const draft = context.draft()
+  const occasion = { reference: entryReference(digest, reference), time: Date.now(), amount: createAmount(amount) }
+  const posted = draft.post(vendorRefundEvent(occasion, vendor, buyer))
+  if (!('entry' in posted))
+    throw fundsError(draft.balanceOf(vendor), amount, 'a refund includes what the auditor withheld: deposit the rest')
+  await context.write([...draft.operations, ...refunds.putRefund(digest, posted.entry, sum + amount)])
+  await recovery.collectDebts([buyer])
+  return posted.entry
+}
+
+/**
+ * Refunds a payment or a part of it. Idempotent. Throws `bad_input`, `bad_signature`, `wrong_role`, `not_refundable`,
+ * `too_early`, `conflict`, `no_account`, `insufficient_funds`, `stopped`.
+ */
+export async function refundPayment(context: Context, order: RefundOrder, by: Certificate): Promise<RefundResult> {
+  checkRefundOrder(order)
+  const digest = checkPayment(context, order.payment, by)
+  const { accounts, refunds, books } = context
+  return books.run(async () => {
+    const vendor = accounts.accountOf(by)
+    if (!accounts.account(vendor)) throw noAccountError(vendor)
+    const repeated = repeatedEntry(context, digest, order)
+    const entry = repeated ?? (await book(context, digest, order, vendor))
+    return {
+      ...refundOf(accounts, entry),
+      state: repeated ? 'repeated' : 'refunded',
+      price: order.payment.details.price,
+      refunded: refunds.refunded(digest).sum,
+      balance: accounts.balanceOf(vendor)!,
+    }
+  })
+}
+
+/** Returns a page of the refunds that a party gave or got under any of its keys, after an entry, oldest first. */
+export async function refundsOf({ accounts, refunds }: Context, account: AccountId, after: number): Promise<Refund[]> {
+  const found = await Promise.all(accounts.keysOf(account).map(key => refunds.entriesOf(key, after, refundsPerPage)))
+  const numbers = found.flat().sort((a, b) => a - b)
+  return numbers.slice(0, refundsPerPage).map(number => refundOf(accounts, accounts.entry(number)!))
+}
