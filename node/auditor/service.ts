@@ -131,6 +131,23 @@ function addPaymentRoutes(server: FastifyInstance, auditor: Auditor): void {
       return answerJson(auditor, await intake.authorization(digest, request.query.wait === '1', callerOf(request)))
     },
   )
+  server.post<ByDigest>(
+    '/payments/:digest/verify',
+    {
+      config: {
+        access: ['vendor'],
+        description: route(
+          "sends a payment of the caller's to the ledger now, as a refund needs it, and waits for the verdict",
+          object({}),
+          { ...ofPayment, body: object({}) },
+        ),
+      },
+    },
+    async request => {
+      await intake.verify(checkDigest(request.params.digest), callerOf(request))
+      return {}
+    },
+  )
   server.post(
     '/inquiries',
     {

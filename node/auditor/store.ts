@@ -340,19 +340,13 @@ export const transactionsOf = ({ answer }: StoredBlockAnswer) => answer.transact
  * Returns the verdicts on payments that their holder has signed. The other payments bring no money, and their tokens
  * can be spent again.
  */
-export function signedOf(
-  stored: StoredBlockAnswer,
-  transactions: readonly TransactionVerdict[] = transactionsOf(stored),
-): TransactionVerdict[] {
+export function signedOf<T extends TransactionVerdict>(stored: StoredBlockAnswer, transactions: readonly T[]): T[] {
   const unsigned = new Set(stored.unsigned)
   return transactions.filter((_, place) => !unsigned.has(place))
 }
 
 /** Returns the verdicts on payments whose tokens bring the auditor money. */
-export function bookedOf(
-  stored: StoredBlockAnswer,
-  transactions?: readonly TransactionVerdict[],
-): TransactionVerdict[] {
+export function bookedOf<T extends TransactionVerdict>(stored: StoredBlockAnswer, transactions: readonly T[]): T[] {
   const givenUp = new Set(stored.givenUp)
   return signedOf(stored, transactions).filter(({ index }) => !givenUp.has(index))
 }

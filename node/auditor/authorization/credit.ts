@@ -1,7 +1,7 @@
 // Which payments must wait for their verdict, however little is at risk (Q14). W and the limit in money bound what one
 // queue can cost the auditor in one block. The cases here would let a user cost more than that.
-import type { Members } from '../../../proto/payment/members.ts'
 import type { PresentedPayment } from '../../../proto/payment/payment.ts'
+import { isLarge, type KnownBanks } from './token-value.ts'
 
 /** What is known about the user who pays. */
 export interface Debtor {
@@ -14,8 +14,12 @@ export interface Debtor {
 }
 
 /** Returns whether a payment may not be approved before its verdict. `now` in milliseconds since 1970. */
-export function mustWait({ tokens }: PresentedPayment, debtor: Debtor, members: Members, now: number): boolean {
+export function mustWait({ tokens }: PresentedPayment, debtor: Debtor, banks: KnownBanks, now: number): boolean {
   if (debtor.hasEarlierRisk) return true
+  // W and γ count tokens, so a user could spend a large token again in block after block, and lose little trust each
+  // time. After the first charge, only tokens of the base value get credit.
+  if (debtor.gamma > 0 && tokens.some(token => isLarge(banks, token))) return true
+  const { members } = banks
   return [...new Set(tokens.map(({ group }) => group.bank))].some(
     certificate =>
       // If the bank's certificate is no longer valid, a thief of its key can still sign tokens, and no bank would pay

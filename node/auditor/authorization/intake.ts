@@ -24,6 +24,7 @@ import { isoTime } from '../../../proto/time.ts'
 import { groupDigest, verifyPayload, verifyToken } from '../../../proto/token.ts'
 import type { CertificateChecks } from '../../common/http/identity.ts'
 import { UnpaidStorage } from '../../common/party/unpaid-storage.ts'
+import { atMost } from '../../common/runtime/timers.ts'
 import type { Change, Context } from '../context.ts'
 import type { FindingKind, Findings } from '../evidence/findings.ts'
 import type { LostPayment } from '../recovery-hooks.ts'
@@ -35,7 +36,7 @@ import { totalOf } from './exposure.ts'
 import type { PaymentMark, Presented, StoredPayment } from './payment-store.ts'
 import type { Queues } from './queues.ts'
 import { timeRefusal } from './rules.ts'
-import { openPaymentsIn } from './user-queue.ts'
+import { openIn, openPaymentsIn } from './user-queue.ts'
 
 /** How long a long poll waits for the verdict, in milliseconds. */
 export const waitMsMax = 30_000
@@ -222,7 +223,7 @@ export class Intake {
   #take(digest: Digest, presented: Presented, vendor: Certificate): void {
     const { payment } = presented
     const { store, home, recovery } = this.#context
-    const facts = factsOf(payment, home.members)
+    const facts = factsOf(payment, home)
     if (timeRefusal(facts, Date.now())) recovery.checkUnanswered(payment)
     const { findings, authorizations, queues } = this.#parts
     const stored = this.#toStored(presented, vendor)
@@ -352,6 +353,18 @@ export class Intake {
     const isUncertain = isApproved || !this.#context.recovery.isStoreChecked
     const denial = isUncertain ? {} : { time }
     throw new MupibError('not_found', `no payment ${digest} was presented here`, denial)
+  }
+
+  /**
+   * Has the ledger verify a vendor's payment now, so that the bank redeems it and the vendor can refund it. Waits up to
+   * half a minute for the verdict. Throws `not_found`, and `rate_limited` if the user's share of the ledger is used up.
+   */
+  async verify(digest: Digest, vendor: Certificate): Promise<void> {
+    const user = toHex(this.#found(digest, this.#presentedTo(digest, vendor)).payment.holder)
+    const state = this.#parts.queues.state(user)
+    if (!state || state.refusal !== undefined || !openIn(state).includes(digest)) return
+    this.#context.shares.check(user)
+    await atMost(waitMsMax, this.#parts.queues.flush(user))
   }
 
   /** Returns the payment as presented, if the caller is a party to it. */

@@ -20,6 +20,7 @@ import type { AuthorizationParts, Authorizations } from './authorizations.ts'
 import { type Debtor, mustWait } from './credit.ts'
 import { type BankExposure, noWorth } from './exposure.ts'
 import { type Effect, type OpenPayment, type PaymentFacts, step, type UserEvent } from './rules.ts'
+import { formatFor, withValues } from './token-value.ts'
 import { endFlushes, newQueue, openIn, type QueueState, recordOf, restoreUser, type User } from './user-queue.ts'
 
 /** Users whose sequence is compared with the ledger at once. */
@@ -193,7 +194,7 @@ export class Queues {
     const { worth } = user.state
     const { state, effects } = step(user.state, event, {
       roomFor: bank => banks.roomFor(bank, worth),
-      mustWait: ({ payment }) => mustWait(payment, this.#debtor(user), this.#context.home.members, Date.now()),
+      mustWait: ({ payment }) => mustWait(payment, this.#debtor(user), this.#context.home, Date.now()),
       hasShare: () => this.#context.shares.has(user.name),
     })
     banks.replace(worth, state.worth)
@@ -236,10 +237,15 @@ export class Queues {
   }
 
   #changeOf(user: User, effect: Effect<TakenPayment>, notBefore = 0): Change {
-    const { store } = this.#context
+    const { store, home } = this.#context
     switch (effect.type) {
       case 'keep':
-        return { operations: [store.putOpenPayment(user.name, effect.payment)] }
+        return {
+          operations: [
+            store.putOpenPayment(user.name, effect.payment),
+            ...formatFor(home, effect.payment.payment.payment.tokens),
+          ],
+        }
       case 'drop':
         return { operations: [store.dropOpenPayment(user.name, effect.payment.sequence)] }
       case 'answer':
@@ -309,13 +315,14 @@ export class Queues {
   }
 
   #decided(user: User, decided: VerifiedAnswer, latencyMs: number): void {
-    const { digest, verdict, transactions, answer, height } = decided
-    const { log, store } = this.#context
+    const { digest, verdict, answer, height } = decided
+    const { log, store, home } = this.#context
     const { number, refusal } = verdict
     if (refusal !== undefined) {
       this.#refused(user, number, digest, refusal)
       return
     }
+    const transactions = withValues(home, user.record!.record, decided.transactions)
     user.record = undefined
     this.#blocks += 1
     user.lastSequence = verdict.user!.sequence

@@ -12,7 +12,7 @@ import { tokenStateRoute } from '../../common/http/payment-schemas.ts'
 import { text } from '../../common/http/schemas.ts'
 import { bodyLimits, callerOf } from '../../common/http/server.ts'
 import type { Auditor } from '../auditor.ts'
-import { signedOf } from '../store.ts'
+import { signedOf, transactionsOf } from '../store.ts'
 
 type TokenKnown = 'unknown' | 'unsure' | 'queued' | 'consumed'
 
@@ -34,7 +34,7 @@ async function consumedTokens(auditor: Auditor, user: string, bank: string, publ
   const consumed = new Set<string>()
   for (const { user: payer, number } of await auditor.context.store.blocksWith(bank, publication)) {
     const stored = payer === user ? auditor.blockAnswer(user, number) : undefined
-    for (const { tokens } of stored ? signedOf(stored) : [])
+    for (const { tokens } of stored ? signedOf(stored, transactionsOf(stored)) : [])
       for (const { bank: of, publication: from, index, use, verdict } of tokens)
         if (use === 'consumed' || verdict === '10') consumed.add(placeOf(of, from, index))
   }

@@ -62,10 +62,9 @@ export function restoreUser(
   trustState: StoredTrust,
   open: readonly StoredOpenPayment[],
 ): User {
-  const { members } = home
   const stored = store.user(name)!
   const payments = open.map((each): OpenPayment<TakenPayment> => {
-    const facts = factsOf(each.payment.payment, members)
+    const facts = factsOf(each.payment.payment, home)
     return { ...each, facts }
   })
   const number = stored.last.number + 1

@@ -7,6 +7,7 @@
 import { toHex } from '../../../proto/bytes.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'
 import { MupibError } from '../../../proto/errors.ts'
+import { consumedIn, withValues } from '../authorization/token-value.ts'
 import type { AuditorHome, Context } from '../context.ts'
 import type { BlockOf, DoubtedApproval, Settlement } from '../settlement/money-tables.ts'
 import type { Outbox } from '../settlement/outbox.ts'
@@ -363,17 +364,15 @@ export class FrozenTransfers {
    * payment, and a thief may have put a payment into several.
    */
   async #decided(payments: readonly Digest[]): Promise<Map<Digest, Decided[]>> {
-    const { money, store } = this.#context
+    const { money, store, home } = this.#context
     const found = new Map(payments.map((payment): [Digest, Decided[]] => [payment, []]))
     for (const user of new Set(payments.map(payment => this.#userOf(payment))))
       for await (const { number } of money.blockBooks(user)) {
         const stored = store.blockAnswer(user, number)!
-        const transactions = transactionsOf(stored)
+        const transactions = withValues(home, store.block(user, number)!.record.record, transactionsOf(stored))
         const paidFor = new Set(bookedOf(stored, transactions))
         for (const verdict of signedOf(stored, transactions))
-          found
-            .get(verdict.payload)
-            ?.push({ user, number, received: paidFor.has(verdict) ? this.#settlements.consumedIn(verdict) : 0n })
+          found.get(verdict.payload)?.push({ user, number, received: paidFor.has(verdict) ? consumedIn(verdict) : 0n })
       }
     return found
   }

@@ -6,7 +6,6 @@ import { MupibError } from '../../../proto/errors.ts'
 import type { TokenBlock } from '../../../proto/records.ts'
 import { isGivenUp, type SignedStatement, storeLost, type Transfer } from '../../../proto/statements.ts'
 import { verifyPayload } from '../../../proto/token.ts'
-import type { TransactionVerdict } from '../../../proto/verdict.ts'
 import { clientSettings } from '../../common/ledger-client/settings.ts'
 import type { LedgerClient } from '../../common/ledger-client/types.ts'
 import { lostRecord } from '../../common/party/decided-records.ts'
@@ -15,6 +14,7 @@ import { KeyedMutex } from '../../common/runtime/mutex.ts'
 import type { AuthorizationParts, Authorizations } from '../authorization/authorizations.ts'
 import type { Queues } from '../authorization/queues.ts'
 import { pendingAnswer } from '../authorization/rules.ts'
+import { consumedIn, formatFor, type ValuedVerdict, withValues, worthIn } from '../authorization/token-value.ts'
 import type { AuditorHome, Change, Context } from '../context.ts'
 import type { Settlements } from '../settlement/settlements.ts'
 import type { LostBlock, StoredOpenPayment } from '../store.ts'
@@ -107,7 +107,11 @@ export async function recoverBlock(
   if (store.blockAnswer(user, number)) return { operations: [store.dropLostBlock(lost)] }
   const { signed, decided } = await lostRecord<TokenBlock>(client, digest, `block ${number} of user ${user}`)
   const { record } = signed
-  const { answer, transactions, height, verdict, time } = decided
+  const { answer, height, verdict, time } = decided
+  const transactions = withValues(home, record, decided.transactions)
+  const tokens = record.transactions.flatMap(({ tokens }) =>
+    tokens.map(token => ({ ...token, group: record.groups[token.group]! })),
+  )
   const isSigned = transactions.map(({ payload, signature }) => verifyPayload(payload, record.user, signature))
   const counted = transactions.filter((_, at) => isSigned[at])
   const isRevoked = home.members.isRevoked(record.signer)
@@ -124,7 +128,7 @@ export async function recoverBlock(
   const known = (await store.openPayments(user)).filter(payment => payloads.has(payment.digest))
   const terms = mayBeThiefs ? (store.user(user)?.terms ?? home.own.terms) : (record.terms ?? store.user(user)?.terms)
   if (!terms) throw new MupibError('store_corrupt', `the first block of user ${user} is missing`)
-  const answerTo = (transaction: TransactionVerdict, at: number): AuthorizationParts => {
+  const answerTo = (transaction: ValuedVerdict, at: number): AuthorizationParts => {
     // A block that may be a thief's proves no approval. Without a transfer as proof, the auditor pays a vendor only for
     // tokens of accepted banks that the ledger has consumed.
     const isUnpromised = mayBeThiefs && !paid.has(transaction.payload)
@@ -178,6 +182,7 @@ export async function recoverBlock(
         lastSequence: verdict.user!.sequence,
       }),
       store.dropLostBlock(lost),
+      ...formatFor(home, tokens),
       ...changes.flatMap(({ operations }) => operations),
     ],
     done: () => {
@@ -190,15 +195,15 @@ export async function recoverBlock(
  * Returns whether a block has consumed tokens that the auditor had released to their holder, and for which it can owe
  * no vendor.
  */
-function isTakenFromHolder({ authorizations, settlements }: RulingParts, transaction: TransactionVerdict): boolean {
+function isTakenFromHolder({ authorizations }: RulingParts, transaction: ValuedVerdict): boolean {
   const { answer, reason } = authorizations.known(transaction.payload)!.statement
   // After `store_lost`, a vendor may still show an approval.
-  return isGivenUp(answer) && reason !== storeLost && settlements.consumedIn(transaction) > 0n
+  return isGivenUp(answer) && reason !== storeLost && consumedIn(transaction) > 0n
 }
 
 /** What a lost block implies for one of its payments. */
 interface Implied {
-  readonly transaction: TransactionVerdict
+  readonly transaction: ValuedVerdict
   readonly signer: Digest
   /** The block's payments that the store has. */
   readonly known: readonly StoredOpenPayment[]
@@ -207,11 +212,12 @@ interface Implied {
 
 /** Gives a payment of a lost block its answer, unless it has a final one, and settles it. */
 function ruleOn(
-  { home, money }: Context,
+  { money }: Context,
   { authorizations, settlements, corrections }: RulingParts,
   paid: PaidByPayment,
-  { transaction: { payload, tokens }, signer, known, answer }: Implied,
+  { transaction, signer, known, answer }: Implied,
 ): Change[] {
+  const { payload, tokens } = transaction
   // This includes an answer that is still being written.
   const before = authorizations.known(payload)?.statement
   // So far only a transfer has proved this approval. Add the block's number, or the payment would go into a second
@@ -223,10 +229,9 @@ function ruleOn(
   if (answer.answer !== 'approved' || money.settlement(payload)) return [ruling]
   const transfer = paid.get(payload)
   const payment = transfer ? undefined : known.find(({ digest }) => digest === payload)
-  const worth = tokens.reduce((sum, { bank }) => sum + (home.members.bankOf(bank)?.tokenValue ?? 0n), 0n)
   if (payment) return [ruling, settlements.settle(payment)]
   // Note the signer if some tokens brought no money. If its key turns out to be stolen before the vendor claims the
   // payment, the transfer is frozen.
   const shownUnder = !transfer && tokens.some(({ use }) => use !== 'consumed') ? signer : undefined
-  return [ruling, corrections.restore({ payload, worth, transfer, isPaid: true, shownUnder })]
+  return [ruling, corrections.restore({ payload, worth: worthIn(transaction), transfer, isPaid: true, shownUnder })]
 }

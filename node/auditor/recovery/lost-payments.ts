@@ -18,7 +18,7 @@ import type { AuditorHome, Change, Context } from '../context.ts'
 import type { LostPayment } from '../recovery-hooks.ts'
 import { wholeShareOf } from '../settlement/rules.ts'
 import type { Settlements } from '../settlement/settlements.ts'
-import { signedOf } from '../store.ts'
+import { signedOf, transactionsOf } from '../store.ts'
 import type { Corrections } from './corrections.ts'
 import { type DoubtedApprovals, isBelated } from './doubted-approvals.ts'
 import { checkNotReplayed, checkUnanswered } from './guards.ts'
@@ -99,7 +99,7 @@ export function isUnbooked({ home, store, money }: Context, { payload, signer, a
   const stored = store.payments.presented(payload)
   // A transfer for an unknown payment or under a retired key may be a thief's, and must not become a settlement.
   if (!stored || home.members.isRetired(signer, Date.now())) return false
-  return amount <= totalOf(factsOf(stored.payment, home.members).worth)
+  return amount <= totalOf(factsOf(stored.payment, home).worth)
 }
 
 /**
@@ -192,7 +192,7 @@ export class LostPayments {
   ): boolean {
     const { home, money, store } = this.#context
     const { transfer, shownUnder } = money.settlement(payload) ?? {}
-    const worth = totalOf(factsOf(payment, home.members).worth)
+    const worth = totalOf(factsOf(payment, home).worth)
     const isUnpaid = transfer
       ? !paysVendor(home, transfer.statement, worth, certifiedKeys(vendor))
       : shownUnder !== undefined && home.members.isRevoked(shownUnder)
@@ -200,7 +200,8 @@ export class LostPayments {
     const decided = store.blockAnswer(toHex(payment.holder), block)
     // Ignore copies of the payment that lack the holder's signature. They consume the tokens too, but the holder can
     // spend those again.
-    const verdict = decided && signedOf(decided).find(transaction => transaction.payload === payload)
+    const verdict =
+      decided && signedOf(decided, transactionsOf(decided)).find(transaction => transaction.payload === payload)
     return !verdict?.tokens.every(({ use }) => use === 'consumed')
   }
 
@@ -241,7 +242,7 @@ export class LostPayments {
     const { payment } = stored
     const { store, money, home } = this.#context
     const putPayment: Change = { operations: store.payments.putPresented(digest, stored, home.name) }
-    const facts = factsOf(payment, home.members)
+    const facts = factsOf(payment, home)
     const worth = totalOf(facts.worth)
     const known = authorizations.known(digest)
     const perhapsPaidAt = unaskedAbout(this.#context, payment.time)

@@ -6,6 +6,7 @@ import { validatorKeys } from '../../../proto/genesis.ts'
 import { verifyAnswer } from '../../../proto/proof.ts'
 import { storeLost } from '../../../proto/statements.ts'
 import type { Auditor } from '../auditor.ts'
+import { consumedIn, withValues } from '../authorization/token-value.ts'
 import type { TransferAt } from '../settlement/money-store.ts'
 import type { BlockOf, OpenRedemption } from '../settlement/money-tables.ts'
 import { bookedOf } from '../store.ts'
@@ -221,15 +222,12 @@ function consumedOf(auditor: Auditor, user: string, number: number, keys: readon
     // The books count only the settled payments of a thief's block.
     const mayBeThiefs = auditor.home.members.isRevoked(verdict.signer)
     const { money, store, home } = auditor.context
-    return bookedOf(stored, transactions).map(({ payload, tokens }) => ({
-      payload,
-      amount: tokens
-        .filter(({ use }) => use === 'consumed')
-        .reduce((sum, { bank }) => sum + (home.members.bankOf(bank)?.tokenValue ?? 0n), 0n),
-      isUnsold:
-        mayBeThiefs &&
-        !money.settlement(payload) &&
-        store.payments.authorization(payload)?.statement.reason === storeLost,
+    const isUnsold = (payload: Digest): boolean =>
+      mayBeThiefs && !money.settlement(payload) && store.payments.authorization(payload)?.statement.reason === storeLost
+    return withValues(home, block.record.record, bookedOf(stored, transactions)).map(payment => ({
+      payload: payment.payload,
+      amount: consumedIn(payment),
+      isUnsold: isUnsold(payment.payload),
     }))
   } catch {
     return undefined

@@ -26,11 +26,13 @@ export function blockRisk(
     tokens += payment.tokens
     invalid += payment.invalid
   }
+  return riskOf(tokenValue * BigInt(tokens), tokenValue * BigInt(invalid), withholdingBp)
+}
+
+/** The same for tokens of any values, given what all of them and the invalid ones are worth in minor units. */
+export function riskOf(worth: bigint, invalid: bigint, withholdingBp: number): BlockRisk {
   const withholding = BigInt(withholdingBp)
-  return {
-    risk: tokenValue * (10_000n * BigInt(invalid) - withholding * BigInt(tokens)),
-    grossLoss: tokenValue * BigInt(invalid) * (10_000n - withholding),
-  }
+  return { risk: 10_000n * invalid - withholding * worth, grossLoss: invalid * (10_000n - withholding) }
 }
 
 /** Formats ten-thousandths of a minor unit as a decimal of minor units without trailing zeros: "-13", "4.8". */

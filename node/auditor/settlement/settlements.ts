@@ -5,16 +5,17 @@ import { bytesOfHex, toHex } from '../../../proto/bytes.ts'
 import { decodeHeader } from '../../../proto/chain.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'
 import { type SignedStatement, signStatement, type Transfer } from '../../../proto/statements.ts'
-import { decodeRecordVerdict, type TokenVerdict, type TransactionVerdict } from '../../../proto/verdict.ts'
+import { decodeRecordVerdict, type TokenVerdict } from '../../../proto/verdict.ts'
 import { partsOf } from '../../common/runtime/parts.ts'
 import type { WriteOp } from '../../common/storage/database.ts'
 import { type BankExposure, isBanksFault, type Worth } from '../authorization/exposure.ts'
 import type { OpenPayment } from '../authorization/rules.ts'
+import { consumedIn, type ValuedVerdict, withValues, worthIn } from '../authorization/token-value.ts'
 import type { Change, Context } from '../context.ts'
-import { bookedOf, type TakenPayment } from '../store.ts'
+import { bookedOf, type TakenPayment, transactionsOf } from '../store.ts'
 import type { MoneyStore } from './money-store.ts'
 import type { OpenRedemption, Settlement, VendorShare } from './money-tables.ts'
-import { blockRisk } from './risk.ts'
+import { riskOf } from './risk.ts'
 import {
   blockBooks,
   type DecidedPayment,
@@ -38,9 +39,9 @@ interface DecidedBlock {
   readonly number: number
   readonly record: Digest
   readonly height: number
-  readonly transactions: readonly TransactionVerdict[]
+  readonly transactions: readonly ValuedVerdict[]
   /** Further payments of the block, which the auditor had given up. Their money passes through to their holder. */
-  readonly givenUp?: readonly TransactionVerdict[]
+  readonly givenUp?: readonly ValuedVerdict[]
 }
 
 /** How many blocks' books are recomputed in one write. */
@@ -183,7 +184,7 @@ export class Settlements {
   }
 
   #recomputeBooks(user: string, number: number): Change {
-    const { store, money } = this.#context
+    const { store, money, home } = this.#context
     const operations = [money.putStaleBooks(user, number, false)]
     const stored = store.blockAnswer(user, number)
     // Leave an open block marked as stale: its verdict may be on its way to the disk, with books from before the
@@ -191,7 +192,11 @@ export class Settlements {
     if (!stored) return { operations: store.block(user, number) ? [] : operations }
     const { header, recordLeaf } = stored.answer
     const { record } = decodeRecordVerdict(recordLeaf)
-    const transactions = bookedOf(stored)
+    const transactions = withValues(
+      home,
+      store.block(user, number)!.record.record,
+      bookedOf(stored, transactionsOf(stored)),
+    )
     const { height } = decodeHeader(header)
     return { operations: [...operations, this.#putBooks({ user, number, record, height, transactions })] }
   }
@@ -201,8 +206,10 @@ export class Settlements {
       const settlement = this.find(verdict.payload)
       return settlement ? [{ settlement, verdict }] : []
     })
-    const decided = settled.map(({ settlement, verdict }) => this.#decidedPayment(settlement, verdict))
-    const risks = settled.flatMap(({ settlement, verdict }) => this.#risksOf(settlement, verdict))
+    const decided = settled.map(({ settlement, verdict }) => decidedPayment(settlement, verdict))
+    const risks = settled.map(({ settlement, verdict }) =>
+      riskOf(worthIn(verdict), worthIn(verdict) - consumedIn(verdict), settlement.withholdingBp),
+    )
     const sum = (of: (each: (typeof risks)[number]) => bigint): bigint =>
       risks.reduce((all, each) => all + of(each), 0n)
     const tokens = transactions.flatMap(transaction => transaction.tokens)
@@ -221,28 +228,6 @@ export class Settlements {
     return this.#context.money.putBlockBooks(user, number, books)
   }
 
-  #decidedPayment({ worth, transfer }: Settlement, verdict: TransactionVerdict): DecidedPayment {
-    return { worth, consumed: this.consumedIn(verdict), transfer: transfer?.statement.amount ?? 0n }
-  }
-
-  /** Returns the value of the tokens that the ledger has consumed in a payment, in minor units. */
-  consumedIn({ tokens }: TransactionVerdict): bigint {
-    let consumed = 0n
-    for (const { bank, use } of tokens)
-      if (use === 'consumed') consumed += this.#context.home.members.bankOf(bank)?.tokenValue ?? 0n
-    return consumed
-  }
-
-  #risksOf({ withholdingBp }: Settlement, { tokens }: TransactionVerdict) {
-    const banks = [...new Set(tokens.map(({ bank }) => bank))]
-    return banks.map(bank => {
-      const own = tokens.filter(token => token.bank === bank)
-      const invalid = own.filter(({ use }) => use !== 'consumed').length
-      const tokenValue = this.#context.home.members.bankOf(bank)?.tokenValue ?? 0n
-      return blockRisk([{ tokens: own.length, invalid }], { tokenValue, withholdingBp })
-    })
-  }
-
   /**
    * Records the loss on delivered tokens that their bank had not published, and counts it against that bank's limit.
    */
@@ -255,19 +240,19 @@ export class Settlements {
     })
   }
 
-  #worthByBank(transactions: readonly TransactionVerdict[], counts: (token: TokenVerdict) => boolean): Worth {
+  #worthByBank(transactions: readonly ValuedVerdict[], counts: (token: TokenVerdict) => boolean): Worth {
     const worth = new Map<string, bigint>()
     for (const token of transactions.flatMap(({ tokens }) => tokens)) {
       const bank = counts(token) ? this.#context.home.members.bankOf(token.bank) : undefined
-      if (bank) worth.set(bank.name, (worth.get(bank.name) ?? 0n) + bank.tokenValue)
+      if (bank) worth.set(bank.name, (worth.get(bank.name) ?? 0n) + token.value)
     }
     return worth
   }
 
   #redemptionsOf({ user, number, transactions, givenUp = [] }: DecidedBlock): OpenRedemption[] {
-    const consumedIn = (payments: typeof transactions) => this.#worthByBank(payments, ({ use }) => use === 'consumed')
-    const due = consumedIn(transactions)
-    const banks = new Set([...due.keys(), ...consumedIn(givenUp).keys()])
+    const dueFor = (payments: typeof transactions) => this.#worthByBank(payments, ({ use }) => use === 'consumed')
+    const due = dueFor(transactions)
+    const banks = new Set([...due.keys(), ...dueFor(givenUp).keys()])
     return [...banks].map(bank => ({ user, number, bank, amount: due.get(bank) ?? 0n }))
   }
 }
@@ -281,3 +266,9 @@ function sharesOf(settlements: readonly Settlement[]): VendorShare[] {
   }
   return [...shares.values()]
 }
+
+const decidedPayment = ({ worth, transfer }: Settlement, verdict: ValuedVerdict): DecidedPayment => ({
+  worth,
+  consumed: consumedIn(verdict),
+  transfer: transfer?.statement.amount ?? 0n,
+})
