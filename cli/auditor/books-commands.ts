@@ -3,46 +3,47 @@
 import type { Ruling } from '../../node/auditor/recovery/frozen-transfers.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Json } from '../../proto/formatting.ts'
+import { type Money, moneyIn } from '../bank/money.ts'
 import { pairs, table } from '../terminal/output.ts'
 import type { Command } from '../terminal/program.ts'
 import { withAuditor } from './lazy.ts'
 import type { Reconciled } from './reconcile.ts'
 
-function booksText(books: Json): string {
+function booksText(books: Json, money: Money): string {
   const decided = books.decided as Json
   const undecided = books.undecided as Json
   const stray = books.stray as Json
   const open = books.open as { transfers: Json[]; redemptions: Json[] }
   const head = pairs([
     ['decided blocks', decided.blocks],
-    ['paid to vendors', decided.paid],
-    ['margin', decided.margin],
-    ['received from banks', decided.received],
-    ['of it open at removed banks', books.stranded === '0' ? undefined : books.stranded],
-    ['covered losses', decided.covered],
+    ['paid to vendors', money(decided.paid)],
+    ['margin', money(decided.margin)],
+    ['received from banks', money(decided.received)],
+    ['of it open at removed banks', books.stranded === '0' ? undefined : money(books.stranded)],
+    ['covered losses', money(decided.covered)],
     ['balances', decided.balances],
-    ['risk', decided.risk],
-    ['gross loss', decided.grossLoss],
+    ['risk', money(decided.risk)],
+    ['gross loss', money(decided.grossLoss)],
     [
       'delivered, not decided',
-      `${undecided.worth} in ${undecided.payments} payments, of which ${undecided.paid} is paid`,
+      `${money(undecided.worth)} in ${undecided.payments} payments, of which ${money(undecided.paid)} is paid`,
     ],
-    ['lost under revoked keys', `${stray.paid} in ${stray.transfers} transfers`],
+    ['lost under revoked keys', `${money(stray.paid)} in ${stray.transfers} transfers`],
     ['open transfers', open.transfers.length],
     ['open redemptions', open.redemptions.length],
   ])
   const vendors = table(books.vendors as Json[], [
     { head: 'vendor', cell: row => String(row.name) },
     { head: 'payments', cell: row => String(row.payments), right: true },
-    { head: 'worth', cell: row => String(row.worth), right: true },
-    { head: 'due', cell: row => String(row.due), right: true },
-    { head: 'paid', cell: row => String(row.paid), right: true },
-    { head: 'of it open', cell: row => String(row.open), right: true },
+    { head: 'worth', cell: row => money(row.worth), right: true },
+    { head: 'due', cell: row => money(row.due), right: true },
+    { head: 'paid', cell: row => money(row.paid), right: true },
+    { head: 'of it open', cell: row => money(row.open), right: true },
   ])
   return `${head}\n\n${vendors}`
 }
 
-function reconciledText({ checks, unchecked, endedBanks, inFlight }: Reconciled): string {
+function reconciledText({ checks, unchecked, endedBanks, inFlight }: Reconciled, money: Money): string {
   const left = unchecked.map(({ check, reason }) => ({ check, result: 'NOT CHECKED', expected: '', found: reason }))
   const made = checks.map(check => ({ ...check, result: check.holds ? 'holds' : 'DOES NOT HOLD' }))
   const rows = table(
@@ -56,7 +57,7 @@ function reconciledText({ checks, unchecked, endedBanks, inFlight }: Reconciled)
   )
   const faults = checks.flatMap(check => check.faults.map(fault => `${check.check}: ${fault}`))
   const { undecided, transfers, redemptions, sales, tills } = inFlight
-  const flight = `in flight: ${undecided.count} undecided payments of ${undecided.amount}, ${transfers.count} transfers of ${transfers.amount}, ${redemptions.count} redemptions of ${redemptions.amount}, ${sales} sales at the ${tills.length} tills that are here`
+  const flight = `in flight: ${undecided.count} undecided payments of ${money(undecided.amount)}, ${transfers.count} transfers of ${money(transfers.amount)}, ${redemptions.count} redemptions of ${money(redemptions.amount)}, ${sales} sales at the ${tills.length} tills that are here`
   const ended = endedBanks.map(bank => `not compared: ${bank}, which was removed and has left no last statement`)
   return [rows, ...faults, ...ended, flight].join('\n')
 }
@@ -72,13 +73,16 @@ export function addBooks(auditor: Command): void {
     )
     .examples('mupib auditor books', 'mupib auditor books --reconcile')
     .does(async (output, options: { reconcile?: boolean }) => {
+      const money = await moneyIn(output.dir)
       if (!options.reconcile) {
-        await withAuditor(output, async operations => output.result(await operations.books(), booksText))
+        await withAuditor(output, async operations =>
+          output.result(await operations.books(), books => booksText(books, money)),
+        )
         return
       }
       const { auditIn, reconcile } = await import('./reconcile.ts')
       const reconciled = await reconcile(output, take => auditIn(output, take))
-      output.result(reconciled, reconciledText)
+      output.result(reconciled, () => reconciledText(reconciled, money))
       if (reconciled.holds) return
       const { unchecked } = reconciled
       const failed = reconciled.checks.filter(({ holds }) => !holds)
@@ -102,13 +106,14 @@ export function addFrozen(auditor: Command): void {
     .description('list them, with what the tokens of each payment have brought')
     .examples('mupib auditor frozen list')
     .does(async output => {
+      const money = await moneyIn(output.dir)
       await withAuditor(output, async operations => {
         output.result(await operations.frozen(), rows =>
           table(rows, [
             { head: 'payment', cell: row => String(row.payment) },
             { head: 'vendor', cell: row => String(row.vendor) },
-            { head: 'amount', cell: row => String(row.amount), right: true },
-            { head: 'received', cell: row => String(row.received ?? '-'), right: true },
+            { head: 'amount', cell: row => money(row.amount), right: true },
+            { head: 'received', cell: row => money(row.received ?? '-'), right: true },
             { head: 'booked', cell: row => (row.isBooked ? 'yes' : 'no') },
             { head: 'perhaps paid at', cell: row => String(row.perhapsPaidAt ?? '-') },
           ]),
@@ -158,12 +163,13 @@ export function addWindUp(auditor: Command): void {
     .option('--pay', 'also pay vendors at the present bank what the statement lacks')
     .examples('mupib auditor wind-up bank', 'mupib auditor wind-up bank --pay')
     .does(async (output, bank: string, { pay = false }: { pay?: boolean }) => {
+      const money = await moneyIn(output.dir)
       await withAuditor(output, async operations => {
         output.progress(`comparing the books with the last statement of ${bank}`)
         output.result(await operations.windUp(bank, pay), tallies =>
           table(Object.keys(woundUpTexts) as (keyof typeof woundUpTexts)[], [
             { head: 'count', cell: kind => tallies[kind].count, right: true },
-            { head: 'amount', cell: kind => tallies[kind].amount, right: true },
+            { head: 'amount', cell: kind => money(tallies[kind].amount), right: true },
             { head: '', cell: kind => woundUpTexts[kind] },
           ]),
         )

@@ -3,6 +3,7 @@
 import { writeAtomic } from '../../node/common/runtime/files.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { type Json, short, toJson } from '../../proto/formatting.ts'
+import { type Money, moneyIn } from '../bank/money.ts'
 import { type Column, pairs, table } from '../terminal/output.ts'
 import { newFile } from '../terminal/output-paths.ts'
 import type { Command } from '../terminal/program.ts'
@@ -99,54 +100,54 @@ interface Exposure {
 }
 const exposureOf = (row: Json): Exposure => row.exposure as Exposure
 
-const userRisks = (rows: readonly Json[]): string =>
+const userRisks = (rows: readonly Json[], money: Money): string =>
   table(rows, [
     userColumn,
     { head: 'W', cell: row => String(row.blockSize), right: true },
-    { head: 'at risk', cell: row => exposureOf(row).amount, right: true },
-    { head: 'limit', cell: row => exposureOf(row).below.amount, right: true },
+    { head: 'at risk', cell: row => money(exposureOf(row).amount), right: true },
+    { head: 'limit', cell: row => money(exposureOf(row).below.amount), right: true },
     { head: 'blocks', cell: row => String(row.blocks), right: true },
-    { head: 'paid', cell: row => String(row.paid), right: true },
-    { head: 'received', cell: row => String(row.received), right: true },
-    { head: 'risk', cell: row => String(row.risk), right: true },
-    { head: 'gross loss', cell: row => String(row.grossLoss), right: true },
+    { head: 'paid', cell: row => money(row.paid), right: true },
+    { head: 'received', cell: row => money(row.received), right: true },
+    { head: 'risk', cell: row => money(row.risk), right: true },
+    { head: 'gross loss', cell: row => money(row.grossLoss), right: true },
   ])
 
-const bankLimit = ({ limit }: Json): string => {
+const bankLimit = ({ limit }: Json, money: Money): string => {
   if (limit === undefined) return 'none'
-  return limit === '0' ? 'not accepted' : String(limit)
+  return limit === '0' ? 'not accepted' : money(limit)
 }
 
-const bankRisks = (rows: readonly Json[]): string =>
+const bankRisks = (rows: readonly Json[], money: Money): string =>
   table(rows, [
     { head: 'bank', cell: row => String(row.bank) },
-    { head: 'at risk', cell: row => String(row.atRisk), right: true },
-    { head: 'limit', cell: bankLimit, right: true },
+    { head: 'at risk', cell: row => money(row.atRisk), right: true },
+    { head: 'limit', cell: row => bankLimit(row, money), right: true },
   ])
 
-function userRiskText(risk: Json): string {
+function userRiskText(risk: Json, money: Money): string {
   const { tokens, amount, below } = exposureOf(risk)
   const head = pairs([
     ['name', risk.name],
     ['user', risk.user],
     ['W', risk.blockSize],
-    ['at risk', `${amount} (${tokens} tokens)`],
-    ['limit', `${below.amount} (${below.tokens} tokens)`],
-    ['risk', risk.risk],
-    ['gross loss', risk.grossLoss],
+    ['at risk', `${money(amount)} (${tokens} tokens)`],
+    ['limit', `${money(below.amount)} (${below.tokens} tokens)`],
+    ['risk', money(risk.risk)],
+    ['gross loss', money(risk.grossLoss)],
   ])
   const rows = table(risk.history as Json[], [
     { head: 'block', cell: row => String(row.number), right: true },
     { head: 'settled', cell: row => `${row.settled} of ${row.payments}`, right: true },
     { head: 'tokens', cell: row => String(row.tokens), right: true },
     { head: 'invalid', cell: row => String(row.invalid), right: true },
-    { head: 'paid', cell: row => String(row.paid), right: true },
-    { head: 'margin', cell: row => String(row.margin), right: true },
-    { head: 'received', cell: row => String(row.received), right: true },
-    { head: 'covered', cell: row => String(row.covered), right: true },
-    { head: 'risk', cell: row => String(row.risk), right: true },
-    { head: 'gross loss', cell: row => String(row.grossLoss), right: true },
-    { head: 'risk so far', cell: row => String(row.riskSum), right: true },
+    { head: 'paid', cell: row => money(row.paid), right: true },
+    { head: 'margin', cell: row => money(row.margin), right: true },
+    { head: 'received', cell: row => money(row.received), right: true },
+    { head: 'covered', cell: row => money(row.covered), right: true },
+    { head: 'risk', cell: row => money(row.risk), right: true },
+    { head: 'gross loss', cell: row => money(row.grossLoss), right: true },
+    { head: 'risk so far', cell: row => money(row.riskSum), right: true },
   ])
   return `${head}\n\n${rows}`
 }
@@ -158,13 +159,14 @@ export function addRisk(auditor: Command): void {
     .description('what users and banks may cost now, and what users have cost so far (above 0 is a loss)')
     .examples('mupib auditor risk', 'mupib auditor risk alice')
     .does(async (output, user: string | undefined) => {
+      const money = await moneyIn(output.dir)
       await withAuditor(output, async operations => {
         if (user === undefined)
           output.result(
             await operations.risk(),
-            ({ users, banks }) => `${userRisks(users)}\n\n${bankRisks(banks)}\n\n${riskLegend}`,
+            ({ users, banks }) => `${userRisks(users, money)}\n\n${bankRisks(banks, money)}\n\n${riskLegend}`,
           )
-        else output.result(await operations.riskOf(user), userRiskText)
+        else output.result(await operations.riskOf(user), risk => userRiskText(risk, money))
       })
     })
 }

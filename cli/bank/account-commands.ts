@@ -4,10 +4,10 @@ import type { AccountJson, BooksJson, StatementOfJson, StatementRowJson } from '
 import { naming } from '../../node/common/runtime/errors.ts'
 import { underWay } from '../../node/common/runtime/interrupt.ts'
 import { short } from '../../proto/formatting.ts'
-import { parseAmount } from '../../proto/money.ts'
 import { type Column, pairs, table } from '../terminal/output.ts'
 import type { Command } from '../terminal/program.ts'
 import { withBank, withBooks } from './lazy.ts'
+import { amountIn, type Money, moneyIn } from './money.ts'
 
 // loaded only when a command runs, so that `mupib --help` is quick
 const argumentsModule = () => import('./arguments.ts')
@@ -21,20 +21,24 @@ interface Offline {
   readonly offline?: boolean
 }
 
-const accountColumns: readonly Column<AccountJson>[] = [
+const accountColumns = (money: Money): Column<AccountJson>[] => [
   { head: 'name', cell: row => row.name },
   { head: 'role', cell: row => row.role },
-  { head: 'balance', cell: row => row.balance, right: true },
+  { head: 'balance', cell: row => money(row.balance), right: true },
   { head: 'key', cell: row => short(row.key) },
 ]
 
-const rowColumns: readonly Column<StatementRowJson>[] = [
+/** A vendor's own name for a refund follows the payment's digest. */
+const referenceText = ({ kind, reference }: StatementRowJson): string =>
+  kind === 'vendor_refund' ? short(reference.slice(0, 64)) + reference.slice(64) : short(reference)
+
+const rowColumns = (money: Money): Column<StatementRowJson>[] => [
   { head: 'entry', cell: row => row.entry, right: true },
   { head: 'time', cell: row => row.time },
   { head: 'kind', cell: row => row.kind },
-  { head: 'amount', cell: row => row.amount, right: true },
-  { head: 'balance', cell: row => row.balance, right: true },
-  { head: 'reference', cell: row => short(row.reference) },
+  { head: 'amount', cell: row => money(row.amount), right: true },
+  { head: 'balance', cell: row => money(row.balance), right: true },
+  { head: 'reference', cell: row => referenceText(row) },
 ]
 
 /** Adds the commands about accounts to `bank`. */
@@ -55,9 +59,10 @@ function addOpen(bank: Command): void {
     .does(async (output, user: string) => {
       const { certificateOf } = await argumentsModule()
       const certificate = Buffer.from(certificateOf(output.dir, user).der).toString('base64')
+      const money = await moneyIn(output.dir)
       await withBank(output, async operations => {
         const { account } = await operations.open(certificate)
-        output.result(account, ({ name, role, balance }) => `account of ${role} ${name}, balance ${balance}`)
+        output.result(account, ({ name, role, balance }) => `account of ${role} ${name}, balance ${money(balance)}`)
       })
     })
   bank
@@ -66,8 +71,9 @@ function addOpen(bank: Command): void {
     .option(...offline)
     .examples('mupib bank accounts', 'mupib bank accounts --offline')
     .does(async (output, options: Offline) => {
+      const money = await moneyIn(output.dir)
       await withBooks(output, options, async operations => {
-        output.result((await operations.accounts()).accounts, rows => table(rows, accountColumns, 'no accounts'))
+        output.result((await operations.accounts()).accounts, rows => table(rows, accountColumns(money), 'no accounts'))
       })
     })
 }
@@ -75,14 +81,17 @@ function addOpen(bank: Command): void {
 function addCash(bank: Command, kind: 'deposit' | 'debit', about: string): void {
   bank
     .command(`${kind} <user> <amount>`)
-    .description(`${about}, in minor units; the same reference is booked once`)
+    .description(`${about}, in minor units or with its currency; the same reference is booked once`)
     .option('--reference <text>', `what names the ${kind} (default: a new name)`)
     .option(...offline)
-    .examples(`mupib bank ${kind} alice 5000`, `mupib bank ${kind} alice 5000 --reference "transfer of 12 March"`)
-    .does(async (output, user: string, amount: string, options: Offline & { reference?: string }) => {
+    .examples(
+      `mupib bank ${kind} alice 5000`,
+      `mupib bank ${kind} alice 19.99EUR`,
+      `mupib bank ${kind} alice 5000 --reference "transfer of 12 March"`,
+    )
+    .does(async (output, user: string, given: string, options: Offline & { reference?: string }) => {
       const { accountOf } = await argumentsModule()
-      // Check the amount here, because the service's error would only quote the pattern of its schema.
-      parseAmount(amount)
+      const [amount, money] = await Promise.all([amountIn(output.dir, given), moneyIn(output.dir)])
       const reference = options.reference ?? randomUUID()
       const again = options.reference === undefined ? `--reference ${reference}` : 'the same reference'
       const hint = () => `it may be booked all the same: repeat it with ${again}`
@@ -96,7 +105,7 @@ function addCash(bank: Command, kind: 'deposit' | 'debit', about: string): void 
           : `booked as "${reference}"`
         output.result(
           { ...after, reference, bookedBefore },
-          ({ name, balance }) => `${what}; the account of ${name} holds ${balance}`,
+          ({ name, balance }) => `${what}; the account of ${name} holds ${money(balance)}`,
         )
       })
     })
@@ -119,6 +128,8 @@ function addStatement(bank: Command): void {
         argumentsModule(),
         import('../../node/bank/api/json.ts'),
       ])
+      const money = await moneyIn(output.dir)
+      const text = (statement: StatementOfJson): string => statementText(statement, money)
       const { after = '0' } = options
       const since = after === '0' ? 0 : numberOf(after, 'journal entry')
       await withBooks(output, options, async operations => {
@@ -127,14 +138,14 @@ function addStatement(bank: Command): void {
           const account = await accountOf(operations, output.dir, user)
           const statement = await statementOf(account).catch(naming(account, user))
           if (options.csv === true) process.stdout.write(statementToCsv(statement))
-          else output.result(statement, statementText)
+          else output.result(statement, text)
           return
         }
         const { accounts } = await operations.accounts()
         const statements: StatementOfJson[] = []
         for (const { key } of accounts) statements.push(await statementOf(key))
         if (options.csv === true) process.stdout.write(statementsToCsv(statements))
-        else output.result(statements, all => (all.length === 0 ? 'no accounts' : all.map(statementText).join('\n\n')))
+        else output.result(statements, all => (all.length === 0 ? 'no accounts' : all.map(text).join('\n\n')))
       })
     })
 }
@@ -155,47 +166,48 @@ function addLastStatement(bank: Command): void {
     })
 }
 
-const statementText = ({ account, rows }: StatementOfJson): string =>
-  `${account.role} ${account.name}, balance ${account.balance}\n${table(rows, rowColumns, 'nothing moved')}`
+const statementText = ({ account, rows }: StatementOfJson, money: Money): string =>
+  `${account.role} ${account.name}, balance ${money(account.balance)}\n${table(rows, rowColumns(money), 'nothing moved')}`
 
-function doubtedText(rows: BooksJson['doubtedChannels']): string {
+function doubtedText(rows: BooksJson['doubtedChannels'], money: Money): string {
   const listed = table(rows, [
     { head: 'client', cell: row => row.client ?? '(unknown)' },
     { head: 'its key', cell: row => row.clientKey },
     { head: 'vendor', cell: row => row.vendor ?? '(unknown)' },
     { head: 'channels', cell: row => row.channels, right: true },
-    { head: 'open', cell: row => row.open, right: true },
-    { head: 'claimed', cell: row => row.claimed, right: true },
+    { head: 'open', cell: row => money(row.open), right: true },
+    { head: 'claimed', cell: row => money(row.claimed), right: true },
   ])
   return `Channels of a revoked key without escrow. A thief may have made them up: see "A key is stolen" in docs/operators.md.\n${listed}`
 }
 
-function booksText(books: BooksJson): string {
+function booksText(books: BooksJson, money: Money): string {
   // a bank of an earlier version may still be running
-  const { entries, accounts, own, openOrders, stolen, doubtedChannels = [], check, outstandingTokens } = books
+  const { entries, accounts, own, openOrders, refunds, stolen, doubtedChannels = [], check, outstandingTokens } = books
   const first = stolen?.publications[0]
   const head = pairs([
     ['entries', entries],
-    ['accounts', `${accounts.count}, holding ${accounts.total}`],
-    ['cash', own.cash],
-    ['owed for tokens', own.tokens],
-    ...(openOrders.count > 0 ? [['of that, not issued yet', openOrders.amount] as const] : []),
-    ['expired', own.expired],
-    ['in escrow', own.escrow],
+    ['accounts', `${accounts.count}, holding ${money(accounts.total)}`],
+    ['cash', money(own.cash)],
+    ['owed for tokens', money(own.tokens)],
+    ...(openOrders.count > 0 ? [['of that, not issued yet', money(openOrders.amount)] as const] : []),
+    ['expired', money(own.expired)],
+    ['in escrow', money(own.escrow)],
     ...(first
-      ? [['issued by thieves', `${stolen.amount}, from publication ${first} on; counted as cash`] as const]
+      ? [['issued by thieves', `${money(stolen.amount)}, from publication ${first} on; counted as cash`] as const]
       : []),
-    ...(Number(stolen?.returned) > 0 ? [['of that, returned', stolen.returned] as const] : []),
-    ['sum of all', check.sum],
+    ...(Number(stolen?.returned) > 0 ? [['of that, returned', money(stolen.returned)] as const] : []),
+    ['refunded by vendors', refunds?.count ? `${money(refunds.amount)} in ${refunds.count} refunds` : undefined],
+    ['sum of all', money(check.sum)],
     ['check', check.holds ? 'the journal gives these balances' : check.faults.join('; ')],
   ])
-  const numbers = ['publication', 'issued', 'redeemed', 'returned', 'expired', 'outstanding'] as const
+  const numbers = ['publication', 'value', 'issued', 'redeemed', 'returned', 'expired', 'outstanding'] as const
   const columns = numbers.map(name => ({
     head: name,
-    cell: (row: BooksJson['outstandingTokens'][number]) => row[name],
+    cell: (row: BooksJson['outstandingTokens'][number]) => (name === 'value' ? money(row.value) : row[name]),
     right: true,
   }))
-  const doubted = doubtedChannels.length > 0 ? [doubtedText(doubtedChannels)] : []
+  const doubted = doubtedChannels.length > 0 ? [doubtedText(doubtedChannels, money)] : []
   return [head, ...doubted, table(outstandingTokens.slice(-20), columns, 'no publications')].join('\n\n')
 }
 
@@ -206,9 +218,10 @@ function addBooks(bank: Command): void {
     .option(...offline)
     .examples('mupib bank books')
     .does(async (output, options: Offline) => {
+      const money = await moneyIn(output.dir)
       await withBooks(output, options, async operations => {
         const books = await operations.books()
-        output.result(books, booksText)
+        output.result(books, () => booksText(books, money))
         if (!books.check.holds) process.exitCode = 1
       })
     })

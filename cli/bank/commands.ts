@@ -9,6 +9,7 @@ import { pairs, table } from '../terminal/output.ts'
 import { type Command, wholeNumber } from '../terminal/program.ts'
 import { addAccountCommands } from './account-commands.ts'
 import { withBank } from './lazy.ts'
+import { amountIn, type Money, moneyIn } from './money.ts'
 import type { ServeOptions } from './serve.ts'
 
 // loaded only when a command runs, so that `mupib --help` is quick
@@ -21,7 +22,10 @@ export function addBankCommands(program: Command): void {
     .command('serve')
     .description('run the bank until Ctrl-C')
     .option('--recover', 'go on from the ledger where the store is an old copy')
-    .option('--no-spending', 'issue no tokens and open no channels, while you book what an old copy lacks')
+    .option(
+      '--no-spending',
+      'issue no tokens, open no channels and pay no refunds, while you book what an old copy lacks',
+    )
     .examples('mupib bank serve --dir .mupib', 'mupib bank serve --recover --no-spending')
     .does(async (output, options: ServeOptions) => (await import('./serve.ts')).serveBank(output, options))
   addAccountCommands(bank)
@@ -40,32 +44,40 @@ function addIssue(bank: Command): void {
       'issue tokens for the money of an account, for a program that has its key; a wallet does not get them, and needs "user withdraw"',
     )
     .requiredOption('--count <n>', 'how many tokens', wholeNumber(1, limits.publicationTokens))
+    .option('--value <amount>', 'what each is worth, at a bank with denominations (default: the base value)')
     .option('--order <id>', 'what names the order, 32 hex characters; the same is issued once (default: a new one)')
     .option('--publish', 'publish them as well, and print the tokens once that is final')
     .examples(
       'mupib bank issue alice --count 100',
+      'mupib bank issue alice --count 5 --value 64',
       'mupib bank issue 5d1e…(64 hex characters) --count 100 --publish > tokens.json',
     )
-    .does(async (output, user: string, options: { count: number; order?: string; publish?: boolean }) => {
-      const { keyOf } = await argumentsModule()
-      // The command names the order, because the service would name it by the request's nonce, which changes with each
-      // retry.
-      const { count, order = randomBytes(16).toString('hex') } = options
-      const request = { holder: keyOf(output.dir, user), count, order }
-      const hint = () => `they may be issued all the same: repeat it with --order ${order}`
-      await withBank(output, async operations => {
-        if (options.publish === true) {
-          const delivered = await underWay(output, hint, () => operations.issueFinal(request))
-          output.result(delivered, ({ publication }) => `${options.count} tokens in publication ${publication}, final`)
-        } else {
-          const issued = await underWay(output, hint, () => operations.issue(request))
-          output.result(
-            issued,
-            ({ publication }) => `${options.count} tokens in publication ${publication}, not published yet`,
-          )
-        }
-      }).catch(naming(request.holder, user))
-    })
+    .does(
+      async (output, user: string, options: { count: number; value?: string; order?: string; publish?: boolean }) => {
+        const { keyOf } = await argumentsModule()
+        // The command names the order, because the service would name it by the request's nonce, which changes with each
+        // retry.
+        const { count, order = randomBytes(16).toString('hex') } = options
+        const value = options.value === undefined ? {} : { value: await amountIn(output.dir, options.value) }
+        const request = { holder: keyOf(output.dir, user), count, ...value, order }
+        const hint = () => `they may be issued all the same: repeat it with --order ${order}`
+        await withBank(output, async operations => {
+          if (options.publish === true) {
+            const delivered = await underWay(output, hint, () => operations.issueFinal(request))
+            output.result(
+              delivered,
+              ({ publication }) => `${options.count} tokens in publication ${publication}, final`,
+            )
+          } else {
+            const issued = await underWay(output, hint, () => operations.issue(request))
+            output.result(
+              issued,
+              ({ publication }) => `${options.count} tokens in publication ${publication}, not published yet`,
+            )
+          }
+        }).catch(naming(request.holder, user))
+      },
+    )
 }
 
 function addPublish(bank: Command): void {
@@ -105,6 +117,7 @@ function addReturn(bank: Command): void {
     .does(async (output, file: string) => {
       const { readReturn } = await argumentsModule()
       const given = readReturn(file)
+      const money = await moneyIn(output.dir)
       await withBank(output, async operations => {
         const back = await operations.returnTokens(given)
         output.result(back, ({ refundedTokens, tokens, balance }) => {
@@ -113,7 +126,7 @@ function addReturn(bank: Command): void {
             { head: 'verdict', cell: row => row.verdict },
             { head: 'reason', cell: row => row.reason },
           ])
-          return `${lines}\n${refundedTokens} of ${tokens.length} taken back; the account holds ${balance}`
+          return `${lines}\n${refundedTokens} of ${tokens.length} taken back; the account holds ${money(balance)}`
         })
         if (back.refundedTokens < back.tokens.length) process.exitCode = exitCodes.refused
       })
@@ -128,16 +141,17 @@ function addRedeem(bank: Command): void {
     .does(async (output, file: string) => {
       const { readAnswers } = await argumentsModule()
       const answers = readAnswers(file)
+      const money = await moneyIn(output.dir)
       await withBank(output, async operations => {
         output.result(await operations.redeem(answers), ({ results, balance }) => {
           const lines = table(results, [
             { head: 'record', cell: row => short(row.record) },
             { head: 'user', cell: row => short(row.user) },
             { head: 'tokens', cell: row => row.tokens, right: true },
-            { head: 'amount', cell: row => row.amount, right: true },
+            { head: 'amount', cell: row => money(row.amount), right: true },
             { head: 'state', cell: row => row.state },
           ])
-          return `${lines}\nthe auditor's account holds ${balance}`
+          return `${lines}\nthe auditor's account holds ${money(balance)}`
         })
       })
     })
@@ -159,7 +173,10 @@ function addRedeemEnded(bank: Command): void {
           output.progress(`read ${reached} of ${height} blocks of the ledger`)
           after = reached
         }
-        output.result(paid, () => (paid.blocks > 0 ? pairs(Object.entries(paid)) : 'nothing was left to pay'))
+        const money = await moneyIn(output.dir)
+        output.result(paid, () =>
+          paid.blocks > 0 ? pairs(Object.entries({ ...paid, amount: money(paid.amount) })) : 'nothing was left to pay',
+        )
       }),
     )
 }
@@ -182,20 +199,24 @@ function addReading(bank: Command): void {
     .option('--before <n>', 'list the 20 publications before this one (default: the newest)', wholeNumber(1, 10 ** 14))
     .examples('mupib bank status', 'mupib bank status --before 100')
     .does(async (output, { before }: { readonly before?: number }) => {
+      const money = await moneyIn(output.dir)
       await withBank(output, async operations => {
         const [status, publications] = await Promise.all([operations.status(), operations.publications(before)])
-        output.result({ ...status, list: publications }, () => statusText(status, publications))
+        output.result({ ...status, list: publications }, () => statusText(status, publications, money))
       })
     })
 }
 
-function statusText(status: Record<string, unknown>, publications: readonly PublicationJson[]): string {
+function statusText(status: Record<string, unknown>, publications: readonly PublicationJson[], money: Money): string {
+  // A bank of an earlier version may still be running. It names no values but its base value.
+  const { tokenValue, tokenValueMax = tokenValue } = status
   const peers = status.peers as { connected: boolean }[]
   const rows = table(
     publications,
     [
       { head: 'publication', cell: row => row.publication, right: true },
       { head: 'tokens', cell: row => row.tokens, right: true },
+      { head: 'each worth', cell: row => money(row.value ?? tokenValue), right: true },
       { head: 'holders', cell: row => row.holders, right: true },
       { head: 'state', cell: row => row.state },
       { head: 'pay by', cell: row => row.payBy },
@@ -204,7 +225,8 @@ function statusText(status: Record<string, unknown>, publications: readonly Publ
   )
   const head = pairs([
     ['bank', status.name],
-    ['token value', status.tokenValue],
+    ['token value', money(tokenValue)],
+    ['largest token', tokenValueMax === tokenValue ? undefined : money(tokenValueMax)],
     ['validators', `${peers.filter(peer => peer.connected).length} of ${peers.length} connected`],
     ['final', status.publications],
     ['undecided', status.undecided],
