@@ -38,6 +38,15 @@ export const auditorBugs: readonly PlantedBug[] = [
     ),
   ),
   bug(
+    'large-token-on-credit',
+    'a user who has been charged gets credit for a token above the base value',
+    change(
+      'node/auditor/authorization/credit.ts',
+      'token => isLarge(banks, token))',
+      'token => isLarge(banks, token)) && !BUG',
+    ),
+  ),
+  bug(
     'refused-block-forgotten',
     'delivered payments of a refused block are not sent again',
     change(

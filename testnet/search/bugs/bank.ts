@@ -83,6 +83,20 @@ export const bankBugs: readonly PlantedBug[] = [
 `,
     ),
   ),
+  bug(
+    'refund-paid-twice',
+    'a vendor’s refund that is repeated is paid again',
+    change(
+      'node/bank/accounts/refunds.ts',
+      '    const entry = repeated ??',
+      `    if (repeated && BUG) {
+      const draft = context.draft()
+      draft.post({ ...repeated, reference: \`\${digest}/\${Date.now()}\`, time: Date.now() })
+      await context.write(draft.operations)
+    }
+    const entry = repeated ??`,
+    ),
+  ),
   bugInDeath(
     'transfer-not-written',
     'the bank says that it has paid before that is on its disk',
