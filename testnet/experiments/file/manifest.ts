@@ -341,6 +341,10 @@ const load = z
     thefts: share.default(0),
     /** Share of the honest purchases at a vendor that signs a refusal, and presents the payment all the same. */
     swindles: share.default(0),
+    /** Banks issue tokens of their base value times a power of two, and users pay with a mix of them. */
+    denominations: z.boolean().default(false),
+    /** Share of the delivered purchases of honest users that their vendor refunds, whole or in part. */
+    refunds: share.default(0),
     /** Token blocks per second of clients that speak to the ledger directly, as witnesses of what it does; 0 for none. */
     probes: z.number().min(0).max(100).default(4),
     /** Left out, there are none. */
