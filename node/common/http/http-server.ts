@@ -1,7 +1,7 @@
 // Shared by all HTTP servers: they cut off slow senders, and limit the number of connections.
-import type { IncomingMessage, Server } from 'node:http'
+import { type IncomingMessage, Server } from 'node:http'
 import type { Socket } from 'node:net'
-import type { Duplex } from 'node:stream'
+import { type Duplex, PassThrough } from 'node:stream'
 import type { FastifyRequest } from 'fastify'
 import { MupibError } from '../../../proto/errors.ts'
 import { connectionsMax } from '../runtime/connections-max.ts'
@@ -76,6 +76,21 @@ interface Parsed {
   /** The response that is under way. */
   readonly _httpMessage?: object | null
 }
+
+/** Throws `bug` if this version of Node lacks the private parts that `takePlainRequests` patches. */
+function checkParser(): void {
+  const socket: PassThrough & Partial<Parsed> = new PassThrough()
+  new Server().emit('connection', socket)
+  const { parser } = socket
+  const isKnown =
+    typeof parser?.onIncoming === 'function' && typeof parser[parser.constructor.kOnExecute] === 'function'
+  socket.destroy()
+  if (isKnown) return
+  throw new MupibError('bug', `the HTTP parser of Node ${process.versions.node} is not as mupib's limits need it`, {
+    hint: 'use a version of Node that README names',
+  })
+}
+checkParser()
 
 /** Header lines at which a request is refused. A browser behind a proxy sends some thirty. */
 const headersMax = 100

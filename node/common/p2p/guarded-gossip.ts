@@ -4,6 +4,7 @@ import type { RPC } from '@chainsafe/libp2p-gossipsub/message'
 import type { Connection, PeerId, Stream } from '@libp2p/interface'
 import { FrameDecoder } from './frames.ts'
 import { networkLimits } from './limits.ts'
+import { requireParts } from './private-parts.ts'
 import type { TimeShares } from './time-shares.ts'
 
 /** What gossipsub 17 has beyond its interface. */
@@ -15,12 +16,18 @@ interface Router {
   createOutboundStream(peer: PeerId, connection: Connection): Promise<void> | undefined
 }
 
+function routerOf(sub: GossipSub): Router {
+  const parts = ['streamsOutbound', 'score.deliveryRecords', 'decodeRpc', 'handleIWant', 'createOutboundStream']
+  requireParts('gossipsub', sub, parts)
+  return sub as unknown as Router
+}
+
 /**
  * Lets gossipsub open one stream to each peer, whatever the others do. It would open all in one queue without a limit,
  * where a peer that does not answer holds up the rest, and every entry keeps a connection in memory.
  */
 export function openStreamsApart(sub: GossipSub, outgoing: (peerId: string) => readonly Stream[]): void {
-  const router = sub as unknown as Router
+  const router = routerOf(sub)
   const create = router.createOutboundStream.bind(router)
   const opening = new Set<string>()
   router.createOutboundStream = (peer, connection) => {
@@ -42,7 +49,8 @@ export function openStreamsApart(sub: GossipSub, outgoing: (peerId: string) => r
  * send thousands a second that are ignored without a penalty.
  */
 export function forgetDeliveries(sub: GossipSub): void {
-  sub.addEventListener('gossipsub:heartbeat', () => (sub as unknown as Router).score.deliveryRecords.clear())
+  const router = routerOf(sub)
+  sub.addEventListener('gossipsub:heartbeat', () => router.score.deliveryRecords.clear())
 }
 
 /** Most messages that a peer decodes from one frame. */
@@ -57,7 +65,7 @@ const controlBytes = 256 * 1024
  * there, and the peer would cut the stream. The peer fetches the other records when they are announced on the links.
  */
 export function capAnswers(sub: GossipSub): void {
-  const router = sub as unknown as Router
+  const router = routerOf(sub)
   const answer = router.handleIWant.bind(router)
   router.handleIWant = (peerId, wanted) => {
     const fitting: RPC.Message[] = []
@@ -79,7 +87,7 @@ export const messageIdBytes = 20
  * pass on a message with any padding, which its id does not cover.
  */
 export function decodeStrictly(sub: GossipSub): void {
-  const router = sub as unknown as Router
+  const router = routerOf(sub)
   const decode = router.decodeRpc.bind(router)
   router.decodeRpc = bytes => {
     const rpc = decode(bytes)

@@ -4,6 +4,7 @@
 import type { MessageStream, SecuredConnection, StreamMuxerFactory } from '@libp2p/interface'
 import { networkLimits } from './limits.ts'
 import { limitNegotiation } from './negotiation.ts'
+import { requireParts } from './private-parts.ts'
 import { Rounds, resumeIfOpen } from './rounds.ts'
 import { TimeShares } from './time-shares.ts'
 import { grantSparingly } from './window-grants.ts'
@@ -41,6 +42,13 @@ interface Buffering {
   readonly readBuffer: { subarray(): Uint8Array; consume(bytes: number): void; append(bytes: Uint8Array): void }
   onData(frame: { subarray(): Uint8Array }): void
 }
+
+/** The same, as `requireParts` checks them. */
+const parts = {
+  connection: ['readStatus', 'onData', 'onTransportClosed'],
+  muxer: ['decoder.buffer', 'onData', 'handleFrame', 'send', '_newStream', 'ping', 'sendPing', 'handlePingResponse'],
+  stream: ['sendWindowCapacity', 'maxMessageSize', 'writeBuffer.bufs', 'readBuffer.consume', 'onData'],
+} as const
 
 /** The flag of pings and new streams. */
 const syn = 1
@@ -133,6 +141,8 @@ interface Shared {
 }
 
 function guard(connection: MessageStream & Decrypting, muxer: Framing, peerId: string, shared: Shared): void {
+  requireParts('Noise', connection, parts.connection)
+  requireParts('yamux', muxer, parts.muxer)
   const { shares, rounds, unfinished } = shared
   const isValidator = shared.isValidator(peerId)
   let packets = 0
@@ -190,6 +200,7 @@ function guard(connection: MessageStream & Decrypting, muxer: Framing, peerId: s
   const newStream = muxer._newStream.bind(muxer)
   muxer._newStream = (...given) => {
     const stream = newStream(...given)
+    requireParts('yamux', stream, parts.stream)
     const { negotiationStreamBytes, streamReadBytes } = networkLimits
     limitNegotiation(stream, stream.direction === 'inbound' ? negotiationStreamBytes : streamReadBytes)
     keepCompact(stream as MessageStream & Buffering)

@@ -3,6 +3,7 @@ import type { Socket } from 'node:net'
 import type { MultiaddrConnection } from '@libp2p/interface'
 import { networkLimits } from './limits.ts'
 import { limitNegotiation } from './negotiation.ts'
+import { requireParts } from './private-parts.ts'
 
 /** What a connection of libp2p 3 has beyond its interface. */
 interface Reading {
@@ -44,6 +45,7 @@ function limitSilence(connection: MultiaddrConnection): () => void {
  * So a peer whose reads stay smaller than any packet is cut off.
  */
 export function guardSocket(connection: MultiaddrConnection): void {
+  requireParts('@libp2p/tcp', connection, ['onData', 'socket.writableLength'])
   limitNegotiation(connection, networkLimits.handshakeBytes)
   const reading = connection as unknown as Reading
   const onData = reading.onData.bind(reading)

@@ -2,6 +2,7 @@
 // Nagle's algorithm that takes two system calls here and wakes the peer twice for every message. Joining the buffers
 // first makes it one.
 import type { ConnectionEncrypter, MessageStream, SecuredConnection } from '@libp2p/interface'
+import { requireParts } from './private-parts.ts'
 
 function joinWrites<S extends MessageStream>(stream: S): S {
   const send = stream.send.bind(stream)
@@ -11,7 +12,7 @@ function joinWrites<S extends MessageStream>(stream: S): S {
 
 /** What a connection of Noise 17 has beyond libp2p's interface. */
 interface Decoding {
-  readonly decoder?: { lengthDecoder?: (data: { readonly byteLength: number }) => number }
+  readonly decoder: { lengthDecoder: (data: { readonly byteLength: number }) => number }
 }
 
 const cutShort = new RangeError('no length yet')
@@ -21,15 +22,15 @@ const cutShort = new RangeError('no length yet')
  * skip any number of empty packets, which no limit sees; these end the connection.
  */
 function checkLengths<S extends { readonly connection: object }>(secured: S): S {
+  requireParts('Noise', secured.connection, ['decoder.lengthDecoder'])
   const { decoder } = secured.connection as Decoding
-  const decode = decoder?.lengthDecoder
-  if (decode)
-    decoder.lengthDecoder = data => {
-      if (data.byteLength < 2) throw cutShort
-      const length = decode(data)
-      if (length === 0) throw new Error('an empty packet')
-      return length
-    }
+  const decode = decoder.lengthDecoder
+  decoder.lengthDecoder = data => {
+    if (data.byteLength < 2) throw cutShort
+    const length = decode(data)
+    if (length === 0) throw new Error('an empty packet')
+    return length
+  }
   return secured
 }
 

@@ -2,6 +2,7 @@
 // for each message. That was half of what a validator wrote. Granting once half the window is used works just as
 // well.
 import type { MessageStream } from '@libp2p/interface'
+import { requireParts } from './private-parts.ts'
 
 /** Properties of yamux 8 streams beyond libp2p's interface. */
 interface WindowedStream {
@@ -17,6 +18,7 @@ const [unacknowledged, established] = [1, 3]
 
 /** Makes a stream grant window only once half of it is used. */
 export function grantSparingly(given: MessageStream): void {
+  requireParts('yamux', given, ['state', 'recvWindow', 'recvWindowCapacity', 'sendWindowUpdate'])
   const stream = given as unknown as WindowedStream
   const grant = stream.sendWindowUpdate.bind(stream)
   stream.sendWindowUpdate = () => {
