@@ -24,7 +24,7 @@ describe('the tree', () => {
     expect(
       found
         .map(({ name }) => name)
-        .filter(name => !['node_modules', 'coverage', 'experiments-out'].includes(name))
+        .filter(name => !['node_modules', 'dist', 'coverage', 'experiments-out'].includes(name))
         .sort(),
     ).toEqual([...folders, 'docs'].sort())
   })

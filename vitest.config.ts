@@ -67,7 +67,7 @@ export default defineConfig({
       },
       {
         extends: true,
-        test: { name: 'slow', include: slow, exclude: timed, globalSetup: 'cli/build.js' },
+        test: { name: 'slow', include: slow, exclude: timed, globalSetup: ['cli/build.js', 'cli/pack.js'] },
       },
       {
         extends: true,

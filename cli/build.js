@@ -7,7 +7,7 @@ import { fileURLToPath, pathToFileURL } from 'node:url'
 import { buildFolder, freshBuild, isOwnSource, manifestFile, root, stampOf } from './built.js'
 
 /** What is started as a process of its own: the command line, and what works for it on the other cores. */
-const programs = [
+export const programs = [
   'cli/main.ts',
   'testnet/bench/load/prepare-worker.ts',
   'testnet/load/crash/shopper.ts',
@@ -15,6 +15,21 @@ const programs = [
   'testnet/paper/worker.ts',
   'testnet/search/worker.ts',
 ]
+
+/** Options for esbuild, which pack.js shares. */
+export const bundling = {
+  write: false,
+  bundle: true,
+  splitting: true,
+  platform: 'node',
+  target: 'node20',
+  format: 'esm',
+  // the first two hold binaries, which they find from where they are installed; pg would load the third if asked to
+  external: ['level', 'esbuild', 'pg-native'],
+  banner: {
+    js: "import { createRequire as createRequire_ } from 'node:module'; const require = createRequire_(import.meta.url)",
+  },
+}
 
 // Processes that still run an older build load parts of it when they need them.
 const keptBuilds = 4
@@ -43,21 +58,11 @@ export async function build() {
   }
   const { outputFiles } = await bundle({
     entryPoints: programs.map(program => path.join(root, program)).filter(file => fs.existsSync(file)),
+    ...bundling,
     outdir: buildFolder,
     outbase: root,
-    write: false,
-    bundle: true,
-    splitting: true,
-    platform: 'node',
-    target: 'node20',
-    format: 'esm',
     sourcemap: 'linked',
     sourcesContent: false,
-    // these hold binaries, which they find from where they are installed
-    external: ['level', 'esbuild'],
-    banner: {
-      js: "import { createRequire as createRequire_ } from 'node:module'; const require = createRequire_(import.meta.url)",
-    },
     plugins: [ownSources],
   })
   const hash = createHash('sha256')

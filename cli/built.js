@@ -10,6 +10,12 @@ export const manifestFile = path.join(buildFolder, 'manifest.json')
 /** Whether npm installed this package, as opposed to a checkout. */
 export const isInstalled = root.includes('/node_modules/')
 
+/** Where pack.js puts the built package. */
+export const packageFolder = path.join(root, 'dist')
+
+/** Returns the name of a program's file there. All files lie in one folder, so that each finds the root in the same way. */
+export const packagedName = program => program.replace(/\.ts$/, '').replaceAll('/', '-')
+
 /** Whether the sources need tsx: newer Node strips types itself, but not under node_modules. */
 export const needsLoader = !process.features.typescript || isInstalled
 
@@ -24,6 +30,10 @@ export function stampOf(file) {
 
 /** URL of the built form of a program, `cli/main.ts` or another; undefined where there is none for the sources as they are now. */
 export function freshBuild(program) {
+  if (isInstalled) {
+    const packaged = path.join(packageFolder, `${packagedName(program)}.js`)
+    return fs.existsSync(packaged) ? pathToFileURL(packaged).href : undefined
+  }
   let manifest
   try {
     manifest = JSON.parse(fs.readFileSync(manifestFile, 'utf8'))

@@ -30,7 +30,8 @@ export interface HttpReply {
 }
 
 // services close idle connections after a minute; closing them sooner here saves most retries
-const agentOptions = { keepAlive: true, timeout: 45_000 } as const
+// the last option is for applications that use the library; cli/mupib.js gives the reason
+const agentOptions = { keepAlive: true, timeout: 45_000, autoSelectFamilyAttemptTimeout: 2_500 } as const
 const agents = { http: new http.Agent(agentOptions), https: new https.Agent(agentOptions) }
 
 /** The connection closed, or the service gave up on it, before a reply began. */
@@ -65,7 +66,7 @@ function unreachable({ url, party }: HttpRequest, cause: NodeJS.ErrnoException):
 
 /** Throws `unreachable`, `timeout`, `too_large` (the reply), and `stopped` if the signal aborts. */
 export async function exchange(request: HttpRequest): Promise<HttpReply> {
-  const { url, party, signal } = request
+  const { url, signal } = request
   // what is left of a caller's time may be negative, and then every timer would seem late
   const limitMs = Math.max(0, request.limitMs)
   let failure: MupibError | undefined

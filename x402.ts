@@ -1,0 +1,5 @@
+// The package `mupib/x402`: what the unmodified x402 packages need to take and make mupib payments.
+export { facilitator, serverScheme } from './node/paywall/x402.ts'
+export type { Facilitator, ServerScheme } from './node/paywall/x402-types.ts'
+export { clientScheme } from './node/wallet/http/open-wallet.ts'
+export type { ClientScheme } from './node/wallet/http/public-types.ts'
