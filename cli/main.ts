@@ -52,6 +52,11 @@ export const groups: readonly Group[] = [
     add: async program => (await import('./wallet/commands.ts')).addUserCommands(program),
   },
   {
+    name: 'fetch',
+    description: 'call a URL, pay if it asks for that, and print the body',
+    add: async program => (await import('./fetch/commands.ts')).addFetchCommand(program),
+  },
+  {
     name: 'vendor',
     description: 'tills: take payments, have them audited, deliver',
     add: async program => (await import('./till/commands.ts')).addVendorCommands(program),
@@ -71,6 +76,11 @@ export const groups: readonly Group[] = [
     name: 'backup',
     description: 'copy the folder of a bank, an auditor or a till, also while it runs',
     add: async program => (await import('./backup/commands.ts')).addBackupCommand(program),
+  },
+  {
+    name: 'postgres',
+    description: 'move the store of a bank or an auditor into PostgreSQL, or out',
+    add: async program => (await import('./postgres/commands.ts')).addPostgresCommands(program),
   },
   {
     name: 'migrate',

@@ -9,19 +9,25 @@ import { MupibError } from '../../proto/errors.ts'
 import type { Output } from '../terminal/output.ts'
 
 /** Runs the auditor until SIGINT or SIGTERM. Throws `already_running`, and why it could not start or continue. */
-export async function serveAuditor(output: Output, recover: boolean, without: readonly string[]): Promise<void> {
+export async function serveAuditor(
+  output: Output,
+  recover: boolean,
+  without: readonly string[],
+  standby = false,
+): Promise<void> {
   if (without.length > 0 && !recover) throw new MupibError('usage', '--without needs --recover')
   const home = openAuditorHome(output.dir)
-  const [{ askingLedger, serveMember }, { Auditor }, { createAuditorServer }, { auditorOperations }] =
+  const [{ askingLedger }, { serveMember }, { Auditor }, { createAuditorServer }, { auditorOperations }] =
     await Promise.all([
       import('../terminal/serve.ts'),
+      import('../terminal/serve-member.ts'),
       import('../../node/auditor/auditor.ts'),
       import('../../node/auditor/service.ts'),
       import('../../node/auditor/operations.ts'),
     ])
-  await serveMember(home, output, async (log, signal) => {
+  await serveMember(home, output, { recover, standby }, async ({ log, ...start }) => {
     const { idleMs } = home.genesis.timing
-    const open = (log: PartyLog) => Auditor.open({ home, recover, without, log, signal })
+    const open = (log: PartyLog) => Auditor.open({ home, recover, without, log, ...start })
     const auditor = await askingLedger(output, open, { recover, idleMs, log })
     const options = { identity: identityOf(home), checks: auditor.checks }
     return {

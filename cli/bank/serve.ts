@@ -10,23 +10,28 @@ import type { Output } from '../terminal/output.ts'
 /** See `BankOptions`. */
 export interface ServeOptions {
   readonly recover?: boolean
+  readonly standby?: boolean
   readonly spending: boolean
 }
 
 /** Runs the bank until SIGINT or SIGTERM. Throws `already_running`, and why it could not start or continue. */
-export async function serveBank(output: Output, { recover = false, spending }: ServeOptions): Promise<void> {
+export async function serveBank(
+  output: Output,
+  { recover = false, standby = false, spending }: ServeOptions,
+): Promise<void> {
   const home = openBankHome(output.dir)
-  const [{ askingLedger, serveMember }, { Bank }, { createBankServer }, { bankOperations }] = await Promise.all([
+  const [{ askingLedger }, { serveMember }, { Bank }, { createBankServer }, { bankOperations }] = await Promise.all([
     import('../terminal/serve.ts'),
+    import('../terminal/serve-member.ts'),
     import('../../node/bank/bank.ts'),
     import('../../node/bank/api/service.ts'),
     import('../../node/bank/api/operations.ts'),
   ])
-  await serveMember(home, output, async (log, signal) => {
+  await serveMember(home, output, { recover, standby }, async ({ log, ...start }) => {
     const checks = new CertificateChecks(home.roots, home.members)
     const policy = issuePolicyOf(home, checks)
     const { idleMs } = home.genesis.timing
-    const bank = await askingLedger(output, log => Bank.open({ home, policy, recover, spending, log, signal }), {
+    const bank = await askingLedger(output, log => Bank.open({ home, policy, recover, spending, log, ...start }), {
       recover,
       idleMs,
       log,

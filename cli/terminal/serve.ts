@@ -2,11 +2,10 @@
 // in the arguments should not wait for Fastify and libp2p to load.
 
 import Fastify, { type FastifyInstance } from 'fastify'
+import type { Registry } from 'prom-client'
 import { listen, requestError, runService, type Service } from '../../node/common/http/server.ts'
-import type { LedgerClient } from '../../node/common/ledger-client/types.ts'
-import { untilDismissed } from '../../node/common/party/members/dismissal.ts'
 import { blocksAfterLoss } from '../../node/common/party/members/member-follower.ts'
-import { type ActorHome, checkUnexpired, type ServiceHome } from '../../node/common/party/party-home.ts'
+import { checkUnexpired, type ServiceHome } from '../../node/common/party/party-home.ts'
 import type { PartyLog } from '../../node/common/party/party-log.ts'
 import { addMetrics } from '../../node/common/party/service-metrics.ts'
 import { addCopyRoute } from '../../node/common/party/store-copies.ts'
@@ -21,21 +20,28 @@ export interface OpenParty extends Service {
   readonly title: string
   /** The state in its status, if it has another one than `running`. */
   readonly state?: () => string
+  /** Adds its own metrics to those of every service. */
+  readonly measure?: (registry: Registry) => void
 }
 
-/** Opens a party and runs it as `runService` does, with its log, metrics and copies of its store. Throws like `runOnce`. */
+/**
+ * Opens a party and runs it as `runService` does, with its log, metrics and copies of its store.
+ * `open` returns undefined if the process was stopped meanwhile. Throws like `runOnce`.
+ */
 export async function serveParty(
   home: ServiceHome,
   output: Pick<Output, 'progress'>,
-  open: (log: PartyLog) => Promise<OpenParty>,
+  open: (log: PartyLog, processLog: Log) => Promise<OpenParty | undefined>,
 ): Promise<void> {
   await runOnce(home.runFile, async () => {
     await checkPort(home)
     checkUnexpired(home)
     const log = createLog('info', home.name)
-    const party = await open(({ kind, ...fields }) => log.info({ event: kind, ...fields }, kind))
+    const party = await open(({ kind, ...fields }) => log.info({ event: kind, ...fields }, kind), log)
+    if (!party) return
     logBugs(party.server, log)
-    addMetrics(party.server, home, party.state)
+    const registry = addMetrics(party.server, home, party.state)
+    party.measure?.(registry)
     addCopyRoute(party.server, home)
     const onReady = (http: string): void => {
       log.info({ event: 'ready', http }, 'ready')
@@ -44,13 +50,6 @@ export async function serveParty(
     await runService(party, home, onReady, log)
   })
 }
-
-/** Does the same for a bank or an auditor, and throws like `untilDismissed` as well. */
-export const serveMember = (
-  home: ActorHome,
-  output: Pick<Output, 'progress'>,
-  open: (log: PartyLog, signal: AbortSignal) => Promise<OpenParty & { readonly client: LedgerClient }>,
-): Promise<void> => serveParty(home, output, log => untilDismissed(home, signal => open(log, signal)))
 
 /** Longer than a start takes in a healthy network, in milliseconds. */
 const slowStartMs = 10_000

@@ -5,7 +5,8 @@ import { type ErrorCode, errorCodes, MupibError } from '../../../proto/errors.ts
 import { shortened, toJson } from '../../../proto/formatting.ts'
 import { parseBounded } from '../runtime/bounded-json.ts'
 import { ownFaults, toMupibError } from '../runtime/errors.ts'
-import { exchange, type HttpReply } from './exchange.ts'
+import type { HttpReply } from './exchange.ts'
+import { exchangeWithOwner, standbyHeader } from './failover.ts'
 import { CertificateChecks, type Identity } from './identity.ts'
 import { hasCode, isSigned, type PartyName, type Replier, signRequest, verifyReply } from './signed-http.ts'
 
@@ -114,7 +115,7 @@ const send = (
   { limitMs = answerTimeoutMs, replyBytesMax = replyBytes.usual, signal }: CallLimits = {},
   party?: string,
 ): Promise<HttpReply> =>
-  exchange({
+  exchangeWithOwner({
     url,
     party,
     method,
@@ -235,6 +236,10 @@ export function signedCall<T>(
   const provedReply = async (left: CallLimits, service?: Certificate): Promise<HttpReply> => {
     const { headers, signed } = signRequest(identity, peer, { method, path, body: bytes ?? noBody }, { service })
     const reply = await send(url, method, headers, bytes, left, peer.name)
+    if (standbyHeader in reply.headers)
+      throw new MupibError('unreachable', `${peer.name} is only a standby at ${peer.base}`, {
+        hint: 'ask its owner, or wait for the takeover',
+      })
     if (!isSigned(reply.headers))
       throw new MupibError('unreachable', `${peer.name} did not sign its answer (${reply.status})`, {
         hint: `does ${peer.name} answer at ${peer.base}?`,

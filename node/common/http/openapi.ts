@@ -16,6 +16,10 @@ const processRoutes: Readonly<Record<string, object>> = {
     summary: 'metrics for Prometheus',
     response: { 200: { content: { 'text/plain': { schema: text } } } },
   },
+  'GET /health': route(
+    'answers 200 only at the process that serves, and 503 at a standby',
+    object({ isOwner: { type: 'boolean' } }),
+  ),
   'POST /copies': route('copies its store for the process of mupib backup on the same machine', object({}), {
     body: object({ process: number }),
   }),

@@ -158,16 +158,23 @@ export interface Service {
   close(): Promise<void>
 }
 
+/** A service that ends by itself. */
+export interface PassingService extends Omit<Service, 'failed'> {
+  /** Called once the service listens. */
+  work(): Promise<unknown>
+}
+
 /**
- * Runs a service until SIGINT or SIGTERM, or until it fails: listens, writes run.json, and closes everything in
+ * Runs a service until SIGINT or SIGTERM, or until it fails or is done: listens, writes run.json, and closes everything in
  * order. Throws why it could not start or continue.
  */
 export async function runService(
-  service: Service,
+  service: Service | PassingService,
   home: { readonly http: HttpAddress; readonly runFile: string },
   onReady: (url: string) => void,
   log: ServerLog = { info() {}, warn() {} },
-): Promise<void> {
+): Promise<'stopped' | 'done'> {
+  let isDone = false
   const { promise: stopped, resolve: stop } = withResolvers()
   process.once('SIGINT', stop)
   process.once('SIGTERM', stop)
@@ -178,7 +185,8 @@ export async function runService(
     const startedAt = new Date().toISOString()
     writeRunFile(home.runFile, { pid: process.pid, startedAt, peerId: service.peerId, multiaddrs: [], http })
     onReady(https ?? http)
-    await Promise.race([stopped, service.failed])
+    const ended = 'work' in service ? service.work() : service.failed
+    isDone = await Promise.race([stopped.then(() => false), ended.then(() => true)])
   }
   // what ended the service comes first, so it is reported rather than an error while stopping it
   await shutDown(
@@ -189,4 +197,5 @@ export async function runService(
     () => service.server.close(),
     () => service.close(),
   )
+  return isDone ? 'done' : 'stopped'
 }

@@ -4,6 +4,7 @@ import { readdirSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { bytesEqual, toHex } from '../../../proto/bytes.ts'
 import { type Certificate, checkIssuer, parseCertificate } from '../../../proto/certificates.ts'
+import { Epochs } from '../../../proto/charter/epochs.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'
 import { type SigningKey, signingKeyFromSeed } from '../../../proto/crypto/keys.ts'
 import { MupibError } from '../../../proto/errors.ts'
@@ -11,6 +12,8 @@ import type { FieldReader } from '../../../proto/field-reader.ts'
 import { type Genesis, genesisHash } from '../../../proto/genesis.ts'
 import { Members } from '../../../proto/payment/members.ts'
 import type { Identity } from '../http/identity.ts'
+import { type HttpAddress, readTlsSetting } from '../http/listening.ts'
+import { type PostgresSetting, readPostgresSetting } from '../postgres/setting.ts'
 import { besideFile, readConfig, readText, statOf } from '../runtime/files.ts'
 import { readGenesis, readIdentity } from '../runtime/network-files.ts'
 import { type RunInfo, readRunFile } from '../runtime/run-file.ts'
@@ -36,6 +39,8 @@ export interface PartyHome {
   readonly roots: readonly Certificate[]
   /** Members in genesis at first; a `MemberRegistry` adds what the ledger has decided since. */
   readonly members: Members
+  /** Only genesis at first; a `MemberRegistry` and the ledger client add the charters. */
+  readonly epochs: Epochs
   /** Addresses of services by name (services.ts). */
   readonly servicesFile: string
   readonly store: string
@@ -43,7 +48,7 @@ export interface PartyHome {
 
 /** A party that others call over HTTP. */
 export interface ServiceHome extends PartyHome {
-  readonly http: { readonly host: string; readonly port: number }
+  readonly http: HttpAddress
   readonly runFile: string
 }
 
@@ -51,6 +56,8 @@ export interface ServiceHome extends PartyHome {
 export interface ActorHome extends ServiceHome {
   readonly role: MemberRole
   readonly peersFile: string
+  /** If this is set, PostgreSQL holds the store, and the folder `store` only a cache. */
+  readonly postgres?: PostgresSetting | undefined
 }
 
 /** Returns what a party signs with. */
@@ -133,13 +140,33 @@ function readParty(file: string, config: FieldReader, role: PartyRole): PartyHom
   const network = genesisHash(genesis)
   const { fingerprint } = facts
   const members = new Members(genesis)
-  return { role, name, dir, genesis, network, seed, key, certificate, fingerprint, roots, members, servicesFile, store }
+  const epochs = new Epochs(genesis)
+  return {
+    role,
+    name,
+    dir,
+    genesis,
+    network,
+    seed,
+    key,
+    certificate,
+    fingerprint,
+    roots,
+    members,
+    epochs,
+    servicesFile,
+    store,
+  }
 }
 
 function readService(file: string, config: FieldReader, role: PartyRole): ServiceHome {
   const party = readParty(file, config, role)
   const fields = config.object('http')
-  const http = { host: fields.text('host', '127.0.0.1'), port: fields.integer('port', 0, 65_535, 0) }
+  const http = {
+    host: fields.text('host', '127.0.0.1'),
+    port: fields.integer('port', 0, 65_535, 0),
+    ...readTlsSetting(fields, file),
+  }
   fields.end()
   return { ...party, http, runFile: besideFile(file, config.text('runFile', 'run.json')) }
 }
@@ -176,7 +203,8 @@ export function openActorHome<T>(dir: string, role: MemberRole, readOwn: ReadOwn
   const config = readConfig(file)
   const service = readService(file, config, role)
   const peersFile = besideFile(file, config.text('peers'))
-  return { ...withOwn(service, config, readOwn), role, peersFile }
+  const postgres = readPostgresSetting(config, file)
+  return { ...withOwn(service, config, readOwn), role, peersFile, postgres }
 }
 
 /** Throws `certificate_dead` if a party's own certificate has expired. Others would only hang up, or be blamed for it. */

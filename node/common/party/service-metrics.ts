@@ -5,12 +5,12 @@ import { measureProgram } from '../http/program-metrics.ts'
 import { folderBytes } from '../runtime/files.ts'
 import type { ServiceHome } from './party-home.ts'
 
-/** Adds `GET /metrics` to a service before it listens. `state` returns the state as in its status. */
+/** Adds `GET /metrics` to a service before it listens. `state` returns the state as in its status. Returns their registry. */
 export function addMetrics(
   server: FastifyInstance,
   { name, role, certificate, store }: ServiceHome,
   state: () => string = () => 'running',
-): void {
+): Registry {
   const registry = new Registry()
   const registers = [registry]
   measureProgram(registry, { name, role, state, storeBytes: () => folderBytes(store) })
@@ -46,4 +46,5 @@ export function addMetrics(
       .serializer(String)
       .send(await registry.metrics()),
   )
+  return registry
 }

@@ -1,0 +1,139 @@
+// The local copy of a store that lives in PostgreSQL. Parties read from it, because their rules need reads without a
+// wait. It knows its position, and may be deleted at any time.
+import { renameSync, rmSync } from 'node:fs'
+import { bytesEqual } from '../../../proto/bytes.ts'
+import { MupibError } from '../../../proto/errors.ts'
+import { type Database, type WriteOp, wholeRange } from '../storage/database.ts'
+import { formatKey, newestFormat, newestFormatOperation } from '../storage/format.ts'
+import { metaKey, prefixes } from '../storage/keys.ts'
+import { openLevelDatabase } from '../storage/level-database.ts'
+import type { Position, Term } from './history.ts'
+import type { Row } from './tables.ts'
+
+/** Marks a store as a cache. Holds its terms as JSON, or nothing while it is being loaded. */
+const termsKey = metaKey('postgres-terms')
+const batchKey = metaKey('postgres-batch')
+
+/** Rows that describe one local store, and so are not copied. */
+const localKeys = [termsKey, batchKey, metaKey('genesis'), metaKey('value-log')]
+const isLocal = (key: Uint8Array): boolean =>
+  key[0] === prefixes.batchMarker || (key[0] === prefixes.meta && localKeys.some(local => bytesEqual(local, key)))
+
+const put = (key: Uint8Array, value: unknown): WriteOp => ({
+  type: 'put',
+  key,
+  value: Buffer.from(JSON.stringify(value)),
+})
+const read = <T>(database: Database, key: Uint8Array): T | undefined => {
+  const value = database.get(key)
+  return value && JSON.parse(Buffer.from(value).toString())
+}
+
+export const isCache = (database: Database): boolean => database.has(termsKey)
+
+const pageBytes = 1024 * 1024
+
+export class Cache {
+  readonly location: string
+  readonly #genesisHash: Uint8Array
+  #database: Database
+
+  private constructor(location: string, genesisHash: Uint8Array, database: Database) {
+    this.location = location
+    this.#genesisHash = genesisHash
+    this.#database = database
+  }
+
+  /** Throws like `openLevelDatabase`. */
+  static async open(location: string, genesisHash: Uint8Array): Promise<Cache> {
+    return new Cache(location, genesisHash, await openLevelDatabase(location, { genesisHash, isCache: true }))
+  }
+
+  /** Moves the folder aside, in place of the last one that was. It may hold something that exists nowhere else. */
+  static setAside(location: string): void {
+    rmSync(`${location}.aside`, { recursive: true, force: true })
+    renameSync(location, `${location}.aside`)
+  }
+
+  /** For reading. */
+  get database(): Database {
+    return this.#database
+  }
+
+  /** Undefined if it is no cache yet, or was cut off while it was loaded. */
+  get position(): Position | undefined {
+    const terms = read<Term[]>(this.#database, termsKey)
+    return terms?.length ? { terms, batch: read<number>(this.#database, batchKey)! } : undefined
+  }
+
+  /** Returns whether this is a party's own store, which nobody has imported. */
+  async isOriginal(): Promise<boolean> {
+    if (isCache(this.#database)) return false
+    for await (const [key] of this.#database.iterate({
+      gte: Uint8Array.of(prefixes.batchMarker + 1),
+      lt: wholeRange.lt,
+      limit: 1,
+    }))
+      return key.length > 0
+    return false
+  }
+
+  /** Yields all rows that belong in PostgreSQL, in pages. */
+  async *pages(): AsyncGenerator<Row[]> {
+    let [page, bytes]: [Row[], number] = [[], 0]
+    for await (const [key, value] of this.#database.iterate(wholeRange)) {
+      if (isLocal(key)) continue
+      page.push({ key, value })
+      bytes += key.length + value.length
+      if (bytes < pageBytes) continue
+      yield page
+      ;[page, bytes] = [[], 0]
+    }
+    if (page.length > 0) yield page
+  }
+
+  /** Stores the owner's next batch. */
+  append(rows: readonly Row[], batch: number): Promise<void> {
+    return this.#write(rows, [put(batchKey, batch)])
+  }
+
+  /**
+   * Stores rows that were fetched, and the position that the cache then has; none if more must follow. Throws
+   * `store_newer`. The format keeps programs that know no PostgreSQL from running on the cache.
+   */
+  load(rows: readonly Row[], position: Position | undefined): Promise<void> {
+    const format = rows.find(({ key }) => key[0] === prefixes.meta && bytesEqual(key, formatKey))?.value?.[0] ?? 0
+    if (format > newestFormat)
+      throw new MupibError('store_newer', `the store has format ${format}, this program knows up to ${newestFormat}`, {
+        hint: 'Use the version of mupib that wrote it, or a newer one.',
+      })
+    const { terms = [], batch = 0 } = position ?? {}
+    return this.#write(rows, [put(termsKey, terms), put(batchKey, batch), newestFormatOperation])
+  }
+
+  #write(rows: readonly Row[], own: readonly WriteOp[]): Promise<void> {
+    const ops = rows.map(({ key, value }): WriteOp => (value ? { type: 'put', key, value } : { type: 'delete', key }))
+    return this.#database.write(ops.concat(own), { sync: false })
+  }
+
+  /** Empties the cache. */
+  async clear({ keepsCopy }: { readonly keepsCopy: boolean }): Promise<void> {
+    await this.#database.close()
+    if (keepsCopy) Cache.setAside(this.location)
+    else rmSync(this.location, { recursive: true, force: true })
+    this.#database = await openLevelDatabase(this.location, { genesisHash: this.#genesisHash, isCache: true })
+  }
+
+  /** Makes a store of its own out of the cache, and closes it. */
+  async promote(): Promise<void> {
+    await this.close()
+    // Opened anew to be synced: the opening writes out what the log holds, and the batch is synced as in any store.
+    const store = await openLevelDatabase(this.location, { genesisHash: this.#genesisHash, createIfMissing: false })
+    const removals = [termsKey, batchKey].map((key): WriteOp => ({ type: 'delete', key }))
+    await store.write(removals, { sync: true }).finally(() => store.close())
+  }
+
+  close(): Promise<void> {
+    return this.#database.close()
+  }
+}
