@@ -184,7 +184,7 @@ export function call<T>(
 }
 
 /** What a page may answer instead of its content. */
-const pageRefusals: readonly ErrorCode[] = ['not_found', 'undecided', 'rate_limited', 'usage', 'bad_input']
+const pageRefusals: readonly ErrorCode[] = ['not_found', 'undecided', 'pruned', 'rate_limited', 'usage', 'bad_input']
 
 /**
  * Reads an unsigned page of another party, as an object or a list of unchecked shape. Its errors say whose word they are,

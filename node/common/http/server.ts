@@ -50,6 +50,8 @@ const statusOf = (error: MupibError): number => {
     case 'wrong_role':
     case 'permission':
       return 403
+    case 'pruned':
+      return 410
     case 'too_large':
       return 413
     case 'conflict':
