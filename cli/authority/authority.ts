@@ -3,6 +3,7 @@
 
 import { readdirSync } from 'node:fs'
 import { dirname, join } from 'node:path'
+import { isDeepStrictEqual } from 'node:util'
 import { readCertificateFile } from '../../node/common/party/party-home.ts'
 import { createKeyFile, parsePublicKey, removeFile, statOf, writeAtomic } from '../../node/common/runtime/files.ts'
 import { makeFolder } from '../../node/common/runtime/folders.ts'
@@ -14,7 +15,7 @@ import { randomSeed, signingKeyFromSeed } from '../../proto/crypto/keys.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { issueCertificate, renewCertificate } from '../../proto/issuing.ts'
 import { limits } from '../../proto/limits.ts'
-import { amountHint } from '../../proto/money.ts'
+import { amountHint, type Currency } from '../../proto/money.ts'
 import { isName, type Role } from '../../proto/records.ts'
 import { isoTime } from '../../proto/time.ts'
 import { type Decision, type Request, type Waiting, withLedger } from './decide.ts'
@@ -210,7 +211,13 @@ function checkPlaceFor(name: string, file: string, key?: Uint8Array): void {
     throw new MupibError('usage', `${file} is for another key than the one that ${name} has now`, { hint })
 }
 
+function checkCurrency(role: Role, currency: Currency | undefined): void {
+  if (currency && role !== 'bank') throw new MupibError('usage', 'only a bank names a currency')
+}
+
 export interface RenewOptions {
+  /** Left out, the certificate keeps the currency that it names. */
+  readonly currency?: Currency
   readonly days: number
   readonly out?: string
 }
@@ -241,8 +248,10 @@ export async function renew(
     if (options.out !== undefined) checkPlaceFor(name, options.out, earlier.facts.publicKey)
     const ofKey = admittedFor(home, earlier.facts.publicKey)
     checkUnrevoked(home, role, name, earlier.facts.publicKey)
+    checkCurrency(role, options.currency)
     const now = Date.now()
     const renewed = await renewCertificate(earlier, {
+      ...(options.currency && { currency: options.currency }),
       issuer: home.root,
       issuerKey: home.key,
       notBefore: now - backdatedMs,
@@ -253,6 +262,7 @@ export async function renew(
       // an interrupted renewal has already made a certificate, which will do as well if it lasts about as long
       isMetBy: record =>
         ofKey.length > 1 &&
+        isDeepStrictEqual(earlier.currency, renewed.currency) &&
         Math.abs(earlier.facts.notAfter - renewed.facts.notAfter) < dayMs / 2 &&
         record.kind === 'membership' &&
         record.action === 'admit' &&
@@ -271,6 +281,7 @@ export interface IssueOptions {
   readonly role: Exclude<Role, 'authority'>
   readonly out: string
   readonly publicKey?: string
+  readonly currency?: Currency
   readonly days: number
 }
 
@@ -316,13 +327,14 @@ function checkServiceName(home: AuthorityHome, role: Role, name: string): void {
 export async function issue(
   place: AuthorityPlace,
   name: string,
-  { role, out, publicKey, days }: IssueOptions,
+  { role, out, publicKey, days, currency }: IssueOptions,
 ): Promise<Record<string, string>> {
   const home = openAuthorityHome(place)
   if (!isName(name))
     throw new MupibError('usage', `"${name}" is no name`, {
       hint: `at most ${limits.nameBytes} lower-case letters, digits, dots and dashes`,
     })
+  checkCurrency(role, currency)
   // users serve nobody, so they may have any name
   const isNewService = role !== 'user' && !rolesNamed(home, name).includes(role)
   const checkName = (): void => {
@@ -348,6 +360,7 @@ export async function issue(
     name,
     role,
     publicKey: new Uint8Array(key),
+    currency,
     replacedKeys: earlierKeys(home, replaced),
     notBefore: now - backdatedMs,
     notAfter: now + days * dayMs,

@@ -1,11 +1,13 @@
 // The commands `authority …`: certificates and membership.
 
 import { Option } from 'commander'
+import { parseCurrency } from '../../proto/money.ts'
 import { timeIn } from '../terminal/durations.ts'
 import { type Output, pairs } from '../terminal/output.ts'
 import { followLinks, outputFolder } from '../terminal/output-paths.ts'
 import type { Command } from '../terminal/program.ts'
 import type { AdmitOptions, Asking, IssueOptions, RenewOptions } from './authority.ts'
+import type { AuthorityPlace } from './home.ts'
 
 const authorityModule = () => import('./authority.ts')
 
@@ -14,6 +16,7 @@ const shown = (result: object): string => pairs(Object.entries(result))
 interface PlaceOptions {
   readonly genesis?: string
   readonly peers?: string
+  readonly passphraseFile?: string
   /** Seconds. */
   readonly timeout: number
 }
@@ -22,17 +25,24 @@ function placed(command: Command): Command {
   return command
     .option('--genesis <file>', "genesis file (default: in the authority's folder, or above it)")
     .option('--peers <file>', "the validators' addresses (default: beside genesis)")
+    .option('--passphrase-file <file>', 'the passphrase of an encrypted key (default: ask for it)')
     .option('--timeout <seconds>', 'how long to wait for the ledger', timeIn('s', 1, 86_400), 60)
 }
 
-const placeOf = (output: Output, { genesis, peers }: PlaceOptions) => ({
-  dir: output.dir,
-  ...(genesis === undefined ? {} : { genesis }),
-  ...(peers === undefined ? {} : { peers }),
-})
+async function placeOf({ dir }: Output, options: PlaceOptions): Promise<AuthorityPlace> {
+  const { authorityKeyFile } = await import('./home.ts')
+  const { passphraseOf } = await import('../key/ask-passphrase.ts')
+  const { genesis, peers } = options
+  return {
+    dir,
+    ...(genesis === undefined ? {} : { genesis }),
+    ...(peers === undefined ? {} : { peers }),
+    passphrase: await passphraseOf(authorityKeyFile(dir), options),
+  }
+}
 
-const asking = (output: Output, options: PlaceOptions): Asking => ({
-  ...placeOf(output, options),
+const asking = async (output: Output, options: PlaceOptions): Promise<Asking> => ({
+  ...(await placeOf(output, options)),
   limitMs: options.timeout * 1000,
   progress: line => output.progress(line),
 })
@@ -58,7 +68,7 @@ function addRevoke(authority: Command): void {
     )
     .does(async (output, certificate: string, options: PlaceOptions & { reason: string }) => {
       const { revoke } = await authorityModule()
-      const revoked = await revoke(asking(output, options), certificate, options.reason)
+      const revoked = await revoke(await asking(output, options), certificate, options.reason)
       output.result(revoked, shown)
       output.progress(`if ${revoked.name} still runs with this key, have its operator stop it`)
     })
@@ -73,14 +83,14 @@ function addMembership(authority: Command): void {
     .examples('mupib authority admit second-bank/certificate.pem --role bank --name second-bank --token-value 1')
     .does(async (output, certificate: string, options: PlaceOptions & AdmitOptions) => {
       const { admit } = await authorityModule()
-      output.result(await admit(asking(output, options), certificate, options), shown)
+      output.result(await admit(await asking(output, options), certificate, options), shown)
     })
   placed(authority.command('end <name>'))
     .description('end the membership of a bank or an auditor, for good')
     .examples('mupib authority end auditor')
     .does(async (output, name: string, options: PlaceOptions) => {
       const { end } = await authorityModule()
-      output.result(await end(asking(output, options), name), shown)
+      output.result(await end(await asking(output, options), name), shown)
       output.progress(`${name} is no member any more: have its operator stop it`)
     })
 }
@@ -90,11 +100,12 @@ function addCertificates(authority: Command): void {
   placed(authority.command('renew <name>'))
     .description('issue a bank or an auditor a new certificate for its key, and put it on the ledger')
     .option('--days <n>', 'how long it is valid', days, 730)
+    .option('--currency <code>', 'currency of a bank, such as EUR, or EUR:4 with other decimals', parseCurrency)
     .option('--out <file>', "where the certificate goes (default: the authority's folder)", followLinks)
     .examples('mupib authority renew bank --out .mupib/bank/certificate.pem')
     .does(async (output, name: string, options: PlaceOptions & RenewOptions) => {
       const { renew } = await authorityModule()
-      output.result(await renew(asking(output, options), name, options), shown)
+      output.result(await renew(await asking(output, options), name, options), shown)
     })
   const roles = ['bank', 'auditor', 'vendor', 'user', 'validator']
   placed(authority.command('issue <name>'))
@@ -103,9 +114,10 @@ function addCertificates(authority: Command): void {
     .requiredOption('--out <dir>', 'folder for certificate.pem and key.json', outputFolder)
     .option('--public-key <hex>', 'the Ed25519 key to certify')
     .option('--days <n>', 'how long it is valid', days, 730)
+    .option('--currency <code>', 'currency of a bank, such as EUR, or EUR:4 with other decimals', parseCurrency)
     .examples('mupib authority issue second-bank --role bank --out ./second-bank')
     .does(async (output, name: string, options: PlaceOptions & IssueOptions) => {
       const { issue } = await authorityModule()
-      output.result(await issue(placeOf(output, options), name, options), shown)
+      output.result(await issue(await placeOf(output, options), name, options), shown)
     })
 }

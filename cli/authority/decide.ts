@@ -47,7 +47,7 @@ export interface Decision {
 /**
  * Limits the whole operation. Rejects with `unreachable` before enough validators answer, with `timeout` after that.
  */
-async function within<T>(client: LedgerClient, limitMs: number, work: () => Promise<T>): Promise<T> {
+export async function within<T>(client: LedgerClient, limitMs: number, work: () => Promise<T>): Promise<T> {
   const begun = performance.now()
   await reachLedger(client, limitMs)
   const working = work().then(result => ({ result }))

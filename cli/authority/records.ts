@@ -52,7 +52,7 @@ function readStored(home: AuthorityHome, file: string): StoredRecord {
   if (!isHex(text) || text.length > 2 * limits.recordBytes) fields.fail('bytes', 'a record in hex')
   const signed = decoded(() => decodeRecord(bytesOfHex(text)))
   const { record } = signed
-  const isOurs = record.network === home.network && verifyRecord(signed, home.key.publicKey)
+  const isOurs = record.network === home.network && verifyRecord(signed, home.genesis.authority.publicKey)
   if (!isOurs || (record.kind !== 'membership' && record.kind !== 'revocation')) throw foreign()
   const certificate = fields.has('certificate')
     ? decoded(() => parseCertificate(fields.text('certificate')))

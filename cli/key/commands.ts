@@ -1,9 +1,10 @@
-// `key create`: creates the key of a member of a new network; only the public part is handed over.
+// The commands `key …`: they create keys, of which only the public part is handed over, and encrypt them.
 
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { Option } from 'commander'
-import { createKeyFile, writeAtomic } from '../../node/common/runtime/files.ts'
+import { createKeyFile, statOf, writeAtomic, writeKeyFile } from '../../node/common/runtime/files.ts'
 import { makeFolder } from '../../node/common/runtime/folders.ts'
+import { readIdentity } from '../../node/common/runtime/network-files.ts'
 import { toHex } from '../../proto/bytes.ts'
 import { randomSeed, signingKeyFromSeed } from '../../proto/crypto/keys.ts'
 import { MupibError } from '../../proto/errors.ts'
@@ -11,13 +12,25 @@ import { limits } from '../../proto/limits.ts'
 import { amountHint } from '../../proto/money.ts'
 import { isName } from '../../proto/records.ts'
 import { pairs } from '../terminal/output.ts'
-import { outputFolder } from '../terminal/output-paths.ts'
+import { followLinks, outputFolder } from '../terminal/output-paths.ts'
 import type { Command } from '../terminal/program.ts'
-import { defaultPorts, hostText, type MemberKind, memberRoles, memberToText, parseHost } from './member-file.ts'
+import { newPassphrase, type PassphraseOptions, passphraseOf } from './ask-passphrase.ts'
+import { encryptedKeyText, isEncryptedKey, openKey, writeKey } from './encrypted-key.ts'
+import {
+  defaultPorts,
+  type Governor,
+  hostText,
+  type Member,
+  type MemberKind,
+  memberRoles,
+  memberToText,
+  parseHost,
+} from './member-file.ts'
 
-interface KeyOptions {
-  readonly role: MemberKind
-  readonly host: string
+interface KeyOptions extends PassphraseOptions {
+  readonly role: MemberKind | 'governor'
+  readonly host?: string
+  readonly encrypt?: boolean
   readonly out: string
   readonly tokenValue?: string
 }
@@ -33,41 +46,98 @@ function tokenValueOf({ role, tokenValue }: KeyOptions): bigint {
   return value
 }
 
-/** Writes key.json and member.json into a folder. Throws `usage`, and `bad_input` if there already is a key. */
-function createKey(name: string, options: KeyOptions): Record<string, string> {
+/** Returns what member.json will say besides the key. Throws `usage`. */
+function describe(name: string, options: KeyOptions): Omit<Member, 'publicKey'> | Omit<Governor, 'publicKey'> {
   if (!isName(name))
     throw new MupibError('usage', `"${name}" is no name`, { hint: 'lower-case letters, digits, dots and dashes' })
-  const { role, out } = options
-  const host = parseHost(options.host, defaultPorts[role])
+  const { role, host, encrypt, passphraseFile } = options
   const tokenValue = tokenValueOf(options)
-  const keyFile = join(out, 'key.json')
-  const seed = randomSeed()
-  const key = signingKeyFromSeed(seed)
-  const member = { name, role, host, tokenValue, publicKey: key.publicKey }
-  makeFolder(out)
-  const memberFile = join(out, 'member.json')
-  createKeyFile(keyFile, seed, () => writeAtomic(memberFile, memberToText(member, key)))
-  return { name, role, host: hostText(host), publicKey: toHex(key.publicKey), keep: keyFile, 'hand over': memberFile }
+  if (role === 'governor') {
+    if (host !== undefined) throw new MupibError('usage', 'a governor runs no service, and has no --host')
+    return { name, role }
+  }
+  if (encrypt || passphraseFile !== undefined) throw notForServices(`a ${role}`)
+  if (host === undefined) throw new MupibError('usage', `a ${role} needs --host`, { hint: 'say where others reach it' })
+  return { name, role, host: parseHost(host, defaultPorts[role]), tokenValue }
 }
 
-/** Adds `key` with its subcommand. */
+const notForServices = (who: string): MupibError =>
+  new MupibError('usage', `${who} has to read its key by itself, so the key cannot have a passphrase`, {
+    hint: 'only the keys of the authority and of governors can be encrypted',
+  })
+
+/** Writes key.json and member.json into a folder. Throws `usage`, and `bad_input` if there already is a key. */
+async function createKey(name: string, options: KeyOptions): Promise<Record<string, string>> {
+  const described = describe(name, options)
+  const seed = randomSeed()
+  const key = signingKeyFromSeed(seed)
+  const member = { ...described, publicKey: key.publicKey }
+  const keyFile = join(options.out, 'key.json')
+  const memberFile = join(options.out, 'member.json')
+  const isEncrypted = options.encrypt === true || options.passphraseFile !== undefined
+  const content = isEncrypted ? encryptedKeyText(seed, await newPassphrase(options)) : seed
+  makeFolder(options.out)
+  createKeyFile(keyFile, content, () => writeAtomic(memberFile, memberToText(member, key)))
+  const host = member.role === 'governor' ? {} : { host: hostText(member.host) }
+  return { name, role: member.role, ...host, publicKey: toHex(key.publicKey), keep: keyFile, 'hand over': memberFile }
+}
+
+/** Replaces a plain key file by an encrypted one. Throws `usage`, `no_change`, `bad_key`, `bad_passphrase`. */
+async function encryptKey(file: string, options: PassphraseOptions): Promise<void> {
+  if (isEncryptedKey(file))
+    throw new MupibError('no_change', `${file} is encrypted already`, {
+      hint: 'for another passphrase, use "mupib key decrypt" first',
+    })
+  if (statOf(join(dirname(file), 'config.json'))) throw notForServices(`the party in ${dirname(file)}`)
+  const { seed } = readIdentity(file)
+  writeKey(file, seed, await newPassphrase(options))
+}
+
+const shown = (result: object): string => pairs(Object.entries(result))
+
+function addPassphrases(key: Command): void {
+  key
+    .command('encrypt')
+    .argument('<file>', 'the key.json', followLinks)
+    .description('protect the key of the authority or of a governor with a passphrase')
+    .option('--passphrase-file <file>', 'the new passphrase (default: ask for it)')
+    .examples('mupib key encrypt net/authority/key.json')
+    .does(async (output, file: string, options: PassphraseOptions) => {
+      await encryptKey(file, options)
+      output.result({ file, encrypted: true }, shown)
+      output.progress('nobody can recover the passphrase; copies of the file from before are still plain')
+    })
+  key
+    .command('decrypt')
+    .argument('<file>', 'the key.json', followLinks)
+    .description('take the passphrase off a key')
+    .option('--passphrase-file <file>', 'its passphrase (default: ask for it)')
+    .examples('mupib key decrypt net/authority/key.json')
+    .does(async (output, file: string, options: PassphraseOptions) => {
+      writeKeyFile(file, openKey(file, await passphraseOf(file, options)).seed)
+      output.result({ file, encrypted: false }, shown)
+    })
+}
+
+/** Adds `key` with its subcommands. */
 export function addKeyCommands(program: Command): void {
   const key = program.command('key').description('keys of the members of a new network, made where they stay')
   key
     .command('create <name>')
-    .description('make a key, and a file with its public part for whoever makes the genesis')
-    .addOption(new Option('--role <role>', 'what it will be').choices(memberRoles).makeOptionMandatory())
-    .requiredOption(
-      '--host <host>',
-      'where others reach it: a name or an address, with :PORT if it is not the usual one',
+    .description('make a key, and a file with its public part for whoever makes the genesis or a charter')
+    .addOption(
+      new Option('--role <role>', 'what it will be').choices([...memberRoles, 'governor']).makeOptionMandatory(),
     )
+    .option('--host <host>', 'where others reach it: a name or an address, with :PORT if it is not the usual one')
     .requiredOption('--out <dir>', 'folder for key.json and member.json', outputFolder)
     .option('--token-value <amount>', 'what a token of a bank is worth, in minor units (default: 1)')
+    .option('--encrypt', "protect a governor's key with a passphrase, and ask for it")
+    .option('--passphrase-file <file>', 'the same, with the passphrase from this file')
     .examples(
       'mupib key create v1 --role validator --host a.example.org --out ./v1',
+      'mupib key create governor-1 --role governor --encrypt --out ./governor-1',
       'mupib testnet generate --members v1/member.json v2/member.json bank/member.json auditor/member.json --out ./net',
     )
-    .does((output, name: string, options: KeyOptions) => {
-      output.result(createKey(name, options), created => pairs(Object.entries(created)))
-    })
+    .does(async (output, name: string, options: KeyOptions) => output.result(await createKey(name, options), shown))
+  addPassphrases(key)
 }

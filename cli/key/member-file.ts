@@ -1,5 +1,5 @@
-// member.json: what a member of a new network gives to whoever creates the genesis. The key never leaves the member's
-// machine.
+// member.json: what a member or a governor gives to whoever creates a genesis or drafts a charter. The key never leaves
+// its owner's machine.
 import { isIP } from 'node:net'
 import { parsePublicKey, readJson } from '../../node/common/runtime/files.ts'
 import { toHex, Writer } from '../../proto/bytes.ts'
@@ -29,6 +29,13 @@ export interface Member {
   readonly publicKey: Uint8Array
 }
 
+/** Approves charters, and runs no service. */
+export interface Governor {
+  readonly name: string
+  readonly role: 'governor'
+  readonly publicKey: Uint8Array
+}
+
 /** Default ports: for other nodes at validators, for HTTP at banks and auditors. */
 export const defaultPorts: Readonly<Record<MemberKind, number>> = { validator: 4001, bank: 4081, auditor: 4082 }
 
@@ -49,29 +56,34 @@ export function parseHost(text: string, defaultPort: number): Host {
 /** Formats a host for URLs and for `parseHost`. */
 export const hostText = ({ name, port }: Host): string => `${isIP(name) === 6 ? `[${name}]` : name}:${port}`
 
-function signedBytes({ name, role, host, tokenValue, publicKey }: Member): Uint8Array {
-  return new Writer(256).text(name).text(role).text(hostText(host)).u64(tokenValue).fixed(publicKey, 32).finish()
+function signedBytes(member: Member | Governor): Uint8Array {
+  const writer = new Writer(256).text(member.name).text(member.role)
+  if (member.role !== 'governor') writer.text(hostText(member.host)).u64(member.tokenValue)
+  return writer.fixed(member.publicKey, 32).finish()
 }
 
 /** Returns the file's text, signed with the member's key, so that nobody can register somebody else's key. */
-export function memberToText(member: Member, key: SigningKey): string {
+export function memberToText(member: Member | Governor, key: SigningKey): string {
   const signature = toHex(sign('member', signedBytes(member), key))
-  return `${toJson({ ...member, host: hostText(member.host), signature }, 2)}\n`
+  const host = member.role === 'governor' ? {} : { host: hostText(member.host) }
+  return `${toJson({ ...member, ...host, signature }, 2)}\n`
 }
 
 /** Reads a member's file. Throws `bad_input` with the field, and `bad_signature` if it was changed. */
-export function readMember(file: string): Member {
+export function readMember(file: string): Member | Governor {
   const fields = new FieldReader(readJson(file, 'bad_input'), file, 'bad_input')
   const name = fields.text('name')
   if (!isName(name)) fields.fail('name', 'lower-case letters, digits, dots and dashes')
-  const role = fields.oneOf('role', memberRoles)
-  const member: Member = {
+  const role = fields.oneOf('role', [...memberRoles, 'governor'])
+  const publicKey = parsePublicKey(fields.text('publicKey'), `${file}: publicKey`)
+  const service = (kind: MemberKind): Member => ({
     name,
-    role,
-    host: parseHost(fields.text('host'), defaultPorts[role]),
+    role: kind,
+    host: parseHost(fields.text('host'), defaultPorts[kind]),
     tokenValue: fields.amount('tokenValue', limits.amount),
-    publicKey: parsePublicKey(fields.text('publicKey'), `${file}: publicKey`),
-  }
+    publicKey,
+  })
+  const member = role === 'governor' ? { name, role, publicKey } : service(role)
   const signature = Buffer.from(fields.hex('signature', signatureBytes), 'hex')
   fields.end()
   if (!verify('member', signedBytes(member), member.publicKey, signature))

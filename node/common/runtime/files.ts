@@ -207,10 +207,10 @@ export const writeKeyFile = (file: string, seed: Uint8Array): void => writeAtomi
 
 /**
  * Writes a new key file, and never replaces one. Then `complete` writes what belongs to the key. If that fails, the file is
- * removed, so that the command can be repeated. Throws `bad_input`, and what `complete` throws.
+ * removed, so that the command can be repeated. `key` is a seed, or the text of an encrypted key. Throws `bad_input`, and what `complete` throws.
  */
-export function createKeyFile(file: string, seed: Uint8Array, complete = (): void => {}): void {
-  if (!writeOnce(file, keyText(seed), 0o600))
+export function createKeyFile(file: string, key: Uint8Array | string, complete = (): void => {}): void {
+  if (!writeOnce(file, typeof key === 'string' ? key : keyText(key), 0o600))
     throw new MupibError('bad_input', `${file} is there already`, { hint: 'name another folder' })
   try {
     complete()
