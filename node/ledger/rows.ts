@@ -315,7 +315,8 @@ export const decidedPaymentBytes = 32 + signatureBytes
 /** Payments in one row. Longer records have several rows, so looking up a first use never reads more than 6 KiB. */
 const paymentsPerRow = 64
 
-const decisionKey = (decision: number, part: number): Uint8Array =>
+/** Returns the key of a part of a decision. Parts count from 0. */
+export const decisionKey = (decision: number, part: number): Uint8Array =>
   u48(new Writer(9).u8(statePrefixes.decision), decision).u16(part).finish()
 
 /** Stores a decided record's digest with all its payments, `decidedPaymentBytes` each. */

@@ -143,7 +143,8 @@ export function signatureFault(
   return undefined
 }
 
-function missingSignatures(signed: SignedCharter, present: Epoch): string | undefined {
+/** Says which signatures the charter still lacks (G3, G4); undefined if none. It does not check those that it has. */
+export function missingSignatures(signed: SignedCharter, present: Epoch): string | undefined {
   for (const requirement of requirementsOf(signed.charter, present)) {
     const { length } = signersOf(signed, requirement)
     if (length < requirement.needed)

@@ -1,0 +1,89 @@
+// The work of the commands `charter …` and `node ready`, from their options to what they print.
+import { join } from 'node:path'
+import { genesisFileOf } from '../../node/common/runtime/files.ts'
+import { readGenesis } from '../../node/common/runtime/network-files.ts'
+import { readValidatorConfig } from '../../node/validator/config.ts'
+import { epochOfCharter } from '../../proto/charter/approval.ts'
+import { type CharterSignature, withSignatures } from '../../proto/charter/charter.ts'
+import type { Epochs } from '../../proto/charter/epochs.ts'
+import type { Genesis } from '../../proto/genesis.ts'
+import { authorityKeyFile } from '../authority/home.ts'
+import { type PassphraseOptions, passphraseOf } from '../key/ask-passphrase.ts'
+import { openKey } from '../key/encrypted-key.ts'
+import type { Output } from '../terminal/output.ts'
+import { writeOutput } from '../terminal/output-paths.ts'
+import { type Draft, draftToJson, readDraft, writeDraft } from './charter-file.ts'
+import { changesOf, createDraft, type Edits, fetchEpochs } from './draft.ts'
+import { draftText, epochText, shownDraft, shownEpoch } from './show.ts'
+import { approve, signReady } from './sign.ts'
+import { isPartyFolder, merged, openSubmitter, submitCharter } from './submit.ts'
+
+const dayMs = 86_400_000
+
+export interface NetworkOptions {
+  readonly genesis?: string
+  readonly http?: string
+}
+
+const genesisOf = ({ dir }: Output, { genesis }: NetworkOptions): Genesis => readGenesis(genesis ?? genesisFileOf(dir))
+
+const epochsOf = (output: Output, options: NetworkOptions): Promise<Epochs> =>
+  fetchEpochs(genesisOf(output, options), { dir: output.dir, ...(options.http && { http: options.http }) })
+
+export interface DraftOptions extends NetworkOptions, Edits {
+  readonly out: string
+  readonly days: number
+}
+
+export async function draft(output: Output, options: DraftOptions): Promise<void> {
+  const epochs = await epochsOf(output, options)
+  const made = createDraft(epochs, changesOf(epochs.present, options), Date.now() + options.days * dayMs)
+  writeOutput(options.out, draftToJson(made))
+  output.result(shownDraft(made), draftText)
+}
+
+function addSignatures(output: Output, file: string, before: Draft, signatures: readonly CharterSignature[]): void {
+  const after = { ...before, ...withSignatures(before, signatures) }
+  writeDraft(file, after)
+  output.result(shownDraft(after), draftText)
+}
+
+export interface SignOptions extends NetworkOptions, PassphraseOptions {
+  readonly key?: string
+}
+
+export async function sign(output: Output, file: string, options: SignOptions): Promise<void> {
+  const read = readDraft(file, genesisOf(output, options))
+  const keyFile = options.key ?? join(output.dir, 'key.json')
+  const { key } = openKey(keyFile, await passphraseOf(keyFile, options))
+  addSignatures(output, file, read, [approve(read, key)])
+}
+
+export async function ready(output: Output, file: string, { config }: { readonly config: string }): Promise<void> {
+  const read = readDraft(file, readGenesis(readValidatorConfig(config).genesis))
+  addSignatures(output, file, read, await signReady(read, config))
+}
+
+export interface SubmitOptions extends PassphraseOptions {
+  readonly genesis?: string
+  readonly peers?: string
+  /** Seconds. */
+  readonly timeout: number
+}
+
+export async function submit(output: Output, files: readonly string[], options: SubmitOptions): Promise<void> {
+  const { dir } = output
+  const passphrase = isPartyFolder(dir) ? undefined : await passphraseOf(authorityKeyFile(dir), options)
+  const submitter = openSubmitter({ ...options, dir, passphrase })
+  const signed = merged(files.map(file => readDraft(file, submitter.genesis)))
+  output.progress(`submits charter ${signed.charter.epoch}`)
+  const sealHeight = await submitCharter(signed, submitter, options.timeout * 1_000)
+  output.result({ ...shownEpoch(epochOfCharter(signed.charter)), sealHeight }, shown =>
+    epochText(shown, [['in force from', `height ${sealHeight + 1}`]]),
+  )
+}
+
+export async function show(output: Output, file: string | undefined, options: NetworkOptions): Promise<void> {
+  if (file !== undefined) return output.result(shownDraft(readDraft(file, genesisOf(output, options))), draftText)
+  output.result(shownEpoch((await epochsOf(output, options)).present), epochText)
+}
