@@ -2,12 +2,10 @@
 import * as path from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { Option } from 'commander'
-import { readMember } from '../cli/key/member-file.ts'
 import { type Output, pairs, table } from '../cli/terminal/output.ts'
-import { outputFolder } from '../cli/terminal/output-paths.ts'
 import { type Command, wholeNumber } from '../cli/terminal/program.ts'
 import { aborted, interruptible } from '../node/common/runtime/interrupt.ts'
-import { MupibError } from '../proto/errors.ts'
+import { parseCurrency } from '../proto/money.ts'
 import { trustModels } from '../proto/records.ts'
 import { addReportCommand } from './experiments/report/commands.ts'
 import { addFaultCommands } from './faults-commands.ts'
@@ -22,11 +20,13 @@ import {
   networkExists,
   openNetwork,
 } from './network/folders.ts'
+import { addGenerate } from './network/generate-command.ts'
 import type { NetworkReport, RunningNetwork, UpOptions } from './network/network.ts'
 import { listProcesses, processesOf } from './network/process-table.ts'
 import { addPrograms } from './network/programs.ts'
 import { endText } from './network/start-process.ts'
 import { currentLeader } from './network/status.ts'
+import { addValidatorCommands } from './network/validator-commands.ts'
 import { addStatusCommands } from './status-commands.ts'
 
 const networkOf = (output: Output): NetworkFiles => openNetwork(output.dir)
@@ -82,6 +82,9 @@ function addUpAndDown(testnet: Command): void {
       ),
     )
     .option('--withholding <bp>', 'what auditors withhold, in basis points (default: 2000)', wholeNumber(0, 10_000))
+    .option('--denominations', 'have the bank issue tokens of 1, 2, 4, … so that any price takes few tokens')
+    .option('--currency <code>', 'currency of the bank, such as EUR, or EUR:4 with other decimals', parseCurrency)
+    .option('--postgres <url>', 'keep the stores of bank and auditors in this PostgreSQL database')
     .option('--base-port <port>', 'use the ports from this one on (default: free ones)', wholeNumber(1, 65_535))
     .option(
       '--no-relay',
@@ -165,62 +168,12 @@ function addFaults(testnet: Command): void {
       })
 }
 
-interface GenerateOptions {
-  readonly hosts?: string
-  readonly members?: string[]
-  readonly out: string
-  readonly clientGb?: number
-}
-
-const gigabyte = 1_000_000_000
-
-function addGenerate(testnet: Command): void {
-  testnet
-    .command('generate')
-    .description('make the genesis of a network over several machines, and a folder for each member')
-    .option(
-      '--hosts <list>',
-      'hosts of the validators, each with :PORT if it is not 4001; the first also has the bank and the auditor',
-    )
-    .option('--members <files...>', 'instead of hosts: what each member made with "mupib key create"')
-    .option(
-      '--client-gb <n>',
-      "GB by which each bank or auditor can make the validators' disks grow in a day (default: 64)",
-      wholeNumber(1, 1_000_000),
-    )
-    .requiredOption('--out <dir>', 'new directory for the folders', outputFolder)
-    .examples(
-      'mupib testnet generate --hosts a.example.org,b.example.org,10.0.0.3,[fd00::4]:4005 --out ./net',
-      'mupib testnet generate --members members/*.json --out ./net',
-    )
-    .does(async (output, options: GenerateOptions) => {
-      const { hosts, members, out, clientGb } = options
-      if ((hosts === undefined) === (members === undefined))
-        throw new MupibError('usage', 'either --hosts or --members', { hint: 'mupib testnet generate --help' })
-      const { foundersOn, generateNetwork } = await import('./network/generate.ts')
-      const founders = members?.map(readMember) ?? foundersOn(hosts!)
-      const made = await generateNetwork(founders, out, clientGb && clientGb * gigabyte)
-      output.result(made, ({ members: all, authority, bytesPerDay }) =>
-        [
-          table(all, [
-            { head: 'member', cell: row => row.name },
-            { head: 'host', cell: row => row.host },
-            { head: 'folder', cell: row => row.folder },
-            { head: 'key', cell: row => (row.key ? 'in the folder' : 'the member adds its key.json') },
-          ]),
-          'the .service file in each folder says how to install it',
-          `keep ${authority} offline: its key admits and revokes`,
-          `banks and auditors can make the disk of a validator grow by ${bytesPerDay / gigabyte} GB a day`,
-        ].join('\n'),
-      )
-    })
-}
-
 /** Adds `testnet` with its subcommands. */
 export function addTestnetCommands(program: Command): void {
   const testnet = program.command('testnet').description('local networks: start, watch, break, replay purchases')
   addUpAndDown(testnet)
   addStatusCommands(testnet)
+  addValidatorCommands(testnet)
   addFaults(testnet)
   addFaultCommands(testnet)
   addPrograms(testnet)

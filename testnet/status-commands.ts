@@ -3,7 +3,7 @@ import { progressColumns, shown } from '../cli/node/status-text.ts'
 import { table } from '../cli/terminal/output.ts'
 import { type Command, wholeNumber } from '../cli/terminal/program.ts'
 import { interruptible } from '../node/common/runtime/interrupt.ts'
-import { printable } from '../proto/formatting.ts'
+import { printable, printableLine } from '../proto/formatting.ts'
 import { actorNamed, openNetwork } from './network/folders.ts'
 import { logLineJson, logLineText, readLogs } from './network/logs.ts'
 import { linksText } from './network/relay/rules.ts'
@@ -23,7 +23,13 @@ const reasonText = ({ reason, clock, state }: ActorStatus): string => {
   return [typeof reason === 'string' ? reason : silence, shift].filter(text => text !== undefined).join('; ')
 }
 
-function statusText({ validators, bank, auditor, auditors, vendors, relay, leader, links }: NetworkStatus): string {
+function epochLines({ epoch, rules, standbys = [] }: NetworkStatus): string[] {
+  if (epoch === undefined) return []
+  return [printableLine(`epoch ${epoch}, rules ${rules}, standbys: ${standbys.join(', ') || 'none'}`)]
+}
+
+function statusText(status: NetworkStatus): string {
+  const { validators, bank, auditor, auditors, vendors, relay, leader, links } = status
   const rows = table(
     [...validators, bank, auditor, ...auditors, ...vendors, ...(relay ? [relay] : [])],
     [
@@ -39,6 +45,7 @@ function statusText({ validators, bank, auditor, auditors, vendors, relay, leade
   )
   return [
     rows,
+    ...epochLines(status),
     ...linksText(
       validators.map(({ name }) => name),
       links ?? [],

@@ -2,14 +2,17 @@
 import * as fs from 'node:fs'
 import * as path from 'node:path'
 import { keepIssued } from '../../cli/authority/users.ts'
+import { writeKey } from '../../cli/key/encrypted-key.ts'
 import { checkFree } from '../../cli/terminal/output-paths.ts'
 import { toMupibError } from '../../node/common/runtime/errors.ts'
-import { writeAtomic, writeKeyFile } from '../../node/common/runtime/files.ts'
+import { writeAtomic } from '../../node/common/runtime/files.ts'
 import { syncPath } from '../../node/common/runtime/folders.ts'
 import { type Certificate, certificateToPem } from '../../proto/certificates.ts'
+import { newestRules, ruleVersions } from '../../proto/charter/charter.ts'
 import { randomSeed, signingKeyFromSeed } from '../../proto/crypto/keys.ts'
 import { createGenesis, defaultLimits, type Genesis, type GenesisTiming, genesisToJson } from '../../proto/genesis.ts'
 import { createRootCertificate, issueCertificate } from '../../proto/issuing.ts'
+import type { Currency } from '../../proto/money.ts'
 import type { Role, TrustModel } from '../../proto/records.ts'
 import { lockName } from './folder-lock.ts'
 import {
@@ -25,6 +28,7 @@ import {
   writeJson,
   writeNetworkFile,
 } from './folders.ts'
+import { governanceOf, type LocalGovernor, newGovernors, writeGovernors } from './governors.ts'
 import { choosePorts, type Listening, type NetworkPorts, type Ports } from './ports.ts'
 
 export interface NetworkOptions extends Partial<NetworkNames> {
@@ -38,7 +42,15 @@ export interface NetworkOptions extends Partial<NetworkNames> {
   readonly trustModel?: TrustModel
   /** ρ: what auditors withhold of a payment, in basis points. */
   readonly withholding?: number
-  /** Those of the auditors that get only a folder: they are not in genesis, have no account and are not started. */
+  /** The version of the rules in genesis; left out, the newest. With 1, genesis is that of a release, without governors. */
+  readonly rules?: number
+  /** True has the banks issue tokens of several values. */
+  readonly denominations?: boolean
+  /** The URL of the database that is the system of record of all banks and auditors. It may hold a password. */
+  readonly postgres?: string | undefined
+  /** What the banks' certificates name. */
+  readonly currency?: Currency | undefined
+  /** Those of the auditors and validators that get only a folder: they are not in genesis, have no account and are not started. */
   readonly newcomers?: readonly string[]
   /** Names of auditors that the genesis knows and no process runs: whoever starts the network speaks for them. */
   readonly clientAuditors?: readonly string[]
@@ -65,6 +77,7 @@ export interface Party {
 interface NetworkIdentity {
   readonly genesis: Genesis
   readonly authority: Party
+  readonly governors: readonly LocalGovernor[]
   readonly validators: readonly Party[]
   readonly banks: readonly Party[]
   readonly auditors: readonly Party[]
@@ -108,7 +121,10 @@ export function localTiming(validators: number): GenesisTiming {
 type Issue = (name: string, role: Exclude<Role, 'authority'>, publicKey?: Uint8Array) => Promise<Party>
 
 /** Makes the authority of a new network, and what issues certificates in its name: for a new key, or for the one given. */
-export async function createAuthority(now: number): Promise<{ readonly authority: Party; readonly issue: Issue }> {
+export async function createAuthority(
+  now: number,
+  currency?: Currency,
+): Promise<{ readonly authority: Party; readonly issue: Issue }> {
   const notBefore = now - dayMs
   const name = 'authority'
   const seed = randomSeed()
@@ -124,6 +140,7 @@ export async function createAuthority(now: number): Promise<{ readonly authority
       publicKey: own ? signingKeyFromSeed(own).publicKey : new Uint8Array(publicKey!),
       notBefore,
       notAfter: now + 730 * dayMs,
+      currency: role === 'bank' ? currency : undefined,
     })
     return { name: holder, certificate: issued, seed: own }
   }
@@ -141,7 +158,7 @@ export function genesisOf(
   { certificate }: Party,
   validators: readonly Party[],
   members: readonly NewMember[],
-  settings: Pick<Genesis, 'name' | 'time' | 'timing' | 'limits'>,
+  settings: Pick<Genesis, 'name' | 'time' | 'timing' | 'limits' | 'governance'>,
 ): Genesis {
   return createGenesis({
     ...settings,
@@ -161,7 +178,7 @@ export function genesisOf(
 /** Makes keys, certificates and genesis of a new network on this machine; nothing is written. */
 async function createIdentity(options: NetworkOptions): Promise<NetworkIdentity> {
   const now = Date.now()
-  const { authority, issue } = await createAuthority(now)
+  const { authority, issue } = await createAuthority(now, options.currency)
   const issueAll = (names: readonly string[], role: PartyKind): Promise<Party[]> =>
     Promise.all(names.map(name => issue(name, role)))
   const validators = await issueAll(options.validators, 'validator')
@@ -169,10 +186,10 @@ async function createIdentity(options: NetworkOptions): Promise<NetworkIdentity>
   const auditors = await issueAll(options.auditors ?? defaultAuditors, 'auditor')
   const clientAuditors = await issueAll(options.clientAuditors ?? [], 'auditor')
   const vendors = await issueAll(options.vendors ?? [], 'vendor')
-  const founders = auditors.filter(({ name }) => !options.newcomers?.includes(name))
+  const isFounder = ({ name }: Party): boolean => !options.newcomers?.includes(name)
   const members = [
     ...banks.map(party => ({ party, tokenValue: localTokenValue })),
-    ...[...founders, ...clientAuditors].map(party => ({ party, tokenValue: 0n })),
+    ...[...auditors.filter(isFounder), ...clientAuditors].map(party => ({ party, tokenValue: 0n })),
   ]
   const { timeoutMs, tokenLifeMs, paymentMs, clientBytesPerDay = defaultLimits.clientBytesPerDay } = options
   const timing = {
@@ -182,14 +199,17 @@ async function createIdentity(options: NetworkOptions): Promise<NetworkIdentity>
     ...(paymentMs === undefined ? {} : { paymentMs }),
   }
   const settings = { name: 'local', time: now, timing, limits: { ...defaultLimits, clientBytesPerDay } }
-  const genesis = genesisOf(authority, validators, members, settings)
-  return { genesis, authority, validators, banks, auditors, clientAuditors, vendors }
+  const { rules = newestRules } = options
+  const governors = rules === ruleVersions.first ? [] : newGovernors()
+  const governance = governors.length > 0 && { governance: governanceOf(governors, rules) }
+  const genesis = genesisOf(authority, validators.filter(isFounder), members, { ...settings, ...governance })
+  return { genesis, authority, governors, validators, banks, auditors, clientAuditors, vendors }
 }
 
 /** Writes the certificate of a party into a folder, and its key, if it is known, for its owner only. */
-export function writeParty(folder: string, party: Party): void {
+export function writeParty(folder: string, party: Party, passphrase?: string): void {
   fs.mkdirSync(folder, { recursive: true, mode: 0o700 })
-  if (party.seed) writeKeyFile(path.join(folder, 'key.json'), party.seed)
+  if (party.seed) writeKey(path.join(folder, 'key.json'), party.seed, passphrase)
   writeAtomic(path.join(folder, 'certificate.pem'), certificateToPem(party.certificate))
 }
 
@@ -205,21 +225,25 @@ export function actorConfig(
   const http = { http: listening.http, runFile: 'run.json' }
   const peers = { peers: `${shared}/peers.json` }
   if (kind === 'validator' && options.relay) peers.peers = `${shared}/${peersFileBehindRelay(name)}`
-  if (kind === 'validator') return { ...common, ...peers, listen: listening.listen, ...http, logLevel: 'info' }
+  // Genesis does not know a newcomer's key, so only its config can tell its name.
+  const named = options.newcomers?.includes(name) && { name }
+  if (kind === 'validator')
+    return { ...named, ...common, ...peers, listen: listening.listen, ...http, logLevel: 'info' }
   const client = { ...common, certificate: 'certificate.pem', services: `${shared}/services.json`, ...http }
   const { banks = defaultBanks } = options
   const place = (kind === 'vendor' ? options.vendors : options.auditors)?.indexOf(name) ?? 0
   const bank = banks[Math.max(0, place) % banks.length]
+  const member = { ...client, ...peers, ...(options.postgres !== undefined && { postgres: options.postgres }) }
   switch (kind) {
     case 'bank': {
       const { tokenLifeMs: ms } = options
       const life = ms === undefined ? {} : { lifetime: { payByMs: ms, settlementMs: ms }, redemptionMs: ms }
-      return { ...client, ...peers, ...life }
+      return { ...member, ...life, ...(options.denominations && { denominations: true }) }
     }
     case 'auditor': {
       const w0 = options.blockSize ?? defaultBlockSize
       const trust = { w0, model: options.trustModel ?? 'neutral', rounding: 'floor' }
-      return { ...client, ...peers, trust, withholding: options.withholding ?? defaultWithholding, bank }
+      return { ...member, trust, withholding: options.withholding ?? defaultWithholding, bank }
     }
     case 'vendor': {
       const checkTokens = !(options.trustingVendors ?? []).includes(name)
@@ -237,6 +261,7 @@ function writeFolders(
   options: NetworkOptions,
 ): void {
   writeParty(network.authorityFolder, identity.authority)
+  writeGovernors(network.governorsFolder, identity.governors)
   for (const { certificate } of identity.vendors) keepIssued({ folder: network.authorityFolder }, certificate)
   for (const client of identity.clientAuditors) writeParty(path.join(network.clientsFolder, client.name), client)
   const parties = [...identity.validators, ...identity.banks, ...identity.auditors, ...identity.vendors]

@@ -33,6 +33,7 @@ export interface Actor {
 
 export const defaultVendors = 2
 export const defaultBanks: readonly string[] = ['bank']
+export const governorNames: readonly string[] = ['governor-1', 'governor-2', 'governor-3']
 
 /** Names of the processes that a network is made of. */
 export interface NetworkNames {
@@ -70,9 +71,12 @@ export interface NetworkFiles {
   readonly servicesFile: string
   readonly networkFile: string
   readonly authorityFolder: string
+  /** Holds a folder with the key of each governor. */
+  readonly governorsFolder: string
   readonly usersFolder: string
   /** Keys of auditors that no process runs. */
   readonly clientsFolder: string
+  /** All nodes, whether the present charter makes them validators or standbys. */
   readonly validators: readonly Actor[]
   /** The first of the banks. */
   readonly bank: Actor
@@ -165,6 +169,7 @@ export function networkFiles(dir: string, given: NetworkNames): NetworkFiles {
     servicesFile: path.join(root, 'services.json'),
     networkFile: networkFileOf(root),
     authorityFolder: path.join(root, 'authority'),
+    governorsFolder: path.join(root, 'governors'),
     usersFolder: path.join(root, 'users'),
     clientsFolder: path.join(root, 'clients'),
     validators,
@@ -236,7 +241,7 @@ export function checkNames(names: readonly string[], isReserved: (name: string) 
 /** Throws `name_taken` unless commands can tell all parties of a local network apart by their names. */
 export function checkPartyNames({ validators, banks = defaultBanks, auditors, vendors }: NetworkNames): void {
   checkNames([...validators, ...banks, ...auditors, ...vendors], name =>
-    ['authority', 'relay', 'leader'].includes(name),
+    ['authority', 'relay', 'leader', ...governorNames].includes(name),
   )
 }
 
@@ -248,9 +253,20 @@ export function withVendor(network: NetworkFiles, name: string): NetworkFiles {
   return networkFiles(network.dir, grown)
 }
 
-/** Writes a JSON file whole or not at all, in a form for people. */
+/** Returns the network with these validators and standbys; nothing is written. Throws `usage`, `name_taken`. */
+export function withValidators(network: NetworkFiles, validators: readonly string[]): NetworkFiles {
+  const unfit = validators.find(name => !isName(name))
+  if (unfit !== undefined)
+    throw new MupibError('usage', `"${unfit}" is no name`, { hint: 'lower-case letters, digits, dots and dashes' })
+  const byzantine = Object.entries(network.names.byzantine).filter(([name]) => validators.includes(name))
+  const names = { ...network.names, validators, byzantine: Object.fromEntries(byzantine) }
+  checkPartyNames(names)
+  return networkFiles(network.dir, names)
+}
+
+/** Writes a JSON file whole or not at all, in a form for people. A config that names a database is for its owner only. */
 export function writeJson(file: string, content: unknown): void {
-  writeAtomic(file, `${toJson(content, 2)}\n`)
+  writeAtomic(file, `${toJson(content, 2)}\n`, 'postgres' in Object(content) ? 0o600 : undefined)
 }
 
 /** Gives some fields of a config file new values, which may depend on the old content. Throws `bad_config`. */

@@ -9,6 +9,7 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { root as checkout } from '../../cli/built.js'
 import { readMember } from '../../cli/key/member-file.ts'
 import { version } from '../../node/common/runtime/version.ts'
+import { newestRules } from '../../proto/charter/charter.ts'
 import { parseGenesis } from '../../proto/genesis.ts'
 import { runProgram } from '../shared/run-program.ts'
 import { failureLimitMs } from '../testing/networks.ts'
@@ -27,7 +28,9 @@ const json = (...parts: string[]): unknown => JSON.parse(fs.readFileSync(path.jo
 describe('generateNetwork', () => {
   test('makes a folder for each member that stands alone, and the authority apart', async () => {
     const out = path.join(home, 'net')
-    const made = await generateNetwork(foundersOn('a.example.org, 10.0.0.2:5000,[fd00::3],d'), out, 5_000_000)
+    const made = await generateNetwork(foundersOn('a.example.org, 10.0.0.2:5000,[fd00::3],d'), out, {
+      clientBytesPerDay: 5_000_000,
+    })
     expect(json('net', 'v1', 'genesis.json')).toMatchObject({ limits: { clientBytesPerDay: 5_000_000 } })
     expect(made.bytesPerDay).toBe(10_000_000)
     expect(made.members.map(({ name }) => name)).toEqual(['v1', 'v2', 'v3', 'v4', 'bank', 'auditor'])
@@ -35,11 +38,16 @@ describe('generateNetwork', () => {
     const own = ['certificate.pem', 'config.json', 'key.json', 'mupib-v1.service', ...shared].sort()
     expect(fs.readdirSync(path.join(out, 'v1')).sort()).toEqual(own)
     expect(fs.readdirSync(made.authority).sort()).toEqual(['certificate.pem', 'key.json', ...shared].sort())
+    const { validators, governance } = parseGenesis(fs.readFileSync(path.join(out, 'v1', 'genesis.json'), 'utf8'))
+    expect(governance).toMatchObject({ rules: newestRules, threshold: 2, governors: { length: 3 } })
+    for (const { folder } of made.governors)
+      expect(fs.readdirSync(folder!).sort()).toEqual(['genesis.json', 'key.json'])
+    const id = (index: number) => `/p2p/${validators[index]!.peerId}`
     expect(json('net', 'v1', 'peers.json')).toEqual({
-      v1: ['/dns/a.example.org/tcp/4001'],
-      v2: ['/ip4/10.0.0.2/tcp/5000'],
-      v3: ['/ip6/fd00::3/tcp/4001'],
-      v4: ['/dns/d/tcp/4001'],
+      v1: [`/dns/a.example.org/tcp/4001${id(0)}`],
+      v2: [`/ip4/10.0.0.2/tcp/5000${id(1)}`],
+      v3: [`/ip6/fd00::3/tcp/4001${id(2)}`],
+      v4: [`/dns/d/tcp/4001${id(3)}`],
     })
     const services = { bank: 'http://a.example.org:4081', auditor: 'http://a.example.org:4082' }
     expect(json('net', 'authority', 'services.json')).toEqual(services)

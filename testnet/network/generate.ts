@@ -1,15 +1,18 @@
 // A network over several machines: one folder for each member, to be copied to its host, and the authority's apart.
 import { isIP } from 'node:net'
 import * as path from 'node:path'
-import { defaultPorts, type Host, hostText, type Member, parseHost } from '../../cli/key/member-file.ts'
+import { defaultPorts, type Governor, type Host, hostText, type Member, parseHost } from '../../cli/key/member-file.ts'
 import { checkFree } from '../../cli/terminal/output-paths.ts'
 import { toMupibError } from '../../node/common/runtime/errors.ts'
 import { writeAtomic } from '../../node/common/runtime/files.ts'
 import { makeWhole } from '../../node/common/runtime/own-folders.ts'
+import { type Governance, newestRules } from '../../proto/charter/charter.ts'
 import { MupibError } from '../../proto/errors.ts'
-import { defaultLimits, type GenesisLimits, genesisToJson } from '../../proto/genesis.ts'
+import { defaultLimits, type Genesis, genesisToJson } from '../../proto/genesis.ts'
+import type { Currency } from '../../proto/money.ts'
 import { actorConfig, createAuthority, genesisOf, localTiming, type Party, writeParty } from './create.ts'
 import { checkNames, validatorNames, writeJson } from './folders.ts'
+import { governanceOf, newGovernors, writeGovernors } from './governors.ts'
 import { heapFlags } from './heap-flags.ts'
 
 /** A member of the new network; without a public key, its key is made here. */
@@ -37,13 +40,15 @@ export function foundersOn(hostList: string): Founder[] {
 }
 
 const authorityFolder = 'authority'
+const governorsFolder = 'governors'
 
-/** A member's folder has its name. It must not be the authority's, nor pass for one of the files that commands look for. */
-const isReserved = (name: string): boolean => name === authorityFolder || name.endsWith('.json')
+/** A member's folder has its name. It must not be the authority's or the governors', nor pass for one of the files that commands look for. */
+const isReserved = (name: string): boolean =>
+  [authorityFolder, governorsFolder].includes(name) || name.endsWith('.json')
 
 /** Throws `name_taken` or `usage` unless everybody has a name and an address of their own, and every role is there. */
-function checkFounders(founders: readonly Founder[]): void {
-  const names = founders.map(({ name }) => name)
+function checkFounders(founders: readonly Founder[], governors: readonly { readonly name: string }[]): void {
+  const names = [...founders, ...governors].map(({ name }) => name)
   checkNames(names, isReserved)
   checkAddresses(founders)
   for (const role of ['validator', 'bank', 'auditor'] as const)
@@ -139,21 +144,43 @@ export interface GeneratedNetwork {
     readonly key: boolean
   }[]
   readonly authority: string
+  /** `folder` is there for those whose keys were made here. */
+  readonly governors: readonly { readonly name: string; readonly folder?: string }[]
+  readonly threshold: number
   /** The most by which banks and auditors together can make each validator's store grow in a day. */
   readonly bytesPerDay: number
+}
+
+export interface GenerateOptions {
+  readonly clientBytesPerDay?: number | undefined
+  /** Without any, three keys are made here. */
+  readonly governors?: readonly Governor[] | undefined
+  /** How many governors must sign a charter; left out, more than half. */
+  readonly threshold?: number | undefined
+  /** Encrypts the keys that are made here for the authority and the governors. */
+  readonly passphrase?: string | undefined
+  readonly currency?: Currency | undefined
 }
 
 /** Writes the folders of a network with these members into a new directory, whole or not at all. Throws `usage`, `name_taken`. */
 export async function generateNetwork(
   founders: readonly Founder[],
   out: string,
-  clientBytesPerDay = defaultLimits.clientBytesPerDay,
+  options: GenerateOptions = {},
 ): Promise<GeneratedNetwork> {
-  checkFounders(founders)
+  const { clientBytesPerDay = defaultLimits.clientBytesPerDay, governors: given = [], passphrase } = options
+  const own = given.length === 0 ? newGovernors() : []
+  const governance = governanceOf([...given, ...own], newestRules, options.threshold)
+  checkFounders(founders, governance.governors)
   const dir = path.resolve(out)
   try {
     checkFree(dir)
-    await makeWhole(dir, draft => writeFolders(founders, draft, { ...defaultLimits, clientBytesPerDay }))
+    await makeWhole(dir, async draft => {
+      const genesis = await writeFolders(founders, draft, governance, { ...options, clientBytesPerDay })
+      writeGovernors(path.join(draft, governorsFolder), own, passphrase)
+      for (const { name } of own)
+        writeAtomic(path.join(draft, governorsFolder, name, 'genesis.json'), genesisToJson(genesis))
+    })
   } catch (error) {
     throw toMupibError(error)
   }
@@ -161,12 +188,23 @@ export async function generateNetwork(
     return { name, role, host: host.name, folder: path.join(dir, name), key: publicKey === undefined }
   })
   const clients = founders.filter(({ role }) => role !== 'validator').length
-  return { dir, members, authority: path.join(dir, authorityFolder), bytesPerDay: clients * clientBytesPerDay }
+  const governors = governance.governors.map(({ name }) =>
+    own.length > 0 ? { name, folder: path.join(dir, governorsFolder, name) } : { name },
+  )
+  const { threshold } = governance
+  const authority = path.join(dir, authorityFolder)
+  return { dir, members, authority, governors, threshold, bytesPerDay: clients * clientBytesPerDay }
 }
 
-async function writeFolders(founders: readonly Founder[], dir: string, limits: GenesisLimits): Promise<void> {
+async function writeFolders(
+  founders: readonly Founder[],
+  dir: string,
+  governance: Governance,
+  { clientBytesPerDay, passphrase, currency }: GenerateOptions & { readonly clientBytesPerDay: number },
+): Promise<Genesis> {
+  const limits = { ...defaultLimits, clientBytesPerDay }
   const time = Date.now()
-  const { authority, issue } = await createAuthority(time)
+  const { authority, issue } = await createAuthority(time, currency)
   const parties = new Map<Founder, Party>()
   for (const founder of founders) parties.set(founder, await issue(founder.name, founder.role, founder.publicKey))
   const validators = founders.filter(({ role }) => role === 'validator')
@@ -175,13 +213,15 @@ async function writeFolders(founders: readonly Founder[], dir: string, limits: G
     authority,
     validators.map(founder => parties.get(founder)!),
     services.map(founder => ({ party: parties.get(founder)!, tokenValue: founder.tokenValue })),
-    { name: 'mupib', time, timing: localTiming(validators.length), limits },
+    { name: 'mupib', time, timing: localTiming(validators.length), limits, governance },
   )
   const writeShared = (folder: string): void => {
     writeAtomic(path.join(folder, 'genesis.json'), genesisToJson(genesis))
     writeJson(
       path.join(folder, 'peers.json'),
-      Object.fromEntries(validators.map(({ name, host }) => [name, [multiaddrOf(host)]])),
+      Object.fromEntries(
+        validators.map(({ name, host }, i) => [name, [`${multiaddrOf(host)}/p2p/${genesis.validators[i]!.peerId}`]]),
+      ),
     )
     writeJson(
       path.join(folder, 'services.json'),
@@ -196,6 +236,7 @@ async function writeFolders(founders: readonly Founder[], dir: string, limits: G
     writeShared(folder)
     writeAtomic(path.join(folder, `mupib-${founder.name}.service`), systemdUnit(founder))
   }
-  writeParty(path.join(dir, authorityFolder), authority)
+  writeParty(path.join(dir, authorityFolder), authority, passphrase)
   writeShared(path.join(dir, authorityFolder))
+  return genesis
 }

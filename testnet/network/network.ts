@@ -9,9 +9,11 @@ import { checkFree } from '../../cli/terminal/output-paths.ts'
 import { readCertificateFile } from '../../node/common/party/party-home.ts'
 import { readJson, removeIfEmpty } from '../../node/common/runtime/files.ts'
 import { MupibError } from '../../proto/errors.ts'
+import type { Currency } from '../../proto/money.ts'
 import { inScratch, reapAbandoned } from '../shared/scratch.ts'
 import { forAll } from '../shared/waiting.ts'
 import { openAccounts } from './accounts.ts'
+import { introduceValidators } from './address-books.ts'
 import { startLimitMs, stopNetwork } from './control.ts'
 import { createNetwork, leftByMaking, type NetworkOptions } from './create.ts'
 import { lockFolder, lockName, type Unlock, wasLocked } from './folder-lock.ts'
@@ -22,13 +24,10 @@ import {
   type NetworkFiles,
   networkExists,
   openNetwork,
-  peersFileBehindRelay,
-  portsFileOf,
   validatorNames,
-  writeJson,
 } from './folders.ts'
 import { releasePorts } from './port-blocks.ts'
-import { keepPorts, readLinkPorts, renewPorts } from './ports.ts'
+import { keepPorts, renewPorts } from './ports.ts'
 import { listProcesses, processesOf } from './process-table.ts'
 import { ownNetwork, type StartedProcess, startProcess } from './start-process.ts'
 import { killStrays } from './strays.ts'
@@ -166,12 +165,29 @@ function checkSameOptions(network: NetworkFiles, options: UpOptions): void {
     compare('--trust-model', options.trustModel, trust?.model)
     compare('--withholding', options.withholding, withholding)
   }
+  if (options.denominations && !network.banks.every(bank => readConfigFile(bank).denominations))
+    refuse(
+      `has no denominations: its bank needs "denominations": true in ${network.bank.configFile}`,
+      '--denominations',
+    )
+  const members = [...network.banks, ...network.auditors]
+  // The message leaves the URL out, because it may hold a password.
+  if (options.postgres !== undefined && members.some(member => readConfigFile(member).postgres !== options.postgres))
+    throw new MupibError('usage', `the network in ${network.dir} does not keep its stores in that database`, {
+      hint: 'leave --postgres out, or move each store with "mupib postgres import"',
+    })
+  if (options.currency) {
+    const text = (currency: Currency | undefined) => currency && `${currency.code}:${currency.decimals}`
+    compare('--currency', text(options.currency), text(readCertificateFile(network.bank.certificateFile).currency))
+  }
   if (options.relay === false && network.relay) refuse('was made with a relay', '--no-relay')
 }
 
 interface ConfigFile {
   trust?: { w0?: number; model?: string }
   withholding?: number
+  denominations?: boolean
+  postgres?: string
 }
 
 const readConfigFile = (actor: Actor): ConfigFile => readJson(actor.configFile, 'bad_config') as ConfigFile
@@ -214,9 +230,9 @@ function reportOf(network: NetworkFiles, processes: ReadonlyMap<string, StartedP
     actors.map(actor => ({ name: actor.name, http: http(actor)?.http ?? '' }))
   return {
     dir: network.dir,
-    validators: network.validators.map(({ name }) => {
-      const { run } = processes.get(name)!
-      return { name, peerId: run.peerId, multiaddr: run.multiaddrs[0] ?? '', http: run.http }
+    validators: network.validators.flatMap(({ name }) => {
+      const run = processes.get(name)?.run
+      return run ? [{ name, peerId: run.peerId, multiaddr: run.multiaddrs[0] ?? '', http: run.http }] : []
     }),
     ...(relay ? { relay } : {}),
     ...(bank ? { bank } : {}),
@@ -224,24 +240,6 @@ function reportOf(network: NetworkFiles, processes: ReadonlyMap<string, StartedP
     ...(hasServices ? { auditors: listed(network.auditors), vendors: listed(network.vendors) } : {}),
   }
 }
-
-/** Tells everybody where the validators are; the validators themselves, where a relay stands between them, by the relay's ports. */
-function introduceValidators(network: NetworkFiles, processes: ReadonlyMap<string, StartedProcess>): void {
-  const addresses = network.validators.map(({ name }) => [name, processes.get(name)!.run.multiaddrs] as const)
-  writeJson(network.peersFile, Object.fromEntries(addresses))
-  if (!network.relay) return
-  const ports = readLinkPorts(portsFileOf(network.relay))
-  for (const { name } of network.validators) {
-    const relayed = addresses
-      .filter(([to]) => to !== name)
-      .map(([to, own]) => [to, own.slice(0, 1).map(address => relayedAddress(address, ports[name]![to]!))])
-    writeJson(path.join(network.dir, peersFileBehindRelay(name)), Object.fromEntries(relayed))
-  }
-}
-
-/** Another way to the same peer. */
-const relayedAddress = (own: string, port: number): string =>
-  `/ip4/127.0.0.1/tcp/${port}${/\/p2p\/.*$/.exec(own)?.[0] ?? ''}`
 
 /** Starts services and tells everybody if they answer. */
 export async function startServices(
@@ -360,8 +358,9 @@ async function startNetwork(
   }
   try {
     const relays = network.relay ? [network.relay] : []
-    await startAll(network, [...relays, ...network.validators], progress, signal, onStarted)
-    introduceValidators(network, processes)
+    const validators = network.validators.filter(({ name }) => !options.newcomers?.includes(name))
+    await startAll(network, [...relays, ...validators], progress, signal, onStarted)
+    introduceValidators(network)
     if (options.clients !== false) {
       const dead = deadParties(network, progress)
       const banks = network.banks.filter(bank => !dead.includes(bank))

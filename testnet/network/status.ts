@@ -27,6 +27,11 @@ export interface ActorStatus {
 
 export interface NetworkStatus {
   readonly dir: string
+  /** The epoch, its rules and its standbys as most nodes tell them; absent if none answers. */
+  readonly epoch?: number
+  readonly rules?: number
+  readonly standbys?: readonly string[]
+  /** All nodes, standbys included. */
   readonly validators: readonly ActorStatus[]
   readonly bank: ActorStatus
   readonly auditor: ActorStatus
@@ -74,14 +79,28 @@ async function actorStatus(actor: Actor, processes: readonly ProcessEntry[]): Pr
   }
 }
 
-/** @param validators all of them, in the order of genesis */
-export function leaderIn(validators: readonly ActorStatus[]): string | undefined {
+/** Returns the status of a node that describes the epoch as most do. Nodes that lag or lie may describe it otherwise. */
+function mostTold(nodes: readonly ActorStatus[]): ActorStatus | undefined {
+  const telling = nodes.filter(
+    ({ epoch, validators, standbys }) => Number.isSafeInteger(epoch) && [validators, standbys].every(Array.isArray),
+  )
+  const told = telling.map(({ epoch, rules, validators, standbys }) =>
+    JSON.stringify([epoch, rules, validators, standbys]),
+  )
+  const counts = told.map(text => told.filter(other => other === text).length)
+  return telling[counts.indexOf(Math.max(...counts))]
+}
+
+/** @param nodes all of them; in the order of genesis, if they do not tell who the validators are */
+export function leaderIn(nodes: readonly ActorStatus[]): string | undefined {
+  const names = (mostTold(nodes)?.validators as string[] | undefined) ?? nodes.map(({ name }) => name)
+  const validators = nodes.filter(({ name }) => names.includes(name))
   const views = validators.flatMap(({ view }) => (Number.isSafeInteger(view) ? [Number(view)] : []))
   const view = views
     .sort((a, b) => b - a)
-    .slice(0, faultsTolerated(validators.length) + 1)
+    .slice(0, faultsTolerated(names.length) + 1)
     .at(-1)
-  return view === undefined ? undefined : validators[leaderOf(view, validators.length)]?.name
+  return view === undefined ? undefined : names[leaderOf(view, names.length)]
 }
 
 /** Whoever leads now. Throws `unreachable` if no validator answers. */
@@ -120,8 +139,14 @@ export async function networkStatus(network: NetworkFiles): Promise<NetworkStatu
   ])
   const services = { bank: bank!, auditor: auditor!, auditors, vendors }
   const leader = leaderIn(validators)
+  const told = mostTold(validators)
   return {
     dir: network.dir,
+    ...(told && {
+      epoch: Number(told.epoch),
+      rules: Number(told.rules),
+      standbys: (told.standbys as unknown[]).map(String),
+    }),
     validators,
     ...services,
     ...(relay && { relay }),

@@ -59,13 +59,17 @@ export async function addVendors(
   trusting: readonly string[],
   progress: Progress,
 ): Promise<NetworkFiles> {
-  // Another command may be adding its own, and both would write network.json and services.json as they had read them.
+  return inTurn(network.dir, () => addInTurn(network.dir, names, trusting, progress))
+}
+
+/** Runs work that changes the network's list of processes. Two commands at once would each write the list as they had read it. */
+export async function inTurn<T>(dir: string, work: () => Promise<T>): Promise<T> {
   // A lock cannot be waited for, only tried.
-  const lock = () => lockFolder(path.join(network.dir, '.joining'))
+  const lock = () => lockFolder(path.join(openNetwork(dir).dir, '.joining'))
   let unlock = await lock()
   while (!unlock) unlock = await pause(100).then(lock)
   try {
-    return await addInTurn(network.dir, names, trusting, progress)
+    return await work()
   } finally {
     await unlock()
   }

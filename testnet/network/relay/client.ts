@@ -49,6 +49,11 @@ export class RelayClient {
     await this.#call('PUT', '/links', rules)
   }
 
+  /** Makes the relay link exactly these nodes from now on. It has stored the ports of new links when this resolves. */
+  async join(validators: readonly string[]): Promise<void> {
+    await this.#call('PUT', '/validators', validators)
+  }
+
   /** Takes all rules away; what waited is sent at once. */
   async heal(): Promise<void> {
     await this.#call('DELETE', '/links')

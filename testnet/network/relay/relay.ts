@@ -85,16 +85,26 @@ export class Relay {
   static async start(options: RelayOptions): Promise<Relay> {
     const relay = new Relay(options)
     try {
-      await Promise.all(
-        options.validators.flatMap(from =>
-          options.validators.filter(to => to !== from).map(to => relay.#open(from, to, options.ports[from]?.[to] ?? 0)),
-        ),
-      )
+      await relay.join(options.validators, options.ports)
       return relay
     } catch (error) {
       await relay.close()
       throw error
     }
+  }
+
+  /** Links exactly these validators. Links that exist keep their ports, rules and connections. */
+  async join(validators: readonly string[], ports: LinkPorts = {}): Promise<void> {
+    const unwanted = this.#all().filter(({ from, to }) => !validators.includes(from) || !validators.includes(to))
+    await this.#close(unwanted)
+    for (const { from, to } of unwanted) this.#lanes.get(from)!.delete(to)
+    for (const [from, lanes] of this.#lanes) if (lanes.size === 0) this.#lanes.delete(from)
+    const isNew = (from: string, to: string): boolean => to !== from && !this.#lanes.get(from)?.has(to)
+    await Promise.all(
+      validators.flatMap(from =>
+        validators.filter(to => isNew(from, to)).map(to => this.#open(from, to, ports[from]?.[to] ?? 0)),
+      ),
+    )
   }
 
   /** The ports that it listens on. */
@@ -146,9 +156,13 @@ export class Relay {
     return count
   }
 
-  async close(): Promise<void> {
+  close(): Promise<void> {
+    return this.#close(this.#all())
+  }
+
+  async #close(lanes: readonly LinkLane[]): Promise<void> {
     await Promise.all(
-      this.#all().map(lane => {
+      lanes.map(lane => {
         this.#endFlapping(lane)
         this.#resetAll(lane)
         return new Promise<void>(resolve => lane.server.close(() => resolve()))
@@ -164,7 +178,7 @@ export class Relay {
     const lane = this.#lanes.get(from)?.get(to)
     if (!lane)
       throw new MupibError('usage', `there is no link from ${from} to ${to}`, {
-        hint: `links join ${this.#options.validators.join(', ')}`,
+        hint: `links join ${[...this.#lanes.keys()].join(', ')}`,
       })
     return lane
   }

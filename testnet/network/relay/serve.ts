@@ -79,7 +79,7 @@ const listOf = (properties: Record<string, unknown>) => ({
 
 const statuses: Readonly<Record<string, number>> = { usage: 400, permission: 403 }
 
-function createControl(relay: Relay): FastifyInstance {
+function createControl(relay: Relay, keepPorts: () => void): FastifyInstance {
   const ajv = { customOptions: { removeAdditional: false, coerceTypes: false } } as const
   const server = Fastify({ forceCloseConnections: true, bodyLimit: 4 * 1024 * 1024, ajv })
   server.setErrorHandler((error, _request, reply) => {
@@ -102,6 +102,12 @@ function createControl(relay: Relay): FastifyInstance {
   server.get('/links', () => relay.links())
   server.put<{ Body: LinkRule[] }>('/links', { schema: { body: listOf({ ...direction, rules }) } }, request => {
     relay.set(request.body)
+    return {}
+  })
+  const names = { type: 'array', maxItems: 1_000, items: { type: 'string' } }
+  server.put<{ Body: string[] }>('/validators', { schema: { body: names } }, async request => {
+    await relay.join(request.body)
+    keepPorts()
     return {}
   })
   server.delete('/links', () => {
@@ -127,9 +133,10 @@ export async function serveRelay(folder: string, progress: (line: string) => voi
     random: systemRandom,
   })
   try {
-    writeJson(home.portsFile, relay.ports())
+    const keepPorts = (): void => writeJson(home.portsFile, relay.ports())
+    keepPorts()
     const failed = new Promise<never>(() => {})
-    const service = { server: createControl(relay), peerId: '', failed, close: async () => {} }
+    const service = { server: createControl(relay, keepPorts), peerId: '', failed, close: async () => {} }
     await runService(service, home, http => progress(`the relay answers at ${http}; Ctrl-C stops it`))
   } finally {
     await relay.close()

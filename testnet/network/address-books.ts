@@ -1,0 +1,30 @@
+// The files that tell the processes of a local network where its validators and standbys are.
+import * as path from 'node:path'
+import { readJson } from '../../node/common/runtime/files.ts'
+import { readIdentity } from '../../node/common/runtime/network-files.ts'
+import { peerIdOf } from '../../proto/crypto/peer-id.ts'
+import { type Actor, type NetworkFiles, peersFileBehindRelay, portsFileOf, writeJson } from './folders.ts'
+import { type Listening, readLinkPorts } from './ports.ts'
+
+function addressesOf({ configFile, keyFile }: Actor): string[] {
+  const { listen = [] } = readJson(configFile, 'bad_config') as Listening
+  return listen.map(address => `${address}/p2p/${peerIdOf(readIdentity(keyFile).key.publicKey)}`)
+}
+
+/** Returns another way to the same peer. */
+const relayedAddress = (own: string, port: number): string =>
+  `/ip4/127.0.0.1/tcp/${port}${/\/p2p\/.*$/.exec(own)?.[0] ?? ''}`
+
+/** Tells everybody where the nodes listen. If a relay stands between them, the nodes themselves get the relay's ports. */
+export function introduceValidators(network: NetworkFiles): void {
+  const addresses = network.validators.map(actor => [actor.name, addressesOf(actor)] as const)
+  writeJson(network.peersFile, Object.fromEntries(addresses))
+  if (!network.relay) return
+  const ports = readLinkPorts(portsFileOf(network.relay))
+  for (const { name } of network.validators) {
+    const relayed = addresses
+      .filter(([to]) => to !== name)
+      .map(([to, own]) => [to, own.slice(0, 1).map(address => relayedAddress(address, ports[name]![to]!))])
+    writeJson(path.join(network.dir, peersFileBehindRelay(name)), Object.fromEntries(relayed))
+  }
+}

@@ -1,0 +1,182 @@
+// Validators that join a running local network, leave it, or get a new key. Each change can be repeated after an
+// interruption, and goes on where it stopped.
+import * as fs from 'node:fs'
+import * as path from 'node:path'
+import { removeFile, statOf, writeKeyFile } from '../../node/common/runtime/files.ts'
+import { readIdentity } from '../../node/common/runtime/network-files.ts'
+import { makeWhole } from '../../node/common/runtime/own-folders.ts'
+import { readValidatorConfig } from '../../node/validator/config.ts'
+import { quorumOf } from '../../proto/chain.ts'
+import type { Epoch } from '../../proto/charter/approval.ts'
+import type { NamedKey } from '../../proto/charter/charter.ts'
+import { randomSeed } from '../../proto/crypto/keys.ts'
+import { MupibError } from '../../proto/errors.ts'
+import { pause } from '../shared/waiting.ts'
+import { introduceValidators } from './address-books.ts'
+import { charterNetwork, epochsOfNetwork, type WantedEpoch } from './ceremony.ts'
+import { restartActor, stopActor } from './control.ts'
+import { actorConfig } from './create.ts'
+import {
+  type Actor,
+  actorNamed,
+  editConfig,
+  type NetworkFiles,
+  openNetwork,
+  withValidators,
+  writeJson,
+  writeNetworkFile,
+} from './folders.ts'
+import type { Progress } from './network.ts'
+import { reservePorts } from './port-blocks.ts'
+import { processesOf } from './process-table.ts'
+import { RelayClient } from './relay/client.ts'
+import { networkStatus } from './status.ts'
+import { inTurn } from './vendors.ts'
+
+export interface ChangeOptions {
+  /** How long each step may take, in milliseconds. */
+  readonly limitMs: number
+  readonly progress: Progress
+  readonly signal?: AbortSignal
+}
+
+const retryMs = 250
+
+const namesOf = (nodes: readonly NamedKey[], except?: string): string[] =>
+  nodes.map(({ name }) => name).filter(name => name !== except)
+
+/** Repeats a step while it throws `too_early`, up to the limit. */
+async function whenReady<T>({ limitMs, signal }: ChangeOptions, step: () => Promise<T>): Promise<T> {
+  const end = performance.now() + limitMs
+  for (;;)
+    try {
+      return await step()
+    } catch (error) {
+      if (!(error instanceof MupibError) || error.code !== 'too_early' || performance.now() > end) throw error
+      await pause(retryMs, signal)
+    }
+}
+
+/** Resolves once the wanted epoch has a final block. Until then, nodes may need the old keys and the leaving validators. */
+async function enter(network: NetworkFiles, wanted: WantedEpoch, options: ChangeOptions): Promise<Epoch> {
+  const epoch = await whenReady(options, () => charterNetwork(network, wanted, options))
+  return whenReady(options, async () => {
+    const seal = (await epochsOfNetwork(network)).sealOf(epoch.number - 1)
+    const { validators } = await networkStatus(network)
+    const beyond = validators.filter(
+      ({ name, height }) => wanted.validators.includes(name) && Number(height) > (seal?.height ?? -1),
+    )
+    if ((seal || epoch.number === 0) && beyond.length >= quorumOf(wanted.validators.length)) return epoch
+    throw new MupibError('too_early', `epoch ${epoch.number} has no final block yet`, { hint: 'repeat this command' })
+  })
+}
+
+/** Makes the folder of a new node, and returns the network with it. Throws `name_taken`. */
+async function withNewNode(network: NetworkFiles, name: string): Promise<NetworkFiles> {
+  const grown = withValidators(network, [...network.names.validators, name])
+  const { folder } = actorNamed(grown, name)
+  if (statOf(folder))
+    throw new MupibError('name_taken', `${folder} is there already, but the network lists no such validator`, {
+      hint: 'move that folder away, or give the validator another name',
+    })
+  const [node, port] = await reservePorts(network.dir, 2)
+  const listening = { listen: [`/ip4/127.0.0.1/tcp/${node}`], http: { host: '127.0.0.1', port: port! } }
+  const options = { relay: network.names.relay, newcomers: [name] }
+  await makeWhole(folder, async draft => {
+    writeKeyFile(path.join(draft, 'key.json'), randomSeed())
+    writeJson(
+      path.join(draft, 'config.json'),
+      actorConfig('validator', path.relative(folder, network.dir), listening, options, name),
+    )
+  })
+  writeNetworkFile(grown)
+  return grown
+}
+
+/** Tells the relay and all address books which nodes there are. */
+async function introduce(network: NetworkFiles): Promise<void> {
+  if (network.relay) {
+    const { validators } = network.names
+    editConfig(network.relay.configFile, () => ({ validators }))
+    await RelayClient.byHand(network).join(validators)
+  }
+  introduceValidators(network)
+}
+
+/** Makes a node a standby, starts it, and makes it a validator once it has caught up. A standby that is there is promoted. */
+export function addValidator(
+  dir: string,
+  name: string,
+  options: ChangeOptions & { readonly standby?: boolean },
+): Promise<Epoch> {
+  return inTurn(dir, async () => {
+    const before = openNetwork(dir)
+    const { present } = await epochsOfNetwork(before)
+    const [validators, standbys] = [namesOf(present.validators), namesOf(present.standbys, name)]
+    if (validators.includes(name)) throw new MupibError('name_taken', `${name} is a validator already`)
+    const network = before.names.validators.includes(name) ? before : await withNewNode(before, name)
+    await introduce(network)
+    const isStandby = standbys.length < present.standbys.length
+    const standing = isStandby ? present : await enter(network, { validators, standbys: [...standbys, name] }, options)
+    const actor = actorNamed(network, name)
+    if (processesOf(actor).length === 0) await restartActor(actor, undefined, options.signal)
+    options.progress(`${name} runs as a standby, and catches up`)
+    return options.standby ? standing : enter(network, { validators: [...validators, name], standbys }, options)
+  })
+}
+
+function nodeNamed(network: NetworkFiles, name: string): Actor {
+  const actor = actorNamed(network, name)
+  if (actor.kind !== 'validator') throw new MupibError('usage', `${name} is no validator or standby`)
+  return actor
+}
+
+/** Takes a validator or a standby out of the charter, stops it, and moves its folder to `retired/`. */
+export function removeValidator(dir: string, name: string, options: ChangeOptions): Promise<Epoch> {
+  return inTurn(dir, async () => {
+    const network = openNetwork(dir)
+    const actor = nodeNamed(network, name)
+    const { present } = await epochsOfNetwork(network)
+    const wanted = { validators: namesOf(present.validators, name), standbys: namesOf(present.standbys, name) }
+    const epoch = await enter(network, wanted, options)
+    await stopActor(actor)
+    const shrunk = withValidators(
+      network,
+      network.names.validators.filter(each => each !== name),
+    )
+    writeNetworkFile(shrunk)
+    const retired = path.join(network.dir, 'retired', `${name}-epoch-${epoch.number}`)
+    fs.mkdirSync(path.dirname(retired), { recursive: true })
+    fs.renameSync(actor.folder, retired)
+    await introduce(shrunk)
+    options.progress(`${name} is stopped; its folder is now ${retired}`)
+    return epoch
+  })
+}
+
+/** Restarts a node with a second key, switches to it by a charter, and destroys the old key. */
+export function rekeyValidator(dir: string, name: string, options: ChangeOptions): Promise<Epoch> {
+  return inTurn(dir, async () => {
+    const network = openNetwork(dir)
+    const actor = nodeNamed(network, name)
+    const { present } = await epochsOfNetwork(network)
+    const named = readValidatorConfig(actor.configFile).nextKey
+    const nextKey = named ?? path.join(actor.folder, 'next-key.json')
+    if (!named) {
+      writeKeyFile(nextKey, randomSeed())
+      editConfig(actor.configFile, () => ({ nextKey: path.basename(nextKey) }))
+    }
+    await restartActor(actor, undefined, options.signal)
+    options.progress(`${name} runs with both keys`)
+    const epoch = await enter(
+      network,
+      { validators: namesOf(present.validators), standbys: namesOf(present.standbys) },
+      options,
+    )
+    writeKeyFile(actor.keyFile, readIdentity(nextKey).seed)
+    editConfig(actor.configFile, () => ({ nextKey: undefined, name }))
+    removeFile(nextKey)
+    introduceValidators(network)
+    return epoch
+  })
+}
