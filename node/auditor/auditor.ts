@@ -148,6 +148,11 @@ export class Auditor {
     return this.#parts.authorizations.after(payment, waitMsMax)
   }
 
+  /** From now on, calls `listener` with each final answer to a payment. */
+  onAnswer(listener: Parameters<Authorizations['onAnswer']>[0]): void {
+    this.#parts.authorizations.onAnswer(listener)
+  }
+
   blockAnswer(user: string, number: number): StoredBlockAnswer | undefined {
     return this.context.store.blockAnswer(user, number)
   }

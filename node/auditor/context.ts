@@ -49,6 +49,8 @@ export class Context {
   readonly trust: TrustStore
   readonly money: MoneyStore
   readonly newest: Newest = new Newest()
+  /** By bank: what the auditor's account held at its last reply, in minor units. Only metrics use it. */
+  readonly balances = new Map<string, bigint>()
   /** Limits how much each customer may have the auditor add to the ledger. */
   readonly shares: LedgerShares
   readonly salesWindow: SalesWindow

@@ -493,6 +493,11 @@ export class Bank extends Books {
     return this.#publisher.list(before)
   }
 
+  /** Counts the own records that wait for the ledger. */
+  openRecords(): Record<SequenceKind, number> {
+    return { publication: this.#publisher.counts().undecided, return: this.#records.sequence('return').open.length }
+  }
+
   status(): Record<string, unknown> {
     return {
       name: this.home.name,

@@ -26,15 +26,15 @@ export class Authorizations {
   readonly #recent = new Map<Digest, { readonly authorization: SignedAuthorization; readonly stored: Promise<void> }>()
   readonly #waiters = new Map<Digest, Set<(authorization: SignedAuthorization) => void>>()
 
-  #onDeclined: (payment: Digest) => void = () => {}
+  readonly #listeners: ((authorization: Authorization) => void)[] = []
 
   constructor(context: Context) {
     this.#context = context
   }
 
-  /** From now on, calls `listener` with each payment that is declined, once that is on disk. */
-  onDeclined(listener: (payment: Digest) => void): void {
-    this.#onDeclined = listener
+  /** From now on, calls `listener` with each final answer, once that is on disk. */
+  onAnswer(listener: (authorization: Authorization) => void): void {
+    this.#listeners.push(listener)
   }
 
   /** Returns the last authorization, which may not be on disk yet and so must not be sent. */
@@ -65,7 +65,7 @@ export class Authorizations {
       isStored()
       this.#context.newest.payment(payload)
       if (answer === 'pending') return
-      if (answer === 'declined') this.#onDeclined(payload)
+      for (const listener of this.#listeners) listener(authorization.statement)
       for (const tell of this.#waiters.get(payload) ?? []) tell(authorization)
       this.#waiters.delete(payload)
     }

@@ -82,8 +82,8 @@ export class Intake {
   constructor(context: Context, parts: IntakeParts) {
     this.#context = context
     this.#parts = parts
-    parts.authorizations.onDeclined(digest => {
-      const payment = context.store.payments.presented(digest)?.payment
+    parts.authorizations.onAnswer(({ answer, payload }) => {
+      const payment = answer === 'declined' && context.store.payments.presented(payload)?.payment
       if (payment) this.#unpaid.count(this.#senderOf(payment), payment.tokens)
     })
   }

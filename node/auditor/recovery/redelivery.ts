@@ -93,6 +93,8 @@ export class Redelivery implements BankLink {
     const startedAt = fields.integer('startedAt', 1, countTextMax)
     const results = fields.array('results', Number.MAX_SAFE_INTEGER)
     if (results.includes(null)) fields.fail('results', 'a list of objects')
+    const balance = String(fields.raw('balance'))
+    if (/^[0-9]{1,19}$/.test(balance)) this.#context.balances.set(peer.name, BigInt(balance))
     return { startedAt, expected, revoked, results: results as readonly Result[] }
   }
 

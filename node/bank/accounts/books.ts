@@ -78,6 +78,12 @@ export class Books {
     return statementOf(this.#context, account, after)
   }
 
+  /** Returns what the bank owes in minor units: for tokens, and to accounts, the escrow of channels included (BA2). */
+  liabilities(): Record<'tokens' | 'accounts', bigint> {
+    const own = (account: AccountId): bigint => this.#context.accounts.balanceOf(account) ?? 0n
+    return { tokens: own('tokens'), accounts: -own('cash') - own('tokens') - own('expired') }
+  }
+
   /** Returns the books, checked against their journal. */
   books(): Promise<BooksReport> {
     return reportBooks(this.#context)
