@@ -53,6 +53,8 @@ export interface KnownGroup {
   readonly asPublished: boolean
   /** True if the publication has expired at the block's time. */
   readonly isExpired: boolean
+  /** True if its tokens count as expired without a look at their hashes, which may be pruned (V9). */
+  readonly isPrunable: boolean
   readonly isUsers: boolean
 }
 
@@ -150,9 +152,9 @@ export class Judgement {
     { start, count }: JudgedPayment,
   ): boolean {
     for (let at = start, token = first; at < start + count; at++, token = payments.after(token)) {
-      const { publication, asPublished, isUsers } = groups[payments.group(token)]!
+      const { publication, asPublished, isPrunable, isUsers } = groups[payments.group(token)]!
       const index = payments.index(token)
-      if (!publication || !asPublished || index >= publication.row.count) continue
+      if (!publication || !asPublished || isPrunable || index >= publication.row.count) continue
       if (!publication.segmentOf(index).hasHash(index % segmentTokens, this.hashes.tokens, at * 32)) continue
       if (!isUsers) return false
       this.matched[at] = 1

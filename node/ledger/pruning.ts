@@ -1,5 +1,5 @@
 // Says what a validator may forget. From rules 2 on, no verdict reads the hashes or uses of an expired publication
-// (V3), so a store may drop those rows and keep only their hashes in the state tree. Its root stays that of an archive.
+// (V9), so a store may drop those rows and keep only their hashes in the state tree. Its root stays that of an archive.
 import { MupibError } from '../../proto/errors.ts'
 import { isoTime } from '../../proto/time.ts'
 import { getRow, ledgerRow, type PublicationRow } from './rows.ts'
@@ -29,11 +29,14 @@ export function isPruned({ expiry, outageMs }: PublicationRow, horizon: Horizon 
   return horizon !== undefined && horizon.runningTime + outageMs > expiry
 }
 
+/** Shows a horizon as statuses and reports do: null for an archive. */
+export const prunedUntil = (horizon: Horizon | undefined): string | null => (horizon ? isoTime(horizon.time) : null)
+
 /** Creates the error for whoever asks about something that a store has dropped. */
 export function prunedError(what: string, horizon: Horizon, fields: Record<string, unknown> = {}): MupibError {
   return new MupibError('pruned', `this validator has pruned ${what}`, {
     hint: 'ask an archive, which is a validator or standby that never prunes',
-    prunedUntil: isoTime(horizon.time),
+    prunedUntil: prunedUntil(horizon),
     ...fields,
   })
 }

@@ -1,4 +1,4 @@
-// One case for each rule of verdicts.ts (V0-V8), by name.
+// One case for each rule of verdicts.ts (V0-V9), by name.
 import { describe, expect, it } from 'vitest'
 import { digestOf } from '../../proto/crypto/hash.ts'
 import type { SignedRecord } from '../../proto/records.ts'
@@ -20,7 +20,8 @@ import {
 } from '../testing/ledger-state.ts'
 import { MapDraft } from '../testing/map-draft.ts'
 import { blockLimits } from './execute.ts'
-import { isLastingRow, segmentKey } from './rows.ts'
+import { Rehearsal } from './rehearsal.ts'
+import { epochRow, isLastingRow, putRow, segmentKey } from './rows.ts'
 
 const valid = '11 valid consumed'
 const released = '11 valid released'
@@ -574,4 +575,51 @@ it('gives the same verdicts when a record is executed again', () => {
   const [first, second] = [world.attempt(block), world.attempt(block)]
   if ('invalid' in first || 'invalid' in second) throw new Error('invalid')
   expect(second.verdictRoot).toBe(first.verdictRoot)
+})
+
+describe('V9: from rules 2 on, expired tokens are judged without their rows', () => {
+  const expired = '00 expired none'
+
+  /** Returns Alice's expired tokens. Under rules 2, their rows are unreadable, as if they were pruned. */
+  function afterExpiry(rules: number) {
+    const world = new World()
+    putRow(world.draft, epochRow, { epoch: 0, rules, sealHeight: 0 })
+    const { signed, tokens } = world.publication(3, 'alice', { payBy: startTime, expiry: startTime + 1500 })
+    world.run(signed)
+    for (const kind of rules === 2 ? (['hashes', 'uses'] as const) : [])
+      world.draft.put(segmentKey(kind, certificateOf('bank').fingerprint, 1, 0), new Uint8Array(0))
+    return { world, tokens }
+  }
+
+  it.for([
+    [1, altered],
+    [2, expired],
+  ] as const)('under rules %i, an altered one is "%s"', ([rules, verdict]) => {
+    const { world, tokens } = afterExpiry(rules)
+    const block = world.block('alice', [spend('alice', [tokens[0]!, alter(tokens[1]!)])])
+    expect(judge(world, block).verdicts).toEqual([[expired, verdict]])
+  })
+
+  it.for([
+    [1, 'holder_mismatch'],
+    [2, undefined],
+  ] as const)("under rules %i, somebody else's gets the refusal %s", ([rules, refusal]) => {
+    const { world, tokens } = afterExpiry(rules)
+    expect(world.run(world.block('bob', [spend('bob', tokens)])).records[0]!.refusal).toBe(refusal)
+  })
+
+  it('still checks and charges other terms, and an index beyond the publication', () => {
+    const { world, tokens } = afterExpiry(2)
+    const token = tokens[0]!
+    const prolonged = { ...token, group: { ...token.group, expiry: token.group.expiry + 1 } }
+    const block = world.block('alice', [spend('alice', [prolonged]), spend('alice', [{ ...token, index: 3 }])])
+    expect(judge(world, block).verdicts).toEqual([[altered], ['00 unpublished none charged']])
+  })
+
+  it("a leader predicts the holder's check, and the bank's only beyond the publication", () => {
+    const { world, tokens } = afterExpiry(2)
+    const rehearsal = new Rehearsal(new MapDraft(world.draft), { height: 2, time: world.time + 1000 }, 0)
+    const block = world.block('alice', [spend('alice', [...tokens, { ...tokens[0]!, index: 3 }])])
+    expect(rehearsal.costOf(block).checks).toBe(2)
+  })
 })

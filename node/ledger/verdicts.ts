@@ -18,9 +18,13 @@
 // V8 A payment's digest names the member that may put it on the ledger; it is computed here with the record's signer.
 //    If all tokens are valid, nobody checks the holder's signature, because that would cost more than everything else
 //    together. It is checked if one of the tokens is presented again.
+// V9 From rules 2 on, a token with the value and times of its expired publication is 00, expired, right after V1. It is
+//    not compared with its hash, so V2 and V6 do not apply to it, and validators may prune the publication's rows.
 import { bytesEqual, toHex } from '../../proto/bytes.ts'
+import { ruleVersions } from '../../proto/charter/charter.ts'
 import type { Digest } from '../../proto/crypto/hash.ts'
 import { type TokenGroup, verifyPayload, verifyToken } from '../../proto/token.ts'
+import { rulesIn } from './charters.ts'
 import {
   hashPayments,
   type JudgedPayment,
@@ -67,7 +71,7 @@ export class Judge {
     const signer = this.signerOf(group.bank)
     const bank = signer?.certificate.role === 'bank' ? signer : undefined
     const row = publication?.row
-    return {
+    const known: Omit<KnownGroup, 'isPrunable'> = {
       group,
       publication,
       missing: !bank ? 'bank_unknown' : publication || isAlive(bank, this.#at) ? 'unpublished' : 'bank_dead',
@@ -80,6 +84,8 @@ export class Judge {
       isExpired: row !== undefined && isExpired(this.#draft, row, this.#at.time),
       isUsers: bytesEqual(group.holder, user),
     }
+    const isPrunable = known.isExpired && known.asPublished && rulesIn(this.#draft) >= ruleVersions.pruning
+    return Object.assign(known, { isPrunable })
   }
 
   /** Returns the certificate's signer, as `signerOf` of members.ts does, and looks each up once. */
@@ -142,7 +148,8 @@ export class Case {
     const { payments } = this.presented
     const known = this.#groups[payments.group(token)]!
     if (this.judgement.matched[at] === 0) {
-      this.#isBankSigned(known, token, at)
+      if (!known.isPrunable || payments.index(token) >= known.publication!.row.count)
+        this.#isBankSigned(known, token, at)
       return false
     }
     const index = payments.index(token)
@@ -174,13 +181,14 @@ export class Case {
     }
   }
 
-  /** V1 to V5 for one token; marks it if it is valid. */
+  /** V1 to V5 and V9 for one token; marks it if it is valid. */
   #decideToken(token: number, at: number, place: UsePlace): number {
     const { payments } = this.presented
     const known = this.#groups[payments.group(token)]!
     const index = payments.index(token)
     if (this.judgement.matched[at] === 0) {
       if (!known.publication || index >= known.publication.row.count) return reasonCodes[known.missing]
+      if (known.isPrunable) return reasonCodes.expired
       return this.#isBankSigned(known, token, at) ? reasonCodes.other_published : reasonCodes.altered
     }
     if (known.isExpired) return reasonCodes.expired
