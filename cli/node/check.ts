@@ -2,10 +2,14 @@
 
 import { readGenesis } from '../../node/common/runtime/network-files.ts'
 import { checkStore, openLevelDatabase } from '../../node/common/storage/level-database.ts'
+import { finishReplacement } from '../../node/common/storage/replacement.ts'
 import { verifyState } from '../../node/common/storage/verify-state.ts'
+import { prunedUntil } from '../../node/ledger/pruning.ts'
 import { readValidatorConfig } from '../../node/validator/config.ts'
 import { ChainStore } from '../../node/validator/replica/chain-store.ts'
 import { Journal } from '../../node/validator/replica/journal.ts'
+import { Kept } from '../../node/validator/snapshots/kept.ts'
+import { seldom } from '../../node/validator/snapshots/operations.ts'
 import { bytesOfHex } from '../../proto/bytes.ts'
 import { genesisHash } from '../../proto/genesis.ts'
 import { verifyChain } from './verify-chain.ts'
@@ -15,14 +19,16 @@ export interface CheckReport {
   readonly store: string
   readonly height: number
   readonly stateRoot: string
+  readonly epoch: number
+  /** The block time up to which the store is pruned; null for an archive. */
+  readonly prunedUntil: string | null
   readonly files: number
   readonly values: number
   readonly records: number
+  readonly pruned: number
   readonly pending: number
   readonly stateRows: number
 }
-
-const progressEveryMs = 1_000
 
 /**
  * Verifies every byte of every file, every value, the whole chain since genesis, and the state against the certified
@@ -33,23 +39,22 @@ export async function checkNode(configFile: string, progress: (line: string) => 
   const config = readValidatorConfig(configFile)
   const genesis = readGenesis(config.genesis)
   const network = bytesOfHex(genesisHash(genesis))
+  await finishReplacement(config.store, network)
   progress(`files and values of ${config.store}`)
   const { files, rows } = await checkStore(config.store, network)
   const database = await openLevelDatabase(config.store, { genesisHash: network, createIfMissing: false })
   try {
     progress('blocks, records and answers')
-    let told = performance.now()
-    const chain = await verifyChain(new ChainStore(database), genesis, (height, tip) => {
-      if (performance.now() - told < progressEveryMs) return
-      told = performance.now()
-      progress(`block ${height} of ${tip}`)
-    })
+    const store = new ChainStore(database)
+    const kept = await Kept.of(database, store.horizon, store.mustHave(store.tipHeight() ?? 0))
+    const told = seldom(progress)
+    const chain = await verifyChain(store, genesis, (height, tip) => told(`block ${height} of ${tip}`), kept)
     progress('the state')
-    const state = await verifyState(database, bytesOfHex(chain.stateRoot))
+    const state = await verifyState(database, bytesOfHex(chain.stateRoot), verifier => kept.excuse(verifier))
     progress('the consensus journal')
     await new Journal().restore(database)
     const counts = { files: files.files, values: rows, stateRows: state.rows }
-    return { holds: true, store: config.store, ...chain, ...counts }
+    return { holds: true, store: config.store, ...chain, prunedUntil: prunedUntil(store.horizon), ...counts }
   } finally {
     await database.close()
   }

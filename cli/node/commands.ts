@@ -1,7 +1,9 @@
 // The commands `node …`: one validator.
 import { exitCodes } from '../../node/common/runtime/errors.ts'
+import { addReadyCommand } from '../charter/commands.ts'
 import { type Output, pairs } from '../terminal/output.ts'
 import type { Command } from '../terminal/program.ts'
+import { addSnapshotCommands } from './snapshot-commands.ts'
 import { statusText } from './status-text.ts'
 
 interface StatusOptions {
@@ -22,13 +24,15 @@ async function status(output: Output, options: StatusOptions): Promise<void> {
 
 /** Adds `node` with its subcommands. */
 export function addNodeCommands(program: Command): void {
-  const node = program.command('node').description('a validator: run it, look at it, check its store')
+  const node = program.command('node').description('a validator: run it, look at it, check, copy or prune its store')
   node.examples(
     'mupib node start --config .mupib/validators/v1/config.json',
     'mupib node check --config .mupib/validators/v1/config.json',
   )
   addRunning(node)
+  addReadyCommand(node)
   addOffline(node)
+  addSnapshotCommands(node)
 }
 
 function addRunning(node: Command): void {
@@ -65,10 +69,12 @@ function addOffline(node: Command): void {
       output.result(await checkNode(options.config, line => output.progress(line)), report =>
         pairs([
           ['height', report.height],
+          ['epoch', report.epoch],
           ['state root', report.stateRoot],
           ['files', report.files],
           ['values', report.values],
           ['records', `${report.records} decided, ${report.pending} waiting`],
+          ['pruned', report.prunedUntil ? `${report.pruned} records, up to ${report.prunedUntil}` : 'nothing'],
           ['state rows', report.stateRows],
           ['result', 'everything is what was written, and what a quorum signed'],
         ]),

@@ -137,6 +137,8 @@ describe('verifyChain', () => {
   it('takes a chain that holds, and counts what is in it', async () => {
     expect(await verify(await chainWith(() => []))).toEqual({
       height: 3,
+      epoch: 0,
+      pruned: 0,
       stateRoot: digestOfName('state 3'),
       records: 3,
       pending: 1,

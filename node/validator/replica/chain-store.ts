@@ -5,6 +5,7 @@ import type { Digest } from '../../../proto/crypto/hash.ts'
 import type { Finality } from '../../../proto/finality.ts'
 import { type History, historyPath, restoreHistory } from '../../../proto/history.ts'
 import type { Publication, SignedRecord } from '../../../proto/records.ts'
+import { epochOfView } from '../../../proto/views.ts'
 import type { Database, WriteOp } from '../../common/storage/database.ts'
 import { CorruptionError, ofStore } from '../../common/storage/errors.ts'
 import { newestFormatOperation } from '../../common/storage/format.ts'
@@ -118,6 +119,8 @@ export function charterOperations(epoch: number, certified: Uint8Array): WriteOp
 export function horizonOperations(horizon: Horizon): WriteOp[] {
   return [{ type: 'put', key: horizonKey, value: encodeHorizon(horizon) }, newestFormatOperation]
 }
+
+const certifyingEpoch = (finality: Finality | undefined): number => epochOfView(finality?.certificate.view ?? 0)
 
 /** Reads the final chain. If something is missing that must be there, the store is damaged. */
 export class ChainStore {
@@ -248,10 +251,13 @@ export class ChainStore {
     return Array.from({ length: bytes.length / 32 }, (_, level) => bytes.subarray(32 * level, 32 * level + 32))
   }
 
-  /** Proves a stored block final, by the nearest proof available, at worst the tip's. */
+  /**
+   * Proves a stored block final: by its own proof, or else through the tip. Once a later epoch has certified the tip,
+   * it always goes through the tip, because nobody may move money on a certificate of an ended epoch.
+   */
   finality(stored: StoredBlock): Finality {
-    if (stored.finality) return stored.finality
     const { block, verdictRoot, stateRoot, finality } = this.#lastBlock()
+    if (stored.finality && certifyingEpoch(stored.finality) >= certifyingEpoch(finality)) return stored.finality
     if (!finality) throw new CorruptionError('the store is damaged: nothing proves the newest block final')
     const { height } = block.header
     const path = historyPath(stored.block.header.height, height, this.completedAt)

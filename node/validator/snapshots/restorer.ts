@@ -1,0 +1,204 @@
+// Builds a store from the rows of a snapshot (rows.ts), and trusts only genesis. It checks each row as it arrives,
+// and computes the rest of the store itself. Its memory grows by some 45 bytes for each row of the state tree.
+import { bytesEqual, bytesOfHex, concatBytes, Writer } from '../../../proto/bytes.ts'
+import { Epochs } from '../../../proto/charter/epochs.ts'
+import type { Genesis } from '../../../proto/genesis.ts'
+import { appendToHistory, emptyHistory, historyLeaf } from '../../../proto/history.ts'
+import { decodeRecord, verifyRecord } from '../../../proto/records.ts'
+import type { RecordVerdict } from '../../../proto/verdict.ts'
+import { createSignatureCheck } from '../../common/runtime/checked-signatures.ts'
+import type { Database, WriteOp } from '../../common/storage/database.ts'
+import { answerKey, blockKey, heightByDigestKey, historyKey, prefixes, recordKey } from '../../common/storage/keys.ts'
+import { StateVerifier } from '../../common/storage/verify-state.ts'
+import { epochIn } from '../../ledger/charters.ts'
+import { signerKey } from '../../ledger/members.ts'
+import type { Horizon } from '../../ledger/pruning.ts'
+import { getRow, isLastingRow, ledgerRow } from '../../ledger/rows.ts'
+import type { StateReader } from '../../ledger/state.ts'
+import {
+  decodeAnswer,
+  decodeHorizon,
+  decodeStored,
+  encodeStored,
+  horizonKey,
+  type StoredBlock,
+  storedState,
+  tipKey,
+  wholeAnswer,
+  wholeRecord,
+} from '../replica/chain-rows.ts'
+import { ChainStore, charterOperations, horizonOperations } from '../replica/chain-store.ts'
+import { Batches } from './batches.ts'
+import { checkAnswer, checkFinal, checkRoots, checkSeal, damaged } from './chain-checks.ts'
+import { isDecision, Kept } from './kept.ts'
+import type { Row } from './rows.ts'
+
+/** What the first rows of a snapshot prove. */
+export interface SnapshotHead {
+  readonly epochs: Epochs
+  readonly horizon: Horizon | undefined
+  readonly tip: StoredBlock
+}
+
+/** Call `head`, then `rest`. Both throw `store_corrupt`, or what decoding throws, at the first row that is wrong. */
+export class Restorer {
+  readonly #rows: AsyncIterator<Row>
+  readonly #database: Database
+  readonly #state: StateReader
+  readonly #batches: Batches
+  readonly #check = createSignatureCheck()
+  /** A row that was read, but belongs to the next part. */
+  #ahead: Row | undefined
+  /** The number of the newest decision that is still to come. */
+  #decision = 0
+
+  /** @param database an empty store */
+  constructor(rows: AsyncIterator<Row>, database: Database) {
+    this.#rows = rows
+    this.#database = database
+    this.#state = storedState(database)
+    this.#batches = new Batches(database)
+  }
+
+  async head(genesis: Genesis): Promise<SnapshotHead> {
+    const epochs = new Epochs(genesis)
+    for (let row = await this.#next(prefixes.charter); row; row = await this.#next(prefixes.charter)) {
+      if (!epochs.add(row[1])) damaged('the charters', 'one of them comes twice')
+      await this.#batches.add(...charterOperations(epochs.present.number, row[1]))
+    }
+    const pruned = await this.#next(horizonKey[0]!)
+    const horizon = pruned && decodeHorizon(pruned[1])
+    if (horizon) await this.#batches.add(...horizonOperations(horizon))
+    const [, newest] = (await this.#next(prefixes.block)) ?? damaged('the newest block', 'it is missing')
+    const tip = decodeStored(newest)
+    checkFinal(tip, epochs)
+    checkRoots(tip)
+    return { epochs, horizon, tip }
+  }
+
+  async rest(head: SnapshotHead, progress: (line: string) => void): Promise<void> {
+    const { height } = head.tip.block.header
+    progress('the state')
+    const kept = await this.#takeState(head)
+    this.#decision = getRow(this.#state, ledgerRow)!.decisions
+    for (let stored = head.tip; ; stored = await this.#parentOf(stored)) {
+      progress(`block ${stored.block.header.height}, going back from ${height}`)
+      await this.#takeBlock(stored, head, kept)
+      if (stored.block.header.height === 0) break
+    }
+    if (this.#ahead || !(await this.#rows.next()).done) damaged('the end', 'more rows follow genesis')
+    await this.#batches.flush()
+    await this.#writeHistory(height)
+    await this.#batches.add({ type: 'put', key: tipKey, value: u64(height) })
+    await this.#batches.flush()
+  }
+
+  /** Returns the next row if its key has this prefix. */
+  async #next(prefix: number): Promise<Row | undefined> {
+    const row: Row | undefined = this.#ahead ?? (await this.#rows.next()).value
+    const isWanted = row?.[0][0] === prefix
+    this.#ahead = isWanted ? undefined : row
+    return isWanted ? row : undefined
+  }
+
+  /** Returns the value of the next row, which must have this key. */
+  async #expect(key: Uint8Array, what: string): Promise<Uint8Array> {
+    const row = await this.#next(key[0]!)
+    return row && bytesEqual(row[0], key) ? row[1] : damaged(what, 'it is missing')
+  }
+
+  async #takeState({ epochs, tip, horizon }: SnapshotHead): Promise<Kept> {
+    const verifier = new StateVerifier(bytesOfHex(tip.stateRoot))
+    for (let row = await this.#next(prefixes.statePage); row; row = await this.#next(prefixes.statePage)) {
+      const [key, value] = row
+      verifier.page(key, value)
+      await this.#batches.add({ type: 'put', key, value })
+    }
+    verifier.endPages()
+    for (let row = await this.#next(prefixes.stateRow); row; row = await this.#next(prefixes.stateRow)) {
+      const [key, value] = row
+      verifier.row(key, value)
+      await this.#batches.add({ type: 'put', key, value, isLasting: isLastingRow(key.subarray(1), value, () => true) })
+    }
+    await this.#batches.flush()
+    const kept = await Kept.of(this.#database, horizon, tip)
+    await kept.excuse(verifier)
+    verifier.end()
+    if (epochIn(this.#state).epoch !== epochs.present.number) damaged('the charters', 'they are not those of the state')
+    return kept
+  }
+
+  async #parentOf({ block: { header } }: StoredBlock): Promise<StoredBlock> {
+    const where = `block ${header.height - 1}`
+    const parent = decodeStored(await this.#expect(blockKey(header.height - 1), where))
+    if (parent.block.digest !== header.parent || parent.outcome !== header.parentOutcome)
+      damaged(where, 'it is not the one that its child names')
+    checkRoots(parent)
+    return parent
+  }
+
+  async #takeBlock(stored: StoredBlock, { epochs, tip }: SnapshotHead, kept: Kept): Promise<void> {
+    const { header, digest, records } = stored.block
+    let hasCharter = false
+    for (let place = records.length - 1; place >= 0; place--) {
+      const verdict = await this.#takeRecord(stored, place, kept)
+      hasCharter ||= verdict.kind === 'charter'
+      if (isDecision(verdict)) this.#decision--
+    }
+    const finality = checkSeal(stored, hasCharter, epochs)?.finality ?? (stored === tip ? tip.finality : undefined)
+    await this.#batches.add(
+      { type: 'put', key: blockKey(header.height), value: encodeStored({ ...stored, finality }), isLasting: true },
+      { type: 'put', key: heightByDigestKey(digest), value: u64(header.height) },
+    )
+  }
+
+  async #takeRecord(stored: StoredBlock, place: number, kept: Kept): Promise<RecordVerdict> {
+    const digest = stored.block.records[place]!
+    const what = `record ${digest}`
+    const key = answerKey(digest)
+    const value = await this.#expect(key, `the answer to ${what}`)
+    const answer = decodeAnswer(digest, value)
+    const bytes = answer.isPruned ? undefined : await this.#takeBytes(digest)
+    const verdict = checkAnswer(
+      wholeAnswer(answer, () => bytes),
+      stored,
+      place,
+    )
+    if (!bytes && kept.hasRecord(verdict, stored.block.header.time, this.#decision))
+      damaged(what, 'it is pruned too early')
+    await this.#batches.add({ type: 'put', key, value, isLasting: true })
+    return verdict
+  }
+
+  /** Digests do not cover signatures, and a validator that passed on a false one would be blamed for it. */
+  async #takeBytes(digest: string): Promise<Uint8Array> {
+    const what = `record ${digest}`
+    const key = recordKey(digest)
+    const value = await this.#expect(key, what)
+    const signed = decodeRecord(wholeRecord(digest, value, this.#state))
+    if (signed.digest !== digest) damaged(what, 'its bytes are others')
+    const signer = signerKey(this.#state, signed.record.signer)
+    if (!signer || !verifyRecord(signed, signer, this.#check)) damaged(what, 'its signature does not hold')
+    await this.#batches.add({ type: 'put', key, value, isLasting: true })
+    return signed.bytes
+  }
+
+  /** The history tree grows from the oldest block, which arrives last. */
+  async #writeHistory(height: number): Promise<void> {
+    const chain = new ChainStore(this.#database)
+    const row = (at: number, completed: readonly Uint8Array[]): WriteOp => ({
+      type: 'put',
+      key: historyKey(at),
+      value: concatBytes(...completed),
+    })
+    await this.#batches.add(row(0, []))
+    for (let at = 0, history = emptyHistory; at < height; at++) {
+      const { block, outcome } = chain.mustHave(at)
+      const extended = appendToHistory(history, historyLeaf(block.digest, outcome))
+      await this.#batches.add(row(at + 1, extended.completed))
+      history = extended
+    }
+  }
+}
+
+const u64 = (value: number): Uint8Array => new Writer(8).u64(value).finish()

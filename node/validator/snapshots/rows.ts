@@ -1,0 +1,75 @@
+// A snapshot is a sequence of rows of a validator's store, in an order in which each can be checked by what came
+// before it (restorer.ts):
+//
+//   charters, oldest first             checked against genesis and each other
+//   the horizon, unless nothing is pruned
+//   the newest block with its proof    against the validators that the charters name
+//   pages of the state, level by level against their parent, from the newest block's state root
+//   rows of the state                  against their bucket
+//   for each block, newest first:
+//     the block, except for the newest against its child's header
+//     for each of its records, last first:
+//       the answer                     against the block's verdict root
+//       the record, unless pruned      against its digest and its signer's key
+//
+// It holds nothing of one validator's own: no votes, no pending records and no evidence.
+import { decodeRecordVerdict } from '../../../proto/verdict.ts'
+import type { Database } from '../../common/storage/database.ts'
+import { answerKey, blockKey, charterKey, prefixes, rangeOf, recordKey } from '../../common/storage/keys.ts'
+import type { Horizon } from '../../ledger/pruning.ts'
+import { getRow, ledgerRow, statePrefixes } from '../../ledger/rows.ts'
+import {
+  encodeAnswer,
+  encodeHorizon,
+  encodeStored,
+  horizonKey,
+  type StoredBlock,
+  storedState,
+} from '../replica/chain-rows.ts'
+import { ChainStore } from '../replica/chain-store.ts'
+import { damaged } from './chain-checks.ts'
+import { isDecision, Kept, stateRange } from './kept.ts'
+
+export type Row = readonly [key: Uint8Array, value: Uint8Array]
+
+/** Yields the snapshot of a store that nobody writes meanwhile, without what lies behind `horizon`. */
+export async function* snapshotRows(
+  database: Database,
+  tip: StoredBlock,
+  horizon: Horizon | undefined,
+  progress: (line: string) => void,
+): AsyncGenerator<Row> {
+  const chain = new ChainStore(database)
+  const kept = await Kept.of(database, horizon, tip)
+  for (const [i, charter] of chain.charters().entries()) yield [charterKey(i + 1), charter]
+  if (horizon) yield [horizonKey, encodeHorizon(horizon)]
+  const { height } = tip.block.header
+  yield [blockKey(height), encodeStored(tip)]
+
+  progress('the state')
+  yield* database.iterate(rangeOf(prefixes.statePage))
+  if (horizon) {
+    yield* database.iterate(stateRange(0, statePrefixes.decision))
+    yield* database.iterate(stateRange(statePrefixes.publication))
+    yield* kept.liveRows()
+    yield* database.iterate(stateRange(statePrefixes.uses + 1, 0xff))
+  } else yield* database.iterate(rangeOf(prefixes.stateRow))
+
+  let decision = getRow(storedState(database), ledgerRow)!.decisions
+  for (let at = height; at >= 0; at--) {
+    progress(`block ${at}, going back from ${height}`)
+    const stored = chain.mustHave(at)
+    // The newest block proves all others final, and seals have their proofs in their charters.
+    if (at < height) yield [blockKey(at), encodeStored({ ...stored, finality: undefined })]
+    for (const digest of stored.block.records.toReversed()) {
+      const row = (key: Uint8Array): Row => [key, database.get(key) ?? damaged(`record ${digest}`, 'it is missing')]
+      const answer = chain.decision(digest) ?? damaged(`record ${digest}`, 'its answer is missing')
+      const verdict = decodeRecordVerdict(answer.leaf)
+      if (kept.hasRecord(verdict, stored.block.header.time, decision)) {
+        yield row(answerKey(digest))
+        yield row(recordKey(digest))
+      } else yield [answerKey(digest), encodeAnswer({ ...answer, record: digest, transactions: [], isPruned: true })]
+      if (isDecision(verdict)) decision--
+    }
+  }
+}
