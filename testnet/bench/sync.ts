@@ -9,6 +9,7 @@ import { killActor, restartActor } from '../network/control.ts'
 import type { Progress } from '../network/network.ts'
 import { onBenchNetwork } from './load/bench-network.ts'
 import { BlockLoad, tokensPerBlock } from './load/block-load.ts'
+import { benchRestore } from './restore.ts'
 import type { BenchOptions, BenchRow } from './row.ts'
 import { blocksFor, fullLoad } from './throughput.ts'
 
@@ -27,8 +28,9 @@ async function reachHeight(http: string, height: () => number, signal: AbortSign
   throw new MupibError('unreachable', 'the validator ended before it had caught up')
 }
 
-/** Rows: tokens per second decided without the validator, and fetched by it afterwards. */
+/** Rows: tokens per second decided without the validator, and fetched by it afterwards. See restore.ts for `tokens`. */
 export async function benchSync(options: BenchOptions, progress: Progress, signal: AbortSignal): Promise<BenchRow[]> {
+  if (options.tokens !== undefined) return benchRestore(options.tokens, options.validators, progress, signal)
   return onBenchNetwork(options.validators, progress, signal, async bench => {
     const blocks = await blocksFor(bench, options, progress)
     const { validators } = bench.network.files

@@ -73,12 +73,17 @@ async function connect(network: RunningNetwork, genesis: Genesis, actor: Actor):
 /** Publications in flight at a time: each is some hundred kilobytes. */
 const publicationsInFlight = 4
 
+interface BenchNetworkOptions extends Pick<UpOptions, 'relay' | 'byzantine'> {
+  /** Milliseconds from now until its tokens expire. */
+  readonly expiryMs?: number
+}
+
 /** A fresh network in a directory of its own; `close` ends its processes and removes it. */
 export async function openBenchNetwork(
   validators: number,
   progress: Progress,
   signal: AbortSignal,
-  options: Pick<UpOptions, 'relay' | 'byzantine'> = {},
+  { expiryMs = 48 * hourMs, ...options }: BenchNetworkOptions = {},
 ): Promise<BenchNetwork> {
   const scratch = await openScratch('bench')
   const clients: LedgerClient[] = []
@@ -100,7 +105,7 @@ export async function openBenchNetwork(
     clients.push(bank)
     const auditor = await connect(network, genesis, network.files.auditor)
     clients.push(auditor)
-    return { ...benchNetwork(network, genesis, bank, auditor, signal), close }
+    return { ...benchNetwork(network, genesis, bank, auditor, expiryMs, signal), close }
   } catch (error) {
     await close()
     throw error
@@ -113,8 +118,9 @@ export async function onBenchNetwork<T>(
   progress: Progress,
   signal: AbortSignal,
   work: (bench: BenchNetwork) => Promise<T>,
+  options: BenchNetworkOptions = {},
 ): Promise<T> {
-  const bench = await openBenchNetwork(validators, progress, signal)
+  const bench = await openBenchNetwork(validators, progress, signal, options)
   try {
     return await work(bench)
   } finally {
@@ -122,18 +128,24 @@ export async function onBenchNetwork<T>(
   }
 }
 
+/** Returns the value and times of tokens with this expiry. Validators do not care whether they may still be paid with. */
+export function termsExpiringAt(expiry: number, { timing }: Genesis) {
+  const payBy = expiry - timing.settlementMs
+  return { value: localTokenValue, issuedAt: Math.min(Date.now(), payBy - 1), payBy, expiry }
+}
+
 function benchNetwork(
   network: RunningNetwork,
   genesis: Genesis,
   bank: LedgerClient,
   auditor: LedgerClient,
+  expiryMs: number,
   signal: AbortSignal,
 ): Omit<BenchNetwork, 'close'> {
   const signerOf = ({ name, keyFile }: Actor) => genesisSigner(network.files, name, keyFile)
   const { key: bankKey, seed: bankSeed, heading } = signerOf(network.files.bank)
   const { seed: auditorSeed, heading: ofAuditor } = signerOf(network.files.auditor)
-  const now = Date.now()
-  const terms = { value: localTokenValue, issuedAt: now, payBy: now + 24 * hourMs, expiry: now + 48 * hourMs }
+  const terms = termsExpiringAt(Date.now() + expiryMs, genesis)
   const preparedHashes: Uint8Array[] = []
   const processes = new Map(network.processes)
   let published = 0

@@ -1,7 +1,8 @@
 // The load of one user of a benchmark, signed beforehand: a bank's tokens for it and the auditor's blocks that spend them.
+import { randomBytes } from 'node:crypto'
 import { Writer } from '../../../proto/bytes.ts'
 import { digestOf, sha256, zeroDigest } from '../../../proto/crypto/hash.ts'
-import { type SigningKey, signingKeyFromSeed } from '../../../proto/crypto/keys.ts'
+import { type SigningKey, signatureBytes, signingKeyFromSeed } from '../../../proto/crypto/keys.ts'
 import { signRecord, type TokenBlock } from '../../../proto/records.ts'
 import {
   groupDigest,
@@ -24,6 +25,8 @@ export interface UserOrder {
   readonly group: Omit<TokenGroup, 'holder'>
   readonly blocks: number
   readonly tokensPerBlock: number
+  /** Takes random bytes for the signatures of bank and holder. Validators check neither while all tokens are valid (V8). */
+  readonly isUnsigned?: boolean
 }
 
 export interface PreparedUser {
@@ -39,6 +42,12 @@ const tokensPerPayment = 5
 const benchUserKey = (user: number): SigningKey =>
   signingKeyFromSeed(sha256(new Writer(64).text('a user of a benchmark').u32(user).finish()))
 
+/** Returns a function that gives so many different signatures of random bytes, by their index. */
+function randomSignatures(count: number): (index: number) => Uint8Array {
+  const bytes = randomBytes(count * signatureBytes)
+  return index => bytes.subarray(index * signatureBytes, (index + 1) * signatureBytes)
+}
+
 function signTokens(order: UserOrder, group: TokenGroup, bank: SigningKey): { tokens: Token[]; hashes: Uint8Array } {
   const count = order.blocks * order.tokensPerBlock
   const digest = groupDigest(Buffer.from(order.heading.network, 'hex'), group)
@@ -46,8 +55,9 @@ function signTokens(order: UserOrder, group: TokenGroup, bank: SigningKey): { to
   hasher.group(digest)
   const hashes = new Uint8Array(count * 32)
   const tokens: Token[] = []
+  const random = order.isUnsigned ? randomSignatures(count) : undefined
   for (let index = 0; index < count; index++) {
-    const signature = signToken(digest, index, bank)
+    const signature = random?.(index) ?? signToken(digest, index, bank)
     hashes.set(hasher.hash(index, signature), index * 32)
     tokens.push({ group: 0, index, signature })
   }
@@ -64,10 +74,12 @@ export function prepareUser(order: UserOrder): PreparedUser {
   const { tokens, hashes } = signTokens(order, group, bank)
   const information = digestOf('information', new Writer(16).text('benchmark').finish())
   const payments: Payment[] = []
+  const random = order.isUnsigned ? randomSignatures(Math.ceil(tokens.length / tokensPerPayment)) : undefined
   for (let at = 0; at < tokens.length; at += tokensPerPayment) {
     const spent = tokens.slice(at, Math.min(at + tokensPerPayment, tokens.length))
     const tokenHashes = spent.map(({ index }) => hashes.subarray(index * 32, index * 32 + 32))
-    const signature = signPayload(payloadDigest('auditor', issuedAt, information, tokenHashes), holder)
+    const signature =
+      random?.(payments.length) ?? signPayload(payloadDigest('auditor', issuedAt, information, tokenHashes), holder)
     payments.push({ time: issuedAt, information, signature, tokens: spent })
   }
   const paymentsPerBlock = order.tokensPerBlock / tokensPerPayment
