@@ -20,14 +20,17 @@ export function addAuditorCommands(program: Command): void {
       '--without <banks...>',
       'recover without asking these banks; what they may have paid is not paid elsewhere until you rule on it',
     )
+    .option('--standby', 'follow the store in PostgreSQL, and take over when its owner is gone')
     .examples(
       'mupib auditor serve --dir .mupib',
+      'mupib auditor serve --standby',
       'mupib auditor serve --dir .mupib --recover',
       'mupib auditor serve --recover --without bank-2',
     )
-    .does(async (output, { recover = false, without = [] }: { recover?: boolean; without?: string[] }) => {
+    .does(async (output, options: { recover?: boolean; without?: string[]; standby?: boolean }) => {
+      const { recover = false, without = [], standby = false } = options
       const { serveAuditor } = await import('./serve.ts')
-      await serveAuditor(output, recover, without)
+      await serveAuditor(output, recover, without, standby)
     })
   addSubmit(auditor)
   addTrust(auditor)

@@ -26,7 +26,8 @@ export function addBankCommands(program: Command): void {
       '--no-spending',
       'issue no tokens, open no channels and pay no refunds, while you book what an old copy lacks',
     )
-    .examples('mupib bank serve --dir .mupib', 'mupib bank serve --recover --no-spending')
+    .option('--standby', 'follow the store in PostgreSQL, and take over when its owner is gone')
+    .examples('mupib bank serve --dir .mupib', 'mupib bank serve --standby', 'mupib bank serve --recover --no-spending')
     .does(async (output, options: ServeOptions) => (await import('./serve.ts')).serveBank(output, options))
   addAccountCommands(bank)
   addIssue(bank)

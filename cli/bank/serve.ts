@@ -20,13 +20,15 @@ export async function serveBank(
   { recover = false, standby = false, spending }: ServeOptions,
 ): Promise<void> {
   const home = openBankHome(output.dir)
-  const [{ askingLedger }, { serveMember }, { Bank }, { createBankServer }, { bankOperations }] = await Promise.all([
-    import('../terminal/serve.ts'),
-    import('../terminal/serve-member.ts'),
-    import('../../node/bank/bank.ts'),
-    import('../../node/bank/api/service.ts'),
-    import('../../node/bank/api/operations.ts'),
-  ])
+  const [{ askingLedger }, { serveMember }, { Bank }, { createBankServer }, { bankOperations }, { measureBank }] =
+    await Promise.all([
+      import('../terminal/serve.ts'),
+      import('../terminal/serve-member.ts'),
+      import('../../node/bank/bank.ts'),
+      import('../../node/bank/api/service.ts'),
+      import('../../node/bank/api/operations.ts'),
+      import('../../node/bank/metrics.ts'),
+    ])
   await serveMember(home, output, { recover, standby }, async ({ log, ...start }) => {
     const checks = new CertificateChecks(home.roots, home.members)
     const policy = issuePolicyOf(home, checks)
@@ -40,6 +42,7 @@ export async function serveBank(
       title: 'the bank',
       state: () => String(bank.status().state),
       server: createBankServer(bank, bankOperations(bank, checks), { identity: identityOf(home), checks }),
+      measure: registry => measureBank(registry, bank),
       peerId: peerIdOf(home.key.publicKey),
       client: bank.client,
       failed: bank.failed,

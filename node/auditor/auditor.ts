@@ -2,7 +2,6 @@
 // Every decision is on disk before anybody hears of it, and after a crash the auditor asks the ledger first. This file
 // creates the parts and connects them; a payment enters at authorization/intake.ts.
 
-import { bytesOfHex } from '../../proto/bytes.ts'
 import type { Digest } from '../../proto/crypto/hash.ts'
 import { CertificateChecks } from '../common/http/identity.ts'
 import type { LedgerClient } from '../common/ledger-client/types.ts'
@@ -10,11 +9,11 @@ import { connectMember } from '../common/party/connect-member.ts'
 import { blocksAfterLoss, MemberFollower } from '../common/party/members/member-follower.ts'
 import { MemberRegistry } from '../common/party/members/member-registry.ts'
 import type { PartyLog } from '../common/party/party-log.ts'
+import { openPartyStore } from '../common/party/party-store.ts'
 import { reachLedger } from '../common/party/reach-ledger.ts'
 import { abandon, shutDown } from '../common/runtime/shut-down.ts'
 import { atMost } from '../common/runtime/timers.ts'
 import type { Database } from '../common/storage/database.ts'
-import { openLevelDatabase } from '../common/storage/level-database.ts'
 import { Authorizations, type SignedAuthorization } from './authorization/authorizations.ts'
 import { BankExposure } from './authorization/exposure.ts'
 import { Intake, waitMsMax } from './authorization/intake.ts'
@@ -97,7 +96,7 @@ export class Auditor {
    */
   static async open(options: AuditorOptions): Promise<Auditor> {
     const { home, database, log = () => {}, recover = false, without = [], reachMs } = options
-    const opened = database ?? (await openLevelDatabase(home.store, { genesisHash: bytesOfHex(home.network) }))
+    const opened = database ?? (await openPartyStore(home))
     const context = new Context(home, opened, log)
     let client: LedgerClient | undefined
     let auditor: Auditor | undefined

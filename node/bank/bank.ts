@@ -24,11 +24,11 @@ import { connectMember } from '../common/party/connect-member.ts'
 import { blocksAfterLoss, MemberFollower } from '../common/party/members/member-follower.ts'
 import { MemberRegistry } from '../common/party/members/member-registry.ts'
 import type { PartyLog } from '../common/party/party-log.ts'
+import { openPartyStore } from '../common/party/party-store.ts'
 import { commandReachMs, reachLedger } from '../common/party/reach-ledger.ts'
 import type { OwnSequence } from '../common/party/sequence.ts'
 import { abandon, shutDown } from '../common/runtime/shut-down.ts'
 import type { Database, WriteOp } from '../common/storage/database.ts'
-import { openLevelDatabase } from '../common/storage/level-database.ts'
 import type { Starts } from './accounts/account-store.ts'
 import type { Redemption } from './accounts/account-tables.ts'
 import type { AccountId } from './accounts/accounts.ts'
@@ -172,8 +172,7 @@ export class Bank extends Books {
    */
   static async open(options: BankOptions): Promise<Bank> {
     const { home, log = () => {}, recover = false, spending = true, isForCommand = false } = options
-    const database =
-      options.database ?? (await openLevelDatabase(home.store, { genesisHash: bytesOfHex(home.network) }))
+    const database = options.database ?? (await openPartyStore(home))
     const context = new Context(home, database, log, { allowsSpending: spending, isForCommand, createRecoveryHooks })
     const members = await MemberRegistry.open(home.members, database)
     let client: LedgerClient | undefined

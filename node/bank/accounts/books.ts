@@ -1,11 +1,10 @@
 // What a bank's operator can do with the store alone: read accounts and books, and book cash.
 
-import { bytesOfHex } from '../../../proto/bytes.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import type { Json } from '../../../proto/formatting.ts'
 import type { Amount } from '../../../proto/money.ts'
 import { MemberRegistry } from '../../common/party/members/member-registry.ts'
-import { openLevelDatabase } from '../../common/storage/level-database.ts'
+import { openPartyStore } from '../../common/party/party-store.ts'
 import { formerLists } from '../api/compat.ts'
 import { Context } from '../context.ts'
 import { noAccountError } from '../errors.ts'
@@ -103,10 +102,9 @@ export function checkRecovered({ home, tokens }: Context): void {
 
 /** Does work on the store of a stopped bank. Throws `store_locked` while it runs. */
 export async function withStore<T>(home: BankHome, work: (context: Context) => Promise<T>): Promise<T> {
-  const { store, network, members } = home
-  const database = await openLevelDatabase(store, { genesisHash: bytesOfHex(network), createIfMissing: false })
+  const database = await openPartyStore(home, { createIfMissing: false })
   try {
-    await (await MemberRegistry.open(members, database)).close()
+    await (await MemberRegistry.open(home.members, database)).close()
     const options = { allowsSpending: true, isForCommand: true, createRecoveryHooks }
     return await work(new Context(home, database, () => {}, options))
   } finally {

@@ -2,7 +2,6 @@
 // waiting orders. Whatever interrupts this, repeating the order leads to the same tokens, once.
 
 import { bytesEqual, bytesOfHex, toHex } from '../../../proto/bytes.ts'
-import { foundingEpoch } from '../../../proto/charter/approval.ts'
 import { ruleVersions } from '../../../proto/charter/charter.ts'
 import { type SigningKey, signatureBytes } from '../../../proto/crypto/keys.ts'
 import { MupibError } from '../../../proto/errors.ts'
@@ -51,9 +50,9 @@ export class Issuer {
 
   /** Returns the values of the tokens that the bank issues now, in minor units, from its base value up. */
   values(): bigint[] {
-    const { members, name, own, genesis } = this.#context.home
+    const { members, name, own, epochs } = this.#context.home
     const { tokenValue } = members.named('bank', name)
-    return own.hasDenominations && foundingEpoch(genesis).rules >= ruleVersions.denominations
+    return own.hasDenominations && epochs.present.rules >= ruleVersions.denominations
       ? denominationsOf(tokenValue)
       : [tokenValue]
   }
