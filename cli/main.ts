@@ -98,6 +98,11 @@ export const groups: readonly Group[] = [
     add: async program => (await import('./authority/commands.ts')).addAuthorityCommands(program),
   },
   {
+    name: 'charter',
+    description: 'change the validators, the governors or the rules of a running network',
+    add: async program => (await import('./charter/commands.ts')).addCharterCommands(program),
+  },
+  {
     name: 'evidence',
     description: 'who cheated: what validators and auditors keep, as files',
     add: async program => (await import('./evidence/commands.ts')).addEvidenceCommands(program),
