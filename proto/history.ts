@@ -63,3 +63,44 @@ export function historyPath(index: number, size: number, completed: Completed): 
   }
   return path
 }
+
+/**
+ * Returns the path of the leaf that follows a history, without the store. `later` holds what that leaf and each one after it
+ * completed.
+ */
+export function pathOfNextLeaf({ size, peaks }: History, later: readonly (readonly Uint8Array[])[]): Uint8Array[] {
+  // The siblings on the left are the history's peaks.
+  const ending = new Map<number, Uint8Array[]>()
+  let end = 0
+  for (const peak of peaks) {
+    const level = Math.floor(Math.log2(size - end))
+    end += 2 ** level
+    ending.set(end, Array(level + 1).fill(peak))
+  }
+  return historyPath(size, size + later.length, at => ending.get(at) ?? later[at - size - 1]!)
+}
+
+/**
+ * Returns the path of a leaf in a tree of `size` leaves, of which only those before a later leaf are stored. The later
+ * leaf's own path stands in for the rest.
+ */
+export function earlierPath(
+  index: number,
+  later: { readonly index: number; readonly leaf: Uint8Array; readonly path: readonly Uint8Array[] },
+  size: number,
+  completed: Completed,
+): Uint8Array[] {
+  const path: Uint8Array[] = []
+  const siblings = [...later.path]
+  // the subtree that holds the later leaf
+  let node = later.leaf
+  for (let level = 0, span = 1; span < size; level++, span *= 2) {
+    const [own, other] = [Math.floor(index / span), Math.floor(later.index / span)]
+    const sibling = (other ^ 1) * span < size ? siblings.shift() : undefined
+    if ((own ^ 1) === other) path.push(node)
+    else if (own !== other) path.push(completed(((own ^ 1) + 1) * span)[level]!)
+    else if (sibling) path.push(sibling)
+    if (sibling) node = other % 2 === 1 ? nodeHash(sibling, node) : nodeHash(node, sibling)
+  }
+  return path
+}

@@ -1,12 +1,15 @@
 // `node rejoin`: the operator allows a store that may have lost votes to vote again, in views beyond all votes that
 // others hold of it.
 import { createInterface } from 'node:readline'
-import { readGenesis, readIdentity } from '../../node/common/runtime/network-files.ts'
+import { readGenesis } from '../../node/common/runtime/network-files.ts'
 import { openLevelDatabase } from '../../node/common/storage/level-database.ts'
-import { readValidatorConfig } from '../../node/validator/config.ts'
+import { readOwnKeys, readValidatorConfig } from '../../node/validator/config.ts'
+import { ChainStore } from '../../node/validator/replica/chain-store.ts'
 import { allowRejoin, isSuspended } from '../../node/validator/replica/journal.ts'
-import { bytesEqual, bytesOfHex } from '../../proto/bytes.ts'
+import { Roster } from '../../node/validator/roster.ts'
+import { bytesOfHex } from '../../proto/bytes.ts'
 import { faultsTolerated } from '../../proto/chain.ts'
+import { Epochs } from '../../proto/charter/epochs.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { genesisHash } from '../../proto/genesis.ts'
 import type { Output } from '../terminal/output.ts'
@@ -40,31 +43,23 @@ export async function rejoinNode(
 ): Promise<{ name: string; rejoin: true }> {
   const config = readValidatorConfig(configFile)
   const genesis = readGenesis(config.genesis)
-  const { key } = readIdentity(config.key)
-  const validator = genesis.validators.find(({ publicKey }) => bytesEqual(publicKey, key.publicKey))
-  if (!validator)
-    throw new MupibError('bad_config', `the key in ${config.key} is no validator's of this genesis`, {
-      hint: 'check that config and genesis belong together',
-    })
+  const keys = readOwnKeys(config)
   const database = await openLevelDatabase(config.store, {
     genesisHash: bytesOfHex(genesisHash(genesis)),
     createIfMissing: false,
   })
   try {
+    const { name, epoch } = new Roster(new Epochs(genesis, new ChainStore(database).charters()), keys)
     if (!isSuspended(database))
-      throw new MupibError(
-        'refused',
-        `${validator.name} does not have to rejoin: no other validator missed votes in its store`,
-        {
-          hint: 'start it; only if its state is then suspended, stop it and repeat this',
-        },
-      )
-    output.progress(explanation(validator.name, genesis.validators.length))
-    if (!output.yes && process.stdin.isTTY === true && !(await confirmed(`Let ${validator.name} rejoin?`)))
+      throw new MupibError('refused', `${name} does not have to rejoin: no other validator missed votes in its store`, {
+        hint: 'start it; only if its state is then suspended, stop it and repeat this',
+      })
+    output.progress(explanation(name, epoch.validators.length))
+    if (!output.yes && process.stdin.isTTY === true && !(await confirmed(`Let ${name} rejoin?`)))
       throw new MupibError('refused', 'nothing was changed')
     await database.write([allowRejoin()], { sync: true })
+    return { name, rejoin: true }
   } finally {
     await database.close()
   }
-  return { name: validator.name, rejoin: true }
 }

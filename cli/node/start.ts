@@ -57,15 +57,22 @@ async function runUntil(
   runFile: string,
   progress: (line: string) => void,
 ): Promise<void> {
+  const startedAt = new Date().toISOString()
+  const describe = (): void => {
+    const { peerId, multiaddrs, http } = validator
+    writeRunFile(runFile, { pid: process.pid, startedAt, peerId, multiaddrs, http })
+  }
   const run = async (): Promise<void> => {
-    const { peerId, multiaddrs, http, name } = validator
-    writeRunFile(runFile, { pid: process.pid, startedAt: new Date().toISOString(), peerId, multiaddrs, http })
+    const { http, name } = validator
+    describe()
+    validator.onNewPeerId(describe)
     progress(`validator ${name} answers at ${http}; Ctrl-C stops it`)
     await Promise.race([stopped, validator.ended])
   }
   // what ended the node comes first, so it is reported rather than an error while stopping it
   await shutDown(
     run,
+    () => validator.onNewPeerId(() => {}),
     () => removeRunFile(runFile),
     () => validator.stop(),
   )

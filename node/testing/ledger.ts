@@ -42,7 +42,7 @@ export class TestLedger {
     this.proposer = new Proposer({
       executor: this.executor,
       mempool: this.mempool,
-      validators: genesis.validators.length,
+      validators: () => genesis.validators.length,
       perClient,
       withhold: () => {},
     })
@@ -115,6 +115,6 @@ export class TestLedger {
     const { chain } = this.home
     const recordBytes = (digest: Digest): Uint8Array | undefined => this.executor.recordBytes(digest)
     const nothing = { block: () => undefined, certificates: () => [], heldVotes: () => undefined }
-    return serve(request, { chain, recordBytes, ...nothing })
+    return serve(request, { chain, epochs: this.home.epochs, recordBytes, ...nothing })
   }
 }

@@ -1,9 +1,18 @@
 // A validator's local settings: paths, addresses, log level. Whatever must be equal at all nodes is in genesis
 // instead.
 import * as path from 'node:path'
-import { MupibError } from '../../proto/errors.ts'
-import type { Genesis } from '../../proto/genesis.ts'
-import { type Fields, fail, type Identity, parseJson, readTextFile } from '../common/runtime/network-files.ts'
+import { FieldReader } from '../../proto/field-reader.ts'
+import { isName } from '../../proto/records.ts'
+import { type HttpAddress, readTlsSetting } from '../common/http/listening.ts'
+import {
+  type Fields,
+  fail,
+  type Identity,
+  parseJson,
+  readIdentity,
+  readTextFile,
+} from '../common/runtime/network-files.ts'
+import type { OwnKeys } from './roster.ts'
 
 const logLevels = ['debug', 'info', 'warn', 'error', 'silent'] as const
 export type LogLevel = (typeof logLevels)[number]
@@ -11,11 +20,15 @@ export type LogLevel = (typeof logLevels)[number]
 export interface ValidatorConfig {
   readonly genesis: string
   readonly key: string
+  /** A second key, which the node uses from the epoch on whose charter lists it. */
+  readonly nextKey: string | undefined
+  /** Needed by a node whose key is neither in genesis nor in a charter that its store holds. */
+  readonly name: string | undefined
   readonly store: string
   /** File with the validators' addresses: {"NAME": ["/ip4/…/tcp/…"]}. Watched, because addresses may change. */
   readonly peers: string
   readonly listen: readonly string[]
-  readonly http: { readonly host: string; readonly port: number }
+  readonly http: HttpAddress
   /** Written when the node is ready, removed when it stops. */
   readonly runFile: string
   readonly logLevel: LogLevel
@@ -26,7 +39,7 @@ const text = (file: string, fields: Fields, field: string): string => {
   return typeof value === 'string' && value !== '' ? value : fail(file, field, 'a path')
 }
 
-const known = ['genesis', 'key', 'store', 'peers', 'listen', 'http', 'runFile', 'logLevel']
+const known = ['genesis', 'key', 'nextKey', 'name', 'store', 'peers', 'listen', 'http', 'runFile', 'logLevel']
 
 /** Reads a validator's config file, resolving paths relative to it. Throws `bad_config` with the field. */
 export function readValidatorConfig(file: string): ValidatorConfig {
@@ -54,24 +67,25 @@ export function readValidatorConfig(file: string): ValidatorConfig {
     fail(file, 'http', '{"host": "127.0.0.1", "port": 0 to 65535}')
   const logLevel = (config.logLevel ?? 'info') as LogLevel
   if (!logLevels.includes(logLevel)) fail(file, 'logLevel', logLevels.join(', '))
+  const { name } = config
+  if (name !== undefined && !(typeof name === 'string' && isName(name)))
+    fail(file, 'name', 'lower-case letters, digits, dots and dashes')
   return {
     genesis: at('genesis'),
     key: at('key'),
+    nextKey: config.nextKey === undefined ? undefined : at('nextKey'),
+    name,
     store: at('store'),
     peers: at('peers'),
     listen: listen as string[],
-    http: { host, port },
+    http: { host, port, ...readTlsSetting(new FieldReader(http, `${file}: http`, 'bad_config'), file) },
     runFile: config.runFile === undefined ? path.join(folder, 'run.json') : at('runFile'),
     logLevel,
   }
 }
 
-/** Returns the index in genesis of the validator with this key. Throws `bad_config` if there is none. */
-export function ownIndex(genesis: Genesis, { key }: Identity, file: string): number {
-  const self = genesis.validators.findIndex(({ publicKey }) => Buffer.compare(publicKey, key.publicKey) === 0)
-  if (self < 0)
-    throw new MupibError('bad_config', `the key in ${file} is no validator's of this genesis`, {
-      hint: 'check that config and genesis belong together',
-    })
-  return self
+/** Reads the keys that a config names. Throws like `readIdentity`. */
+export function readOwnKeys({ key, nextKey, name }: ValidatorConfig): OwnKeys & { readonly all: readonly Identity[] } {
+  const all = [key, ...(nextKey === undefined ? [] : [nextKey])].map(file => readIdentity(file))
+  return { key: all[0]!.key, nextKey: all[1]?.key, name, all }
 }

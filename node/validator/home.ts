@@ -3,12 +3,14 @@
 
 import type { Restored } from '../../consensus/types.ts'
 import { genesisBlock, outcomeOf } from '../../proto/chain.ts'
+import { Epochs } from '../../proto/charter/epochs.ts'
 import { type Digest, zeroDigest } from '../../proto/crypto/hash.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { isProved } from '../../proto/finality.ts'
-import { type Genesis, genesisHash, validatorKeys } from '../../proto/genesis.ts'
+import { type Genesis, genesisHash } from '../../proto/genesis.ts'
 import { abandon } from '../common/runtime/shut-down.ts'
 import type { Database } from '../common/storage/database.ts'
+import { ofStore } from '../common/storage/errors.ts'
 import { openLevelDatabase } from '../common/storage/level-database.ts'
 import { ChainStore, finalBlockOperations, type StoredBlock } from './replica/chain-store.ts'
 import { EvidenceKeeper } from './replica/evidence.ts'
@@ -21,6 +23,8 @@ export interface Home {
   readonly network: Digest
   readonly database: Database
   readonly chain: ChainStore
+  /** The charters up to the tip. The replica adds each new one. */
+  readonly epochs: Epochs
   readonly journal: Journal
   readonly evidence: EvidenceKeeper
   readonly tip: StoredBlock
@@ -48,7 +52,8 @@ export async function readHome(database: Database, genesis: Genesis, network: Di
   if (chain.tipHeight() === undefined) await writeGenesis(database, genesis, network)
   const first = chain.mustHave(0)
   const tip = chain.mustHave(chain.tipHeight()!)
-  checkTip(tip, genesis, network)
+  const epochs = ofStore('a charter', () => new Epochs(genesis, chain.charters()))
+  checkTip(tip, epochs)
   const journal = new Journal()
   const restored: Restored = {
     tip: { block: tip.block, outcome: tip.outcome },
@@ -57,7 +62,7 @@ export async function readHome(database: Database, genesis: Genesis, network: Di
     rejoin: mayRejoin(database),
   }
   const evidence = await EvidenceKeeper.open(database)
-  return { network, database, chain, journal, evidence, tip, genesis: first, restored }
+  return { network, database, chain, epochs, journal, evidence, tip, genesis: first, restored }
 }
 
 async function writeGenesis(database: Database, genesis: Genesis, network: Digest): Promise<void> {
@@ -72,7 +77,7 @@ async function writeGenesis(database: Database, genesis: Genesis, network: Diges
  * Checks that a quorum signed the tip's outcome. The outcome names the state root, against which all other state is
  * checked.
  */
-function checkTip(tip: StoredBlock, genesis: Genesis, network: Digest): void {
+function checkTip(tip: StoredBlock, epochs: Epochs): void {
   const { block, outcome, verdictRoot, stateRoot, historyRoot, finality } = tip
   if (outcomeOf(verdictRoot, stateRoot, historyRoot) !== outcome)
     throw damaged('the newest block does not fit its state root')
@@ -80,7 +85,8 @@ function checkTip(tip: StoredBlock, genesis: Genesis, network: Digest): void {
   if (height === 0) return
   if (!finality || !isProved({ height, digest: block.digest, outcome }, finality))
     throw damaged('nothing proves the newest block final')
-  if (!new SignatureVerifier(network, validatorKeys(genesis)).certificate(finality.certificate))
+  const keys = ofStore('the newest block', () => epochs.keysFor(finality.certificate.view, height))
+  if (!new SignatureVerifier(epochs.network, keys).certificate(finality.certificate))
     throw damaged('the certificate of the newest block does not hold')
 }
 

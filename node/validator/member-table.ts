@@ -1,4 +1,4 @@
-// Who may connect: validators and the authority by genesis, banks and auditors by the final state. Cached in a table,
+// Which clients may connect: the authority by genesis, banks and auditors by the final state. Cached in a table,
 // because every connection asks.
 
 import { peerIdOf } from '../../proto/crypto/peer-id.ts'
@@ -28,7 +28,6 @@ export class MemberTable {
     const before = this.#entries
     const always = Number.MAX_SAFE_INTEGER
     const entries = new Map<string, Entry>()
-    for (const { peerId } of this.#genesis.validators) entries.set(peerId, { role: 'validator', notAfter: always })
     entries.set(this.#genesis.authority.peerId, { role: 'authority', notAfter: always })
     for (const { role, endedFrom, certificates } of listMembers(state)) {
       if ((role !== 'bank' && role !== 'auditor') || endedFrom !== 0) continue

@@ -1,5 +1,5 @@
 // A validator's network: decodes what arrives over links, gossip and requests, encodes what is sent, and stays
-// connected to the other validators. Indices are those of the validators in genesis.
+// connected to the other validators. Peers are known by their numbers in the roster.
 import type { Message } from '../../consensus/types.ts'
 import {
   decodeProposal,
@@ -11,7 +11,6 @@ import {
 } from '../../proto/chain.ts'
 import type { Digest } from '../../proto/crypto/hash.ts'
 import { MupibError } from '../../proto/errors.ts'
-import { type Genesis, type GenesisValidator, validatorIndexOf } from '../../proto/genesis.ts'
 import { limits } from '../../proto/limits.ts'
 import {
   type ConsensusFrame,
@@ -24,7 +23,7 @@ import {
   type FetchRequest,
   type FetchResponse,
 } from '../../proto/wire/validator-messages.ts'
-import { type AddressBook, openAddressBook } from '../common/p2p/address-book.ts'
+import { type AddressBook, type ListedNode, openAddressBook, withoutPeerId } from '../common/p2p/address-book.ts'
 import { createGossip, type Gossip, type Verdict } from '../common/p2p/gossip.ts'
 import { createHost, type Host } from '../common/p2p/host.ts'
 import { networkLimits } from '../common/p2p/limits.ts'
@@ -36,19 +35,23 @@ import { createSessionServer, type Session, type SessionHandlers, type SessionSe
 import { codeOf, isDamage, isOfTheMoment, isSendersFault } from '../common/runtime/faults.ts'
 import type { Level } from './monitoring/events.ts'
 import type { Peers, Replica } from './replica/replica.ts'
+import type { Roster } from './roster.ts'
 import { topics } from './sync/announcements.ts'
 import type { Patience } from './sync/fetcher.ts'
 
 export interface TransportOptions {
-  readonly genesis: Genesis
   readonly network: Digest
-  readonly self: number
-  readonly seed: Uint8Array
+  /** Returns the seed of the key under which this node has to connect now. */
+  seed(): Uint8Array
   readonly listen: readonly string[]
   readonly peersFile: string
+  /** Returns the role of a client that may connect. */
   roleOf(peerId: string): PeerRole | undefined
   /** Returns the receiver of what validators send. It is created later, because it sends through the transport. */
-  replica(): Pick<Replica, 'linkUp' | 'peerReachable' | 'admits' | 'receive' | 'announced' | 'gossiped' | 'answer'>
+  replica(): Pick<
+    Replica,
+    'roster' | 'linkUp' | 'peerReachable' | 'admits' | 'receive' | 'announced' | 'gossiped' | 'answer'
+  >
   openSession(session: Session): SessionHandlers
   onLink(peer: number, up: boolean): void
   /** A message was refused with this code. */
@@ -78,21 +81,42 @@ export class Transport implements Peers {
   #sessions: SessionServer | undefined
   #redialer: Redialer | undefined
   #book: AddressBook | undefined
+  #listen: readonly string[]
+  #fellows: readonly string[] = []
+  /**
+   * Nodes of the peers file whose keys no known epoch lists. They get nothing from this node, but it can learn from them
+   * what it has missed, even if all validators that it knows are gone.
+   */
+  #strangers: readonly ListedNode[] = []
+  /** Peers whose pruning has been reported. */
+  readonly #pruned = new Set<number>()
 
   constructor(options: TransportOptions) {
     this.#options = options
+    this.#listen = options.listen
+  }
+
+  get #roster(): Roster {
+    return this.#options.replica().roster
+  }
+
+  #roleOf(peerId: string): PeerRole | undefined {
+    const roster = this.#roster
+    if (roster.lastEpochOf(peerId) !== undefined)
+      return roster.isFellow(roster.numberOf(peerId)) ? 'validator' : 'guest'
+    return this.#options.roleOf(peerId) ?? (this.#strangers.some(node => node.peerId === peerId) ? 'guest' : undefined)
   }
 
   // Start and stop
 
   async start(): Promise<void> {
-    const { genesis, network, seed, listen, roleOf } = this.#options
+    const { network, seed, peersFile, log } = this.#options
     const host = await createHost({
-      privateKey: seed,
-      listen,
+      privateKey: seed(),
+      listen: this.#listen,
       networkTag: network.slice(0, 16),
-      isAdmitted: roleOf,
-      log: ({ kind, ...fields }) => this.#options.log('debug', { event: kind, ...fields }, kind),
+      isAdmitted: peerId => this.#roleOf(peerId),
+      log: ({ kind, ...fields }) => log('debug', { event: kind, ...fields }, kind),
     })
     this.#host = host
     const { random } = Math
@@ -118,24 +142,40 @@ export class Transport implements Peers {
     })
     await host.start()
     await this.#gossip.start()
-    const others = genesis.validators.filter((_, index) => index !== this.#options.self)
-    this.#book = this.#openBook(others)
-    const peers = others.map(({ name, peerId }) => ({ peerId, multiaddrs: this.#book!.addresses(name) }))
-    this.#redialer = createRedialer({ host, peers, isMutual: true, random })
-  }
-
-  #openBook(others: readonly GenesisValidator[]): AddressBook {
-    const { peersFile, log } = this.#options
-    return openAddressBook(
+    this.#book = openAddressBook(
       peersFile,
-      book => {
-        for (const { name, peerId } of others) {
-          const known = book.addresses(name)
-          if (known.length > 0) this.#redialer?.setAddresses(peerId, known)
-        }
-      },
+      () => this.follow(),
       error => log('warn', { event: 'peers_file', reason: String(error) }, 'the peers file cannot be read or watched'),
     )
+    this.#redialer = createRedialer({ host, peers: [], isMutual: true, random })
+    this.follow()
+  }
+
+  /** Brings the connections in line with the roster and the peers file. */
+  follow(): void {
+    const [roster, book] = [this.#roster, this.#book]
+    if (!book) return
+    const fellows = roster.fellows().map(({ name, peerId }) => ({ peerId, multiaddrs: book.addresses(name) }))
+    const before = this.#fellows
+    this.#fellows = fellows.map(({ peerId }) => peerId)
+    this.#strangers = book
+      .nodes()
+      .filter(({ name, peerId }) => name !== roster.name && roster.lastEpochOf(peerId) === undefined)
+    this.#redialer?.setPeers([...fellows, ...this.#strangers])
+    // This ends its gossip. It dials again as a guest, and then hears that it is retired.
+    for (const peerId of before) if (!this.#fellows.includes(peerId)) this.drop(peerId, 'retired')
+  }
+
+  /** The peer id under which it listens. */
+  get peerId(): string | undefined {
+    return this.#host?.peerId
+  }
+
+  /** Closes all connections and listens again under the roster's key, on the same ports. */
+  async restart(): Promise<void> {
+    if (this.#listen.some(address => address.endsWith('/tcp/0'))) this.#listen = this.multiaddrs().map(withoutPeerId)
+    await this.stop()
+    await this.start()
   }
 
   async stop(): Promise<void> {
@@ -152,31 +192,29 @@ export class Transport implements Peers {
     return this.#host?.multiaddrs() ?? []
   }
 
-  /** Returns the validators with a live link. */
+  /** Returns the fellows with a live link. */
   linked(): readonly number[] {
-    return this.#indices(this.#links?.linkedPeers() ?? [])
+    return this.#numbers(this.#links?.linkedPeers() ?? []).filter(peer => this.#roster.isFellow(peer))
   }
 
+  /** Returns the fellows and strangers that can be asked. Retired nodes have nothing that fellows lack. */
   reachable(): readonly number[] {
-    return this.#indices(this.#requests?.reachablePeers() ?? [])
+    const roster = this.#roster
+    return this.#numbers(this.#requests?.reachablePeers() ?? []).filter(
+      peer => roster.isFellow(peer) || roster.lastEpochOf(roster.peerIdOf(peer)) === undefined,
+    )
   }
 
-  #indices(peerIds: readonly string[]): number[] {
-    const indices: number[] = []
-    for (const peerId of peerIds) {
-      const index = validatorIndexOf(this.#options.genesis, peerId)
-      if (index !== undefined) indices.push(index)
-    }
-    return indices.sort((a, b) => a - b)
+  #numbers(peerIds: readonly string[]): number[] {
+    return peerIds.map(peerId => this.#roster.numberOf(peerId)).sort((a, b) => a - b)
   }
 
-  #peerIdOf(index: number): string {
-    return this.#options.genesis.validators[index]!.peerId
+  #peerIdOf(peer: number): string {
+    return this.#roster.peerIdOf(peer)
   }
 
   #onLink(peerId: string, up: boolean): void {
-    const peer = validatorIndexOf(this.#options.genesis, peerId)
-    if (peer === undefined) return
+    const peer = this.#roster.numberOf(peerId)
     if (up) this.#options.replica().linkUp(peer)
     this.#options.onLink(peer, up)
   }
@@ -223,13 +261,11 @@ export class Transport implements Peers {
   // Receiving. Throwing cuts the stream and costs the peer points.
 
   #admits(peerId: string, bytes: number): boolean {
-    const from = validatorIndexOf(this.#options.genesis, peerId)
-    return from === undefined || this.#options.replica().admits(from, bytes)
+    return this.#options.replica().admits(this.#roster.numberOf(peerId), bytes)
   }
 
   #onFrame(peerId: string, bytes: Uint8Array): void {
-    const from = validatorIndexOf(this.#options.genesis, peerId)
-    if (from === undefined) return
+    const from = this.#roster.numberOf(peerId)
     try {
       this.#takeFrame(from, decodeConsensusFrame(bytes))
     } catch (error) {
@@ -274,14 +310,14 @@ export class Transport implements Peers {
   }
 
   async #onRequest(peerId: string, bytes: Uint8Array): Promise<Uint8Array> {
-    // Only validators may open a stream for requests.
-    const from = validatorIndexOf(this.#options.genesis, peerId)!
+    const from = this.#roster.numberOf(peerId)
     const request = decodeFetchRequest(bytes)
     try {
       return encodeFetchResponse(await this.#options.replica().answer(from, request))
     } catch (error) {
-      this.#options.failed(error)
-      throw isDamage(codeOf(error)) ? new MupibError('stopped', 'this validator has to stop') : error
+      const code = codeOf(error)
+      if (code !== 'refused' && code !== 'pruned') this.#options.failed(error)
+      throw isDamage(code) ? new MupibError('stopped', 'this validator has to stop') : error
     }
   }
 
@@ -291,6 +327,9 @@ export class Transport implements Peers {
     const answer = await this.#requests!.request(this.#peerIdOf(peer), encodeFetchRequest(request), {
       ...patience,
       maxResponseBytes: limits.fetchBytes,
+    }).catch(error => {
+      if (codeOf(error) === 'pruned' && request.type === 'range') this.#tellPruned(peer, request.fromHeight)
+      throw error
     })
     try {
       return decodeFetchResponse(answer, request.type)
@@ -298,5 +337,13 @@ export class Transport implements Peers {
       if (isSendersFault(codeOf(error))) this.blame(peer, `an answer that is ${codeOf(error)}`)
       throw error
     }
+  }
+
+  #tellPruned(peer: number, height: number): void {
+    if (this.#pruned.has(peer)) return
+    this.#pruned.add(peer)
+    const name = this.#roster.nameOf(peer)
+    const message = `${name} has pruned block ${height}: catch up from an archive, or use mupib node restore`
+    this.#options.log('warn', { event: 'peer_pruned', peer: name, height }, message)
   }
 }

@@ -7,13 +7,22 @@ import { checkGenesisCertificates } from '../../proto/certificates.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Genesis } from '../../proto/genesis.ts'
 import { codeOf, isDamage } from '../common/runtime/faults.ts'
-import { type Identity, readGenesis, readIdentity } from '../common/runtime/network-files.ts'
+import { readGenesis } from '../common/runtime/network-files.ts'
 import { abandon, shutDown } from '../common/runtime/shut-down.ts'
 import { Clients } from './client-api/clients.ts'
-import { ownIndex, readValidatorConfig, type ValidatorConfig } from './config.ts'
+import { readOwnKeys, readValidatorConfig, type ValidatorConfig } from './config.ts'
 import { type Home, openHome } from './home.ts'
 import { MemberTable } from './member-table.ts'
-import { createLog, Events, eventOf, finalBlockEvent, type Log, linkEvent } from './monitoring/events.ts'
+import {
+  createLog,
+  Events,
+  epochEvent,
+  eventOf,
+  finalBlockEvent,
+  handoverEvent,
+  type Log,
+  linkEvent,
+} from './monitoring/events.ts'
 import { startHttp } from './monitoring/http.ts'
 import { Metrics } from './monitoring/metrics.ts'
 import { createReader } from './monitoring/reader.ts'
@@ -30,7 +39,9 @@ export interface RunningValidator {
   readonly multiaddrs: readonly string[]
   readonly http: string
   status(): Record<string, unknown>
-  /** Rejects if the node cannot continue (full disk, damaged store, a bug); resolves after it was stopped. */
+  /** Calls the listener whenever the node listens under another peer id, because a charter has replaced its key. */
+  onNewPeerId(listener: () => void): void
+  /** Rejects if the node cannot continue (full disk, damaged store, unknown rules, a bug); resolves after it was stopped. */
   readonly ended: Promise<void>
   /** Stops gracefully: finishes writes and closes every connection. */
   stop(): Promise<void>
@@ -38,19 +49,18 @@ export interface RunningValidator {
 
 /**
  * Starts the validator that a config file describes. Resolves once it listens and follows the ledger. Throws
- * `bad_config`, `bad_genesis`, `port_taken`, `permission` and whatever opening the store throws.
+ * `bad_config`, `bad_genesis`, `port_taken`, `permission`, `upgrade_needed` and whatever opening the store throws.
  * @param injectedFor takes the core's place, in tests of a network
  */
 export async function startValidator(configFile: string, injectedFor?: InjectedMachineFor): Promise<RunningValidator> {
   const config = readValidatorConfig(configFile)
   const genesis = readGenesis(config.genesis)
   checkGenesisCertificates(genesis)
-  const identity = readIdentity(config.key)
-  const self = ownIndex(genesis, identity, config.key)
+  const keys = readOwnKeys(config)
   const home = await openHome(config.store, genesis)
   let validator: Validator | undefined
   try {
-    validator = new Validator(config, genesis, identity, self, home, injectedFor)
+    validator = new Validator(config, genesis, keys, home, injectedFor)
     await validator.start()
     return validator
   } catch (error) {
@@ -58,14 +68,14 @@ export async function startValidator(configFile: string, injectedFor?: InjectedM
   }
 }
 
+type Keys = ReturnType<typeof readOwnKeys>
+
 class Validator implements RunningValidator {
-  readonly name: string
   readonly ended: Promise<void>
   readonly #config: ValidatorConfig
   readonly #genesis: Genesis
-  readonly #identity: Identity
+  readonly #keys: Keys
   readonly #home: Home
-  readonly #self: number
   readonly #replica: Replica
   readonly #clients: Clients
   readonly #transport: Transport
@@ -76,25 +86,25 @@ class Validator implements RunningValidator {
   readonly #events: Events
   #http: { url: string; stop(): Promise<void> } | undefined
   #hasFailed = false
+  /** When this node began its present epoch, in monotonic milliseconds. */
+  #epochBegunAt = performance.now()
+  /** The transport's restarts under a new key, one after the other. */
+  #rekeying: Promise<void> = Promise.resolve()
+  #onNewPeerId = (): void => {}
   #stopping: Promise<void> | undefined
   #end: (error?: unknown) => void = () => {}
 
   constructor(
     config: ValidatorConfig,
     genesis: Genesis,
-    identity: Identity,
-    self: number,
+    keys: Keys,
     home: Home,
     injectedFor: InjectedMachineFor | undefined,
   ) {
     this.#config = config
     this.#genesis = genesis
-    this.#identity = identity
+    this.#keys = keys
     this.#home = home
-    this.#self = self
-    this.name = genesis.validators[self]!.name
-    this.#log = createLog(config.logLevel, this.name)
-    this.#events = new Events(this.#log)
     this.ended = new Promise((resolve, reject) => {
       this.#end = error => (error === undefined ? resolve() : reject(error))
     })
@@ -102,14 +112,17 @@ class Validator implements RunningValidator {
     this.ended.catch(() => {})
     this.#transport = this.#createTransport()
     this.#replica = this.#createReplica(injectedFor)
-    const { inbox, executor, admission, announcements, injected } = this.#replica
+    this.#log = createLog(config.logLevel, this.name)
+    this.#events = new Events(this.#log)
+    const { inbox, executor, admission, announcements } = this.#replica
     this.#members = new MemberTable(genesis, executor.state, Date.now)
     this.#clients = new Clients({
       inbox,
       executor,
       chain: home.chain,
+      epochs: home.epochs,
       admission,
-      injected: injected.reply,
+      injected: () => this.#replica.injected.reply,
       gossip: signed => announcements.gossip(signed),
       status: () => this.#status.forClients(),
       blame: (peerId, reason) => this.#transport.blameClient(peerId, reason),
@@ -123,8 +136,16 @@ class Validator implements RunningValidator {
     return this.#replica.executor.tip.block.header
   }
 
+  get name(): string {
+    return this.#replica.roster.name
+  }
+
   get peerId(): string {
-    return this.#genesis.validators[this.#self]!.peerId
+    return this.#replica.roster.peerId
+  }
+
+  onNewPeerId(listener: () => void): void {
+    this.#onNewPeerId = listener
   }
 
   get multiaddrs(): readonly string[] {
@@ -139,7 +160,7 @@ class Validator implements RunningValidator {
     return this.#status.show()
   }
 
-  #nameOf = (validator: number): string => this.#genesis.validators[validator]?.name ?? String(validator)
+  #nameOf = (validator: number): string => this.#replica.roster.epoch.validators[validator]?.name ?? String(validator)
 
   #wrote(ms: number): void {
     this.#metrics.write(ms / 1_000)
@@ -153,8 +174,7 @@ class Validator implements RunningValidator {
     return new Replica({
       home: this.#home,
       genesis: this.#genesis,
-      self: this.#self,
-      key: this.#identity.key,
+      ...this.#keys,
       injectedFor,
       peers: this.#transport,
       observe: effect => this.#observe(effect),
@@ -162,6 +182,7 @@ class Validator implements RunningValidator {
       provable: ({ records }) => this.#clients.answer(records.filter(({ stored }) => stored.finality)),
       committed: commit => this.#committed(commit),
       caughtUp: (height, target) => this.#log.info({ event: 'caught_up', height, target }, 'fetched final blocks'),
+      rosterChanged: () => this.#rosterChanged(),
       failed: error => this.#failed(error),
       stopped: error => this.#fail(error),
     })
@@ -169,16 +190,14 @@ class Validator implements RunningValidator {
 
   #createTransport(): Transport {
     return new Transport({
-      genesis: this.#genesis,
       network: this.#home.network,
-      self: this.#self,
-      seed: this.#identity.seed,
+      seed: () => this.#keys.all.find(({ key }) => key === this.#replica.roster.networkKey)!.seed,
       listen: this.#config.listen,
       peersFile: this.#config.peers,
       roleOf: peerId => this.#members.roleOf(peerId),
       replica: () => this.#replica,
       openSession: session => this.#clients.open(session),
-      onLink: (peer, up) => this.#events.emit(linkEvent(this.#nameOf(peer), up)),
+      onLink: (peer, up) => this.#events.emit(linkEvent(this.#replica.roster.nameOf(peer), up)),
       refused: code => this.#metrics.refused(code),
       failed: error => this.#failed(error),
       log: (level, event, message) => this.#log[level](event, message),
@@ -187,16 +206,17 @@ class Validator implements RunningValidator {
 
   #createMetrics(): Metrics {
     return new Metrics({
-      name: this.#nameOf(this.#self),
+      name: this.name,
       role: 'validator',
       state: () => this.#status.state,
       storeBytes: () => this.#home.database.approximateSize(),
       height: () => this.#tipHeader.height,
       view: () => this.#replica.core.view,
+      epoch: () => this.#replica.roster.epoch,
       viewTimeoutMs: () => viewTimeoutMs(this.#replica.core),
       clockOffsetMs: () => clockOffsetMs(this.#replica.core),
       pendingRecords: () => this.#replica.mempool.size,
-      connectedValidators: () => this.#transport.linked().length,
+      connectedValidators: () => this.#status.linkedValidators(),
       sessions: () => this.#clients.count,
       limited: () => this.#replica.admission.limited(),
       budgetsSpent: () => this.#replica.executor.final.budgetsSpent(),
@@ -207,13 +227,14 @@ class Validator implements RunningValidator {
   #createStatus(): Status {
     return new Status({
       genesis: this.#genesis,
-      self: this.#self,
-      core: this.#replica.core,
+      roster: this.#replica.roster,
+      publicKeys: this.#keys.all.map(({ key }) => key.publicKey),
+      prunedUntil: this.#home.chain.horizon?.time,
+      core: () => this.#replica.core,
       executor: this.#replica.executor,
       mempool: this.#replica.mempool,
       now: Date.now,
       writingMs: () => this.#replica.writingMs,
-      nameOf: this.#nameOf,
       linked: () => this.#transport.linked(),
       sessions: () => this.#clients.count,
       limited: () => this.#replica.admission.limited(),
@@ -224,18 +245,21 @@ class Validator implements RunningValidator {
 
   async start(): Promise<void> {
     await this.#replica.start()
-    await this.#transport.start()
+    const started = this.#transport.start()
+    this.#rekeying = started.catch(() => {})
+    await started
     this.#replica.connected()
     const reader = createReader({
       executor: this.#replica.executor,
       chain: this.#home.chain,
+      epochs: this.#home.epochs,
       database: this.#home.database,
       registry: this.#metrics.registry,
       status: () => this.status(),
       subscribe: listener => this.#events.subscribe(listener),
       failed: error => this.#failed(error),
     })
-    this.#http = await startHttp(reader, this.#config.http)
+    this.#http = await startHttp(reader, this.#config.http, this.#log)
     const { height } = this.#tipHeader
     this.#log.info(
       { event: 'started', height, peerId: this.peerId, multiaddrs: this.multiaddrs, http: this.http },
@@ -252,6 +276,7 @@ class Validator implements RunningValidator {
     await shutDown(
       () => this.#http?.stop(),
       () => this.#replica.stop(),
+      () => this.#rekeying,
       () => this.#transport.stop(),
       () => this.#home.database.close(),
     )
@@ -289,6 +314,29 @@ class Validator implements RunningValidator {
       for (const peerId of this.#members.refresh(this.#replica.executor.state))
         this.#transport.drop(peerId, 'no member any more')
     this.#events.emit(finalBlockEvent(commit))
+  }
+
+  /** Tells the network, clients and monitoring that a handover has begun or ended. */
+  #rosterChanged(): void {
+    const { roster } = this.#replica
+    this.#transport.follow()
+    if (roster.isHandover) {
+      this.#epochBegunAt = performance.now()
+      this.#clients.tellEpoch()
+    }
+    this.#events.emit(
+      roster.isHandover ? epochEvent(roster) : handoverEvent(roster, performance.now() - this.#epochBegunAt),
+    )
+    this.#rekeying = this.#rekeying.then(() => this.#takeUpKey()).catch(error => this.#fail(error))
+  }
+
+  /** Connects under the roster's key, if the transport has another. */
+  async #takeUpKey(): Promise<void> {
+    const { peerId } = this
+    if (this.#stopping || (this.#transport.peerId ?? peerId) === peerId) return
+    await this.#transport.restart()
+    this.#events.emit({ level: 'info', message: 'connects under its new key', event: { type: 'new_key', peerId } })
+    this.#onNewPeerId()
   }
 
   #observe(effect: Effect): void {

@@ -29,7 +29,7 @@ export interface LinksOptions {
 export interface Links {
   /** Queues a frame, which must not change afterwards. Returns false if there is no link or it was just cut. */
   send(peerId: string, frame: Uint8Array): boolean
-  /** Sends to all linked peers and returns their number. */
+  /** Sends to all linked peers but guests, and returns their number. */
   broadcast(frame: Uint8Array): number
   linkedPeers(): string[]
   /** Bytes waiting for a peer. */
@@ -100,7 +100,8 @@ export async function createLinks(options: LinksOptions): Promise<Links> {
     send: (peerId, frame) => outgoing.get(peerId)?.send(frame) ?? false,
     broadcast(frame) {
       let sent = 0
-      for (const [, stream] of [...outgoing.entries()]) if (stream.send(frame)) sent += 1
+      for (const [peerId, stream] of [...outgoing.entries()])
+        if (host.roleOf(peerId) !== 'guest' && stream.send(frame)) sent += 1
       return sent
     },
     linkedPeers: () => [...outgoing.entries()].map(([peerId]) => peerId),

@@ -32,6 +32,7 @@ const ofTheMoment: ReadonlySet<ErrorCode> = new Set([
   'rate_limited',
   'budget_spent',
   'certificate_dead',
+  'bad_charter',
 ])
 
 /**

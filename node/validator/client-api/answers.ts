@@ -71,6 +71,8 @@ export class RecentAnswers {
 
   /** Remembers records that are final and on disk, and forgets the oldest. */
   add(records: readonly FinalRecord[]): void {
+    // Its proof may be of an epoch that has ended since.
+    this.#lastBlock = undefined
     for (const { digest, answer, stored, place } of records) {
       // The block and the record's leaf may be views into far larger buffers, such as a frame of fetched blocks.
       // The leaves of the payments have a buffer of their own.

@@ -1,5 +1,6 @@
 // Serves client sessions: banks, auditors and the authority submit records, ask for answers and follow the ledger.
 
+import type { Epochs } from '../../../proto/charter/epochs.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import type { RecordKind, SignedRecord } from '../../../proto/records.ts'
@@ -11,6 +12,7 @@ import {
   encodeClientFrame,
   type ValidatorStatus,
 } from '../../../proto/wire/client-messages.ts'
+import { chartersAtOnce } from '../../../proto/wire/rules.ts'
 import { networkLimits } from '../../common/p2p/limits.ts'
 import type { Session, SessionHandlers } from '../../common/p2p/sessions.ts'
 import { TimeShares } from '../../common/p2p/time-shares.ts'
@@ -29,9 +31,10 @@ export interface ClientsPorts {
   readonly inbox: FairQueue
   readonly executor: Executor
   readonly chain: ChainStore
+  readonly epochs: Epochs
   readonly admission: Admission
   /** Lets an adversary lie to clients. */
-  readonly injected?: ClientReply | undefined
+  injected?(): ClientReply | undefined
   /** Gossips a new record that its client does not send to every validator itself. */
   gossip(signed: SignedRecord): void
   status(): ValidatorStatus
@@ -112,7 +115,7 @@ export class Clients {
   }
 
   #send(client: Client, id: number, honest: ClientMessage): void {
-    const { injected } = this.#ports
+    const injected = this.#ports.injected?.()
     const message = injected ? injected(honest) : honest
     // Thousands of requests may wait. Once the session is cut, encoding their answers is pointless.
     if (message && client.session.isOpen) client.session.send(encodeClientFrame({ id, ...message }))
@@ -159,7 +162,7 @@ export class Clients {
       case 'fetchRecord': {
         const { chain } = this.#ports
         // a record that is not final may still be refused or never be decided, so nobody gets it
-        const record = chain.isDecided(frame.digest) ? chain.recordBytes(frame.digest) : undefined
+        const record = chain.finalRecord(frame.digest)
         this.#send(client, id, { type: 'record', record })
         return
       }
@@ -186,6 +189,11 @@ export class Clients {
           if (ids.size === 0) this.#unwait(client, digest)
         }
         return
+      case 'queryCharters': {
+        const charters = this.#ports.epochs.charters.slice(frame.after, frame.after + chartersAtOnce)
+        this.#send(client, id, { type: 'charters', charters })
+        return
+      }
       case 'queryStatus':
         this.#send(client, id, { type: 'status', status: this.#ports.status() })
         return
@@ -246,6 +254,11 @@ export class Clients {
     this.answer(records)
     this.#recent.add(records)
     for (const client of this.#clients) for (const id of client.follows.keys()) void this.#followOn(client, id)
+  }
+
+  /** Tells every client the status, whose view shows that an epoch has begun. Programs that know no charters ignore it. */
+  tellEpoch(): void {
+    for (const client of this.#clients) this.#send(client, 0, { type: 'status', status: this.#ports.status() })
   }
 
   /** Starts following the ledger, or restarts under an id that is in use. */

@@ -37,11 +37,17 @@ export class Mempool {
   /** Share of the client served last. A client that was away starts from here, so it is not owed more. */
   #served = 0
   #announced = 0
-  /** As many records of one client as all validators can hold, and so announce. */
-  readonly #turnedAwayMax: number
+  readonly #charters = new Set<Digest>()
+  /** As many records of one client as all nodes can hold, and so announce. */
+  #turnedAwayMax = 0
 
-  constructor(validators = 1) {
-    this.#turnedAwayMax = validators * limits.poolRecordsPerClient
+  constructor(nodes = 1) {
+    this.expectHolders(nodes)
+  }
+
+  /** Sets the number of nodes that hold and announce records. */
+  expectHolders(nodes: number): void {
+    this.#turnedAwayMax = nodes * limits.poolRecordsPerClient
   }
 
   get size(): number {
@@ -55,6 +61,13 @@ export class Mempool {
 
   get(digest: Digest): Held | undefined {
     return this.#held.get(digest)
+  }
+
+  /** Returns the charters that may be proposed. */
+  charters(): SignedRecord[] {
+    return [...this.#charters]
+      .filter(digest => !this.#proposedOnly.has(digest))
+      .map(digest => this.#held.get(digest)!.signed)
   }
 
   isReady(digest: Digest): boolean {
@@ -137,6 +150,7 @@ export class Mempool {
     }
     const cost = { weight: weightOf(signed), checks: channelChecks(record) }
     this.#held.set(digest, { signed, sequence, ...cost, isWithheld: false, isProposedOnly })
+    if (record.kind === 'charter') this.#charters.add(digest)
     const numbers = this.#sequences.get(sequence) ?? new Map<number, Digest[]>()
     const same = numbers.get(record.number)
     if (same) same.push(digest)
@@ -184,6 +198,15 @@ export class Mempool {
     }
     this.#clients.delete(client)
     return cut
+  }
+
+  /** Like `giveUp`, for one record without a number. */
+  giveUpOne(digest: Digest): void {
+    const held = this.#held.get(digest)!
+    this.#ready.delete(digest)
+    this.#leaveClient(held)
+    held.isProposedOnly = true
+    this.#proposedOnly.add(digest)
   }
 
   /** Ends `withhold`. `newlyReady` then returns what has become work. */
@@ -268,6 +291,7 @@ export class Mempool {
       if (!held) continue
       this.#held.delete(digest)
       this.#ready.delete(digest)
+      this.#charters.delete(digest)
       this.#proposedOnly.delete(digest)
       sequences.set(held.sequence, held.signed)
       this.#leaveSequence(held)

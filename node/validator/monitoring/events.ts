@@ -6,6 +6,7 @@ import { printableJson } from '../../../proto/json.ts'
 import { isoTime } from '../../../proto/time.ts'
 import type { LogLevel } from '../config.ts'
 import type { Commit } from '../replica/executor.ts'
+import type { Roster } from '../roster.ts'
 import type { NodeEvent } from './http.ts'
 
 export type Log = pino.Logger
@@ -52,6 +53,28 @@ const logEvent = (level: Level, message: string, event: NodeEvent): LogEvent => 
 
 export const linkEvent = (peer: string, up: boolean): LogEvent =>
   logEvent('info', up ? 'link up' : 'link down', { type: 'link', peer, up })
+
+/** Describes the beginning of a handover. */
+export function epochEvent({ epoch, standing }: Roster): LogEvent {
+  const { number, rules } = epoch
+  const [validators, standbys] = [epoch.validators, epoch.standbys].map(nodes => nodes.map(({ name }) => name))
+  return logEvent('info', `epoch ${number} begins`, {
+    type: 'epoch',
+    epoch: number,
+    rules,
+    validators,
+    standbys,
+    standing,
+  })
+}
+
+/** Describes the end of a handover, which began `tookMs` ago with the seal's commit or this node's start. */
+export function handoverEvent({ epoch, standing }: Roster, tookMs: number): LogEvent {
+  const event = { type: 'handed_over', epoch: epoch.number, tookMs: Math.round(tookMs), standing }
+  return standing === 'retired'
+    ? logEvent('warn', `epoch ${epoch.number} goes on without this key: stop the node and destroy the key`, event)
+    : logEvent('info', `epoch ${epoch.number} has a final block`, event)
+}
 
 /** Describes a commit. */
 export function finalBlockEvent({ tip, records, verdicts }: Commit): LogEvent {

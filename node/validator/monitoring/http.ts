@@ -1,14 +1,10 @@
-// A validator's read-only pages on loopback: status, metrics, blocks, tokens, evidence and a stream of events.
+// A validator's read-only pages on loopback: status, metrics, blocks, tokens, charters, evidence and a stream of events.
 import type { ServerResponse } from 'node:http'
 import Fastify, { type FastifyInstance, type FastifyReply } from 'fastify'
 import { MupibError } from '../../../proto/errors.ts'
-import {
-  boundConnections,
-  checkSource,
-  httpServerOptions,
-  isLoopback,
-  listenAt,
-} from '../../common/http/http-server.ts'
+import { boundConnections, checkSource, httpServerOptions } from '../../common/http/http-server.ts'
+import { type HttpAddress, isLoopback, listenAsService } from '../../common/http/listening.ts'
+import type { ServerLog } from '../../common/http/tls.ts'
 import { networkLimits } from '../../common/p2p/limits.ts'
 import { TimeShares } from '../../common/p2p/time-shares.ts'
 import { KeyedMutex } from '../../common/runtime/mutex.ts'
@@ -52,6 +48,8 @@ export interface NodeReader {
   token(serial: string): Promise<Record<string, unknown>>
   /** The certified answer to a record, by digest. */
   record(digest: string): Promise<Record<string, unknown>>
+  /** The certified charters from epoch 1 on, as hex. */
+  charters(): readonly string[]
   evidence(): Promise<Record<string, unknown>[]>
   subscribe(listener: (event: NodeEvent) => void): () => void
 }
@@ -65,6 +63,7 @@ const longPage = { length: 64 * 1024, limitMs: 10_000 } as const
 
 const statusOf = (error: MupibError): number => {
   if (error.code === 'not_found') return 404
+  if (error.code === 'pruned') return 410
   if (error.code === 'permission') return 403
   return error.code === 'bug' || error.code === 'store_corrupt' ? 500 : 400
 }
@@ -78,7 +77,8 @@ function heightOf(value: number): number {
 /** Starts the server. Throws `port_taken` or `permission`. */
 export async function startHttp(
   reader: NodeReader,
-  address: { readonly host: string; readonly port: number },
+  address: HttpAddress,
+  log: ServerLog = { info() {}, warn() {} },
 ): Promise<{ url: string; stop(): Promise<void> }> {
   const server = Fastify(httpServerOptions)
   boundConnections(server.server)
@@ -95,7 +95,8 @@ export async function startHttp(
   const pages = new Pages()
   addPages(server, reader, pages)
   addEvents(server, reader, pages)
-  return { url: await listenAt(server, address), stop: () => server.close() }
+  const { http } = await listenAsService(server, address, log)
+  return { url: http, stop: () => server.close() }
 }
 
 type Share = 'chain' | 'status' | 'metrics'
@@ -171,6 +172,7 @@ function addPages(server: FastifyInstance, reader: NodeReader, pages: Pages): vo
   server.get<{ Params: { digest: string } }>('/records/:digest', ({ params }, reply) =>
     pages.json(reply, () => reader.record(params.digest)),
   )
+  server.get('/charters', (_, reply) => pages.json(reply, () => ({ charters: reader.charters() })))
   server.get('/evidence', (_, reply) => pages.json(reply, () => reader.evidence()))
 }
 

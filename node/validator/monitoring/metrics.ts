@@ -2,6 +2,7 @@
 // outside, so no rule depends on them.
 import * as prometheus from 'prom-client'
 import type { Effect } from '../../../consensus/types.ts'
+import type { Epoch } from '../../../proto/charter/approval.ts'
 import { errorCodes } from '../../../proto/errors.ts'
 import { recordKinds } from '../../../proto/records.ts'
 import { refusals } from '../../../proto/verdict.ts'
@@ -13,6 +14,7 @@ import type { Commit } from '../replica/executor.ts'
 export interface Gauges extends Measured {
   height(): number
   view(): number
+  epoch(): Pick<Epoch, 'number' | 'rules' | 'validators' | 'standbys'>
   viewTimeoutMs(): number
   clockOffsetMs(): number | undefined
   pendingRecords(): number
@@ -75,6 +77,10 @@ export class Metrics {
     }
     gauge('mupib_height', 'Height of the last final block', gauges.height)
     gauge('mupib_view', 'Current view', gauges.view)
+    gauge('mupib_epoch', 'Number of the present epoch', () => gauges.epoch().number)
+    gauge('mupib_rules', 'Version of the rules in force', () => gauges.epoch().rules)
+    gauge('mupib_validators', 'Validators of the present epoch', () => gauges.epoch().validators.length)
+    gauge('mupib_standbys', 'Standbys of the present epoch', () => gauges.epoch().standbys.length)
     gauge('mupib_view_timeout_seconds', 'How long the current view may take', () => gauges.viewTimeoutMs() / 1_000)
     gauge('mupib_clock_offset_seconds', 'How far this clock is ahead of recent blocks', () => {
       const offsetMs = gauges.clockOffsetMs()

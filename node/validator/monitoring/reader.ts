@@ -2,6 +2,7 @@
 
 import { toHex } from '../../../proto/bytes.ts'
 import { encodeHeader } from '../../../proto/chain.ts'
+import type { Epochs } from '../../../proto/charter/epochs.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import { encodeFinality } from '../../../proto/finality.ts'
@@ -52,7 +53,7 @@ function showToken(executor: Executor, chain: ChainStore, text: string): Record<
   const member = listMembers(state).find(({ name, role }) => name === bank && role === 'bank')
   if (!member) throw new MupibError('not_found', `there is no bank "${bank}"`)
   for (const { fingerprint } of member.certificates) {
-    const history = tokenHistory(state, fingerprint, publication, index)
+    const history = tokenHistory(state, fingerprint, publication, index, chain.horizon)
     if (!history) continue
     const { value, issuedAt, payBy, expiry } = history.publication
     const consumed = history.consumed && showUse(executor, chain, history.consumed)
@@ -81,6 +82,7 @@ function showRecord(executor: Executor, chain: ChainStore, digest: string): Reco
     throw new MupibError('not_found', `no record ${digest} is known here`)
   }
   const { user, channel, ...verdict } = decodeRecordVerdict(answer.recordLeaf)
+  if (verdict.transactions > answer.transactionLeaves.length) throw chain.prunedError(digest)
   return {
     ...verdict,
     ...(user && { user: { ...user, key: toHex(user.key) } }),
@@ -126,6 +128,7 @@ function showProvedBlock(chain: ChainStore, height: number): ShownBlock {
 export interface ReaderSources {
   readonly executor: Executor
   readonly chain: ChainStore
+  readonly epochs: Epochs
   readonly database: Database
   readonly registry: Metrics['registry']
   status(): Record<string, unknown>
@@ -157,6 +160,7 @@ export function createReader(sources: ReaderSources): NodeReader {
     block: height => careful(() => showProvedBlock(chain, height)),
     token: serial => careful(() => showToken(executor, chain, serial)),
     record: digest => careful(() => showRecord(executor, chain, digest)),
+    charters: () => sources.epochs.charters.map(toHex),
     evidence: () => careful(() => listEvidence(database)),
     subscribe,
   }

@@ -2,27 +2,39 @@
 // its progress.
 import { statusOf } from '../../../consensus/queries.ts'
 import type { Core } from '../../../consensus/state.ts'
+import { toHex } from '../../../proto/bytes.ts'
 import { quorumOf } from '../../../proto/chain.ts'
+import { newestRules } from '../../../proto/charter/charter.ts'
 import type { Genesis } from '../../../proto/genesis.ts'
+import { isoTime } from '../../../proto/time.ts'
 import type { ValidatorStatus } from '../../../proto/wire/client-messages.ts'
 import type { LimitedClient } from '../mempool/admission.ts'
 import type { Mempool } from '../mempool/mempool.ts'
 import type { StoredBlock } from '../replica/chain-store.ts'
 import type { Executor } from '../replica/executor.ts'
+import type { Roster } from '../roster.ts'
 
-type ValidatorState = 'following' | 'voting' | 'stalled' | 'suspended' | 'halted'
+type ValidatorState = 'following' | 'voting' | 'stalled' | 'suspended' | 'halted' | 'standby' | 'leaving' | 'retired'
+
+interface Explained {
+  readonly state: ValidatorState
+  readonly reason: string | undefined
+}
 
 export interface StatusSources {
   readonly genesis: Genesis
-  readonly self: number
-  readonly core: Core
+  readonly roster: Roster
+  /** The public keys that this node holds. */
+  readonly publicKeys: readonly Uint8Array[]
+  /** Block time up to which the store is pruned. */
+  readonly prunedUntil: number | undefined
+  core(): Core
   readonly executor: Executor
   readonly mempool: Mempool
   now(): number
   /** How long the present write has taken, in milliseconds. */
   writingMs(): number
-  nameOf(validator: number): string
-  /** Other validators with a live link. */
+  /** Peers with a live link. */
   linked(): readonly number[]
   /** Number of open client sessions. */
   sessions(): number
@@ -59,16 +71,52 @@ export class Status {
   }
 
   get state(): ValidatorState {
-    return this.#state(this.#sources.linked().length).state
+    return this.#state().state
   }
 
-  #state(linked: number): { state: ValidatorState; reason: string | undefined } {
-    const { core, genesis, now } = this.#sources
-    const { signing } = core
-    const up = linked + 1
-    const quorum = quorumOf(genesis.validators.length)
-    if (signing === 'stopped')
+  /** Returns the number of the epoch's other validators with a live link. */
+  linkedValidators(): number {
+    const { roster } = this.#sources
+    const linked = this.#sources.linked()
+    return roster.epoch.validators.filter((_, index) => roster.peersAt(index).some(peer => linked.includes(peer)))
+      .length
+  }
+
+  /** An idle network decides a block in each idle interval, or in two if a leader is down. */
+  get #isCaughtUp(): boolean {
+    const { idleMs, timeoutMs, driftMs } = this.#sources.genesis.timing
+    return this.#sources.now() - this.#tip.block.header.time <= 2 * (idleMs + timeoutMs) + driftMs
+  }
+
+  #state(): Explained {
+    const { core, roster } = this.#sources
+    if (core().signing === 'stopped')
       return { state: 'halted', reason: 'the own outcome differs from the certified one, or the chain is split' }
+    const { standing, epoch } = roster
+    switch (standing) {
+      case 'validator':
+        return this.#stateOfValidator()
+      case 'standby':
+        return { state: standing, reason: this.#isCaughtUp ? undefined : 'it has not caught up' }
+      case 'newcomer':
+        return {
+          state: 'following',
+          reason: 'no charter that it has seen lists its key; it waits to be made a standby',
+        }
+      case 'leaving':
+        return { state: standing, reason: `it serves its blocks until epoch ${epoch.number} has a final one` }
+      case 'retired':
+        return { state: standing, reason: `epoch ${epoch.number} goes on without its key; stop it and destroy the key` }
+    }
+  }
+
+  #stateOfValidator(): Explained {
+    const { roster, genesis, now } = this.#sources
+    const core = this.#sources.core()
+    const { signing } = core
+    const { length } = roster.epoch.validators
+    const up = this.linkedValidators() + 1
+    const quorum = quorumOf(length)
     if (signing === 'suspended')
       return {
         state: 'suspended',
@@ -79,7 +127,7 @@ export class Status {
     if (up < quorum)
       return {
         state: 'stalled',
-        reason: `${up} of ${genesis.validators.length} validators are up; ${quorum} are needed`,
+        reason: `${up} of ${length} validators are up; ${quorum} are needed`,
       }
     if (signing === 'asking')
       return { state: 'following', reason: 'asks the other validators what this key has signed' }
@@ -97,10 +145,10 @@ export class Status {
   }
 
   forClients(): ValidatorStatus {
-    const { genesis, self, core } = this.#sources
+    const core = this.#sources.core()
     const { block, stateRoot } = this.#tip
     return {
-      name: genesis.validators[self]!.name,
+      name: this.#sources.roster.name,
       height: block.header.height,
       digest: block.digest,
       stateRoot,
@@ -111,13 +159,15 @@ export class Status {
 
   /** What /status shows. */
   show(): Record<string, unknown> {
-    const { genesis, self, core, mempool, nameOf, sessions, limited } = this.#sources
-    const { view, leader, silent, notarized, nullified, held, timeoutMs, clockOffsetMs } = statusOf(core)
-    const linked = new Set(this.#sources.linked())
-    const { state, reason } = this.#state(linked.size)
+    const { roster, core, mempool, sessions, limited, publicKeys, prunedUntil } = this.#sources
+    const { epoch } = roster
+    const nameOf = (validator: number): string => epoch.validators[validator]!.name
+    const { view, leader, silent, notarized, nullified, held, timeoutMs, clockOffsetMs } = statusOf(core())
+    const linked = new Set(this.#sources.linked().map(peer => roster.nameOf(peer)))
+    const { state, reason } = this.#state()
     const { block, stateRoot } = this.#tip
     return {
-      name: nameOf(self),
+      name: roster.name,
       pid: process.pid,
       state,
       ...(reason && { reason }),
@@ -125,6 +175,16 @@ export class Status {
       view,
       digest: block.digest,
       stateRoot,
+      caughtUp: this.#isCaughtUp,
+      prunedUntil: prunedUntil === undefined ? null : isoTime(prunedUntil),
+      epoch: epoch.number,
+      charter: epoch.digest,
+      rules: epoch.rules,
+      newestRules,
+      validators: epoch.validators.map(({ name }) => name),
+      standbys: epoch.standbys.map(({ name }) => name),
+      standby: roster.standing === 'standby',
+      publicKeys: publicKeys.map(toHex),
       leader: nameOf(leader),
       viewTimeoutMs: timeoutMs,
       ...(clockOffsetMs !== undefined && { clockOffsetMs }),
@@ -136,10 +196,9 @@ export class Status {
       sessions: sessions(),
       limitedClients: limited(),
       equivocations: this.#equivocations,
-      peers: genesis.validators
-        .map(({ name }, index) => ({ name, connected: linked.has(index), index }))
-        .filter(({ index }) => index !== self)
-        .map(({ name, connected }) => ({ name, connected })),
+      peers: [...epoch.validators, ...epoch.standbys]
+        .filter(({ name }) => name !== roster.name)
+        .map(({ name }) => ({ name, connected: linked.has(name) })),
     }
   }
 }

@@ -5,6 +5,8 @@ import type { SignedRecord } from '../../../proto/records.ts'
 import type { StateView } from '../../common/storage/state-tree.ts'
 import { admission } from '../../ledger/admission.ts'
 import { budgetPause, budgetSpent } from '../../ledger/budget.ts'
+import { charterFault, isClosing } from '../../ledger/charters.ts'
+import type { BlockLimits } from '../../ledger/execute.ts'
 import { isAlive, type Moment, signerOf } from '../../ledger/members.ts'
 import { headOf, listMembers, sequenceName, sequenceOfRecord } from '../../ledger/queries.ts'
 import { Rehearsal } from '../../ledger/rehearsal.ts'
@@ -21,7 +23,7 @@ export class Branch {
   readonly view: StateView
   readonly unfinalized: readonly Unfinalized[]
   readonly #header: Header
-  readonly #quietMs: number
+  readonly #most: BlockLimits
   /** Parts of budgets, by certificate: every record that arrives asks. */
   readonly #spent = new Map<Digest, number>()
   #arrivals: Rehearsal | undefined
@@ -29,12 +31,11 @@ export class Branch {
   /**
    * @param header of its last block
    * @param view the state after it
-   * @param quietMs milliseconds between two blocks of a network that works (E7)
    */
-  constructor(header: Header, view: StateView, quietMs: number, unfinalized: readonly Unfinalized[] = []) {
+  constructor(header: Header, view: StateView, most: BlockLimits, unfinalized: readonly Unfinalized[] = []) {
     this.#header = header
     this.view = view
-    this.#quietMs = quietMs
+    this.#most = most
     this.unfinalized = unfinalized
   }
 
@@ -51,7 +52,7 @@ export class Branch {
   /** Creates a rehearsal for a block proposed now. `now` in milliseconds. */
   rehearsal(now: number): Rehearsal {
     const at = this.#next(now)
-    return new Rehearsal(this.view.fork(), at, at.time - this.#header.time - this.#quietMs)
+    return new Rehearsal(this.view.fork(), at, at.time - this.#header.time - this.#most.quietMs)
   }
 
   /**
@@ -72,6 +73,18 @@ export class Branch {
   isRefused(signed: SignedRecord, now: number): boolean {
     const admitted = admission(this.view, signed, this.#next(now))
     return typeof admitted !== 'string' && 'refused' in admitted
+  }
+
+  /** Returns why no block proposed now may contain the record, if it is a charter (G6). `now` in milliseconds. */
+  charterFault({ record }: SignedRecord, now: number): string | undefined {
+    return record.kind === 'charter'
+      ? charterFault(this.view, record, this.#next(now), this.#most.founding!)
+      : undefined
+  }
+
+  /** Whether its last block is a seal, or a closing block. */
+  get isSealed(): boolean {
+    return isClosing(this.view, this.#header.view)
   }
 
   /** Returns whether the certificate is dead. `now` in milliseconds. */

@@ -21,7 +21,7 @@ export interface LoopPorts {
   /** Returns the core's input, or undefined while records are missing. The input is then pushed once they are here. */
   execute(block: Block): Input | undefined
   /** Returns operations that make the blocks final on disk, and what to do afterwards, which may bring new inputs. */
-  commit(blocks: readonly FinalBlock[], certificate: QuorumCertificate): CommitWrite
+  commit(blocks: readonly FinalBlock[], certificate: QuorumCertificate, closing: readonly FinalBlock[]): CommitWrite
   abandon(digests: readonly Digest[]): void
   send(to: number, message: Message): void
   broadcast(message: Message): void
@@ -73,6 +73,7 @@ export class ConsensusLoop {
   #exclusive: Exclusive[] = []
   /** Nothing sent so far relies on these, so they wait for the next synced batch. */
   #later: WriteOp[] = []
+  #replacement: (() => readonly Input[]) | undefined
   #timer: NodeJS.Timeout | undefined
   #running = false
   #stopped = false
@@ -121,6 +122,22 @@ export class ConsensusLoop {
   runExclusive(task: Exclusive): void {
     if (!this.#exclusive.includes(task)) this.#exclusive.push(task)
     this.#wake()
+  }
+
+  /**
+   * Runs `replace` after the current turn or task, before the next. The inputs that it returns take the place of all that
+   * are waiting, because those were meant for the former core.
+   */
+  replaceCore(replace: () => readonly Input[]): void {
+    this.#replacement = replace
+  }
+
+  #replaceIfDue(): void {
+    const replace = this.#replacement
+    if (!replace || this.#stopped) return
+    this.#replacement = undefined
+    this.#arm(undefined)
+    this.#inputs = replace().map(ownInput)
   }
 
   /**
@@ -176,8 +193,10 @@ export class ConsensusLoop {
         await this.flush()
         // What a task has stored goes first: until the core knows about it, it may ask for the same again.
         this.#inputs.unshift(...(await task()).map(ownInput))
+        this.#replaceIfDue()
       }
       await this.#turn()
+      this.#replaceIfDue()
     }
   }
 
@@ -193,7 +212,7 @@ export class ConsensusLoop {
         ;(effect.urgent ? operations : this.#later).push(...this.#ports.journal(effect.entries))
         urgent ||= effect.urgent
       } else if (effect.type === 'commit') {
-        const commit = this.#ports.commit(effect.blocks, effect.certificate)
+        const commit = this.#ports.commit(effect.blocks, effect.certificate, effect.closing ?? [])
         commits.push(commit)
         // too many for the arguments of one call
         for (const operation of commit.operations) operations.push(operation)

@@ -23,7 +23,7 @@ it('keeps one pair of large proposals against a validator, also after a restart'
     const keeper = await EvidenceKeeper.open(database)
     const evidence = { type: 'proposals', validator: 0, first: first!, second: second! } as const
     await database.write(
-      keeper.equivocation(evidence, () => 'v1'),
+      keeper.equivocation(evidence, { number: 0, validators: [{}, { name: 'v1' }] } as unknown as Epoch),
       { sync: true },
     )
   }

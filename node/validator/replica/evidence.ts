@@ -4,6 +4,7 @@
 import type { Evidence } from '../../../consensus/types.ts'
 import { toHex } from '../../../proto/bytes.ts'
 import { encodeProposal, encodeVote } from '../../../proto/chain.ts'
+import type { Epoch } from '../../../proto/charter/approval.ts'
 import { sha256Hex } from '../../../proto/crypto/hash.ts'
 import type { Database, WriteOp } from '../../common/storage/database.ts'
 import { evidenceKey, prefixes, rangeOf } from '../../common/storage/keys.ts'
@@ -40,8 +41,8 @@ export class EvidenceKeeper {
     return true
   }
 
-  equivocation(evidence: Evidence, nameOf: (validator: number) => string): WriteOp[] {
-    return this.#bounded(nameOf(evidence.validator), keepEquivocation(evidence, nameOf))
+  equivocation(evidence: Evidence, epoch: Epoch): WriteOp[] {
+    return this.#bounded(epoch.validators[evidence.validator]!.name, keepEquivocation(evidence, epoch))
   }
 
   numberReuse(reuse: NumberReuse): WriteOp[] {
@@ -54,13 +55,22 @@ export class EvidenceKeeper {
 }
 
 /** Stores proof that a validator equivocated: both signed messages in their canonical encodings. */
-function keepEquivocation(evidence: Evidence, nameOf: (validator: number) => string): Put {
+function keepEquivocation(evidence: Evidence, epoch: Epoch): Put {
   const [first, second] =
     evidence.type === 'votes'
       ? [encodeVote(evidence.first), encodeVote(evidence.second)]
       : [encodeProposal(evidence.first), encodeProposal(evidence.second)]
-  const guilty = nameOf(evidence.validator)
-  return keep({ type: `two_${evidence.type}`, guilty, role: 'validator', first: toHex(first), second: toHex(second) })
+  const { name: guilty, publicKey } = epoch.validators[evidence.validator]!
+  // A name may have had several keys since genesis.
+  const named = epoch.number > 0 && { epoch: epoch.number, key: toHex(publicKey) }
+  return keep({
+    type: `two_${evidence.type}`,
+    guilty,
+    role: 'validator',
+    ...named,
+    first: toHex(first),
+    second: toHex(second),
+  })
 }
 
 /** Stores proof that a client signed two records under one number; both are referred to by digest. */

@@ -3,7 +3,7 @@
 
 import type { FinalBlock, Input } from '../../../consensus/types.ts'
 import { toHex } from '../../../proto/bytes.ts'
-import { type Block, type Header, outcomeOf } from '../../../proto/chain.ts'
+import { type Block, type Header, outcomeOf, type QuorumCertificate } from '../../../proto/chain.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'
 import { assert, MupibError } from '../../../proto/errors.ts'
 import type { Finality } from '../../../proto/finality.ts'
@@ -15,8 +15,7 @@ import type { Database, WriteOp } from '../../common/storage/database.ts'
 import { ofStore } from '../../common/storage/errors.ts'
 import { createStateTree, emptyStateRoot, type StateTree, type StateView } from '../../common/storage/state-tree.ts'
 import type { NumberReuse } from '../../ledger/admission.ts'
-import { blockCost } from '../../ledger/cost.ts'
-import { type BlockLimits, blockLimits, type Executed, executeBlock } from '../../ledger/execute.ts'
+import { type BlockLimits, blockLimitsOf, type Executed, executeBlock } from '../../ledger/execute.ts'
 import type { Answer } from '../../ledger/leaves.ts'
 import { initialState, signerKey } from '../../ledger/members.ts'
 import { isLastingRow } from '../../ledger/rows.ts'
@@ -26,9 +25,11 @@ import {
   abridgingOperation,
   type ChainStore,
   canBeAbridged,
+  charterOperations,
   finalBlockOperations,
   type StoredBlock,
 } from './chain-store.ts'
+import { certifyCharter, proveSeal } from './seal.ts'
 
 /** A block that was executed and is not final. */
 interface ExecutedBlock {
@@ -65,15 +66,18 @@ export interface Commit {
   /** Tokens by verdict. */
   readonly verdicts: Readonly<Record<Verdict, number>>
   readonly tip: StoredBlock
+  /** If the tip is a seal, its charter with the proof. */
+  readonly charter: Uint8Array | undefined
 }
 
-/**
- * An idle network decides a block in each idle interval, sometimes a little late. Without one in two intervals, it
- * stood still (E7).
- */
-const quietIdles = 2
-
 const unexecutable = (digest: Digest, reason: string): Input => ({ type: 'unexecutable', digest, reason })
+
+const executedInput = ({ block, outcome, result }: ExecutedBlock): Input => ({
+  type: 'executed',
+  digest: block.digest,
+  outcome,
+  ...(result.charter && { isSeal: true }),
+})
 
 /** Returns the state root of genesis, and the operations that store its state. */
 export function genesisState(genesis: Genesis, database: Database): { root: Digest; operations: WriteOp[] } {
@@ -122,19 +126,12 @@ export class Executor {
     this.#tree = createStateTree(options.database, Buffer.from(options.tip.stateRoot, 'hex'), {
       isLasting: isLastingRow,
     })
-    const { limits, timing, validators } = options.genesis
-    this.most = {
-      ...blockLimits,
-      records: limits.proposalRecords,
-      quietMs: quietIdles * timing.idleMs,
-      // its header, and at most one signature of each validator
-      budget: { clientBytesPerDay: limits.clientBytesPerDay, blockBytes: blockCost(validators.length) },
-    }
+    this.most = blockLimitsOf(options.genesis)
     this.#final = this.#createFinal()
   }
 
   #createFinal(): Branch {
-    return new Branch(this.#tip.block.header, this.#tree.final, this.most.quietMs)
+    return new Branch(this.#tip.block.header, this.#tree.final, this.most)
   }
 
   /** The last final block. */
@@ -167,7 +164,7 @@ export class Executor {
     if (!last) return undefined
     const unfinalized: ExecutedBlock[] = []
     for (let at = this.#executed.get(digest); at; at = this.#executed.get(at.block.header.parent)) unfinalized.push(at)
-    return new Branch(last.block.header, last.view, this.most.quietMs, unfinalized)
+    return new Branch(last.block.header, last.view, this.most, unfinalized)
   }
 
   /** Executes a block whose parent was executed. Returns undefined while records are missing. */
@@ -176,13 +173,14 @@ export class Executor {
     const known = this.#executed.get(digest)
     // The core may commit it from now on. It learns of a followed block only once all its records have arrived.
     this.#followed.delete(digest)
-    if (known) return { type: 'executed', digest, outcome: known.outcome }
+    if (known) return executedInput(known)
     const records: SignedRecord[] = []
     const missing = new Set<Digest>()
     let bytes = 0
     for (const record of block.records) {
       const found = this.record(record)
       if (found) records.push(found)
+      else if (this.#options.chain.isPruned(record)) return unexecutable(digest, `record ${record} was answered before`)
       else missing.add(record)
       bytes += found ? countedBytes(found) : 0
       // A leader may name a thousand of the largest records that the store holds.
@@ -267,14 +265,26 @@ export class Executor {
     const history = this.#historyAfter(header.parent)
     const outcome = outcomeOf(result.verdictRoot, result.stateRoot, toHex(historyRoot(history)))
     const bytes = records.reduce((sum, record) => sum + countedBytes(record), 0)
-    this.#executed.set(digest, { block, outcome, records, result, view: draft.seal(), history, bytes })
-    return { type: 'executed', digest, outcome }
+    const executed = { block, outcome, records, result, view: draft.seal(), history, bytes }
+    this.#executed.set(digest, executed)
+    return executedInput(executed)
   }
 
   /** Returns the history of a block whose parent is the tip or was executed. */
   #historyAfter(parent: Digest): ReturnType<typeof appendToHistory> {
     const { outcome, history } = this.#executed.get(parent) ?? { outcome: this.#tip.outcome, history: this.#history }
     return appendToHistory(history, historyLeaf(parent, outcome))
+  }
+
+  /** Proves an executed block by a certificate for itself or, if it is a seal, for the last of its closing blocks. */
+  finality(last: FinalBlock, closing: readonly FinalBlock[], certificate: QuorumCertificate): Finality {
+    const executed = ({ block }: FinalBlock): ExecutedBlock => this.#executed.get(block.digest)!
+    return proveSeal(executed(last).history, closing.map(executed), certificate)
+  }
+
+  /** Returns whether an executed block has accepted a charter. */
+  isSeal(digest: Digest): boolean {
+    return this.#executed.get(digest)?.result.charter !== undefined
   }
 
   /**
@@ -287,6 +297,7 @@ export class Executor {
     const evidence: NumberReuse[] = []
     const verdicts: Record<Verdict, number> = { '11': 0, '01': 0, '10': 0, '00': 0 }
     let view: StateView | undefined
+    let charter: Uint8Array | undefined
     blocks.forEach(({ block, outcome }, i) => {
       const executed = this.#executed.get(block.digest)
       assert(executed && executed.outcome === outcome, `block ${block.header.height} is committed as it was executed`)
@@ -302,6 +313,11 @@ export class Executor {
       })
       evidence.push(...executed.result.evidence)
       for (const verdict of Object.keys(verdicts) as Verdict[]) verdicts[verdict] += executed.result.verdicts[verdict]
+      assert(!charter, 'a commit ends at its seal')
+      if (executed.result.charter) {
+        charter = certifyCharter(stored, executed.records, executed.result.answers)
+        operations.push(...charterOperations(executed.result.charter.epoch, charter))
+      }
       view = executed.view
       this.#tip = stored
       this.#history = executed.history
@@ -312,8 +328,9 @@ export class Executor {
     for (const operation of state.ops) operations.push(operation)
     this.#final = this.#createFinal()
     this.#forgetUpTo(this.#tip.block)
+    if (charter) this.abandon([...this.#executed.keys(), ...this.#waiting.keys()])
     const membersChanged = records.some(({ verdict: { kind } }) => kind === 'membership' || kind === 'revocation')
-    return { operations, written: state.written, records, evidence, membersChanged, verdicts, tip: this.#tip }
+    return { operations, written: state.written, records, evidence, membersChanged, verdicts, tip: this.#tip, charter }
   }
 
   /** Overlays up to the final height are either final or lost. */

@@ -11,7 +11,7 @@ export interface ProposerOptions {
   readonly executor: Executor
   readonly mempool: Mempool
   /** How many leaders take turns. */
-  readonly validators: number
+  validators(): number
   /** Records of one client in one block. */
   readonly perClient: number
   /** Called for a record whose inner signatures should be checked before it is proposed. */
@@ -50,11 +50,17 @@ export class Proposer {
     const branch = executor.branch(parent)
     // Without the parent's state, only an empty block is certain to be valid.
     if (!branch) return []
+    // Only the next epoch may put records on a seal, and it does so once the seal is final.
+    if (branch.isSealed && branch !== executor.final) return []
     const { view, unfinalized } = branch
     const bytes = unfinalized.reduce((sum, block) => sum + block.bytes, 0)
     const isHeldUp = unfinalized.length >= limits.unfinalizedBlocks || bytes >= limits.unfinalizedBytes
     const inChain = new Set(unfinalized.flatMap(({ block }) => block.records))
     const { most } = executor
+    // A block with two charters, or with one that is not valid, would be invalid (G6).
+    const charter = mempool
+      .charters()
+      .find(signed => mempool.isReady(signed.digest) && !branch.charterFault(signed, now))
     const chosen = mempool.choose(
       {
         headOf: ({ signed }) => {
@@ -73,8 +79,11 @@ export class Proposer {
         perClient,
         part: this.#share,
       },
-      // Dispute windows run on meanwhile, and claims are small.
-      isHeldUp ? ({ signed }) => signed.record.kind === 'channelClose' : undefined,
+      ({ signed }) => {
+        // Dispute windows run on meanwhile, and claims are small.
+        if (isHeldUp) return signed.record.kind === 'channelClose'
+        return signed.record.kind !== 'charter' || signed === charter
+      },
     )
     return this.#withinChecks(this.#invalid === 0 ? chosen : this.#inTurn(chosen), branch.rehearsal(now), now)
   }
@@ -126,7 +135,7 @@ export class Proposer {
   /** Spends what a client has earned on open checks. Returns false if that is not enough. */
   #pay(client: Digest, checks: number, now: number): boolean {
     const { executor, validators } = this.#options
-    const msEach = validators / openChecksPerMs
+    const msEach = validators() / openChecksPerMs
     const earliest = now - executor.most.checks * msEach
     const since = Math.min(now, Math.max(earliest, this.#earnsSince.get(client) ?? now))
     const paidUntil = since + checks * msEach

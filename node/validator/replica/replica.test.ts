@@ -32,7 +32,7 @@ async function start(
   request: ReplicaOptions['peers']['request'] = async () => ({ type: 'heldVotes', held: undefined }),
 ): Promise<Replica> {
   const replica = new Replica({
-    ...{ home, genesis, self: 0, key: keyOf('validator-0') },
+    ...{ home, genesis, key: keyOf('validator-0') },
     ...{ observe: ignore, wrote: ignore, provable: ignore, committed: ignore, caughtUp: ignore },
     ...{ failed: ignore, stopped: ignore },
     peers: {

@@ -1,34 +1,29 @@
 // The part of a validator that is the same whoever its clients are: votes, executes and stores the ledger, keeps
 // pending records, and fetches missing ones from other validators.
-import { machineOf } from '../../../consensus/machine.ts'
-import { createCore } from '../../../consensus/simplex.ts'
+import { restoredAfter } from '../../../consensus/boundary.ts'
 import type { Core } from '../../../consensus/state.ts'
-import type { CoreEvent, Effect, Evidence, FinalBlock, Message } from '../../../consensus/types.ts'
-import { type Block, leaderOf, type QuorumCertificate } from '../../../proto/chain.ts'
+import type { CoreEvent, Effect, Evidence, FinalBlock, Input, Message, Restored } from '../../../consensus/types.ts'
+import type { Block, QuorumCertificate } from '../../../proto/chain.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'
-import type { SigningKey } from '../../../proto/crypto/keys.ts'
-import { MupibError } from '../../../proto/errors.ts'
-import { type Genesis, validatorKeys } from '../../../proto/genesis.ts'
+import type { Genesis } from '../../../proto/genesis.ts'
+import { firstViewOf } from '../../../proto/views.ts'
 import type { FetchRequest, FetchResponse } from '../../../proto/wire/validator-messages.ts'
 import type { WriteOp } from '../../common/storage/database.ts'
 import type { Home } from '../home.ts'
 import { Admission, type Taken } from '../mempool/admission.ts'
 import { FairQueue } from '../mempool/fair-queue.ts'
 import { Mempool } from '../mempool/mempool.ts'
+import { type OwnKeys, Roster } from '../roster.ts'
 import { Announcements } from '../sync/announcements.ts'
-import { BlockSync } from '../sync/block-sync.ts'
-import { Fetcher, type Patience } from '../sync/fetcher.ts'
-import { MissingData } from '../sync/missing-data.ts'
-import { serve } from '../sync/server.ts'
+import type { Patience } from '../sync/fetcher.ts'
 import { type CommitWrite, ConsensusLoop } from './consensus-loop.ts'
-import { coreConfigOf } from './core-config.ts'
 import { type Commit, Executor } from './executor.ts'
 import type { InjectedMachine, InjectedMachineFor } from './fault-injection.ts'
 import { useUpRejoin } from './journal.ts'
 import { Proposer } from './proposer.ts'
-import { SignatureVerifier } from './signatures.ts'
+import { Term } from './term.ts'
 
-/** The other validators, by their index in genesis. */
+/** The other nodes, by their peer numbers in the roster. What goes to all goes to the fellows. */
 export interface Peers {
   send(to: number, message: Message): void
   broadcast(message: Message): void
@@ -44,11 +39,9 @@ export interface Peers {
   blame(peer: number, reason: string): void
 }
 
-export interface ReplicaOptions {
+export interface ReplicaOptions extends OwnKeys {
   readonly home: Home
   readonly genesis: Genesis
-  readonly self: number
-  readonly key: SigningKey
   /** Takes the core's place in tests of a network. */
   readonly injectedFor?: InjectedMachineFor | undefined
   readonly peers: Peers
@@ -62,47 +55,41 @@ export interface ReplicaOptions {
   committed(commit: Commit): void
   /** Fetched blocks are final; the chain goes on at least to the view `target`. */
   caughtUp(height: number, target: number): void
+  /** The roster has changed: a handover has begun or ended. */
+  rosterChanged?(): void
   /** Something went wrong here, not caused by others: a damaged store or a bug. */
   failed(error: unknown): void
-  /** Nothing can be signed any more, because a write failed or there is a bug. */
+  /** Nothing can be signed any more, because a write failed, this program lacks the rules, or there is a bug. */
   stopped(error: unknown): void
 }
 
 export class Replica {
-  readonly core: Core
-  readonly mempool: Mempool
+  readonly roster: Roster
+  readonly mempool = new Mempool()
   readonly executor: Executor
   readonly admission: Admission
   readonly announcements: Announcements
   /** Messages of clients, and records from wherever they come: their senders take turns. */
   readonly inbox = new FairQueue(5)
-  readonly injected: InjectedMachine
   readonly #options: ReplicaOptions
   readonly #proposer: Proposer
   readonly #loop: ConsensusLoop
-  readonly #signatures: SignatureVerifier
-  readonly #fetcher: Fetcher
-  readonly #missing: MissingData
-  readonly #blockSync: BlockSync
+  #term: Term
   #writingSince: number | undefined
 
+  /** Throws `upgrade_needed`, and `bad_config` if nothing says who this node is. */
   constructor(options: ReplicaOptions) {
-    const { home, genesis, self, key, injectedFor, peers, failed } = options
-    const mempool = new Mempool(genesis.validators.length)
+    const { home, genesis, peers } = options
+    const { mempool } = this
     this.#options = options
-    this.mempool = mempool
-    this.#signatures = new SignatureVerifier(home.network, validatorKeys(genesis))
-    const config = coreConfigOf(home, genesis, self, key, this.#signatures)
-    this.core = createCore(config, home.restored)
-    const honest = machineOf(this.core)
-    this.injected = injectedFor?.(honest, config, home.restored) ?? { machine: honest }
+    this.roster = new Roster(home.epochs, options)
     this.#loop = this.#createLoop()
-    const missing = (block: Block): void => this.#missing.fetchRecords(block)
+    const missing = (block: Block): void => this.#term.missing.fetchRecords(block)
     this.executor = new Executor({ ...home, genesis, mempool, missing })
     this.#proposer = new Proposer({
       executor: this.executor,
       mempool,
-      validators: genesis.validators.length,
+      validators: () => this.roster.epoch.validators.length,
       perClient: genesis.limits.clientRecords,
       withhold: record => this.admission.withhold(record),
     })
@@ -113,44 +100,48 @@ export class Replica {
       publish: (topic, bytes) => peers.publish(topic, bytes),
       announce: (digests, to) => peers.announce(digests, to),
     })
-    this.#fetcher = new Fetcher({
-      request: (peer, request, patience) => peers.request(peer, request, patience),
-      peers: () => peers.reachable(),
-      blame: (peer, reason) => peers.blame(peer, reason),
-      failed,
-    })
-    this.#missing = this.#createMissingData()
-    this.#blockSync = this.#createBlockSync()
+    this.#term = this.#createTerm(home.restored)
+    if (this.#hasFinalBlock) this.roster.endHandover()
+  }
+
+  /** The present epoch's core. */
+  get core(): Core {
+    return this.#term.core
+  }
+
+  get injected(): InjectedMachine {
+    return this.#term.injected
   }
 
   #createLoop(): ConsensusLoop {
     const { home, peers, stopped } = this.#options
-    const { machine } = this.injected
     return new ConsensusLoop({
       now: Date.now,
-      step: (input, now, origin) => machine.step(input, now, origin),
+      step: (input, now, origin) => this.injected.machine.step(input, now, origin),
       journal: entries => home.journal.operations(entries),
       write: operations => this.#write(operations),
       build: (_view, parent) => this.#proposer.build(parent, Date.now()),
       execute: block => this.executor.execute(block),
-      commit: (blocks, certificate) => this.#commit(blocks, certificate),
+      commit: (blocks, certificate, closing) => this.#commit(blocks, certificate, closing),
       abandon: digests => {
         this.executor.abandon(digests)
         this.#forgetLost()
       },
-      send: (to, message) => peers.send(to, message),
+      send: (to, message) => {
+        for (const peer of this.roster.fromCore(to)) peers.send(peer, message)
+      },
       broadcast: message => peers.broadcast(message),
-      fetchBlock: digest => this.#missing.fetchBlock(digest),
-      fetchCertificate: view => this.#missing.fetchCertificate(view),
-      catchUp: certificate => this.#blockSync.to(certificate),
-      askHeldVotes: () => this.#missing.askHeldVotes(),
+      fetchBlock: digest => this.#term.missing.fetchBlock(digest),
+      fetchCertificate: view => this.#term.missing.fetchCertificate(view),
+      catchUp: certificate => this.#term.blockSync.to(certificate),
+      askHeldVotes: () => this.#term.missing.askHeldVotes(),
       observe: effect => this.#observe(effect),
       failed: stopped,
     })
   }
 
   #createAdmission(): Admission {
-    const { home, genesis, self, failed } = this.#options
+    const { home, failed } = this.#options
     return new Admission({
       network: home.network,
       executor: this.executor,
@@ -159,7 +150,7 @@ export class Replica {
       now: Date.now,
       write: operations => this.#loop.writeLater(operations),
       forget: operations => this.#write(operations),
-      leads: () => leaderOf(this.core.view, genesis.validators.length) === self,
+      leads: () => this.#term.leads(this.core.view),
       // A proposal for a later view may name anything, and would keep what any number of lost blocks brought.
       blocks: () =>
         [...this.core.blocks.values()]
@@ -174,38 +165,24 @@ export class Replica {
     })
   }
 
-  #createMissingData(): MissingData {
-    const { genesis, self, peers, failed } = this.#options
-    return new MissingData({
-      genesis,
-      self,
-      core: this.core,
-      machine: this.injected.machine,
-      executor: this.executor,
-      admission: this.admission,
-      inbox: this.inbox,
-      signatures: this.#signatures,
-      fetcher: this.#fetcher,
-      pushFrom: (origin, input) => this.#loop.pushFrom(origin, input),
-      blame: (peer, reason) => peers.blame(peer, reason),
-      failed,
-    })
-  }
-
-  #createBlockSync(): BlockSync {
-    const { home, peers, caughtUp } = this.#options
-    return new BlockSync({
-      network: home.network,
-      executor: this.executor,
-      fetcher: this.#fetcher,
-      signatures: this.#signatures,
-      write: operations => this.#write(operations),
-      committing: commit => this.#committing(commit),
-      committed: commit => this.#committed(commit),
-      exclusive: task => this.#loop.runExclusive(task),
-      blame: (peer, reason) => peers.blame(peer, reason),
-      progress: caughtUp,
-    })
+  #createTerm(restored: Restored): Term {
+    const { home, genesis, injectedFor, peers, caughtUp, failed } = this.#options
+    const { roster, executor, admission, inbox } = this
+    this.mempool.expectHolders(roster.epoch.validators.length + roster.epoch.standbys.length)
+    return new Term(
+      {
+        ...{ home, genesis, roster, executor, admission, inbox, injectedFor, failed },
+        loop: this.#loop,
+        request: (peer, request, patience) => peers.request(peer, request, patience),
+        peers: () => peers.reachable(),
+        blame: (peer, reason) => peers.blame(peer, reason),
+        write: operations => this.#write(operations),
+        committing: commit => this.#committing(commit),
+        committed: commit => this.#committed(commit),
+        progress: caughtUp,
+      },
+      restored,
+    )
   }
 
   // Life
@@ -227,7 +204,7 @@ export class Replica {
   async stop(): Promise<void> {
     this.announcements.stop()
     this.admission.stop()
-    this.#fetcher.stop()
+    this.#term.end()
     await this.#loop.stop()
     await this.#loop.flush()
   }
@@ -235,6 +212,28 @@ export class Replica {
   /** How long the present write has taken, in milliseconds; 0 if there is none. */
   get writingMs(): number {
     return this.#writingSince === undefined ? 0 : performance.now() - this.#writingSince
+  }
+
+  // Epochs
+
+  /** Replaces the core once a seal is on disk. Returns the new core's first inputs. Throws `upgrade_needed`. */
+  #beginEpoch({ tip, charter }: Commit): Input[] {
+    const { home, peers, rosterChanged } = this.#options
+    const { roster, mempool } = this
+    this.#term.end()
+    home.epochs.add(charter!)
+    roster.beginHandover()
+    this.#term = this.#createTerm(restoredAfter(this.core, { block: tip.block, outcome: tip.outcome }))
+    rosterChanged?.()
+    this.#forgetLost()
+    // To the new core every link is new. It sends each peer the seal's certificate.
+    const links = peers.reachable().map((peer): Input => ({ type: 'linkUp', peer: roster.toCore(peer) }))
+    return [{ type: 'start' }, { type: 'work', records: mempool.oldestWork(mempool.size) }, ...links]
+  }
+
+  /** Whether the present epoch is known to have a final block, which this node need not hold yet. */
+  get #hasFinalBlock(): boolean {
+    return this.core.finalizedView >= firstViewOf(this.core.epoch)
   }
 
   // What the core asks for
@@ -248,8 +247,8 @@ export class Replica {
     wrote(performance.now() - begun)
   }
 
-  #commit(blocks: readonly FinalBlock[], certificate: QuorumCertificate): CommitWrite {
-    const commit = this.executor.commit(blocks, { steps: [], certificate })
+  #commit(blocks: readonly FinalBlock[], certificate: QuorumCertificate, closing: readonly FinalBlock[]): CommitWrite {
+    const commit = this.executor.commit(blocks, this.executor.finality(blocks.at(-1)!, closing, certificate))
     const durable = (): void => {
       commit.written()
       this.#committed(commit)
@@ -259,9 +258,10 @@ export class Replica {
   }
 
   /** Returns what else goes into a commit's batch: it prunes the journal and adds evidence. */
-  #committing({ tip, evidence }: Commit): WriteOp[] {
+  #committing({ tip, evidence, charter }: Commit): WriteOp[] {
     const { journal, evidence: keeper } = this.#options.home
-    return [...journal.prune(tip.block.header.view), ...evidence.flatMap(reuse => keeper.numberReuse(reuse))]
+    const undecided = charter ? firstViewOf(this.core.epoch + 1) : tip.block.header.view
+    return [...journal.prune(undecided), ...evidence.flatMap(reuse => keeper.numberReuse(reuse))]
   }
 
   /** Removes decided records from the mempool. Records that waited for them may now be work. */
@@ -273,7 +273,7 @@ export class Replica {
     const refused = new Set(commit.records.filter(({ verdict }) => verdict.refusal).map(({ digest }) => digest))
     const sequences = mempool.remove(held)
     const hasGivenUp = admission.giveUpSpent()
-    if (hasGivenUp) this.#forgetLost()
+    if (admission.giveUpCharters() || hasGivenUp) this.#forgetLost()
     for (const [sequence, sample] of sequences) {
       admission.tellReady(sample)
       if (refused.size > 0) admission.tellAfterRefusals(sequence, sample, refused)
@@ -284,6 +284,7 @@ export class Replica {
     if (commit.records.length === 0) admission.tellAfterEmptyBlock()
     if (commit.membersChanged) admission.tellAfterDeaths()
     this.announcements.progress(commit.records)
+    if (commit.charter) this.#loop.replaceCore(() => this.#beginEpoch(commit))
     this.#options.committed(commit)
   }
 
@@ -297,19 +298,21 @@ export class Replica {
     if (effect.type === 'evidence') this.#keep(effect.evidence)
     if (effect.type === 'report') this.#observeOwnView(effect.event)
     this.#options.observe(effect)
+    if (this.roster.isHandover && this.#hasFinalBlock) {
+      this.roster.endHandover()
+      this.#options.rosterChanged?.()
+    }
   }
 
   #keep(evidence: Evidence): void {
-    const { home, genesis } = this.#options
-    const operations = home.evidence.equivocation(evidence, validator => genesis.validators[validator]!.name)
+    const operations = this.#options.home.evidence.equivocation(evidence, this.#term.epoch)
     if (operations.length > 0) this.#loop.write(operations)
   }
 
   #observeOwnView(event: CoreEvent): void {
-    const { genesis, self } = this.#options
-    if (event.type === 'entered' && event.leader === self) this.admission.lead()
+    if (event.type === 'entered' && this.#term.leads(event.view)) this.admission.lead()
     if (event.type !== 'timedOut' && event.type !== 'notarized' && event.type !== 'rejected') return
-    if (leaderOf(event.view, genesis.validators.length) !== self) return
+    if (!this.#term.leads(event.view)) return
     if (event.type === 'rejected') this.#proposer.ownProposalRefused()
     else this.#proposer.ownViewEnded(event.view, event.type === 'notarized')
   }
@@ -318,13 +321,13 @@ export class Replica {
 
   /** Call this when a link to a validator comes up. */
   linkUp(peer: number): void {
-    this.#loop.pushFrom(peer, { type: 'linkUp', peer })
-    this.announcements.linkUp(peer)
+    this.#term.linkUp(peer)
+    if (this.roster.isFellow(peer)) this.announcements.linkUp(peer)
   }
 
   /** Call this when one more validator can be asked. Requests have a stream of their own, which opens after the link. */
   peerReachable(): void {
-    this.#fetcher.wake()
+    this.#term.fetcher.wake()
   }
 
   /** Counts a frame before it is handled. See `ConsensusLoop.admits`. */
@@ -334,49 +337,23 @@ export class Replica {
 
   /** Handles a consensus message. Throws `bad_signature`. */
   receive(origin: number, message: Message): void {
-    if (!this.injected.machine.isWanted(message, Date.now())) return
-    if (!this.#isSigned(message))
-      throw new MupibError('bad_signature', `a ${message.type} whose signature does not hold`)
-    this.#loop.pushFrom(origin, message.type === 'proposal' ? { ...message, arrivedAt: Date.now() } : message)
-  }
-
-  #isSigned(message: Message): boolean {
-    if (message.type === 'vote') return this.#signatures.vote(message.vote)
-    if (message.type === 'proposal') return this.#signatures.proposal(message.proposal)
-    return this.#signatures.certificate(message.certificate)
+    this.#term.receive(origin, message)
   }
 
   /** Another validator reports that it has these pending records. */
   announced(from: number, digests: readonly Digest[]): void {
+    if (!this.roster.isFellow(from)) return
     this.admission.reconsider(digests)
-    this.#missing.fetchAnnounced(from, digests)
+    this.#term.missing.fetchAnnounced(from, digests)
   }
 
   /** Another validator has gossiped a record. Rejects if it is refused. */
   gossiped(peerId: string, bytes: Uint8Array): Promise<Taken> {
-    return this.#missing.takeGossiped(peerId, bytes)
+    return this.#term.missing.takeGossiped(peerId, bytes)
   }
 
-  /** Answers a fetch request of another validator. */
-  async answer(from: number, request: FetchRequest): Promise<FetchResponse> {
-    const { machine, answer } = this.injected
-    const response = await serve(request, {
-      chain: this.#options.home.chain,
-      recordBytes: digest => this.executor.recordBytes(digest),
-      block: digest => this.#blockOf(digest),
-      certificates: view => machine.certificates(view),
-      heldVotes: validator => machine.heldVotes(validator),
-    })
-    // A certificate may hold a vote of this node that is still being written.
-    if (response.type === 'certificates' && !(await this.#loop.isWritten())) return { ...response, certificates: [] }
-    return answer?.(request, response, from) ?? response
-  }
-
-  #blockOf(digest: Digest): Block | undefined {
-    const { chain } = this.#options.home
-    const known = this.core.blocks.get(digest)?.block
-    if (known) return known
-    const height = chain.heightOf(digest)
-    return height === undefined ? undefined : chain.block(height)?.block
+  /** Answers a fetch request of another node. Rejects with `refused` or `pruned` if it must or cannot. */
+  answer(from: number, request: FetchRequest): Promise<FetchResponse> {
+    return this.#term.answer(from, request)
   }
 }

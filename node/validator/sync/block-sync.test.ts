@@ -47,6 +47,7 @@ async function catchUp(
     }
     const catchUp = new BlockSync({
       network: home.network,
+      epoch: 0,
       executor,
       fetcher,
       signatures: new SignatureVerifier(home.network, validatorKeys(genesis)),

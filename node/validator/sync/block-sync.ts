@@ -1,6 +1,6 @@
 // Catches up with the ledger: fetches runs of final blocks, each with a proof that its last block is final, then
 // verifies, executes and stores them in order. Runs may have any length, because a certificate proves all blocks
-// before it.
+// before it. A run lies in one epoch and is proved by that epoch's validators, so a node goes from seal to seal.
 import type { FinalBlock, Input } from '../../../consensus/types.ts'
 import { type Block, decodeBlock, type QuorumCertificate } from '../../../proto/chain.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'
@@ -8,11 +8,13 @@ import { MupibError } from '../../../proto/errors.ts'
 import { checkFinality, decodeFinality, type Finality } from '../../../proto/finality.ts'
 import { limits } from '../../../proto/limits.ts'
 import { decodeRecord, type SignedRecord, verifyRecord } from '../../../proto/records.ts'
+import { epochOfView } from '../../../proto/views.ts'
 import type { FetchResponse } from '../../../proto/wire/validator-messages.ts'
 import { createSignatureCheck } from '../../common/runtime/checked-signatures.ts'
 import { codeOf, isSendersFault } from '../../common/runtime/faults.ts'
 import type { WriteOp } from '../../common/storage/database.ts'
 import { recordKey } from '../../common/storage/keys.ts'
+import { epochIn } from '../../ledger/charters.ts'
 import { checkForm } from '../../ledger/form.ts'
 import type { Commit, Executor } from '../replica/executor.ts'
 import type { SignatureVerifier } from '../replica/signatures.ts'
@@ -20,6 +22,8 @@ import type { Fetcher } from './fetcher.ts'
 
 export interface BlockSyncPorts {
   readonly network: string
+  /** The epoch whose blocks to fetch, and whose keys `signatures` has. */
+  readonly epoch: number
   readonly executor: Executor
   readonly fetcher: Fetcher
   readonly signatures: SignatureVerifier
@@ -149,11 +153,16 @@ export class BlockSync {
     if (!response.proof) return undefined
     const { outcome } = response.proof
     const finality = decodeFinality(response.proof.finality)
+    // This node may have asked beyond a seal that it did not know yet.
+    if (epochOfView(finality.certificate.view) > this.#ports.epoch) return undefined
     // This node adds one more step to prove the blocks before the last.
     if (finality.steps.length === limits.finalitySteps) throw new MupibError('bad_proof', 'a proof of too many steps')
     // Check the proof first, before working on what may be megabytes of lies.
     const { digest, header } = decodeBlock(response.blocks[response.blocks.length - 1]!.block)
     checkFinality({ height: header.height, digest, outcome }, finality)
+    // The keys of an earlier epoch may be the same, and their certificate may be for a discarded closing block.
+    if (epochOfView(finality.certificate.view) < this.#ports.epoch)
+      throw new MupibError('bad_proof', 'a certificate of an epoch that has ended')
     if (!this.#ports.signatures.certificate(finality.certificate))
       throw new MupibError('bad_proof', 'the last block is not final by its certificate')
     const blocks = response.blocks.map(({ block: bytes, records }) => {
@@ -173,6 +182,8 @@ export class BlockSync {
 
   async #apply({ blocks, outcome, finality }: Run): Promise<Input[]> {
     const { executor } = this.#ports
+    // The seal may have come since the request was sent.
+    if (epochIn(executor.state).epoch !== this.#ports.epoch) return []
     const tip = executor.tip.block
     // The tip may have advanced since the request was sent.
     const fresh = blocks.filter(({ block }) => block.header.height > tip.header.height)
@@ -200,6 +211,9 @@ export class BlockSync {
         return signed
       })
       final.push(executor.follow(block, verified, certified))
+      // Closing blocks have valid certificates too, but the next epoch puts other blocks at their heights.
+      if (executor.isSeal(block.digest) && i < fresh.length - 1)
+        throw new MupibError('bad_proof', 'a run that goes on after a seal')
       // A run may take seconds to execute, and the network has to be served meanwhile.
       await new Promise(resolve => setImmediate(resolve))
     }

@@ -6,7 +6,7 @@ import { codeOf, isSendersFault } from '../../common/runtime/faults.ts'
 
 export interface FetcherPorts {
   /**
-   * Asks a validator by index. Rejects with `timeout` if it is too slow, and with other codes if it is unreachable or
+   * Asks a node by its peer number. Rejects with `timeout` if it is too slow, and with other codes if it is unreachable or
    * refuses.
    */
   request(peer: number, request: FetchRequest, patience: Patience): Promise<FetchResponse>

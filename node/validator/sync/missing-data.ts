@@ -17,6 +17,7 @@ import type { Digest } from '../../../proto/crypto/hash.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import type { Genesis } from '../../../proto/genesis.ts'
 import { limits } from '../../../proto/limits.ts'
+import { epochOfView } from '../../../proto/views.ts'
 import type { HeldVotesBytes } from '../../../proto/wire/validator-messages.ts'
 import { networkLimits } from '../../common/p2p/limits.ts'
 import { TimeShares } from '../../common/p2p/time-shares.ts'
@@ -25,6 +26,7 @@ import type { Admission, Taken } from '../mempool/admission.ts'
 import type { FairQueue } from '../mempool/fair-queue.ts'
 import type { Executor } from '../replica/executor.ts'
 import type { SignatureVerifier } from '../replica/signatures.ts'
+import type { Roster } from '../roster.ts'
 import type { Attempt, Fetcher } from './fetcher.ts'
 
 /** How often to ask for what one validator announced. */
@@ -43,7 +45,7 @@ const arrivalWait = {
 
 export interface MissingDataPorts {
   readonly genesis: Genesis
-  readonly self: number
+  readonly roster: Roster
   readonly core: Core
   readonly machine: Machine
   readonly executor: Executor
@@ -166,8 +168,8 @@ export class MissingData {
   }
 
   #requestRecords(block: Block): void {
-    const { executor, genesis, admission } = this.#ports
-    const leader = leaderOf(block.header.view, genesis.validators.length)
+    const { executor, roster, admission } = this.#ports
+    const [leader] = roster.peersAt(leaderOf(block.header.view, roster.epoch.validators.length))
     // all of them, because a block that is abandoned and taken up again during the fetch may lack others by then
     const left = (): Digest[] => block.records.filter(digest => executor.isAwaited(digest))
     this.#ports.fetcher.pursue(
@@ -195,7 +197,7 @@ export class MissingData {
     records: readonly Uint8Array[],
     take: (bytes: Uint8Array) => boolean,
   ): Promise<void> {
-    const { peerId } = this.#ports.genesis.validators[peer]!
+    const peerId = this.#ports.roster.peerIdOf(peer)
     await Promise.all(
       records.map(async bytes => {
         try {
@@ -268,36 +270,42 @@ export class MissingData {
 
   /** Rule 8a: asks every other validator until each has answered. */
   askHeldVotes(): void {
-    const { genesis, self, core, pushFrom } = this.#ports
-    genesis.validators.forEach((_, peer) => {
-      if (peer === self) return
-      this.#ports.fetcher.pursue(
-        `held-votes/${peer}`,
-        peer,
-        () => !core.answered.has(peer),
-        () => ({ type: 'heldVotes', validator: self }),
-        (_peer, response): Attempt => {
-          if (response.type !== 'heldVotes') return 'next'
-          const held = response.held && this.#verifiedHeldVotes(response.held)
-          if (response.held && !held) this.#ports.blame(peer, 'held votes that are not of this key')
-          else pushFrom(peer, { type: 'heldVotes', from: peer, held })
-          return 'done'
-        },
-        peer,
-      )
-    })
+    const { validators } = this.#ports.roster.epoch
+    for (const index of validators.keys())
+      if (index !== this.#ports.core.config.self)
+        for (const peer of this.#ports.roster.peersAt(index)) this.#askHeldVotesOf(index, peer)
+  }
+
+  #askHeldVotesOf(index: number, peer: number): void {
+    const { core, pushFrom } = this.#ports
+    this.#ports.fetcher.pursue(
+      `held-votes/${peer}`,
+      peer,
+      () => !core.answered.has(index),
+      () => ({ type: 'heldVotes', validator: core.config.self, epoch: core.epoch }),
+      (_peer, response): Attempt => {
+        if (response.type !== 'heldVotes') return 'next'
+        const held = response.held && this.#verifiedHeldVotes(response.held)
+        if (response.held && !held) this.#ports.blame(peer, 'held votes that are not of this key')
+        else pushFrom(peer, { type: 'heldVotes', from: index, held })
+        return 'done'
+      },
+      peer,
+    )
   }
 
   /** Returns votes by this node's own key in one view, or undefined if something about them is false. */
   #verifiedHeldVotes(held: HeldVotesBytes): HeldVotes | undefined {
-    const { signatures, self, genesis } = this.#ports
+    const { signatures, core } = this.#ports
+    const { self, validators } = core.config
+    if (epochOfView(held.view) !== core.epoch) return undefined
     const votes = held.votes.map(decodeVote)
     const proposal = held.proposal && decodeProposal(held.proposal)
     const isOwn = votes.every(vote => vote.signer === self && vote.view === held.view && signatures.vote(vote))
     const isOwnProposal =
       !proposal ||
       (proposal.block.header.view === held.view &&
-        leaderOf(held.view, genesis.validators.length) === self &&
+        leaderOf(held.view, validators) === self &&
         signatures.proposal(proposal))
     return isOwn && isOwnProposal ? { view: held.view, votes, proposal } : undefined
   }

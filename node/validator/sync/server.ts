@@ -9,14 +9,18 @@ import {
   encodeVote,
   type QuorumCertificate,
 } from '../../../proto/chain.ts'
+import type { Epochs } from '../../../proto/charter/epochs.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'
-import { encodeFinality } from '../../../proto/finality.ts'
+import { encodeFinality, type Finality } from '../../../proto/finality.ts'
 import { limits } from '../../../proto/limits.ts'
+import { epochOfView } from '../../../proto/views.ts'
 import type { FetchRequest, FetchResponse, FinalBlockBytes } from '../../../proto/wire/validator-messages.ts'
 import type { ChainStore, StoredBlock } from '../replica/chain-store.ts'
+import { proveBeforeSeal } from '../replica/seal.ts'
 
 export interface ServePorts {
   readonly chain: ChainStore
+  readonly epochs: Epochs
   recordBytes(digest: Digest): Uint8Array | undefined
   block(digest: Digest): Block | undefined
   certificates(view: number): readonly QuorumCertificate[]
@@ -60,25 +64,37 @@ function records(digests: readonly Digest[], ports: ServePorts): Uint8Array[] {
   return found
 }
 
-/** Returns final blocks from a height on: at least one, and more up to the requested bytes. */
-async function range(
-  fromHeight: number,
-  bytesWanted: number,
-  { chain, recordBytes }: ServePorts,
-): Promise<FetchResponse> {
+const epochOf = ({ block }: StoredBlock): number => epochOfView(block.header.view)
+
+/** Proves a block by the validators of its own epoch, because the asker knows no later ones. */
+function proveInEpoch(stored: StoredBlock, { chain, epochs }: ServePorts): Finality {
+  if (stored.finality) return stored.finality
+  const seal = epochs.sealOf(epochOf(stored))
+  return seal ? proveBeforeSeal(chain, stored.block.header.height, seal) : chain.finality(stored)
+}
+
+/**
+ * Returns final blocks of one epoch from a height on: at least one, and more up to the requested bytes. Throws `pruned`
+ * if the first one lacks a record.
+ */
+async function range(fromHeight: number, bytesWanted: number, ports: ServePorts): Promise<FetchResponse> {
+  const { chain, recordBytes } = ports
   const blocks: FinalBlockBytes[] = []
   let bytes = 0
   let last: StoredBlock | undefined
   for await (const stored of chain.blocksFrom(Math.max(1, fromHeight), limits.fetchBlocks)) {
+    if (last && epochOf(stored) !== epochOf(last)) break
     const records = stored.block.records.map(recordBytes)
-    if (records.includes(undefined)) break
+    const lacking = stored.block.records[records.indexOf(undefined)]
+    if (lacking && !last && chain.isPruned(lacking)) throw chain.prunedError(lacking)
+    if (lacking) break
     const block = encodeBlock(stored.block)
     bytes += block.length + records.reduce((sum, record) => sum + record!.length + 8, 0)
     if (last && bytes > Math.min(bytesWanted, answerBytesMost)) break
     blocks.push({ block, records: records as Uint8Array[] })
     last = stored
   }
-  const finality = last && chain.finality(last)
+  const finality = last && proveInEpoch(last, ports)
   // The receiver needs one more step to prove the earlier blocks. Only a node that is itself catching up has none to
   // spare.
   if (!last || !finality || finality.steps.length === limits.finalitySteps)

@@ -1,0 +1,170 @@
+// The parts of a replica that last for one epoch: the consensus core, the keys that check its messages, and its fetches.
+// At a seal the replica ends one term and begins the next.
+import { otherEpochOf } from '../../../consensus/boundary.ts'
+import { machineOf } from '../../../consensus/machine.ts'
+import { createCore } from '../../../consensus/simplex.ts'
+import type { Core } from '../../../consensus/state.ts'
+import type { CoreConfig, Input, Message, Restored } from '../../../consensus/types.ts'
+import { type Block, leaderOf, signProposal, signVote } from '../../../proto/chain.ts'
+import type { Epoch } from '../../../proto/charter/approval.ts'
+import { requireRules } from '../../../proto/charter/charter.ts'
+import type { Digest } from '../../../proto/crypto/hash.ts'
+import { MupibError } from '../../../proto/errors.ts'
+import type { Genesis } from '../../../proto/genesis.ts'
+import type { FetchRequest, FetchResponse } from '../../../proto/wire/validator-messages.ts'
+import type { Home } from '../home.ts'
+import type { Admission } from '../mempool/admission.ts'
+import type { FairQueue } from '../mempool/fair-queue.ts'
+import type { Roster } from '../roster.ts'
+import { BlockSync, type BlockSyncPorts } from '../sync/block-sync.ts'
+import { Fetcher, type FetcherPorts } from '../sync/fetcher.ts'
+import { MissingData } from '../sync/missing-data.ts'
+import { serve } from '../sync/server.ts'
+import type { ConsensusLoop } from './consensus-loop.ts'
+import type { Executor } from './executor.ts'
+import type { InjectedMachine, InjectedMachineFor } from './fault-injection.ts'
+import { SignatureVerifier } from './signatures.ts'
+
+/** What outlasts a term. */
+export interface TermPorts
+  extends FetcherPorts,
+    Pick<BlockSyncPorts, 'write' | 'committing' | 'committed' | 'progress'> {
+  readonly home: Home
+  readonly genesis: Genesis
+  readonly roster: Roster
+  readonly executor: Executor
+  readonly admission: Admission
+  readonly inbox: FairQueue
+  readonly loop: ConsensusLoop
+  readonly injectedFor: InjectedMachineFor | undefined
+}
+
+export class Term {
+  readonly epoch: Epoch
+  readonly core: Core
+  readonly injected: InjectedMachine
+  readonly fetcher: Fetcher
+  readonly missing: MissingData
+  readonly blockSync: BlockSync
+  readonly #ports: TermPorts
+  readonly #signatures: SignatureVerifier
+  #hasEnded = false
+
+  /** Begins the roster's epoch. Throws `upgrade_needed` if this program lacks its rules. */
+  constructor(ports: TermPorts, restored: Restored) {
+    const { home, roster, loop, injectedFor } = ports
+    requireRules(roster.epoch.rules)
+    this.#ports = ports
+    this.epoch = roster.epoch
+    this.#signatures = new SignatureVerifier(home.network, this.epoch.keys)
+    const config = this.#coreConfig()
+    this.core = createCore(config, restored)
+    const honest = machineOf(this.core)
+    this.injected = injectedFor?.(honest, config, restored) ?? { machine: honest }
+    this.fetcher = new Fetcher(ports)
+    const shared = { ...ports, signatures: this.#signatures, fetcher: this.fetcher }
+    const pushFrom = (origin: number, input: Input): void => this.#pushFrom(origin, input)
+    this.missing = new MissingData({ ...shared, core: this.core, machine: this.injected.machine, pushFrom })
+    this.blockSync = new BlockSync({
+      ...shared,
+      network: home.network,
+      epoch: this.epoch.number,
+      exclusive: task => loop.runExclusive(task),
+    })
+  }
+
+  #coreConfig(): CoreConfig {
+    const { home, genesis, roster } = this.#ports
+    const { network, epochs } = home
+    const { self, key } = roster
+    const signer: CoreConfig['signer'] = {
+      vote: ballot => this.#signatures.own(signVote(network, ballot, self, key)),
+      proposal: block => signProposal(network, block, key),
+    }
+    const seals = Array.from({ length: this.epoch.number }, (_, ended) => epochs.sealOf(ended)!.finality.certificate)
+    const first = { block: home.genesis.block, outcome: home.genesis.outcome }
+    return { network, seals, validators: this.epoch.keys.length, self, timing: genesis.timing, signer, genesis: first }
+  }
+
+  /** Ends the fetches. Answers that are still on their way reach no core. */
+  end(): void {
+    this.#hasEnded = true
+    this.fetcher.stop()
+  }
+
+  #pushFrom(peer: number, input: Input): void {
+    const { loop, roster } = this.#ports
+    if (!this.#hasEnded) loop.pushFrom(roster.toCore(peer), input)
+  }
+
+  leads(view: number): boolean {
+    return leaderOf(view, this.epoch.keys.length) === this.core.config.self
+  }
+
+  linkUp(peer: number): void {
+    this.#pushFrom(peer, { type: 'linkUp', peer: this.#ports.roster.toCore(peer) })
+  }
+
+  /** Handles a consensus message. Throws `bad_signature`. */
+  receive(origin: number, message: Message): void {
+    const epoch = otherEpochOf(this.core, message)
+    if (epoch !== undefined) {
+      this.#pushFrom(origin, { type: 'otherEpoch', peer: this.#ports.roster.toCore(origin), epoch })
+      return
+    }
+    if (!this.injected.machine.isWanted(message, Date.now())) return
+    if (!this.#isSigned(message))
+      throw new MupibError('bad_signature', `a ${message.type} whose signature does not hold`)
+    this.#pushFrom(origin, message.type === 'proposal' ? { ...message, arrivedAt: Date.now() } : message)
+  }
+
+  #isSigned(message: Message): boolean {
+    if (message.type === 'vote') return this.#signatures.vote(message.vote)
+    if (message.type === 'proposal') return this.#signatures.proposal(message.proposal)
+    return this.#signatures.certificate(message.certificate)
+  }
+
+  /** Answers a fetch request of another node. Throws `refused` and `pruned`. */
+  async answer(from: number, request: FetchRequest): Promise<FetchResponse> {
+    const { home, roster, executor, loop } = this.#ports
+    const { machine, answer } = this.injected
+    if (!this.#mayAsk(from, request)) throw new MupibError('refused', 'the present epoch does not list this key')
+    if (request.type === 'heldVotes') this.#askedForVotes(request.epoch ?? 0)
+    const response = await serve(request, {
+      chain: home.chain,
+      epochs: home.epochs,
+      recordBytes: digest => executor.recordBytes(digest),
+      block: digest => this.#blockOf(digest),
+      certificates: view => machine.certificates(view),
+      heldVotes: validator => machine.heldVotes(validator),
+    })
+    // A certificate may hold a vote of this node that is still being written.
+    if (response.type === 'certificates' && !(await loop.isWritten())) return { ...response, certificates: [] }
+    return answer?.(request, response, roster.toCore(from)) ?? response
+  }
+
+  /** A retired key gets what shows that it is retired: certificates, and the blocks up to the end of its last epoch. */
+  #mayAsk(peer: number, request: FetchRequest): boolean {
+    const { roster, home } = this.#ports
+    if (roster.isFellow(peer)) return true
+    const last = roster.lastEpochOf(roster.peerIdOf(peer))
+    if (last === undefined) return false
+    if (request.type === 'range') return request.fromHeight <= home.epochs.sealOf(last)!.height
+    return request.type === 'certificates'
+  }
+
+  #askedForVotes(epoch: number): void {
+    // An answer of "none" would let a store that lost votes of that epoch sign there again.
+    if (epoch !== this.epoch.number) throw new MupibError('refused', `this node is not in epoch ${epoch}`)
+    // The asker has just begun this epoch, so it will no longer refuse this node's own question.
+    if (epoch > 0 && this.core.signing === 'asking') this.fetcher.wake()
+  }
+
+  #blockOf(digest: Digest): Block | undefined {
+    const { chain } = this.#ports.home
+    const known = this.core.blocks.get(digest)?.block
+    if (known) return known
+    const height = chain.heightOf(digest)
+    return height === undefined ? undefined : chain.block(height)?.block
+  }
+}
