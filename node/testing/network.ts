@@ -7,6 +7,7 @@ import { bytesOfHex, toHex } from '../../proto/bytes.ts'
 import type { Certificate } from '../../proto/certificates.ts'
 import { type Digest, sha256Hex } from '../../proto/crypto/hash.ts'
 import { type SigningKey, signingKeyFromSeed } from '../../proto/crypto/keys.ts'
+import { peerIdOf } from '../../proto/crypto/peer-id.ts'
 import {
   createGenesis,
   defaultLimits,
@@ -28,6 +29,11 @@ import { until } from './waiting.ts'
 const seedOf = (name: string): Uint8Array => bytesOfHex(sha256Hex(Buffer.from(name)))
 export const keyOf = (name: string): SigningKey => signingKeyFromSeed(seedOf(name))
 
+function writeKey(file: string, name: string): void {
+  const key = { algorithm: 'ed25519', seed: toHex(seedOf(name)), publicKey: toHex(keyOf(name).publicKey) }
+  fs.writeFileSync(file, JSON.stringify(key), { mode: 0o600 })
+}
+
 export const dayMs = 86_400_000
 export const tokenValue = 5n
 
@@ -48,6 +54,8 @@ export class TestNetwork {
   readonly #toClose: (() => Promise<void>)[] = []
   readonly #clients = new Map<string, LedgerClient>()
   readonly #hosts = new Map<string, Promise<Host>>()
+  /** Peer ids of the keys that `addNode` has written. */
+  readonly #added = new Set<string>()
   readonly #addresses: Record<string, readonly string[]> = {}
 
   private constructor(folder: string, genesis: Genesis, root: Certificate) {
@@ -119,9 +127,7 @@ export class TestNetwork {
   writeConfig(name: string, genesis = '../genesis.json', store = 'store'): string {
     const folder = path.join(this.folder, name)
     fs.mkdirSync(folder, { recursive: true })
-    const seed = toHex(seedOf(name))
-    const key = { algorithm: 'ed25519', seed, publicKey: toHex(keyOf(name).publicKey) }
-    fs.writeFileSync(path.join(folder, 'key.json'), JSON.stringify(key), { mode: 0o600 })
+    writeKey(path.join(folder, 'key.json'), name)
     const file = path.join(folder, 'config.json')
     const config = {
       genesis,
@@ -134,6 +140,15 @@ export class TestNetwork {
     }
     fs.writeFileSync(file, JSON.stringify(config))
     return file
+  }
+
+  /** Writes the folder of a node that a charter may list, with the key of that name as its second one. See charters.ts. */
+  addNode(index: number, nextKey?: string): void {
+    const file = this.writeConfig(`v${index}`)
+    for (const key of [`v${index}`, nextKey]) if (key) this.#added.add(peerIdOf(keyOf(key).publicKey))
+    if (nextKey) writeKey(path.join(path.dirname(file), 'next-key.json'), nextKey)
+    const more = { name: `v${index}`, ...(nextKey && { nextKey: 'next-key.json' }) }
+    fs.writeFileSync(file, JSON.stringify({ ...JSON.parse(fs.readFileSync(file, 'utf8')), ...more }))
   }
 
   storeOf(index: number): string {
@@ -262,7 +277,7 @@ export class TestNetwork {
 
   roleOf(peerId: string): PeerRole | undefined {
     const { validators, members, authority } = this.genesis
-    if (validators.some(validator => validator.peerId === peerId)) return 'validator'
+    if (this.#added.has(peerId) || validators.some(validator => validator.peerId === peerId)) return 'validator'
     if (authority.peerId === peerId) return 'authority'
     return members.find(member => member.peerId === peerId)?.role
   }

@@ -86,9 +86,9 @@ export class RawClient {
     const id = ++this.#asked
     this.send({ id, type: 'submit', record: bytes, sentToAll, answer: false })
     this.send({ id, type: 'queryRecord', digest })
-    await until(() => this.frames.some(frame => frame.id === id))
-    const reply = this.frames.find(frame => frame.id === id)!
-    if (reply.type === 'error') throw new Error(`a record was refused: ${reply.code}`)
+    await until(() => this.frames.some(frame => frame.id === id && frame.type !== 'error'))
+    const refusal = this.of('error').find(frame => frame.id === id)
+    if (refusal) throw new Error(`a record was refused: ${refusal.code}`)
   }
 
   /** Stops reading until `read` is called. */

@@ -14,6 +14,7 @@ const metrics = new Metrics({
   storeBytes: async () => 10,
   height: () => 1,
   view: () => 2,
+  epoch: () => ({ number: 0, rules: 1, validators: [], standbys: [] }),
   pendingRecords: () => 3,
   connectedValidators: () => 4,
   sessions: () => 5,

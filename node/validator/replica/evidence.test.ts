@@ -1,6 +1,7 @@
 // What a validator keeps against a liar is limited, so that a list of all evidence stays small enough to be read.
 import { expect, it } from 'vitest'
 import { createBlock, signProposal } from '../../../proto/chain.ts'
+import type { Epoch } from '../../../proto/charter/approval.ts'
 import { sha256Hex, zeroDigest } from '../../../proto/crypto/hash.ts'
 import { keyOf } from '../../../proto/testing/fixtures.ts'
 import { createMemoryDatabase } from '../../common/storage/memory-database.ts'

@@ -9,7 +9,7 @@ import { validatorKeys } from '../../../proto/genesis.ts'
 import { verifyAnswer } from '../../../proto/proof.ts'
 import type { SignedRecord } from '../../../proto/records.ts'
 import * as records from '../../../proto/records.ts'
-import { testGenesis } from '../../../proto/testing/fixtures.ts'
+import { keyOf, testGenesis } from '../../../proto/testing/fixtures.ts'
 import { type ClientMessage, decodeClientFrame, encodeClientFrame } from '../../../proto/wire/client-messages.ts'
 import type { Session } from '../../common/p2p/sessions.ts'
 import * as form from '../../ledger/form.ts'
@@ -18,6 +18,7 @@ import { answerTo, RecentAnswers } from '../client-api/answers.ts'
 import { Clients, type ClientsPorts } from '../client-api/clients.ts'
 import { Admission, type AdmissionPorts } from '../mempool/admission.ts'
 import { FairQueue } from '../mempool/fair-queue.ts'
+import { Roster } from '../roster.ts'
 import { Fetcher } from './fetcher.ts'
 import { MissingData, type MissingDataPorts } from './missing-data.ts'
 
@@ -38,7 +39,8 @@ async function laggingValidator(timeoutMs = 400) {
   const admission = new Admission({ ...shared, now: () => genesis.time, write: () => {} } as unknown as AdmissionPorts)
   const request = vi.fn((_, asked) => leader.answer(asked))
   const fetcher = new Fetcher({ request, peers: () => [1], blame: () => {}, failed: expect.unreachable })
-  const missing = new MissingData({ ...shared, admission, fetcher } as unknown as MissingDataPorts)
+  const roster = new Roster(home.epochs, { key: keyOf('validator-0') })
+  const missing = new MissingData({ ...shared, roster, admission, fetcher } as unknown as MissingDataPorts)
   const clients = new Clients({ ...shared, admission } as unknown as ClientsPorts)
   const session = { peerId: 'bank', role: 'bank', isOpen: true, bufferedBytes: 0, send: sent.push.bind(sent) }
   const { onFrame } = clients.open(session as unknown as Session)

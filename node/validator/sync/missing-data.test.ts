@@ -9,6 +9,7 @@ import {
   signProposal,
   signVote,
 } from '../../../proto/chain.ts'
+import { Epochs } from '../../../proto/charter/epochs.ts'
 import { zeroDigest } from '../../../proto/crypto/hash.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import { certify, digestOfName, keyOf, testGenesis } from '../../../proto/testing/fixtures.ts'
@@ -18,8 +19,12 @@ import { workFor } from '../../testing/p2p.ts'
 import { until } from '../../testing/waiting.ts'
 import { FairQueue } from '../mempool/fair-queue.ts'
 import { SignatureVerifier } from '../replica/signatures.ts'
+import { Roster } from '../roster.ts'
 import { Fetcher } from './fetcher.ts'
 import { MissingData, type MissingDataPorts } from './missing-data.ts'
+
+const genesis = await testGenesis()
+const roster = new Roster(new Epochs(genesis), { key: keyOf('validator-0') })
 
 it('gives the records that a validator announces a quarter of the time, also if they are refused', async () => {
   const askedAt: number[] = []
@@ -37,7 +42,8 @@ it('gives the records that a validator announces a quarter of the time, also if 
     throw new MupibError('unknown_signer', 'a refusal that costs its sender no points')
   }
   const missing = new MissingData({
-    genesis: await testGenesis(),
+    genesis,
+    roster,
     executor: { lacks: () => true },
     admission: { take },
     inbox: new FairQueue(5),
@@ -78,7 +84,8 @@ it.each([
     return fate === 'taken'
   }
   new MissingData({
-    genesis: await testGenesis(),
+    genesis,
+    roster,
     executor: { isAwaited: (digest: string) => missing.has(digest) },
     admission: { takeProposed },
     core: { view: 1 },
@@ -152,8 +159,8 @@ describe('the core of validator 1', () => {
     const [pushFrom, blame, pursue] = [vi.fn(), vi.fn(), vi.fn<Fetcher['pursue']>()]
     const keys = [0, 1, 2, 3].map(index => key(index).publicKey)
     const missing = new MissingData({
-      genesis: { validators: keys },
-      self: 1,
+      roster,
+      core: { epoch: 0, config: { self: 1, validators: 4 } },
       machine: { isWanted: () => true },
       signatures: new SignatureVerifier(network, keys),
       fetcher: { pursue },
