@@ -12,6 +12,7 @@ import { abandon } from '../common/runtime/shut-down.ts'
 import type { Database } from '../common/storage/database.ts'
 import { ofStore } from '../common/storage/errors.ts'
 import { openLevelDatabase } from '../common/storage/level-database.ts'
+import { finishReplacement } from '../common/storage/replacement.ts'
 import { ChainStore, finalBlockOperations, type StoredBlock } from './replica/chain-store.ts'
 import { EvidenceKeeper } from './replica/evidence.ts'
 import { genesisState } from './replica/executor.ts'
@@ -38,6 +39,7 @@ export interface Home {
  */
 export async function openHome(location: string, genesis: Genesis): Promise<Home> {
   const network = genesisHash(genesis)
+  await finishReplacement(location, Buffer.from(network, 'hex'))
   const database = await openLevelDatabase(location, { genesisHash: Buffer.from(network, 'hex') })
   try {
     return await readHome(database, genesis, network)
