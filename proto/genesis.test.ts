@@ -449,3 +449,25 @@ describe('peer ids', () => {
     expect(base58Encode(new Uint8Array())).toBe('')
   })
 })
+
+it('names rules and governors in an optional field, which the hash covers', () => {
+  const governor = (name: string, owner = name) => ({ name, publicKey: toHex(keyOf(owner).publicKey) })
+  const fields = { rules: 3, governors: [governor('ann'), governor('ben')], threshold: 2 }
+  const text = (parts: object) =>
+    JSON.stringify({ ...JSON.parse(genesisToJson(genesis)), governance: { ...fields, ...parts } })
+  const accepted = [{}, { rules: 2 }, { threshold: 1 }, { governors: [], threshold: 0 }].map(parts =>
+    parseGenesis(text(parts)),
+  )
+  expect(new Set([genesis, ...accepted].map(genesisHash)).size).toBe(5)
+  expect(parseGenesis(genesisToJson(accepted[0]!))).toEqual(accepted[0])
+  expect(genesisToJson(genesis)).not.toContain('governance')
+  for (const [parts, field] of [
+    [{ rules: 0 }, 'rules'],
+    [{ threshold: 0 }, 'threshold'],
+    [{ threshold: 3 }, 'threshold'],
+    [{ governors: [governor('ann'), governor('ben', 'ann')] }, 'governors[1].publicKey'],
+    [{ governors: [governor('ann', 'authority')] }, 'governors[0].publicKey'],
+    [{ governors: [governor('bank', 'ann')] }, 'governors[0].name'],
+  ] as const)
+    expect(refusalOf(text(parts))?.fields.field).toBe(`governance.${field}`)
+})

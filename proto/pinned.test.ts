@@ -14,10 +14,14 @@ import {
   outcomeOf,
   signProposal,
 } from './chain.ts'
+import { foundingEpoch } from './charter/approval.ts'
+import { charterDigest } from './charter/charter.ts'
+import { charterRecord, nextCharter } from './charter/draft.ts'
 import { sha256Hex, zeroDigest } from './crypto/hash.ts'
 import { encodeGenesis, type Genesis, genesisHash } from './genesis.ts'
 import { type LedgerRecord, signRecord, unnumbered } from './records.ts'
 import { createTestChannel, settleClaim } from './testing/channel.ts'
+import { certifiedBy, named, signedByAll } from './testing/charters.ts'
 import { certify, createAnswer, digestOfName, keyOf, start, testGenesis } from './testing/fixtures.ts'
 import {
   groupDigest,
@@ -308,4 +312,23 @@ it('an answer on the wire', () => {
   expect(sha256Hex(encodeRecordAnswer(createAnswer(network, { blocksLater: 2 })))).toMatchInlineSnapshot(
     `"758228972d387ea05ce2c35f3dcf20d095c5b4a10cf8e84427c39ebe12a20e95"`,
   )
+})
+
+it('charters, and a genesis with governors', () => {
+  const governance = { rules: 3, governors: named('ann', 'ben'), threshold: 2 }
+  const present = foundingEpoch({ ...genesis, governance })
+  const signed = signedByAll(nextCharter(present, { standbys: named('new'), threshold: 1 }, start), present)
+  expect({
+    genesis: present.network,
+    charter: charterDigest(signed.charter),
+    record: sha256Hex(charterRecord(signed, heading.signer, bank).bytes),
+    certified: sha256Hex(certifiedBy(present, signed)),
+  }).toMatchInlineSnapshot(`
+    {
+      "certified": "340b4fac724c65e94e15854ebfb1eb0af64deb8bf151b44b19bb2adfd78a3cb8",
+      "charter": "efc17161f08d7ecea81851aa0977206561512c7f313c8ba906e7621fe2a405c6",
+      "genesis": "50d101995a3d62034be3e640a7143d5c532be588a91995798e45e497cbd49663",
+      "record": "f2ee16f9afa077c59f5253848ec977a9d13a6a61764580cdef8d12d892ad4d9b",
+    }
+  `)
 })
