@@ -131,9 +131,10 @@ export function verifyProof(proof: VerdictProof, known: Genesis | Epochs): Prove
   const newest = firstViewOf(epochs.present.number)
   const certifiers: Certifiers = { keysFor: (view, height) => epochs.keysFor(Math.min(view, newest), height) }
   const block = provedBlock(proof, epochs.network, certifiers, verify)
-  const list = (epochs.at(block.epoch) ?? epochs.present).validators
+  // The result names the epoch whose keys were checked, or retired keys could pass for those of a later one.
+  const { number: epoch, validators: list } = epochs.at(block.epoch) ?? epochs.present
   const validators = block.signers.map(signer => list[signer]!.name)
-  return { ...block, network: epochs.genesis.name, record, transaction, token, validators }
+  return { ...block, epoch, network: epochs.genesis.name, record, transaction, token, validators }
 }
 
 function provedByPath(part: NonNullable<VerdictProof['transaction']>, record: RecordVerdict): TransactionVerdict {

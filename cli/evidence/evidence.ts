@@ -9,14 +9,18 @@ import { serviceNamed } from '../../node/common/party/services.ts'
 import { toMupibError } from '../../node/common/runtime/errors.ts'
 import { genesisFileOf, statOf } from '../../node/common/runtime/files.ts'
 import { readGenesis } from '../../node/common/runtime/network-files.ts'
-import { faultsTolerated } from '../../proto/chain.ts'
+import { decodeProposal, decodeVote, faultsTolerated } from '../../proto/chain.ts'
+import type { Epochs } from '../../proto/charter/epochs.ts'
 import type { Digest } from '../../proto/crypto/hash.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Evidence, VerifiedEvidence } from '../../proto/evidence/claims.ts'
 import { evidenceFormat, evidenceId, evidenceToJson, parseEvidence } from '../../proto/evidence/evidence-file.ts'
 import { verifyEvidence } from '../../proto/evidence/verify.ts'
 import { type Genesis, genesisHash } from '../../proto/genesis.ts'
+import { proving } from '../../proto/proof.ts'
+import { epochOfView } from '../../proto/views.ts'
 import { type Asked, addressesOf } from '../node/status.ts'
+import { newestEpochs } from '../verify/charters.ts'
 
 /** Whom to ask, and the genesis file to check against; by default the directory's. */
 export interface AskedForEvidence extends Asked {
@@ -65,10 +69,10 @@ function fileOf(network: Digest, { type, guilty, first, second, kind, number }: 
  * Returns whom a piece accuses. For a number used twice, validators keep no records that would prove it, so that is
  * only their word.
  */
-function accused(evidence: Evidence, genesis: Genesis): Omit<EvidenceItem, 'id'> {
+function accused(evidence: Evidence, epochs: Epochs): Omit<EvidenceItem, 'id'> {
   const { claim } = evidence
   if (claim.kind === 'number_reuse') {
-    const member = genesis.members.find(({ certificate }) => certificate.fingerprint === claim.signer)
+    const member = epochs.genesis.members.find(({ certificate }) => certificate.fingerprint === claim.signer)
     return {
       kind: claim.kind,
       guilty: member?.name ?? claim.signer,
@@ -77,14 +81,25 @@ function accused(evidence: Evidence, genesis: Genesis): Omit<EvidenceItem, 'id'>
       proved: false,
     }
   }
-  const { kind, guilty, charged } = verifyEvidence(evidence, genesis)
+  const { kind, guilty, charged } = verifyEvidence(evidence, epochs)
   return { kind, guilty: guilty.name, role: guilty.role, charged, proved: true }
 }
 
-function weigh(file: object, genesis: Genesis): Piece[] {
+/** Adds the charters that name an accused validator, so that genesis alone checks the file. Throws `bad_proof`. */
+function withCharters(evidence: Evidence, epochs: Epochs): Evidence {
+  const { claim } = evidence
+  if (claim.kind !== 'two_votes' && claim.kind !== 'two_proposals') return evidence
+  const { view } = proving(claim.kind, () =>
+    claim.kind === 'two_votes' ? decodeVote(claim.first) : decodeProposal(claim.first).block.header,
+  )
+  const charters = epochs.chartersFor(epochOfView(view))
+  return charters.length > 0 ? { ...evidence, charters } : evidence
+}
+
+function weigh(file: object, epochs: Epochs): Piece[] {
   try {
-    const evidence = parseEvidence(JSON.stringify(file))
-    return [{ item: { id: evidenceId(evidence), ...accused(evidence, genesis) }, json: evidenceToJson(evidence) }]
+    const evidence = withCharters(parseEvidence(JSON.stringify(file)), epochs)
+    return [{ item: { id: evidenceId(evidence), ...accused(evidence, epochs) }, json: evidenceToJson(evidence) }]
   } catch (error) {
     if (error instanceof MupibError && error.code === 'bad_proof') return []
     throw error
@@ -110,11 +125,11 @@ function firstOf<T>(list: T[], { onGap }: AskedForEvidence): T[] {
 }
 
 /** Returns what each reachable validator has kept. Throws `unreachable` if there are none. */
-async function keptByValidators(asked: AskedForEvidence, genesis: Genesis): Promise<object[][]> {
-  const [addresses, network] = [addressesOf(asked), genesisHash(genesis)]
+async function keptByValidators(asked: AskedForEvidence, { network, present }: Epochs): Promise<object[][]> {
+  const addresses = addressesOf(asked)
   // a validator that was stopped has no address
-  if (asked.http === undefined && addresses.length < genesis.validators.length)
-    asked.onGap?.(`evidence may be missing: ${addresses.length} of ${genesis.validators.length} validators were asked`)
+  if (asked.http === undefined && addresses.length < present.validators.length)
+    asked.onGap?.(`evidence may be missing: ${addresses.length} of ${present.validators.length} validators were asked`)
   // one that is named gets all the time that a long list takes
   const limits = { replyBytesMax: replyBytes.long, ...(asked.http === undefined && { limitMs: silentMs }) }
   const answers = await Promise.allSettled(
@@ -162,12 +177,13 @@ async function foundByAuditors(asked: AskedForEvidence, genesis: Genesis): Promi
 
 async function collect({ genesis: file, ...asked }: AskedForEvidence): Promise<Piece[]> {
   const genesis = readGenesis(file ?? genesisFileOf(asked.dir))
-  const [kept, found] = await Promise.all([keptByValidators(asked, genesis), foundByAuditors(asked, genesis)])
+  const epochs = await newestEpochs(addressesOf(asked), genesis)
+  const [kept, found] = await Promise.all([keptByValidators(asked, epochs), foundByAuditors(asked, genesis)])
   const weighAll = (files: readonly object[]): [Digest, Piece][] =>
-    files.flatMap(file => weigh(file, genesis)).map(piece => [piece.item.id, piece])
+    files.flatMap(file => weigh(file, epochs)).map(piece => [piece.item.id, piece])
   const told = kept.map(files => new Map(weighAll(files)))
   // one of them is honest, unless the user has chosen whom to believe
-  const witnessesMin = asked.http === undefined ? faultsTolerated(genesis.validators.length) + 1 : 1
+  const witnessesMin = asked.http === undefined ? faultsTolerated(epochs.present.validators.length) + 1 : 1
   const byId = new Map([...told.flatMap(pieces => [...pieces]), ...weighAll(found)])
   return [...byId.values()]
     .filter(({ item }) => item.proved || told.filter(pieces => pieces.has(item.id)).length >= witnessesMin)

@@ -7,6 +7,7 @@ import { fromHex } from '../../proto/bytes.ts'
 import { type Certificate, parseCertificate } from '../../proto/certificates.ts'
 import { decodeMisconduct, type MisconductKind } from '../../proto/channel/misconduct.ts'
 import { decodeTerms } from '../../proto/channel/terms.ts'
+import { Epochs } from '../../proto/charter/epochs.ts'
 import type { Digest } from '../../proto/crypto/hash.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Claim } from '../../proto/evidence/claims.ts'
@@ -14,7 +15,7 @@ import { parseEvidence } from '../../proto/evidence/evidence-file.ts'
 import { statementsIn, vendorCertificateIn } from '../../proto/evidence/material.ts'
 import { createFinding, verifyEvidence } from '../../proto/evidence/verify.ts'
 import { toJson } from '../../proto/formatting.ts'
-import { type Genesis, genesisHash } from '../../proto/genesis.ts'
+import type { Genesis } from '../../proto/genesis.ts'
 import { createProof, parseProof, type VerdictProof } from '../../proto/proof.ts'
 import type { SignedStatement, Statement, StatementKind } from '../../proto/statements.ts'
 import { decodeTransactionVerdict } from '../../proto/verdict.ts'
@@ -141,21 +142,24 @@ const vendorCertificatesIn = (files: readonly string[]): Certificate[] =>
  * Reads a client's misconduct in a channel, as reported to a bank or shown by a till: the terms, with two payments or the ledger's
  * answer.
  */
-function misconductIn(kind: MisconductKind | 'contested_close', file: string, network: Digest): Claim {
+function misconductIn(kind: MisconductKind | 'contested_close', file: string, genesis: Genesis): Claim {
   const [shown] = [readFile(file)].flat() as ({ readonly misconduct?: unknown } | null)[]
-  const { terms: given, material } = (shown?.misconduct ?? shown ?? {}) as Record<string, unknown>
+  const { terms: given, material, charters } = (shown?.misconduct ?? shown ?? {}) as Record<string, unknown>
   if (material === undefined) throw new MupibError('bad_input', `${file} shows no misconduct in a channel`)
   return reading(file, () => {
     const terms = decodeTerms(fromHex(String(given)))
     const bytes = fromHex(String(material))
-    if (kind === 'contested_close') return { kind, terms, proof: createProof(decodeRecordAnswer(bytes), network) }
+    if (kind === 'contested_close') {
+      const epochs = new Epochs(genesis, Array.isArray(charters) ? charters.map(each => fromHex(String(each))) : [])
+      return { kind, terms, proof: createProof(decodeRecordAnswer(bytes), epochs) }
+    }
     const misconduct = decodeMisconduct(bytes)
     if (misconduct.kind !== kind) throw new MupibError('bad_input', `it holds ${misconduct.kind}`)
     return { terms, ...misconduct } as Claim
   })
 }
 
-function claimOf(kind: MadeKind, inputs: Inputs, network: Digest): Claim {
+function claimOf(kind: MadeKind, inputs: Inputs, genesis: Genesis): Claim {
   switch (kind) {
     case 'double_selling': {
       const first = readStatement('presentation', inputs.presentation!)
@@ -180,7 +184,7 @@ function claimOf(kind: MadeKind, inputs: Inputs, network: Digest): Claim {
     case 'conflicting_payments':
     case 'bad_lock':
     case 'contested_close':
-      return misconductIn(kind, inputs.misconduct!, network)
+      return misconductIn(kind, inputs.misconduct!, genesis)
   }
 }
 
@@ -191,7 +195,7 @@ function claimOf(kind: MadeKind, inputs: Inputs, network: Digest): Claim {
 export function makeEvidence(kind: string, inputs: Inputs, genesisFile: string, out: string): MadeEvidence {
   const made = checkInputs(formerKinds.get(kind) ?? kind, inputs)
   const genesis: Genesis = readGenesis(genesisFile)
-  const claim = claimOf(made, inputs, genesisHash(genesis))
+  const claim = claimOf(made, inputs, genesis)
   const beside = made === 'double_selling' ? vendorCertificatesIn([inputs.presentation!, inputs.other!]) : []
   const certificates = [...(inputs.certificate ?? []).map(readCertificateFile), ...beside]
   const { id, json } = createFinding(claim, certificates, genesis)

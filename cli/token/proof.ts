@@ -4,7 +4,6 @@ import { type CallLimits, readPage } from '../../node/common/http/client.ts'
 import { genesisFileOf } from '../../node/common/runtime/files.ts'
 import { readGenesis } from '../../node/common/runtime/network-files.ts'
 import { MupibError } from '../../proto/errors.ts'
-import { genesisHash } from '../../proto/genesis.ts'
 import { Members } from '../../proto/payment/members.ts'
 import { isDigest } from '../../proto/payment/payment.ts'
 import { hasSerial, placeOf } from '../../proto/payment/serial.ts'
@@ -12,6 +11,7 @@ import { answerFromJson, createProof, parseProof, proofToJson, proving, verifyPr
 import { parseSerial } from '../../proto/serial.ts'
 import { decodeTransactionVerdict } from '../../proto/verdict.ts'
 import { type Asked, askValidator } from '../node/status.ts'
+import { epochsAt } from '../verify/charters.ts'
 import { publishedAt } from './show.ts'
 
 export interface ProofOptions {
@@ -52,14 +52,15 @@ export async function proveToken(
   const { proof, bank, http } = await askValidator(asked, async (http, limits) => {
     const digest = record ?? (await consumerAt(http, serial, limits))
     const answer = await readPage<{ proof?: unknown }>(http, `/records/${digest}`, limits)
+    const epochs = await epochsAt(http, genesis, limits)
     return proving(`the answer of ${http}`, () => {
       const certified = answerFromJson(answer.proof)
       const transactions = certified.transactionLeaves.map(decodeTransactionVerdict)
       const place = placeOf(transactions, (token, of) => isNamed(token) && (!payment || of.payload === payment))
       if (!place) throw new Error(`record ${digest} does not hold ${serial}${payment ? ' in that payment' : ''}`)
       if (!record && !payment && !place.isConsumed) throw new Error(`record ${digest} did not consume ${serial}`)
-      const text = proofToJson(createProof(certified, genesisHash(genesis), place))
-      if (verifyProof(parseProof(text), genesis).record.record !== digest) throw new Error('it is about another record')
+      const text = proofToJson(createProof(certified, epochs, place))
+      if (verifyProof(parseProof(text), epochs).record.record !== digest) throw new Error('it is about another record')
       return { proof: JSON.parse(text), bank: transactions[place.transaction]!.tokens[place.token]!.bank, http }
     })
   })

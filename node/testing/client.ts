@@ -3,196 +3,33 @@
 import * as fs from 'node:fs'
 import * as os from 'node:os'
 import * as path from 'node:path'
-import { bytesEqual, bytesOfHex, toHex } from '../../proto/bytes.ts'
-import { createBlock, encodeHeader, genesisBlock, outcomeOf, quorumOf } from '../../proto/chain.ts'
-import { type Digest, sha256Hex, zeroDigest } from '../../proto/crypto/hash.ts'
-import { merklePath } from '../../proto/crypto/merkle.ts'
-import { MupibError } from '../../proto/errors.ts'
-import { encodeFinality } from '../../proto/finality.ts'
+import { bytesOfHex } from '../../proto/bytes.ts'
+import { type Digest, sha256Hex } from '../../proto/crypto/hash.ts'
 import {
   type Genesis,
   type GenesisLimits,
   type GenesisTiming,
-  genesisHash,
   genesisToJson,
   memberByPeerId,
 } from '../../proto/genesis.ts'
-import { decodeRecord, type RecordKind, type SignedRecord } from '../../proto/records.ts'
-import { certify, testGenesis } from '../../proto/testing/fixtures.ts'
-import { recordLeafHash } from '../../proto/verdict.ts'
+import { decodeRecord, type RecordKind } from '../../proto/records.ts'
+import { testGenesis } from '../../proto/testing/fixtures.ts'
 import {
   type ClientFrame,
   type ClientMessage,
   decodeClientFrame,
   encodeClientFrame,
   type RecordAnswer,
-  type ValidatorStatus,
 } from '../../proto/wire/client-messages.ts'
-import { createHost, type Host, publicKeyFromPeerId } from '../common/p2p/host.ts'
+import { createHost, type Host } from '../common/p2p/host.ts'
 import type { PeerRole } from '../common/p2p/places.ts'
 import { createSessionServer, type Session, type SessionServer } from '../common/p2p/sessions.ts'
-import { examine } from '../ledger/admission.ts'
-import { executeBlock } from '../ledger/execute.ts'
-import { initialState } from '../ledger/members.ts'
-import { headOf, sequenceOfSigner } from '../ledger/queries.ts'
-import { MapDraft } from './map-draft.ts'
+import { type NextList, TestLedger } from './scripted-ledger.ts'
 
 /** Seed of `keyOf(name)` in proto/testing/fixtures.ts. */
 export const seedOfName = (name: string): Uint8Array => bytesOfHex(sha256Hex(Buffer.from(name)))
 
-/** Decides records by the real rules, one per block, certified by the first q validators. */
-export class TestLedger {
-  readonly genesis: Genesis
-  readonly network: Digest
-  readonly answers = new Map<Digest, RecordAnswer>()
-  /** Bytes of the decided records. */
-  readonly records = new Map<Digest, Uint8Array>()
-  readonly order: { readonly digest: Digest; readonly kind: RecordKind; readonly height: number }[] = []
-  /** Records submitted while held wait for `release`. */
-  isHolding = false
-  #draft = new MapDraft()
-  #height = 0
-  #time: number
-  #parent: { digest: Digest; outcome: Digest }
-  readonly #waiting = new Map<Digest, SignedRecord>()
-  readonly #listeners = new Set<(digest: Digest) => void>()
-
-  constructor(genesis: Genesis) {
-    this.genesis = genesis
-    this.network = genesisHash(genesis)
-    initialState(genesis, this.#draft)
-    // tokens are issued at the clock's time, so blocks are decided at it too
-    this.#time = Date.now()
-    const first = genesisBlock(this.network, this.#draft.root(), genesis.time)
-    this.#parent = { digest: first.block.digest, outcome: first.outcome }
-  }
-
-  get height(): number {
-    return this.#height
-  }
-
-  /** Returns the role in which a record has admitted a peer's key. */
-  admittedAs(peerId: string): PeerRole | undefined {
-    for (const { digest, kind } of this.order) {
-      const { record } = kind === 'membership' ? decodeRecord(this.records.get(digest)!) : {}
-      if (record?.kind === 'membership' && bytesEqual(record.certificate.publicKey, publicKeyFromPeerId(peerId)!))
-        return record.role
-    }
-    return undefined
-  }
-
-  /** Moves time forward: blocks are decided at this time or later. */
-  passTo(time: number): void {
-    this.#time = Math.max(this.#time, time)
-  }
-
-  /** Decides an empty block as the first after an outage of this length (E7). */
-  standStill(ms: number): void {
-    this.#time += ms
-    this.#decide(undefined, ms)
-  }
-
-  onDecided(listener: (digest: Digest) => void): () => void {
-    this.#listeners.add(listener)
-    return () => this.#listeners.delete(listener)
-  }
-
-  /** Accepts a record. Unless holding, decides it and the records that waited for it. */
-  take(bytes: Uint8Array): Digest {
-    const signed = decodeRecord(new Uint8Array(bytes))
-    if (!this.answers.has(signed.digest)) this.#waiting.set(signed.digest, signed)
-    if (!this.isHolding) this.release()
-    return signed.digest
-  }
-
-  get waitingRecords(): number {
-    return this.#waiting.size
-  }
-
-  isHeld(digest: Digest): boolean {
-    return this.#waiting.has(digest)
-  }
-
-  /** Decides all waiting records that can be decided. */
-  release(): void {
-    this.isHolding = false
-    for (let progress = true; progress; ) {
-      progress = false
-      for (const signed of this.#waiting.values()) {
-        this.#time = Math.max(this.#time + 1, Date.now())
-        const { admission } = examine(this.#draft, signed, { height: this.#height + 1, time: this.#time })
-        if (admission === 'ahead') continue
-        this.#waiting.delete(signed.digest)
-        this.#decide(signed)
-        progress = true
-      }
-    }
-  }
-
-  /** Decides an empty block, as an idle network does from time to time. */
-  idle(): void {
-    this.#time = Math.max(this.#time + 1, Date.now())
-    this.#decide()
-  }
-
-  #decide(signed?: SignedRecord, gapMs = 1): void {
-    const draft = new MapDraft(this.#draft)
-    const height = this.#height + 1
-    const executed = executeBlock(draft, { height, time: this.#time }, this.#time - gapMs, signed ? [signed] : [])
-    if ('invalid' in executed) throw new Error(`the test ledger cannot decide ${signed?.digest}: ${executed.invalid}`)
-    const header = {
-      network: this.network,
-      height,
-      view: height,
-      parent: this.#parent.digest,
-      parentOutcome: this.#parent.outcome,
-      time: this.#time,
-    }
-    const block = createBlock(header, signed ? [signed.digest] : [])
-    const outcome = outcomeOf(executed.verdictRoot, executed.stateRoot, zeroDigest)
-    const signers = Array.from({ length: quorumOf(this.genesis.validators.length) }, (_, i) => i)
-    const certificate = certify(
-      this.network,
-      { kind: 'finalize', view: height, digest: block.digest, outcome },
-      signers,
-    )
-    const [answer] = executed.answers
-    this.#draft = draft
-    this.#height = height
-    this.#parent = { digest: block.digest, outcome }
-    if (signed)
-      this.#keep(signed, {
-        header: encodeHeader(block.header),
-        verdictRoot: executed.verdictRoot,
-        stateRoot: executed.stateRoot,
-        historyRoot: zeroDigest,
-        recordLeaf: answer!.leaf,
-        leafIndex: 0,
-        leafCount: 1,
-        path: merklePath([recordLeafHash(answer!.leaf)], 0).map(toHex),
-        transactionLeaves: answer!.transactions,
-        finality: encodeFinality({ steps: [], certificate }),
-      })
-    for (const listener of [...this.#listeners]) listener(signed?.digest ?? zeroDigest)
-  }
-
-  #keep({ digest, bytes, record }: SignedRecord, answer: RecordAnswer): void {
-    this.answers.set(digest, answer)
-    this.records.set(digest, bytes)
-    this.order.push({ digest, kind: record.kind, height: this.#height })
-  }
-
-  status(name: string): ValidatorStatus {
-    const { digest } = this.#parent
-    return { name, height: this.#height, view: this.#height, digest, stateRoot: this.#draft.root(), mayVote: true }
-  }
-
-  head(kind: RecordKind, signer: Digest, user: Uint8Array | undefined): { number: number; digest: Digest } {
-    const sequence = sequenceOfSigner(this.#draft, signer, kind, user)
-    if (!sequence) throw new MupibError('unknown_signer', 'no such member')
-    return headOf(this.#draft, sequence)
-  }
-}
+export { TestLedger }
 
 /**
  * What a scripted validator does with a frame. Returns `true` if it has handled the frame; otherwise the validator
@@ -204,6 +41,8 @@ export interface TestValidator {
   readonly name: string
   readonly host: Host
   script: Script | undefined
+  /** If true, it has no payments of any record, and the bytes only of records without any. */
+  isPruned: boolean
   /** Frames that came, oldest first. */
   readonly frames: ClientFrame[]
   /** Disappears without a word, and comes back at another address. */
@@ -217,13 +56,17 @@ export interface TestNetwork {
   readonly genesisFile: string
   readonly peersFile: string
   readonly ledger: TestLedger
+  /** Those of genesis, then all that were added. */
   readonly validators: readonly TestValidator[]
+  /** Starts the nodes that are new, decides the charter and, unless `isStalled`, the new epoch's first block. Those that leave run on. */
+  changeValidators(next: NextList, isStalled?: boolean): Promise<void>
   close(): Promise<void>
 }
 
 class ScriptedValidator implements TestValidator {
   readonly name: string
   script: Script | undefined
+  isPruned = false
   readonly frames: ClientFrame[] = []
   #host: Host | undefined
   #server: SessionServer | undefined
@@ -270,6 +113,11 @@ class ScriptedValidator implements TestValidator {
     this.#host = undefined
   }
 
+  #answerTo(digest: Digest): RecordAnswer | undefined {
+    const answer = this.#ledger.answers.get(digest)
+    return answer && this.isPruned ? { ...answer, transactionLeaves: [] } : answer
+  }
+
   #serve(session: Session) {
     const waiting = new Map<Digest, number>()
     const send = (id: number, message: ClientMessage): void => void session.send(encodeClientFrame({ id, ...message }))
@@ -278,15 +126,18 @@ class ScriptedValidator implements TestValidator {
       for (const [id, follow] of follows) {
         for (const { digest, kind, height } of this.#ledger.order)
           if (height >= follow.next && follow.kinds.includes(kind))
-            send(id, { type: 'answer', answer: this.#ledger.answers.get(digest)! })
+            send(id, { type: 'answer', answer: this.#answerTo(digest)! })
         follow.next = this.#ledger.height + 1
         send(id, { type: 'followed', height: this.#ledger.height })
       }
     }
+    let epoch = this.#ledger.epochs.present
     this.#forget = this.#ledger.onDecided(digest => {
+      if (epoch !== this.#ledger.epochs.present) send(0, { type: 'status', status: this.#ledger.status(this.name) })
+      epoch = this.#ledger.epochs.present
       const id = waiting.get(digest)
       waiting.delete(digest)
-      if (id !== undefined) send(id, { type: 'answer', answer: this.#ledger.answers.get(digest)! })
+      if (id !== undefined) send(id, { type: 'answer', answer: this.#answerTo(digest)! })
       followOn()
     })
     const forget = this.#forget
@@ -298,19 +149,24 @@ class ScriptedValidator implements TestValidator {
           const { digest } = decodeRecord(frame.record)
           if (frame.answer) waiting.set(digest, frame.id)
           this.#ledger.take(frame.record)
-          const decided = this.#ledger.answers.get(digest)
+          const decided = this.#answerTo(digest)
           if (decided && waiting.delete(digest)) reply({ type: 'answer', answer: decided })
           return
         }
         case 'queryRecord': {
           const { digest } = frame
-          const decided = this.#ledger.answers.get(digest)
+          const decided = this.#answerTo(digest)
           if (decided) reply({ type: 'answer', answer: decided })
           else reply({ type: 'received', digest, state: this.#ledger.isHeld(digest) ? 'held' : 'unknown' })
           return
         }
         case 'fetchRecord':
-          reply({ type: 'record', record: this.#ledger.records.get(frame.digest) })
+          if (this.isPruned && this.#ledger.answers.get(frame.digest)?.transactionLeaves.length)
+            reply({ type: 'error', code: 'pruned', message: 'pruned', hint: undefined })
+          else reply({ type: 'record', record: this.#ledger.records.get(frame.digest) })
+          return
+        case 'queryCharters':
+          reply({ type: 'charters', charters: this.#ledger.epochs.charters.slice(frame.after, frame.after + 2) })
           return
         case 'querySequence':
           reply({ type: 'sequenceHead', ...this.#ledger.head(frame.kind, frame.signer, frame.user) })
@@ -379,6 +235,15 @@ export async function createTestNetwork(founding: Founding = {}): Promise<TestNe
     peersFile,
     ledger,
     validators,
+    async changeValidators(next, isStalled = false) {
+      const names = [...(next.validators ?? []), ...(next.standbys ?? [])]
+      const fresh = names.filter(name => !validators.some(known => known.name === name))
+      const added = fresh.map(name => new ScriptedValidator(name, ledger, writePeers))
+      validators.push(...added)
+      await Promise.all(added.map(validator => validator.start()))
+      ledger.seal(next)
+      if (!isStalled) ledger.idle()
+    },
     async close() {
       clearInterval(idle)
       await Promise.all(validators.map(validator => validator.stop()))

@@ -54,7 +54,7 @@ export function channelMisconduct(
 
 /** The client claimed fewer payments than the vendor then proved. */
 export function contestedClose(verifier: Verifier, claim: ClaimOf<'contested_close'>): VerifiedEvidence {
-  const { channel } = verifyProof(claim.proof, verifier.genesis).record
+  const { channel } = verifyProof(claim.proof, verifier.epochs).record
   if (channel?.channel !== channelDigest(claim.terms)) return fail('the proof is not about the channel of these terms')
   const { contestedAt, index } = channel
   if (contestedAt === undefined) return fail('nobody contested how the channel was closed')

@@ -162,6 +162,8 @@ export interface Evidence {
   /** DER of certificates that the claim needs and genesis does not contain. */
   readonly certificates: readonly Uint8Array[]
   readonly claim: Claim
+  /** The charters that name an accused validator, unless genesis does. A proof in the claim carries its own. */
+  readonly charters?: readonly Uint8Array[]
 }
 
 /** What a valid claim proves. */

@@ -1,14 +1,19 @@
 // Evidence files: one JSON format for all kinds, parsed strictly. Certificates are base64 of their DER; claims.ts has the rest.
 
-import { toBase64 } from '../bytes.ts'
+import { toBase64, toHex } from '../bytes.ts'
 import { type Digest, sha256Hex } from '../crypto/hash.ts'
 import { parseStrictJson } from '../json.ts'
 import { limits } from '../limits.ts'
 import { certificateBytes } from '../payment/certificate-text.ts'
-import { proving } from '../proof.ts'
+import { proving, readCharters } from '../proof.ts'
 import { type Claim, claimKinds, type Evidence, partsOf } from './claims.ts'
 
 export const evidenceFormat = 'mupib-evidence/1'
+/** The format of evidence that carries charters, by itself or in its proof. */
+export const charteredEvidenceFormat = 'mupib-evidence/2'
+
+const formatOf = ({ claim, charters }: Evidence): string =>
+  charters || ('proof' in claim && claim.proof.charters) ? charteredEvidenceFormat : evidenceFormat
 
 /** Most characters in an evidence file: two payments of a whole block and a proof, or two proposals. */
 export const evidenceChars = 3 * limits.proofBytes
@@ -16,11 +21,12 @@ export const evidenceChars = 3 * limits.proofBytes
 const certificatesMax = 8
 
 /** Returns the canonical text: fields in a fixed order, no white space. */
-export function evidenceToJson({ network, certificates, claim }: Evidence): string {
+export function evidenceToJson(evidence: Evidence): string {
+  const { network, certificates, claim, charters } = evidence
   const { kind, ...values }: Record<string, unknown> & Pick<Claim, 'kind'> = claim
   const parts = Object.entries(partsOf(kind, values)).map(([name, part]) => [name, part.write(values[name])])
-  const head = { format: evidenceFormat, network, kind, certificates: certificates.map(toBase64) }
-  return JSON.stringify({ ...head, ...Object.fromEntries(parts) })
+  const head = { format: formatOf(evidence), network, kind, certificates: certificates.map(toBase64) }
+  return JSON.stringify({ ...head, ...Object.fromEntries(parts), charters: charters?.map(toHex) })
 }
 
 /** Returns the id of a piece of evidence: the SHA-256 of its canonical text. */
@@ -33,13 +39,16 @@ export function parseEvidence(json: string): Evidence {
   const kind = claimKinds.find(known => known === given.kind)
   if (kind === undefined) return root.refuse(`evidence of a kind that is known: ${claimKinds.join(', ')}`)
   const parts = partsOf(kind, given)
-  const file = root.object(['format', 'network', 'kind', 'certificates', ...Object.keys(parts)])
-  file.format!.oneOf([evidenceFormat])
+  const file = root.object(['format', 'network', 'kind', 'certificates', ...Object.keys(parts)], ['charters'])
+  file.format!.oneOf([evidenceFormat, charteredEvidenceFormat])
   const network = file.network!.digest()
   const certificates = file.certificates!.list(0, certificatesMax).map(field => {
     const text = field.text(2 * limits.certificateBytes)
     return proving(field.path, () => certificateBytes(text))
   })
   const values = Object.entries(parts).map(([name, part]) => [name, part.read(file[name]!, network)])
-  return { network, certificates, claim: { kind, ...Object.fromEntries(values) } as Claim }
+  const claim = { kind, ...Object.fromEntries(values) } as Claim
+  const evidence = { network, certificates, claim, ...(file.charters && { charters: readCharters(file.charters) }) }
+  file.format!.oneOf([formatOf(evidence)])
+  return evidence
 }

@@ -2,18 +2,21 @@
 // consensus/simplex.ts, R5).
 import { toHex } from '../bytes.ts'
 import { decodeProposal, decodeVote, leaderOf, verifyProposal, verifyVote } from '../chain.ts'
-import { validatorKeys } from '../genesis.ts'
+import type { Epoch } from '../charter/approval.ts'
 import { fail, proving } from '../proof.ts'
 import type { ClaimOf, VerifiedEvidence } from './claims.ts'
 import type { Verifier } from './verifier.ts'
 
+/** Evidence omits charters that left the validators as they were. Whichever key it names has signed both messages. */
+const epochOf = ({ epochs }: Verifier, view: number): Epoch => epochs.ofView(view) ?? epochs.present
+
 function evidenceAgainst(
-  { genesis }: Verifier,
+  { validators }: Epoch,
   kind: VerifiedEvidence['kind'],
   index: number,
   what: string,
 ): VerifiedEvidence {
-  const { name, publicKey } = genesis.validators[index]!
+  const { name, publicKey } = validators[index]!
   const guilty = { name, role: 'validator', key: toHex(publicKey) } as const
   return { kind, guilty, charged: false, statement: `validator ${name} signed ${what}`, payload: undefined }
 }
@@ -26,11 +29,11 @@ export function twoVotes(verifier: Verifier, claim: ClaimOf<'two_votes'>): Verif
   const kinds = new Set([first.kind, second.kind])
   const isSame = first.digest === second.digest && first.outcome === second.outcome
   if (kinds.size === 1 ? isSame : kinds.has('notarize')) fail('the votes do not contradict each other')
-  const keys = validatorKeys(verifier.genesis)
+  const epoch = epochOf(verifier, first.view)
   for (const vote of [first, second])
-    if (!verifyVote(verifier.network, vote, keys)) fail('the validator did not sign the votes')
+    if (!verifyVote(verifier.network, vote, epoch.keys)) fail('the validator did not sign the votes')
   const what = `${first.kind} and ${second.kind} of two contents in view ${first.view}`
-  return evidenceAgainst(verifier, claim.kind, first.signer, what)
+  return evidenceAgainst(epoch, claim.kind, first.signer, what)
 }
 
 export function twoProposals(verifier: Verifier, claim: ClaimOf<'two_proposals'>): VerifiedEvidence {
@@ -38,11 +41,12 @@ export function twoProposals(verifier: Verifier, claim: ClaimOf<'two_proposals'>
   if (!first || !second || first.block.header.view !== second.block.header.view)
     return fail('the proposals are of two views')
   if (first.block.digest === second.block.digest) fail('the proposals are of one block')
-  const keys = validatorKeys(verifier.genesis)
-  for (const proposal of [first, second])
-    if (!verifyProposal(verifier.network, proposal, keys)) fail('the leader of the view did not sign the proposals')
   const { view } = first.block.header
-  return evidenceAgainst(verifier, claim.kind, leaderOf(view, keys.length), `two proposals in view ${view}`)
+  const epoch = epochOf(verifier, view)
+  for (const proposal of [first, second])
+    if (!verifyProposal(verifier.network, proposal, epoch.keys))
+      fail('the leader of the view did not sign the proposals')
+  return evidenceAgainst(epoch, claim.kind, leaderOf(view, epoch.keys.length), `two proposals in view ${view}`)
 }
 
 /** Digests without the signed records prove nothing to others. */

@@ -3,9 +3,10 @@
 
 import { bytesEqual, bytesOfHex, toHex } from '../bytes.ts'
 import { type Certificate, checkIssuer, parseCertificate } from '../certificates.ts'
+import { type Epochs, epochsOf } from '../charter/epochs.ts'
 import type { Digest } from '../crypto/hash.ts'
 import { short } from '../formatting.ts'
-import { type Genesis, genesisHash } from '../genesis.ts'
+import type { Genesis } from '../genesis.ts'
 import { type HolderPayment, paymentDigest } from '../payment/payment.ts'
 import { serialText } from '../payment/serial.ts'
 import { fail, type Proved, proving, type VerdictProof, verifyProof } from '../proof.ts'
@@ -25,6 +26,7 @@ export interface Guilty {
 
 export interface Verifier {
   readonly genesis: Genesis
+  readonly epochs: Epochs
   readonly network: Digest
   /** Certificates from genesis and the evidence, by fingerprint. */
   readonly certificates: ReadonlyMap<Digest, Certificate>
@@ -57,11 +59,17 @@ function certifiedBy(genesis: Genesis): Certified {
  * Checks the certificates in a piece of evidence. Ignores their validity period, because signers choose the time in
  * what they sign.
  */
-export function createVerifier(network: Digest, certificates: readonly Uint8Array[], genesis: Genesis): Verifier {
-  if (network !== genesisHash(genesis)) fail('the evidence is of another network, or this is another genesis')
+export function createVerifier(
+  network: Digest,
+  certificates: readonly Uint8Array[],
+  known: Genesis | Epochs,
+): Verifier {
+  const epochs = epochsOf(known)
+  const { genesis } = epochs
+  if (network !== epochs.network) fail('the evidence is of another network, or this is another genesis')
   const { roots, members } = certifiedBy(genesis)
   const given = proving('certificate', () => certificates.map(der => checked(der, roots)))
-  return { genesis, network, certificates: new Map([...members, ...given]) }
+  return { genesis, epochs, network, certificates: new Map([...members, ...given]) }
 }
 
 /** Returns the party whose certificate a message names. */
@@ -106,7 +114,7 @@ export interface CertifiedTransaction {
 }
 
 export function certifiedTransaction(verifier: Verifier, proof: VerdictProof): CertifiedTransaction {
-  const proved = verifyProof(proof, verifier.genesis)
+  const proved = verifyProof(proof, verifier.epochs)
   const transaction = proved.transaction ?? fail('the proof is about no transaction')
   if (proved.record.kind !== 'tokenBlock') fail('the proof is about no block of an auditor')
   return { proved, transaction, auditor: () => partyOf(verifier, proved.record.signer, 'auditor') }

@@ -1,5 +1,6 @@
 // Checks evidence offline, from the genesis file alone: whether it is valid, and who cheated. Pure.
 import type { Certificate } from '../certificates.ts'
+import { type Epochs, epochsOf } from '../charter/epochs.ts'
 import type { Digest } from '../crypto/hash.ts'
 import { type Genesis, genesisHash } from '../genesis.ts'
 import { proving } from '../proof.ts'
@@ -29,9 +30,12 @@ const judges: { readonly [K in ClaimKind]: (verifier: Verifier, claim: ClaimOf<K
 }
 
 /** Returns what evidence proves. Throws `bad_proof` with the reason if it is not valid. */
-export function verifyEvidence({ network, certificates, claim }: Evidence, genesis: Genesis): VerifiedEvidence {
+export function verifyEvidence(evidence: Evidence, known: Genesis | Epochs): VerifiedEvidence {
+  const { network, certificates, claim, charters = [] } = evidence
   const judge = judges[claim.kind] as (verifier: Verifier, claim: Claim) => VerifiedEvidence
-  return proving('evidence', () => judge(createVerifier(network, certificates, genesis), claim))
+  return proving('evidence', () =>
+    judge(createVerifier(network, certificates, epochsOf(known).extendedBy(charters)), claim),
+  )
 }
 
 /** A valid claim, as stored and passed on. */

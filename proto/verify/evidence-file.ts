@@ -1,18 +1,23 @@
-// `mupib-evidence/1`: who cheated.
+// `mupib-evidence/1` and `/2`: who cheated.
 
+import { type Epochs, epochsOf } from '../charter/epochs.ts'
 import type { VerifiedEvidence } from '../evidence/claims.ts'
 import { parseEvidence } from '../evidence/evidence-file.ts'
 import { verifyEvidence } from '../evidence/verify.ts'
 import type { Genesis } from '../genesis.ts'
+import { verifyProof } from '../proof.ts'
 import { readForm, type Verified, type VerifiedFile } from './format.ts'
 
 /** Checks an evidence file. */
 export function verifyEvidenceFile(
   text: string,
   file: string,
-  genesis: Genesis,
+  known: Genesis | Epochs,
 ): Verified<VerifiedFile & VerifiedEvidence> {
-  const verified = verifyEvidence(readForm(parseEvidence, text, file), genesis)
+  const { genesis } = epochsOf(known)
+  const evidence = readForm(parseEvidence, text, file)
+  const verified = verifyEvidence(evidence, known)
+  const certified = 'proof' in evidence.claim && { epoch: verifyProof(evidence.claim.proof, known).epoch }
   const { guilty, charged } = verified
   const lines = [
     ['proved', verified.statement],
@@ -21,5 +26,5 @@ export function verifyEvidenceFile(
     ['guilty', `${guilty.role} ${guilty.name}, key ${guilty.key}`],
     ['charged', charged ? 'yes' : 'no'],
   ] as const
-  return { result: { holds: true, network: genesis.name, ...verified }, lines }
+  return { result: { holds: true, network: genesis.name, ...certified, ...verified }, lines }
 }

@@ -1,6 +1,6 @@
 // What all formats of verifiable files share.
+import type { Epochs } from '../charter/epochs.ts'
 import { MupibError } from '../errors.ts'
-import type { Genesis } from '../genesis.ts'
 
 /** What a file proves; each format adds its own fields. */
 export interface VerifiedFile {
@@ -8,6 +8,10 @@ export interface VerifiedFile {
   /** One sentence. */
   readonly statement: string
   readonly network: string
+  /** The earliest epoch on whose validators' keys the file rests; absent if it rests on none. */
+  readonly epoch?: number
+  /** Whether that epoch has ended; absent unless the caller has given the charters. */
+  readonly hasEnded?: boolean
 }
 
 /** The same, with the text for people. */
@@ -17,7 +21,7 @@ export interface Verified<T extends VerifiedFile = VerifiedFile> {
 }
 
 /** Checks the text of a file. Throws `bad_proof` if it is not valid, `bad_input` if its form is wrong. */
-export type FileCheck = (text: string, file: string, genesis: Genesis) => Verified
+export type FileCheck = (text: string, file: string, known: Epochs) => Verified
 
 /** Parses a file. A wrong form is bad input; anything else wrong with it is a bad proof. */
 export function readForm<T>(parse: (text: string) => T, text: string, file: string): T {

@@ -1,6 +1,7 @@
-// `mupib-proof/1`: what the ledger decided about a record, a payment or a token.
+// `mupib-proof/1` and `/2`: what the ledger decided about a record, a payment or a token.
 
 import { toHex } from '../bytes.ts'
+import { type Epochs, epochsOf } from '../charter/epochs.ts'
 import type { Digest } from '../crypto/hash.ts'
 import type { Genesis } from '../genesis.ts'
 import { Members } from '../payment/members.ts'
@@ -87,9 +88,10 @@ function statementOf(genesis: Genesis, { record, transaction, token }: Proved): 
 }
 
 /** Checks a proof file. */
-export function verifyProofFile(text: string, file: string, genesis: Genesis): Verified<VerifiedProof> {
-  const proved = verifyProof(readForm(parseProof, text, file), genesis)
-  const { network, height, time, block, validators, record, transaction, token } = proved
+export function verifyProofFile(text: string, file: string, known: Genesis | Epochs): Verified<VerifiedProof> {
+  const { genesis } = epochsOf(known)
+  const proved = verifyProof(readForm(parseProof, text, file), known)
+  const { network, height, time, block, epoch, validators, record, transaction, token } = proved
   const { record: digest, user, ...rest } = record
   const result: VerifiedProof = {
     holds: true,
@@ -98,6 +100,7 @@ export function verifyProofFile(text: string, file: string, genesis: Genesis): V
     height,
     time: isoTime(time),
     block,
+    epoch,
     validators,
     record: { digest, ...rest, ...(user ? { user: { ...user, key: toHex(user.key) } } : {}) },
     ...(transaction ? { transaction: { ...transaction, tokens: transaction.tokens.length } } : {}),

@@ -1,13 +1,15 @@
 // `mupib-trust/1`: shows how an auditor computed a user's block size W, from certified verdicts alone. The file has
 // every token block of the user, whichever auditor's, with the ledger's proof of γ before and after; the auditor's
-// first block shows its terms.
-import { bytesEqual, bytesOfHex } from '../bytes.ts'
+// first block shows its terms. Format 2 adds the charters, once for all blocks.
+import { bytesEqual, bytesOfHex, toHex } from '../bytes.ts'
 import { decodeHeader } from '../chain.ts'
+import { type Epochs, epochsOf } from '../charter/epochs.ts'
 import { MupibError } from '../errors.ts'
-import { type Genesis, genesisHash } from '../genesis.ts'
+import type { Json } from '../formatting.ts'
+import type { Genesis } from '../genesis.ts'
 import { type JsonField, parseStrictJson } from '../json.ts'
 import { limits } from '../limits.ts'
-import { parseProof, proving, type VerdictProof, verifyProof } from '../proof.ts'
+import { parseProof, proofToJson, proving, readCharters, type VerdictProof, verifyProof } from '../proof.ts'
 import {
   decodeRecord,
   type LedgerRecord,
@@ -24,6 +26,7 @@ import { explain } from '../trust/trust.ts'
 import { readForm, type Verified, type VerifiedFile } from './format.ts'
 
 export const trustFormat = 'mupib-trust/1'
+export const charteredTrustFormat = 'mupib-trust/2'
 
 /** Most blocks in one file, and most characters. */
 const stepsMax = 100_000
@@ -35,6 +38,24 @@ interface TrustFile {
   readonly terms: TrustTerms
   readonly firstRecord: Uint8Array
   readonly steps: readonly VerdictProof[]
+  readonly charters: readonly Uint8Array[]
+}
+
+/** Returns the content of a file. It takes the charters out of the steps, and holds the longest list of them. */
+export function trustFileToJson({ network, user, terms, firstRecord, steps }: Omit<TrustFile, 'charters'>): Json {
+  const charters = steps.reduce<readonly Uint8Array[]>(
+    (longest, { charters: own = [] }) => (own.length > longest.length ? own : longest),
+    [],
+  )
+  return {
+    format: charters.length > 0 ? charteredTrustFormat : trustFormat,
+    network,
+    user,
+    terms,
+    firstRecord: toHex(firstRecord),
+    steps: steps.map(({ charters: _, ...step }) => JSON.parse(proofToJson(step))),
+    ...(charters.length > 0 && { charters: charters.map(toHex) }),
+  }
 }
 
 export interface VerifiedTrust extends VerifiedFile {
@@ -58,21 +79,18 @@ function parseTerms(field: JsonField): TrustTerms {
 }
 
 function parseTrust(text: string): TrustFile {
-  const file = parseStrictJson(text, trustFileChars, 'bad_proof').object([
-    'format',
-    'network',
-    'user',
-    'terms',
-    'firstRecord',
-    'steps',
-  ])
-  file.format.oneOf([trustFormat])
+  const file = parseStrictJson(text, trustFileChars, 'bad_proof').object(
+    ['format', 'network', 'user', 'terms', 'firstRecord', 'steps'],
+    ['charters'],
+  )
+  file.format.oneOf([file.charters ? charteredTrustFormat : trustFormat])
   return {
     network: file.network.digest(),
     user: file.user.digest(),
     terms: parseTerms(file.terms),
     firstRecord: file.firstRecord.hex(limits.recordBytes),
     steps: file.steps.list(1, stepsMax).map(step => parseProof(JSON.stringify(step.value))),
+    charters: file.charters ? readCharters(file.charters) : [],
   }
 }
 
@@ -81,14 +99,19 @@ const fail = (why: string): never => {
 }
 
 /**
- * Returns the charged tokens of each of the user's blocks, without a gap since the first, and the digests of the
- * blocks.
+ * Returns the charged tokens of each of the user's blocks, without a gap since the first, the digests of the
+ * blocks, and the earliest epoch that certified one.
  */
-function chargesOf({ steps, user }: TrustFile, genesis: Genesis): { charges: number[]; records: Set<string> } {
+function chargesOf(
+  { steps, user }: TrustFile,
+  epochs: Epochs,
+): { charges: number[]; records: Set<string>; epoch: number } {
   const records = new Set<string>()
   let gamma = 0
+  let earliest = Number.POSITIVE_INFINITY
   const charges = steps.map((proof, at) => {
-    const { record } = verifyProof(proof, genesis)
+    const { record, epoch } = verifyProof(proof, epochs)
+    earliest = Math.min(earliest, epoch)
     const trustState = record.refusal === undefined ? record.user : undefined
     if (!trustState || !bytesEqual(trustState.key, bytesOfHex(user)))
       return fail(`step ${at + 1} decides no block of the user`)
@@ -98,7 +121,7 @@ function chargesOf({ steps, user }: TrustFile, genesis: Genesis): { charges: num
     gamma = trustState.gammaAfter
     return trustState.gammaAfter - trustState.gammaBefore
   })
-  return { charges, records }
+  return { charges, records, epoch: earliest }
 }
 
 const isBlock = (signed: SignedRecord<LedgerRecord>): signed is SignedRecord<TokenBlock> =>
@@ -116,11 +139,12 @@ function firstBlock({ firstRecord, terms }: TrustFile, records: ReadonlySet<stri
 }
 
 /** Checks a trust history. */
-export function verifyTrustFile(text: string, file: string, genesis: Genesis): Verified<VerifiedTrust> {
+export function verifyTrustFile(text: string, file: string, known: Genesis | Epochs): Verified<VerifiedTrust> {
+  const epochs = epochsOf(known)
+  const { genesis } = epochs
   const trusted = readForm(parseTrust, text, file)
-  if (trusted.network !== genesisHash(genesis))
-    return fail('the file is of another network, or this is another genesis')
-  const { charges, records } = chargesOf(trusted, genesis)
+  if (trusted.network !== epochs.network) return fail('the file is of another network, or this is another genesis')
+  const { charges, records, epoch } = chargesOf(trusted, epochs.extendedBy(trusted.charters))
   const { signer } = firstBlock(trusted, records)
   const auditor =
     genesis.members.find(({ certificate }) => certificate.fingerprint === signer)?.name ?? signer.slice(0, 16)
@@ -139,6 +163,7 @@ export function verifyTrustFile(text: string, file: string, genesis: Genesis): V
   const result = {
     holds: true,
     network: genesis.name,
+    epoch,
     statement,
     user,
     auditor,

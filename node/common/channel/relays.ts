@@ -1,19 +1,22 @@
 // How clients and vendors reach the ledger: through relays (banks and auditors), which submit what the parties have
-// signed. No relay is trusted. Every status comes with the validators' certificate, and is checked against genesis.
+// signed. No relay is trusted. Every status comes with the validators' certificate, and is checked against genesis
+// and the charters.
 
 import { fromHex, toHex } from '../../../proto/bytes.ts'
 import { type ChannelClaim, encodeClaim } from '../../../proto/channel/claims.ts'
 import { encodeMisconduct, type Misconduct } from '../../../proto/channel/misconduct.ts'
 import { type ChannelTerms, encodeTerms } from '../../../proto/channel/terms.ts'
+import type { Epochs } from '../../../proto/charter/epochs.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'
 import { type ErrorCode, MupibError } from '../../../proto/errors.ts'
-import { validatorKeys } from '../../../proto/genesis.ts'
 import { limits } from '../../../proto/limits.ts'
-import { verifyAnswer } from '../../../proto/proof.ts'
+import { epochOfAnswer, verifyAnswer } from '../../../proto/proof.ts'
 import { type ChannelStatus, channelStates } from '../../../proto/verdict.ts'
 import { decodeRecordAnswer, encodeRecordAnswer } from '../../../proto/wire/client-messages.ts'
 import { longPollLimitMs, longPollMsMin, replyBytes, signedCall } from '../http/client.ts'
 import { CertificateChecks } from '../http/identity.ts'
+import { isOfPresentValidators } from '../ledger-client/answers.ts'
+import { withCharters } from '../party/members/charters.ts'
 import type { MemberNews } from '../party/members/member-news.ts'
 import { identityOf, type MemberRole, type PartyHome } from '../party/party-home.ts'
 import { serviceNamed } from '../party/services.ts'
@@ -81,7 +84,6 @@ export class ChannelLedger {
   readonly #bank: Relay
   readonly #auditors: readonly Relay[]
   readonly #checks: CertificateChecks
-  readonly #keys: readonly Uint8Array[]
   readonly #ending: AbortSignal
   readonly #news: MemberNews | undefined
   /**
@@ -97,7 +99,6 @@ export class ChannelLedger {
     this.#bank = { name: bank, role: 'bank' }
     this.#auditors = auditors.map(name => ({ name, role: 'auditor' }))
     this.#checks = new CertificateChecks(home.roots, home.members)
-    this.#keys = validatorKeys(home.genesis)
     this.#ending = ending
     this.#calls = new KeyedMutex(callsMax(1 + auditors.length))
   }
@@ -130,7 +131,7 @@ export class ChannelLedger {
   ): Promise<T> {
     const peer = serviceNamed(this.#home.servicesFile, name, role)
     // each answer in a page of news has a quorum's signatures
-    const replyBytesMax = replyBytes.usual + newsMax * this.#keys.length * signatureChars
+    const replyBytesMax = replyBytes.usual + newsMax * this.#home.epochs.present.keys.length * signatureChars
     const caller = { identity: identityOf(this.#home), checks: this.#checks, news: this.#news, signal, replyBytesMax }
     return signedCall<T>({ ...caller, limitMs: longPollLimitMs }, peer, method, path, body)
   }
@@ -139,13 +140,34 @@ export class ChannelLedger {
   read(text: unknown): DatedStatus {
     if (typeof text !== 'string') throw new MupibError('bad_proof', 'an answer without the ledger’s word')
     const answer = decodeRecordAnswer(fromHex(text))
-    const { verdict, height } = verifyAnswer(answer, this.#home.network, this.#keys)
+    const { verdict, height } = verifyAnswer(answer, this.#home.network, this.#home.epochs)
     if (!verdict.channel) throw new MupibError('bad_proof', 'the ledger certified nothing of a channel here')
     return { status: verdict.channel, answer, height }
   }
 
-  #readOf(channel: Digest, text: unknown): CertifiedStatus {
-    const certified = this.read(text)
+  /**
+   * Verifies an answer that a channel's client has brought. Retired keys could certify a channel without money, so the
+   * bank is asked instead unless the present validators have certified it. Throws like `read` and `status`.
+   */
+  async readFromClient(channel: Digest, terms: ChannelTerms, text: unknown): Promise<CertifiedStatus> {
+    const isPresent =
+      typeof text !== 'string' || isOfPresentValidators(decodeRecordAnswer(fromHex(text)), this.#home.epochs)
+    return isPresent ? this.read(text) : this.status(channel, this.bankOf(terms))
+  }
+
+  /** Verifies a relay's answer, and fetches the charters that it needs from the same relay. */
+  #readFrom({ name, role }: Relay, text: unknown, signal = this.#ending): Promise<DatedStatus> {
+    const { epochs, servicesFile } = this.#home
+    return withCharters(
+      epochs,
+      () => serviceNamed(servicesFile, name, role).base,
+      { signal },
+      () => this.read(text),
+    )
+  }
+
+  async #readOf(relay: Relay, channel: Digest, text: unknown, signal?: AbortSignal): Promise<CertifiedStatus> {
+    const certified = await this.#readFrom(relay, text, signal)
     if (certified.status.channel !== channel) throw new MupibError('bad_proof', 'this is about another channel')
     return certified
   }
@@ -165,7 +187,7 @@ export class ChannelLedger {
       vendor: toHex(signatures.vendor),
     }
     const reply = await this.#call<ChannelReply>(this.bankOf(terms), 'POST', '/channels', body)
-    return this.#readOf(channel, reply.answers?.open)
+    return this.#readOf(this.bankOf(terms), channel, reply.answers?.open)
   }
 
   /** Returns the newest status that a relay knows. Throws `not_found`, `unreachable`. */
@@ -173,7 +195,7 @@ export class ChannelLedger {
     const { answers } = await this.#call<ChannelReply>(relay, 'GET', `/channels/${channel}`, undefined, signal)
     const newest = channelStates.findLast(state => answers?.[state] !== undefined)
     if (newest === undefined) throw new MupibError('undecided', `channel ${channel} is not on the ledger yet`)
-    return this.#readOf(channel, answers![newest])
+    return this.#readOf(relay, channel, answers![newest], signal)
   }
 
   /** Returns the status from the first relay that can prove one. Throws like `status`. */
@@ -192,7 +214,7 @@ export class ChannelLedger {
     const submitThrough = async (relay: Relay, signal: AbortSignal): Promise<CertifiedStatus> => {
       try {
         const { answer } = await this.#call<ChannelReply>(relay, 'POST', `/channels/${channel}/close`, body, signal)
-        const certified = this.#readOf(channel, answer)
+        const certified = await this.#readOf(relay, channel, answer, signal)
         if (isDecided(certified.status, claim)) return certified
         // The status is valid but old, so this relay has not submitted the claim.
         throw new MupibError('undecided', `${relay.name} does not tell what became of the claim`)
@@ -234,7 +256,7 @@ export class ChannelLedger {
       // Yields to the event loop, so that a relay which keeps sending proofs cannot block the news from other relays.
       if (statuses.length > 0 && statuses.length % channelLimits.turnProofs === 0)
         await new Promise(resolve => setImmediate(resolve))
-      statuses.push(this.read(item?.answer))
+      statuses.push(await this.#readFrom(relay, item?.answer))
     }
     const height = Math.max(after, Number(reply.height))
     const fresh = new Set(
@@ -263,13 +285,20 @@ export interface MisconductJson {
   readonly kind: Misconduct['kind'] | 'contested_close'
   readonly terms: string
   readonly material: string
+  /** The charters that evidence has to carry, if the validators are no longer those of genesis. */
+  readonly charters?: readonly string[]
 }
 
 /** Encodes two payments that convict a client, or the ledger's answer to a vendor that has contested its close. */
-export function misconductToJson(terms: ChannelTerms, proof: Misconduct | CertifiedStatus): MisconductJson {
+export function misconductToJson(
+  terms: ChannelTerms,
+  proof: Misconduct | CertifiedStatus,
+  epochs?: Epochs,
+): MisconductJson {
   const shown =
     'kind' in proof
       ? { kind: proof.kind, material: toHex(encodeMisconduct(proof)) }
       : ({ kind: 'contested_close', material: answerText(proof) } as const)
-  return { ...shown, terms: toHex(encodeTerms(terms)) }
+  const charters = 'kind' in proof || !epochs ? [] : epochs.chartersFor(epochOfAnswer(proof.answer)).map(toHex)
+  return { ...shown, terms: toHex(encodeTerms(terms)), ...(charters.length > 0 && { charters }) }
 }

@@ -800,7 +800,7 @@ async function linkTo(net: TestNetwork) {
   })
   await own.start()
   const handlers = { onUp: vi.fn(), onDown: vi.fn(), onFrame: vi.fn() }
-  const place = { index: 0, name: 'v1', peerId: host.peerId, addresses: host.multiaddrs() }
+  const place = { name: 'v1', peerId: host.peerId, addresses: host.multiaddrs() }
   const link = new ValidatorLink({ host: own, ...place, random: () => 0, handlers })
   toClose.push({ close: () => own.stop() }, link)
   await until(() => link.isUp)

@@ -1,38 +1,38 @@
-// How banks, auditors and the authority reach the ledger: sessions with all validators. The client believes only what
-// is proved or what f+1 validators say.
+// How banks, auditors and the authority reach the ledger: sessions with all validators of the present epoch. The client
+// believes only what these have certified, or what f+1 of them say.
 
+import { proving } from '../../../proto/answer.ts'
 import { bytesEqual } from '../../../proto/bytes.ts'
 import { faultsTolerated, quorumOf } from '../../../proto/chain.ts'
+import { Epochs } from '../../../proto/charter/epochs.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'
 import { type SignatureCheck, type SigningKey, signingKeyFromSeed } from '../../../proto/crypto/keys.ts'
 import { peerIdOf } from '../../../proto/crypto/peer-id.ts'
 import { MupibError } from '../../../proto/errors.ts'
-import { type Genesis, genesisHash, memberByPeerId, validatorIndexOf, validatorKeys } from '../../../proto/genesis.ts'
-import { verifyAnswer } from '../../../proto/proof.ts'
-import { countedBytes, type RecordKind, type SequenceHead, type SignedRecord } from '../../../proto/records.ts'
-import { type ClientFrame, encodeClientFrame, type RecordAnswer } from '../../../proto/wire/client-messages.ts'
-import { type AddressBook, openAddressBook } from '../p2p/address-book.ts'
+import { type Genesis, memberByPeerId, validatorIndexOf } from '../../../proto/genesis.ts'
+import type { RecordKind, SequenceHead, SignedRecord } from '../../../proto/records.ts'
+import { decodeRecordVerdict } from '../../../proto/verdict.ts'
+import type { ClientFrame, RecordAnswer } from '../../../proto/wire/client-messages.ts'
 import { createHost, type Host } from '../p2p/host.ts'
 import { systemRandom } from '../runtime/backoff.ts'
 import { createSignatureCheck } from '../runtime/checked-signatures.ts'
 import { abandon } from '../runtime/shut-down.ts'
+import { isOfPresentValidators, isPruned, verifyAsSent, verifyWhole } from './answers.ts'
 import { Following, stoppedError } from './following.ts'
-import { HeadQuestion, HeightQuestion, RecordQuestion } from './questions.ts'
+import { Lines } from './lines.ts'
+import { HeadQuestion, HeightQuestion, RecordQuestion, type RecordWish } from './questions.ts'
 import { RecordBytesQuestion } from './record-bytes.ts'
 import type { Question, Request, RequestContext } from './requests.ts'
+import { Roster, rosterId } from './roster.ts'
 import { clientSettings } from './settings.ts'
-import { isUrgent, Submission, shareSignatures } from './submission.ts'
-import type { FollowedBatch, LedgerClient, ValidatorConnection, VerifiedAnswer } from './types.ts'
-import { ValidatorLink } from './validator-link.ts'
-
-/** An event for the client's log; `kind` is stable. */
-export interface ClientEvent {
-  readonly kind: string
-  readonly [field: string]: unknown
-}
+import { Submission, shareSignatures } from './submission.ts'
+import type { ClientEvent, FollowedBatch, LedgerClient, ValidatorConnection, VerifiedAnswer, Wanted } from './types.ts'
+import type { ValidatorLink } from './validator-link.ts'
 
 export interface ConnectOptions {
   readonly genesis: Genesis
+  /** The charters that are known already. The client adds those that it learns, and nobody else may while it is open. */
+  readonly epochs?: Epochs
   /** 32-byte Ed25519 seed of the bank, auditor or authority. */
   readonly seed: Uint8Array
   /** JSON file with the validators' addresses; watched. */
@@ -47,79 +47,61 @@ export interface ConnectOptions {
 /** Returns the tag that a network's hosts put into their handshake and protocol names. */
 export const networkTagOf = (network: Digest): string => network.slice(0, 16)
 
-const status = 0
-
-/** What is in flight, and what waits for room, oldest first. */
-interface Line {
-  records: number
-  bytes: number
-  readonly waiting: (() => void)[]
-}
-
-const fullness = ({ records, bytes }: Line): number =>
-  Math.max(records / clientSettings.inFlightRecords, bytes / clientSettings.inFlightBytes)
+const goesTo = ({ asksStandbys }: Request, { role }: ValidatorLink): boolean =>
+  role === 'validator' || asksStandbys === true
 
 class Client implements LedgerClient, RequestContext {
-  readonly faults: number
-  readonly quorum: number
-  readonly validators: number
-  readonly #network: Digest
-  readonly #keys: readonly Uint8Array[]
+  readonly epochs: Epochs
+  readonly roster: Roster
   readonly #check: SignatureCheck = createSignatureCheck()
   readonly fingerprint: Digest | undefined
   readonly #isOwn: (fingerprint: Digest) => boolean
   readonly #key: SigningKey
   readonly #host: Host
   readonly #log: (event: ClientEvent) => void
-  readonly #links: readonly ValidatorLink[]
   readonly #requests = new Map<number, Request>()
   readonly #submissions = new Map<Digest, Submission>()
   /** What was submitted in this turn of the event loop. */
   #fresh: Submission[] = []
-  readonly #claims: Line = { records: 0, bytes: 0, waiting: [] }
-  readonly #others: Line = { records: 0, bytes: 0, waiting: [] }
-  readonly #readyWaiters = new Set<{ count: number; resolve: () => void; reject: (error: Error) => void }>()
-  readonly #book: AddressBook
-  #lastId = status
+  readonly #lines = new Lines()
+  readonly #readyWaiters = new Set<{ count: number | undefined; resolve: () => void; reject: (error: Error) => void }>()
+  readonly #epochListeners: (() => void)[] = []
+  #lastId = rosterId
   #rotation = 0
   #timer: NodeJS.Timeout | undefined
   #isClosed = false
 
-  constructor(host: Host, options: ConnectOptions, network: Digest, key: SigningKey) {
-    const { genesis, peersFile } = options
+  constructor(host: Host, options: ConnectOptions, epochs: Epochs, key: SigningKey) {
     this.#host = host
-    this.#network = network
+    this.epochs = epochs
     this.#key = key
-    this.#keys = validatorKeys(genesis)
     this.#log = options.log ?? (() => {})
-    this.validators = genesis.validators.length
-    this.faults = faultsTolerated(this.validators)
-    this.quorum = quorumOf(this.validators)
-    this.fingerprint = options.fingerprint ?? fingerprintOf(genesis, host.peerId)
+    this.fingerprint = options.fingerprint ?? fingerprintOf(options.genesis, host.peerId)
     this.#isOwn = signer => signer === this.fingerprint || options.isOwn?.(signer) === true
-    this.#book = openAddressBook(
-      peersFile,
-      book => {
-        for (const link of this.#links) link.setAddresses(book.addresses(link.name))
+    this.roster = new Roster({
+      host,
+      epochs,
+      peersFile: options.peersFile,
+      log: this.#log,
+      handlers: {
+        onUp: link => this.#up(link),
+        onDown: link => this.#down(link),
+        onFrame: (link, frame) => this.#receive(link, frame),
+        onEpoch: () => this.#beginEpoch(),
       },
-      error => this.#log({ kind: 'addresses_unreadable', reason: String(error) }),
-    )
-    this.#links = genesis.validators.map(
-      ({ name, peerId }, index) =>
-        new ValidatorLink({
-          host,
-          index,
-          name,
-          peerId,
-          addresses: this.#book.addresses(name),
-          random: () => this.random(),
-          handlers: {
-            onUp: link => this.#up(link),
-            onDown: link => this.#down(link),
-            onFrame: (link, frame) => this.#receive(link, frame),
-          },
-        }),
-    )
+    })
+  }
+
+  get validators(): number {
+    return this.roster.validators.length
+  }
+
+  get faults(): number {
+    return faultsTolerated(this.validators)
+  }
+
+  get quorum(): number {
+    return quorumOf(this.validators)
   }
 
   now(): number {
@@ -131,29 +113,26 @@ class Client implements LedgerClient, RequestContext {
   }
 
   links(): readonly ValidatorLink[] {
-    const up = this.#links.filter(link => link.isUp)
+    const all = this.roster.validators
     // starts with a different validator each time, so that all are asked equally
-    this.#rotation = (this.#rotation + 1) % this.#links.length
-    const from = up.findIndex(link => link.index >= this.#rotation)
-    const turned = from > 0 ? [...up.slice(from), ...up.slice(0, from)] : up
+    this.#rotation = (this.#rotation + 1) % all.length
+    const turned = [...all.slice(this.#rotation), ...all.slice(0, this.#rotation)].filter(link => link.isUp)
     const rank = (link: ValidatorLink): number => (link.isDistrusted ? 2 : link.isSilent || link.isLate ? 1 : 0)
     return turned.sort((a, b) => rank(a) - rank(b))
   }
 
+  standbys(): readonly ValidatorLink[] {
+    return this.roster.standbys.filter(link => link.isUp)
+  }
+
   verified(link: ValidatorLink, answer: RecordAnswer, digest: Digest | undefined): VerifiedAnswer | undefined {
     try {
-      const proved = verifyAnswer(answer, this.#network, this.#keys, this.#check)
+      if (!isOfPresentValidators(answer, this.epochs)) return undefined
+      const proved = verifyAsSent(answer, this.epochs, this.#check)
       if (digest !== undefined && proved.digest !== digest)
         throw new MupibError('bad_proof', 'an answer to another record')
       link.noteHeight(proved.height)
-      return {
-        digest: proved.digest,
-        verdict: proved.verdict,
-        transactions: proved.transactions,
-        height: proved.height,
-        time: proved.time,
-        answer,
-      }
+      return proved
     } catch (error) {
       if (!(error instanceof MupibError) || error.code === 'bug') throw error
       this.distrust(link, error.message)
@@ -162,19 +141,13 @@ class Client implements LedgerClient, RequestContext {
   }
 
   distrust(link: ValidatorLink, reason: string): void {
-    // only the first, or a liar could fill the log
-    if (!link.isDistrusted) this.#log({ kind: 'bad_answer', validator: link.name, reason })
-    link.isDistrusted = true
+    link.distrust(reason, this.#log)
   }
 
   settle(request: Request): void {
     this.#requests.delete(request.id)
-    if (request instanceof Submission && this.#submissions.delete(request.record.digest)) {
-      const line = this.#lineOf(request.record)
-      line.records -= 1
-      line.bytes -= countedBytes(request.record)
-      this.#admit()
-    }
+    if (request instanceof Submission && this.#submissions.delete(request.record.digest))
+      this.#lines.leave(request.record)
     if (this.#requests.size === 0) {
       clearInterval(this.#timer)
       this.#timer = undefined
@@ -182,14 +155,19 @@ class Client implements LedgerClient, RequestContext {
   }
 
   #nextId(): number {
-    this.#lastId = this.#lastId >= 0xffff_fff0 ? status + 1 : this.#lastId + 1
+    this.#lastId = this.#lastId >= 0xffff_fff0 ? rosterId + 1 : this.#lastId + 1
     return this.#requests.has(this.#lastId) ? this.#nextId() : this.#lastId
   }
 
   #open(request: Request): void {
     this.#requests.set(request.id, request)
     this.#timer ??= setInterval(() => this.#tick(), clientSettings.tickMs)
+    this.#begin(request)
+  }
+
+  #begin(request: Request): void {
     for (const link of this.links()) request.begin(link)
+    if (request.asksStandbys) for (const link of this.standbys()) request.begin(link)
   }
 
   #ask<T>(question: Question<T>): Promise<T> {
@@ -205,8 +183,7 @@ class Client implements LedgerClient, RequestContext {
 
   #up(link: ValidatorLink): void {
     this.#log({ kind: 'validator_up', validator: link.name })
-    link.send(encodeClientFrame({ id: status, type: 'queryStatus' }))
-    for (const request of this.#requests.values()) request.begin(link)
+    for (const request of this.#requests.values()) if (goesTo(request, link)) request.begin(link)
     this.#tellReady()
   }
 
@@ -218,39 +195,41 @@ class Client implements LedgerClient, RequestContext {
   #receive(link: ValidatorLink, frame: ClientFrame): void {
     if (frame.type === 'status') link.noteHeight(frame.status.height)
     else if (frame.type === 'followed') link.noteHeight(frame.height)
-    if (frame.id !== status) this.#requests.get(frame.id)?.receive(link, frame)
+    const request = this.#requests.get(frame.id)
+    if (request && goesTo(request, link)) request.receive(link, frame)
   }
 
-  /** Gives waiting records the room that there is, at once: one that lost its place could be shut out by its successors. */
-  #admit(): void {
-    const hasRoom = (line: Line): boolean =>
-      fullness(line) < clientSettings.lineReserve || fullness(this.#claims) + fullness(this.#others) < 1
-    for (const line of [this.#claims, this.#others])
-      while (line.waiting.length > 0 && hasRoom(line)) line.waiting.shift()!()
+  #beginEpoch(): void {
+    for (const tell of this.#epochListeners) tell()
+    for (const request of [...this.#requests.values()]) {
+      request.reset()
+      this.#begin(request)
+    }
+    this.#tellReady()
   }
 
-  #lineOf(record: SignedRecord): Line {
-    return isUrgent(record) ? this.#claims : this.#others
+  onEpoch(listener: () => void): void {
+    this.#epochListeners.push(listener)
   }
 
   submit(record: SignedRecord): Promise<VerifiedAnswer> {
-    return new Promise((resolve, reject) => {
+    const answered = new Promise<VerifiedAnswer>((resolve, reject) => {
       const begin = (): void => {
         if (this.#isClosed) reject(stoppedError())
         else resolve((this.#submissions.get(record.digest) ?? this.#addSubmission(record)).answered)
       }
-      if (this.#isClosed || this.#submissions.has(record.digest)) return begin()
-      this.#lineOf(record).waiting.push(begin)
-      this.#admit()
+      if (this.#isClosed || this.#submissions.has(record.digest)) begin()
+      else this.#lines.wait(record, begin)
     })
+    // The caller would take an error for a refusal of its record, so a submission waits for an archive.
+    const onPruned = ({ message, hint }: MupibError): void => this.#log({ kind: 'archive_needed', message, hint })
+    return answered.then(answer => this.#withPayments(answer, { onPruned }))
   }
 
   #addSubmission(record: SignedRecord): Submission {
     const submission = new Submission(this.#nextId(), record, this)
     this.#submissions.set(record.digest, submission)
-    const line = this.#lineOf(record)
-    line.records += 1
-    line.bytes += countedBytes(record)
+    this.#lines.enter(record)
     if (this.#fresh.push(submission) === 1) setImmediate(() => this.#openFresh())
     return submission
   }
@@ -266,8 +245,27 @@ class Client implements LedgerClient, RequestContext {
     }
   }
 
-  async lookUp(digest: Digest): Promise<VerifiedAnswer | undefined> {
-    return this.#ask(new RecordQuestion(this.#nextId(), digest, this))
+  async lookUp(digest: Digest, { payments = true }: Wanted = {}): Promise<VerifiedAnswer | undefined> {
+    return this.#ask(new RecordQuestion(this.#nextId(), digest, { payments }, this))
+  }
+
+  /** Completes an answer that lacks its payments, by asking whoever has not pruned them. */
+  async #withPayments(answer: VerifiedAnswer, patience: Pick<RecordWish, 'onPruned'> = {}): Promise<VerifiedAnswer> {
+    if (!isPruned(answer)) return answer
+    const wish = { payments: true, isDecided: true, ...patience }
+    return (await this.#ask(new RecordQuestion(this.#nextId(), answer.digest, wish, this)))!
+  }
+
+  async confirm(brought: RecordAnswer): Promise<VerifiedAnswer> {
+    if (isOfPresentValidators(brought, this.epochs)) return verifyWhole(brought, this.epochs, this.#check)
+    const { record } = proving('record leaf', () => decodeRecordVerdict(brought.recordLeaf))
+    const question = new RecordQuestion(this.#nextId(), record, { payments: false }, this)
+    const late = new MupibError('unreachable', `the present validators have not proved record ${record} anew`)
+    const timer = setTimeout(() => question.fail(late), clientSettings.confirmMs)
+    const anew = await this.#ask(question).finally(() => clearTimeout(timer))
+    if (!anew) throw new MupibError('bad_proof', `the present validators have not decided record ${record}`, { record })
+    // Validators may have pruned the payments. The leaf that they have proved vouches for those that were brought.
+    return verifyWhole({ ...anew.answer, transactionLeaves: brought.transactionLeaves }, this.epochs, this.#check)
   }
 
   async recordBytes(digest: Digest): Promise<Uint8Array | undefined> {
@@ -284,7 +282,7 @@ class Client implements LedgerClient, RequestContext {
     const { confirmed, claimed } = await this.#ask(new HeadQuestion(this.#nextId(), { kind, signer, user }, this))
     // A liar and a validator that is behind can confirm an old head. The proof of a later record outweighs them.
     for (const head of claimed) {
-      const verdict = (await this.lookUp(head.digest))?.verdict
+      const verdict = (await this.lookUp(head.digest, { payments: false }))?.verdict
       if (!verdict || verdict.refusal !== undefined || verdict.number !== head.number) continue
       const isUsers = user === undefined || (verdict.user !== undefined && bytesEqual(verdict.user.key, user))
       if (verdict.kind === kind && this.#isOwn(verdict.signer) && isUsers) return head
@@ -292,12 +290,23 @@ class Client implements LedgerClient, RequestContext {
     return confirmed
   }
 
-  async *follow(fromHeight: number, kinds: readonly RecordKind[], signal: AbortSignal): AsyncGenerator<FollowedBatch> {
+  async *follow(
+    fromHeight: number,
+    kinds: readonly RecordKind[],
+    signal: AbortSignal,
+    { payments = true }: Wanted = {},
+  ): AsyncGenerator<FollowedBatch> {
     for (let next = fromHeight; !signal.aborted; ) {
       this.#checkOpen()
       const following = new Following(this.#nextId(), next, kinds, this)
       this.#open(following)
-      next = yield* following.batches(signal)
+      for await (const { height, answers } of following.batches(signal)) {
+        const whole: VerifiedAnswer[] = []
+        for (const answer of answers)
+          whole.push(payments && isPruned(answer) ? await this.#withPayments(answer) : answer)
+        yield { height, answers: whole }
+        next = height + 1
+      }
     }
   }
 
@@ -306,10 +315,10 @@ class Client implements LedgerClient, RequestContext {
   }
 
   connections(): readonly ValidatorConnection[] {
-    return this.#links.map(({ name, isUp, height }) => ({ name, connected: isUp, height }))
+    return this.roster.validators.map(({ name, isUp, height }) => ({ name, connected: isUp, height }))
   }
 
-  ready(count = this.faults + 1): Promise<void> {
+  ready(count?: number): Promise<void> {
     if (this.#isClosed) return Promise.reject(stoppedError())
     return new Promise((resolve, reject) => {
       this.#readyWaiters.add({ count, resolve, reject })
@@ -318,9 +327,9 @@ class Client implements LedgerClient, RequestContext {
   }
 
   #tellReady(): void {
-    const up = this.#links.filter(link => link.isUp).length
+    const up = this.roster.validators.filter(link => link.isUp).length
     for (const waiter of [...this.#readyWaiters]) {
-      if (up < waiter.count) continue
+      if (up < (waiter.count ?? this.faults + 1)) continue
       this.#readyWaiters.delete(waiter)
       waiter.resolve()
     }
@@ -334,15 +343,14 @@ class Client implements LedgerClient, RequestContext {
     if (this.#isClosed) return
     this.#isClosed = true
     clearInterval(this.#timer)
-    this.#book.close()
     const error = stoppedError()
     for (const waiter of this.#readyWaiters) waiter.reject(error)
     this.#readyWaiters.clear()
     for (const request of this.#requests.values()) request.stop(error)
     this.#requests.clear()
     this.#submissions.clear()
-    for (const { waiting } of [this.#claims, this.#others]) for (const begin of waiting.splice(0)) begin()
-    await Promise.all(this.#links.map(link => link.close()))
+    this.#lines.flush()
+    await this.roster.close()
     await this.#host.stop()
   }
 }
@@ -357,22 +365,24 @@ function fingerprintOf(genesis: Genesis, peerId: string): Digest | undefined {
  * themselves. Throws `bad_config` or `permission` for the peers file, `bad_key` for the seed.
  */
 export async function connectLedger(options: ConnectOptions): Promise<LedgerClient> {
-  const { genesis, seed, log } = options
-  const network = genesisHash(genesis)
+  const { genesis, epochs = new Epochs(genesis), seed, log } = options
   const key = signingKeyFromSeed(seed)
   const own = peerIdOf(key.publicKey)
   if (validatorIndexOf(genesis, own) !== undefined)
     throw new MupibError('wrong_role', "a validator's key cannot be a client's")
+  let client: Client | undefined
   const host = await createHost({
     privateKey: seed,
     listen: [],
-    networkTag: networkTagOf(network),
-    isAdmitted: peerId => (validatorIndexOf(genesis, peerId) === undefined ? undefined : 'validator'),
+    networkTag: networkTagOf(epochs.network),
+    isAdmitted: peerId => (client?.roster.admits(peerId) ? 'validator' : undefined),
     ...(log === undefined ? {} : { log }),
   })
   await host.start()
   try {
-    return new Client(host, options, network, key)
+    client = new Client(host, options, epochs, key)
+    client.roster.arrange()
+    return client
   } catch (error) {
     return abandon(error, { close: () => host.stop() })
   }

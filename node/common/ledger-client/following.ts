@@ -36,12 +36,14 @@ export class Following implements Request {
   readonly #stopped = new Set<ValidatorLink>()
   /** Those that have failed since the last tick. Two could otherwise have each other asked without a pause. */
   readonly #failed = new Set<ValidatorLink>()
+  /** Those whose report was cancelled, and whose remaining frames of it must not count for the next one. */
+  readonly #draining = new Set<ValidatorLink>()
   #isForAll = false
   /** The highest report at a recent moment. */
   #ahead = { height: 0, at: 0 }
   #ready: Kept[] = []
   #wake: (() => void) | undefined
-  #end: Error | 'aborted' | undefined
+  #end: Error | 'ended' | undefined
 
   constructor(id: number, fromHeight: number, kinds: readonly RecordKind[], context: RequestContext) {
     this.id = id
@@ -53,17 +55,18 @@ export class Following implements Request {
 
   begin(link: ValidatorLink): void {
     const hasEnough = !this.#isForAll && this.#reportedUpTo.size > 2 * this.#context.faults
-    if (hasEnough || this.#reportedUpTo.has(link)) return
+    if (hasEnough || this.#end !== undefined || this.#reportedUpTo.has(link) || this.#draining.has(link)) return
     this.#reportedUpTo.set(link, this.#next - 1)
     link.send(encodeClientFrame({ id: this.id, type: 'follow', fromHeight: this.#next, kinds: this.#kinds }))
   }
 
   receive(link: ValidatorLink, frame: ClientFrame): void {
-    if (!this.#reportedUpTo.has(link) || this.#stopped.has(link)) return
+    if (frame.type === 'status') this.#draining.delete(link)
+    if (!this.#reportedUpTo.has(link) || this.#stopped.has(link) || this.#end !== undefined) return
     if (frame.type === 'answer') {
       const answer = this.#context.verified(link, frame.answer, undefined)
       if (answer) this.#keep(link, answer)
-      else this.#replace(link)
+      else this.#drain(link)
     } else if (frame.type === 'followed') this.#report(link, frame.height)
     else if (frame.type === 'error') this.#replace(link)
   }
@@ -107,6 +110,13 @@ export class Following implements Request {
     this.#wake?.()
   }
 
+  /** Gives up a report with an answer that does not count. The validator's status marks the end of its frames. */
+  #drain(link: ValidatorLink): void {
+    this.#draining.add(link)
+    for (const type of ['cancel', 'queryStatus'] as const) link.send(encodeClientFrame({ id: this.id, type }))
+    this.#replace(link)
+  }
+
   #replace(link: ValidatorLink): void {
     this.#reportedUpTo.delete(link)
     this.#stopped.delete(link)
@@ -115,6 +125,7 @@ export class Following implements Request {
   }
 
   down(link: ValidatorLink): void {
+    this.#draining.delete(link)
     if (this.#reportedUpTo.has(link)) this.#replace(link)
   }
 
@@ -131,23 +142,24 @@ export class Following implements Request {
     this.#wake?.()
   }
 
-  #abort(): void {
-    this.#end ??= 'aborted'
+  /** Ends the batches. The client follows on under a new id, unless its caller has aborted. */
+  reset(): void {
+    this.#end ??= 'ended'
     this.#wake?.()
   }
 
   /**
-   * Yields what is confirmed at each call. Ends when the signal aborts, or a stopped validator is needed again, and
-   * returns the height from which to go on. Throws `stopped` when the client closes.
+   * Yields what is confirmed at each call. Ends when the signal aborts, an epoch begins or a stopped validator is needed
+   * again. Throws `stopped` when the client closes.
    */
-  async *batches(signal: AbortSignal): AsyncGenerator<FollowedBatch, number> {
+  async *batches(signal: AbortSignal): AsyncGenerator<FollowedBatch> {
     let given = this.#next - 1
-    const abort = (): void => this.#abort()
+    const abort = (): void => this.reset()
     signal.addEventListener('abort', abort, { once: true })
     if (signal.aborted) abort()
     try {
       for (;;) {
-        if (this.#end === 'aborted') return given + 1
+        if (this.#end === 'ended') return
         if (this.#end !== undefined) throw this.#end
         const height = this.#next - 1
         if (height > given) {
@@ -157,7 +169,7 @@ export class Following implements Request {
           yield { height, answers }
           continue
         }
-        if ([...this.#stopped].some(link => this.#reportedUpTo.get(link)! <= height)) return this.#next
+        if ([...this.#stopped].some(link => this.#reportedUpTo.get(link)! <= height)) return
         await new Promise<void>(resolve => {
           this.#wake = resolve
         })

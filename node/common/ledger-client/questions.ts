@@ -1,19 +1,40 @@
 // Questions to all validators. If no proof can settle them, f+1 equal answers do.
 import type { Digest } from '../../../proto/crypto/hash.ts'
+import type { MupibError } from '../../../proto/errors.ts'
 import type { RecordKind, SequenceHead } from '../../../proto/records.ts'
 import { type ClientFrame, encodeClientFrame } from '../../../proto/wire/client-messages.ts'
-import { createRetryBackoff, Question, type RequestContext } from './requests.ts'
+import { isPruned } from './answers.ts'
+import { createRetryBackoff, prunedError, Question, type RequestContext } from './requests.ts'
 import type { VerifiedAnswer } from './types.ts'
 import type { ValidatorLink } from './validator-link.ts'
 
-/** Asks what happened to a record: a verified answer from anybody settles it, or "not decided" from f+1. */
-export class RecordQuestion extends Question<VerifiedAnswer | undefined> {
-  readonly #digest: Digest
-  readonly #undecided = new Set<number>()
+/** What a question about a record has to bring. */
+export interface RecordWish {
+  readonly payments: boolean
+  /** True if an answer without its payments has already proved that the record is decided. */
+  readonly isDecided?: boolean
+  /** If given, the question tells it once that nobody has the payments, and goes on asking rather than failing. */
+  readonly onPruned?: (error: MupibError) => void
+}
 
-  constructor(id: number, digest: Digest, context: RequestContext) {
+/**
+ * Asks what happened to a record: a verified answer from anybody settles it, or "not decided" from f+1. An answer whose
+ * payments are pruned still proves that the record is decided, so it outweighs any denial.
+ */
+export class RecordQuestion extends Question<VerifiedAnswer | undefined> {
+  readonly asksStandbys = true
+  readonly #digest: Digest
+  readonly #wish: RecordWish
+  readonly #undecided = new Set<ValidatorLink>()
+  readonly #pruned = new Set<ValidatorLink>()
+  #isDecided: boolean
+  #hasTold = false
+
+  constructor(id: number, digest: Digest, wish: RecordWish, context: RequestContext) {
     super(id, context)
     this.#digest = digest
+    this.#wish = wish
+    this.#isDecided = wish.isDecided ?? false
   }
 
   begin(link: ValidatorLink): void {
@@ -23,17 +44,41 @@ export class RecordQuestion extends Question<VerifiedAnswer | undefined> {
   receive(link: ValidatorLink, frame: ClientFrame): void {
     if (frame.type === 'answer') {
       const answer = this.context.verified(link, frame.answer, this.#digest)
-      if (answer) this.settle(answer)
+      if (answer && this.#wish.payments && isPruned(answer)) this.#notePruned(link)
+      else if (answer) this.settle(answer)
+      else if (!link.isDistrusted) this.retries.later(link)
     } else if (frame.type === 'received' && frame.digest === this.#digest && frame.state !== 'decided') {
-      this.#undecided.add(link.index)
+      if (this.#isDecided) this.retries.later(link)
+      else if (link.role === 'validator') this.#undecided.add(link)
       this.#trySettle(this.context.now())
     } else {
       this.retries.later(link)
     }
   }
 
+  #notePruned(link: ValidatorLink): void {
+    this.#isDecided = true
+    if (link.role === 'validator') this.#pruned.add(link)
+    // Those that denied it were behind, and one of them may be an archive.
+    for (const behind of this.#undecided) this.retries.later(behind)
+    this.#undecided.clear()
+    this.#trySettle(this.context.now())
+  }
+
   #trySettle(now: number): void {
-    if (this.isDenied(this.#undecided.size, ({ index }) => this.#undecided.has(index), now)) this.settle(undefined)
+    if (!this.#isDecided) {
+      if (this.isDenied(this.#undecided.size, link => this.#undecided.has(link), now)) this.settle(undefined)
+    } else if (this.hasGathered(this.#pruned.size, now) && !this.#hasTold) {
+      this.#hasTold = true
+      if (this.#wish.onPruned) this.#wish.onPruned(prunedError(this.#digest))
+      else this.fail(prunedError(this.#digest))
+    }
+  }
+
+  override reset(): void {
+    super.reset()
+    this.#undecided.clear()
+    this.#pruned.clear()
   }
 
   override tick(now: number): void {
@@ -44,7 +89,7 @@ export class RecordQuestion extends Question<VerifiedAnswer | undefined> {
 
 /** Asks for the newest height that f+1 validators have reached. */
 export class HeightQuestion extends Question<number> {
-  readonly #heights = new Map<number, number>()
+  readonly #heights = new Map<ValidatorLink, number>()
 
   begin(link: ValidatorLink): void {
     link.send(encodeClientFrame({ id: this.id, type: 'queryStatus' }))
@@ -55,7 +100,7 @@ export class HeightQuestion extends Question<number> {
       this.retries.later(link)
       return
     }
-    this.#heights.set(link.index, frame.status.height)
+    this.#heights.set(link, frame.status.height)
     this.#trySettle(this.context.now())
   }
 
@@ -69,6 +114,11 @@ export class HeightQuestion extends Question<number> {
     const isAgreed = heights.length >= quorum && heights[0] === heights[faults]
     const isComplete = isAgreed || heights.length === validators
     if (isComplete || this.hasGathered(heights.length, now)) this.settle(heights[faults]!)
+  }
+
+  override reset(): void {
+    super.reset()
+    this.#heights.clear()
   }
 
   override tick(now: number): void {
@@ -88,7 +138,7 @@ export interface ReportedHeads {
 /** Asks for the last record of a sequence. */
 export class HeadQuestion extends Question<ReportedHeads> {
   readonly #frame: Uint8Array
-  readonly #heads = new Map<number, SequenceHead>()
+  readonly #heads = new Map<ValidatorLink, SequenceHead>()
   readonly #backoff = createRetryBackoff(this.context)
   #askAgainAt: number | undefined
 
@@ -107,7 +157,7 @@ export class HeadQuestion extends Question<ReportedHeads> {
 
   receive(link: ValidatorLink, frame: ClientFrame): void {
     if (frame.type === 'sequenceHead') {
-      this.#heads.set(link.index, { number: frame.number, digest: frame.digest })
+      this.#heads.set(link, { number: frame.number, digest: frame.digest })
       this.#trySettle(this.context.now())
     } else {
       this.#askAgain(this.context.now())
@@ -121,7 +171,7 @@ export class HeadQuestion extends Question<ReportedHeads> {
     // if a quorum agrees, the others are too few to confirm anything else, so a silent one delays nothing
     const agreed = highestConfirmed(heads, quorum)
     const isLate = this.hasGathered(heads.length, now)
-    if (!agreed && !isLate && !this.haveAllAnswered(({ index }) => this.#heads.has(index))) return
+    if (!agreed && !isLate && !this.haveAllAnswered(link => this.#heads.has(link))) return
     const confirmed = highestConfirmed(heads, faults + 1)
     if (confirmed) {
       const claimed = heads.filter(({ number }) => number > confirmed.number)
@@ -137,7 +187,12 @@ export class HeadQuestion extends Question<ReportedHeads> {
   }
 
   override down(link: ValidatorLink): void {
-    this.#heads.delete(link.index)
+    this.#heads.delete(link)
+  }
+
+  override reset(): void {
+    super.reset()
+    this.#heads.clear()
   }
 
   override tick(now: number): void {

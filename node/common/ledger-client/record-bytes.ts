@@ -1,10 +1,10 @@
 // Fetches the bytes of a decided record. Their digest shows whether they are right, so one answer is enough. f+1
 // validators are asked, because one alone could hold it back, and the others if one of these has nothing to give.
-// Only f+1 can say that nobody has them.
+// Only f+1 can say that nobody has them. If one of those has pruned them, the question waits a moment for an archive.
 import type { Digest } from '../../../proto/crypto/hash.ts'
 import { decodeRecord } from '../../../proto/records.ts'
 import { type ClientFrame, encodeClientFrame } from '../../../proto/wire/client-messages.ts'
-import { areOverdue, Question, type RequestContext } from './requests.ts'
+import { areOverdue, prunedError, Question, type RequestContext } from './requests.ts'
 import type { ValidatorLink } from './validator-link.ts'
 
 /** The digest alone is not enough: it leaves out the signature, which a liar may have cut off. */
@@ -17,6 +17,7 @@ function isRecord(bytes: Uint8Array, digest: Digest): boolean {
 }
 
 export class RecordBytesQuestion extends Question<Uint8Array | undefined> {
+  readonly asksStandbys = true
   readonly #digest: Digest
   readonly #frame: Uint8Array
   /** Who has not answered yet, and since when. */
@@ -26,8 +27,9 @@ export class RecordBytesQuestion extends Question<Uint8Array | undefined> {
   #isForAll = false
   /** Who is not asked again, because it has none or sent something else. */
   readonly #without = new Set<ValidatorLink>()
-  /** How many said that they have none. Sending wrong bytes does not count as saying so. */
+  /** How many validators said that they have none. Sending wrong bytes does not count as saying so. */
   #none = 0
+  #isPruned = false
 
   constructor(id: number, digest: Digest, context: RequestContext) {
     super(id, context)
@@ -36,7 +38,7 @@ export class RecordBytesQuestion extends Question<Uint8Array | undefined> {
   }
 
   begin(link: ValidatorLink): void {
-    if (this.#isForAll || this.#asked.size <= this.context.faults) this.#ask(link)
+    if (this.#isForAll || (link.role === 'validator' && this.#asked.size <= this.context.faults)) this.#ask(link)
   }
 
   #ask(link: ValidatorLink): void {
@@ -48,16 +50,19 @@ export class RecordBytesQuestion extends Question<Uint8Array | undefined> {
 
   #askOthers(): void {
     this.#isForAll = true
-    for (const link of this.context.links()) if (!this.#asked.has(link)) this.#ask(link)
+    for (const link of [...this.context.links(), ...this.context.standbys()])
+      if (!this.#asked.has(link)) this.#ask(link)
   }
 
   receive(link: ValidatorLink, frame: ClientFrame): void {
     if (!this.#owing.delete(link)) return
-    if (frame.type !== 'record') {
+    if (frame.type === 'error' && frame.code === 'pruned') {
+      this.#isPruned = true
+      this.#lacks(link)
+    } else if (frame.type !== 'record') {
       this.retries.later(link)
     } else if (frame.record === undefined) {
-      this.#without.add(link)
-      this.#none += 1
+      this.#lacks(link)
     } else if (isRecord(frame.record, this.#digest)) {
       this.settle(frame.record)
       return
@@ -69,8 +74,21 @@ export class RecordBytesQuestion extends Question<Uint8Array | undefined> {
     this.#trySettle(this.context.now())
   }
 
+  #lacks(link: ValidatorLink): void {
+    this.#without.add(link)
+    if (link.role === 'validator') this.#none += 1
+  }
+
   #trySettle(now: number): void {
-    if (this.isDenied(this.#none, link => this.#without.has(link), now)) this.settle(undefined)
+    if (this.#isPruned) {
+      if (this.hasGathered(this.#none, now)) this.fail(prunedError(this.#digest))
+    } else if (this.isDenied(this.#none, link => this.#without.has(link), now)) this.settle(undefined)
+  }
+
+  override reset(): void {
+    super.reset()
+    for (const links of [this.#owing, this.#asked, this.#without]) links.clear()
+    this.#none = 0
   }
 
   override down(link: ValidatorLink): void {

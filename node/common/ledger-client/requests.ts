@@ -1,6 +1,7 @@
 // A client's open requests. A request has the same id at every validator, starts at each connected one, and starts
 // again at each that connects later, until it is settled.
 import type { Digest } from '../../../proto/crypto/hash.ts'
+import { MupibError } from '../../../proto/errors.ts'
 import type { ClientFrame, RecordAnswer } from '../../../proto/wire/client-messages.ts'
 import { type Backoff, createBackoff } from '../runtime/backoff.ts'
 import { withResolvers } from '../runtime/with-resolvers.ts'
@@ -12,7 +13,9 @@ import type { ValidatorLink } from './validator-link.ts'
 export interface RequestContext {
   /** Connected validators; those that are silent, late or sent something false come last. */
   links(): readonly ValidatorLink[]
-  /** Byzantine validators that the network tolerates. */
+  /** Connected standbys. */
+  standbys(): readonly ValidatorLink[]
+  /** Byzantine validators that the present epoch tolerates. */
   readonly faults: number
   readonly quorum: number
   readonly validators: number
@@ -21,7 +24,10 @@ export interface RequestContext {
   /** Monotonic milliseconds. */
   now(): number
   random(): number
-  /** Verifies an answer. If it is false, returns undefined and distrusts its sender. */
+  /**
+   * Verifies an answer, which may lack its payments. Returns undefined if it is false, and distrusts its sender. Does
+   * the same without distrust if earlier validators have certified it, as all answers are until a new epoch has a block.
+   */
   verified(link: ValidatorLink, answer: RecordAnswer, digest: Digest | undefined): VerifiedAnswer | undefined
   /** Asks this validator last from now on, because it sent something false. */
   distrust(link: ValidatorLink, reason: string): void
@@ -31,11 +37,15 @@ export interface RequestContext {
 
 export interface Request {
   readonly id: number
+  /** True if it also goes to standbys. */
+  readonly asksStandbys?: boolean
   /** Sends the request to a connected validator. */
   begin(link: ValidatorLink): void
   receive(link: ValidatorLink, frame: ClientFrame): void
   /** The session ended, so its answers will not come. */
   down(link: ValidatorLink): void
+  /** A new epoch has begun, so what validators have said counts no longer. The client then begins it at the new ones. */
+  reset(): void
   /** Called regularly while the request is open. */
   tick(now: number): void
   /** The client closes. */
@@ -57,6 +67,12 @@ const passing = new Set([
 ])
 
 export const mayPass = (code: string): boolean => passing.has(code)
+
+export const prunedError = (digest: Digest): MupibError =>
+  new MupibError('pruned', `record ${digest} is decided, but the validators that answer have pruned it`, {
+    hint: 'start an archive, which is a validator or standby that never prunes, and put its address into the peers file',
+    digest,
+  })
 
 /** Creates the pauses before a validator is asked again. */
 export function createRetryBackoff({ random }: RequestContext): Backoff {
@@ -81,6 +97,10 @@ export class Retries {
   /** Forgets a validator that disconnected; the request restarts when it is back. */
   forget(link: ValidatorLink): void {
     this.#pauses.delete(link)
+  }
+
+  clear(): void {
+    this.#pauses.clear()
   }
 
   /** Connected validators that can be asked now. */
@@ -131,6 +151,12 @@ export abstract class Question<T> implements Request {
     this.#answer.resolve(result)
   }
 
+  /** Ends the question with an error. */
+  fail(error: Error): void {
+    this.context.settle(this)
+    this.stop(error)
+  }
+
   /**
    * Returns whether enough validators deny having something. It takes f+1, and either the timeout or the answers of
    * all connected ones, at least a quorum: a liar and one that is behind may well connect and answer first.
@@ -147,6 +173,11 @@ export abstract class Question<T> implements Request {
 
   down(link: ValidatorLink): void {
     this.retries.forget(link)
+  }
+
+  reset(): void {
+    this.retries.clear()
+    this.#gatherUntil = undefined
   }
 
   tick(now: number): void {

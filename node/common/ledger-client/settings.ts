@@ -26,4 +26,6 @@ export const clientSettings = {
   tickMs: 200,
   /** How long a question to all waits for more than f+1 answers. */
   gatherMs: 2_000,
+  /** How long it may take to have an answer of an ended epoch proved anew. */
+  confirmMs: 10_000,
 } as const

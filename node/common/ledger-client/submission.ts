@@ -24,7 +24,7 @@ export class Submission extends Question<VerifiedAnswer> {
   readonly #frames: { asking?: Uint8Array; other?: Uint8Array } = {}
   /** Who was asked for the answer, and since when. */
   readonly #asked = new Map<ValidatorLink, number>()
-  readonly #refusals = new Map<number, MupibError>()
+  readonly #refusals = new Map<ValidatorLink, MupibError>()
   /** The pauses after the first, which is fixed. */
   readonly #repeats: Backoff
   #repeatAt: number
@@ -72,7 +72,7 @@ export class Submission extends Question<VerifiedAnswer> {
   /** Asks the best other validator in place of one that will not answer. */
   #replace(link: ValidatorLink): void {
     if (!this.#asked.delete(link) || !this.#needsMore) return
-    const other = this.retries.ready().find(one => !this.#asked.has(one) && !this.#refusals.has(one.index))
+    const other = this.retries.ready().find(one => !this.#asked.has(one) && !this.#refusals.has(one))
     if (other) this.#ask(other)
   }
 
@@ -82,7 +82,10 @@ export class Submission extends Question<VerifiedAnswer> {
       if (answer) {
         link.isLate = false
         this.settle(answer)
-      } else this.#askOthers()
+      } else {
+        if (!link.isDistrusted) this.retries.later(link)
+        this.#askOthers()
+      }
     } else if (frame.type === 'error') {
       const { code, message, hint, retryAfterMs } = frame
       this.#refused(link, new MupibError(code, message, hint === undefined ? {} : { hint }), retryAfterMs)
@@ -95,10 +98,9 @@ export class Submission extends Question<VerifiedAnswer> {
     if (mayPass(error.code) || isBehind) {
       this.retries.later(link, retryAfterMs)
     } else {
-      this.#refusals.set(link.index, error)
+      this.#refusals.set(link, error)
       if (this.#isConfirmed(error)) {
-        this.context.settle(this)
-        this.stop(error)
+        this.fail(error)
         return
       }
     }
@@ -118,6 +120,12 @@ export class Submission extends Question<VerifiedAnswer> {
   override down(link: ValidatorLink): void {
     super.down(link)
     this.#replace(link)
+  }
+
+  override reset(): void {
+    super.reset()
+    this.#asked.clear()
+    this.#refusals.clear()
   }
 
   override tick(now: number): void {

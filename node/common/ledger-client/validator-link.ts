@@ -6,6 +6,7 @@ import type { Host } from '../p2p/host.ts'
 import { type ClientSession, openSession } from '../p2p/sessions.ts'
 import { TimeShares } from '../p2p/time-shares.ts'
 import { clientSettings } from './settings.ts'
+import type { ClientEvent } from './types.ts'
 
 export interface LinkHandlers {
   onUp(link: ValidatorLink): void
@@ -15,7 +16,6 @@ export interface LinkHandlers {
 
 export interface LinkOptions {
   readonly host: Host
-  readonly index: number
   readonly name: string
   readonly peerId: string
   readonly addresses: readonly string[]
@@ -32,9 +32,9 @@ interface Placing {
 }
 
 export class ValidatorLink {
-  /** The validator's index in genesis. */
-  readonly index: number
   readonly name: string
+  /** In the present epoch. Only validators count toward f+1; a standby may have what they have pruned. */
+  role: 'validator' | 'standby' | 'stranger' = 'stranger'
   /** Monotonic milliseconds of the last frame that came. */
   heardAt = 0
   /** It owed something and said nothing; any frame clears it. */
@@ -51,8 +51,7 @@ export class ValidatorLink {
   #queuedBytes = 0
   #isWaiting = false
 
-  constructor({ host, index, name, peerId, addresses, random, handlers }: LinkOptions) {
-    this.index = index
+  constructor({ host, name, peerId, addresses, random, handlers }: LinkOptions) {
     this.name = name
     const shares = new TimeShares()
     this.#session = openSession({
@@ -101,6 +100,12 @@ export class ValidatorLink {
     // Other validators settle the requests, so one that does not read would make the queue grow for ever.
     if (this.#queuedBytes > clientSettings.queuedBytes) this.#session.restart()
     else this.#pump()
+  }
+
+  /** Has this validator asked last from now on. Logs only the first reason, or a liar could fill the log. */
+  distrust(reason: string, log: (event: ClientEvent) => void): void {
+    if (!this.isDistrusted) log({ kind: 'bad_answer', validator: this.name, reason })
+    this.isDistrusted = true
   }
 
   noteHeight(height: number): void {

@@ -12,9 +12,9 @@ import type { PartyLog } from './party-log.ts'
  * client. Throws like `connectLedger`.
  */
 export async function connectMember(home: ActorHome, log: PartyLog, signal?: AbortSignal): Promise<LedgerClient> {
-  const { genesis, seed, peersFile, fingerprint, members, name } = home
+  const { genesis, epochs, seed, peersFile, fingerprint, members, name } = home
   const isOwn = (signer: Digest): boolean => members.ofCertificate(signer)?.name === name
-  const client = await connectLedger({ genesis, seed, peersFile, fingerprint, isOwn, log })
+  const client = await connectLedger({ genesis, epochs, seed, peersFile, fingerprint, isOwn, log })
   if (signal?.aborted) return abandon(signal.reason, client)
   signal?.addEventListener('abort', () => void client.close().catch(() => {}))
   return client

@@ -28,11 +28,15 @@ export async function decidedRecords(digests: readonly Digest[], asking: Asking)
   return records
 }
 
+function unlessPruned(error: unknown): undefined {
+  if (!(error instanceof MupibError) || error.code !== 'pruned') throw error
+}
+
 /** Fetches one record. That nobody has it is temporary, until a validator that does is connected. */
 async function decidedRecord(digest: Digest, { client, signal, onMissing }: Asking): Promise<SignedRecord> {
   for (let attempt = 0; ; attempt++) {
     // the request stays open while nobody is connected, and stopping must not wait for that
-    const bytes = await unlessAborted(signal, client.recordBytes(digest))
+    const bytes = await unlessAborted(signal, client.recordBytes(digest).catch(unlessPruned))
     if (bytes) return decodeRecord(bytes)
     onMissing(new MupibError('pruned', `no validator gives record ${digest}, which is decided`, { digest }))
     const { retryFirstMs, retryCapMs } = clientSettings
@@ -42,7 +46,7 @@ async function decidedRecord(digest: Digest, { client, signal, onMissing }: Aski
 
 /**
  * Fetches an own record that a store lacks, with its answer. The digest vouches for its kind. Throws `unreachable`,
- * naming `what`, if no validator has both yet.
+ * naming `what`, if no validator has both yet, and `pruned` if it takes an archive.
  */
 export async function lostRecord<T extends LedgerRecord>(
   client: LedgerClient,

@@ -3,6 +3,7 @@
 
 import { toHex } from '../../../../proto/bytes.ts'
 import { encodeTerms } from '../../../../proto/channel/terms.ts'
+import type { Epochs } from '../../../../proto/charter/epochs.ts'
 import type { Digest } from '../../../../proto/crypto/hash.ts'
 import type { Json } from '../../../../proto/formatting.ts'
 import { createProof, proofToJson } from '../../../../proto/proof.ts'
@@ -36,7 +37,7 @@ export function channelToJson({ channel, terms, signatures, status, refusal, pro
 }
 
 /** Formats the ledger's answer to a claim, with its proof file. */
-export function closedToJson(answer: RecordAnswer, network: Digest): Json {
+export function closedToJson(answer: RecordAnswer, network: Digest | Epochs): Json {
   const { channel } = decodeRecordVerdict(answer.recordLeaf)
   return {
     ...(channel ? { status: statusToJson(channel) } : {}),

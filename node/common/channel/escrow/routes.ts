@@ -4,6 +4,7 @@ import type { FastifyInstance, FastifyRequest } from 'fastify'
 import { fromHex, toHex } from '../../../../proto/bytes.ts'
 import { certifiedKeys } from '../../../../proto/certificates.ts'
 import { decodeClaim } from '../../../../proto/channel/claims.ts'
+import type { Epochs } from '../../../../proto/charter/epochs.ts'
 import type { Digest } from '../../../../proto/crypto/hash.ts'
 import { MupibError } from '../../../../proto/errors.ts'
 import { type Access, hangUpOf } from '../../http/rate-limit.ts'
@@ -20,7 +21,7 @@ export const callerKey = (request: FastifyRequest): string => toHex(callerOf(req
 export function addChannelTrackerRoutes(
   server: FastifyInstance,
   tracker: ChannelTracker,
-  { network, access }: { readonly network: Digest; readonly access: Access },
+  { network, access }: { readonly network: Digest | Epochs; readonly access: Access },
 ): void {
   const { channel, close, news } = channelSchemas
   server.get<{ Querystring: { after?: string; wait?: string } }>(

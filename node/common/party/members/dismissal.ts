@@ -16,6 +16,7 @@ import { abandon } from '../../runtime/shut-down.ts'
 import type { ActorHome } from '../party-home.ts'
 import { connectedValidators } from '../reach-ledger.ts'
 import { serviceNamed } from '../services.ts'
+import { withCharters } from './charters.ts'
 import { acceptedRecord } from './member-registry.ts'
 
 /** How often a member looks whether it is cut off, in milliseconds. */
@@ -24,10 +25,19 @@ const replyLimits = { limitMs: 10_000, replyBytesMax: 1024 * 1024 } as const
 
 /** Returns the record that another member proves. Throws if it proves none. Unsigned, since nobody answers a dead key. */
 async function ask(home: ActorHome, { name, role }: Member, signal: AbortSignal): Promise<Membership | Revocation> {
-  const url = new URL(`/dismissals/${home.fingerprint}`, serviceNamed(home.servicesFile, name, role).base)
+  const { base } = serviceNamed(home.servicesFile, name, role)
+  const url = new URL(`/dismissals/${home.fingerprint}`, base)
   const { body } = await exchange({ method: 'GET', url, headers: {}, body: new Uint8Array(), signal, ...replyLimits })
   const told = new FieldReader(parseBounded(body, 16), `the reply of ${name}`, 'malformed')
-  return acceptedRecord(fromHex(told.text('record')), decodeRecordAnswer(fromHex(told.text('answer'))), home.genesis)
+  const [record, answer] = [fromHex(told.text('record')), decodeRecordAnswer(fromHex(told.text('answer')))]
+  // The member may have missed charters since it was cut off. Only its ledger client adds to its own.
+  const epochs = home.epochs.extendedBy([])
+  return withCharters(
+    epochs,
+    () => base,
+    { signal, ...replyLimits },
+    () => acceptedRecord(record, answer, epochs),
+  )
 }
 
 /** Returns why a record ends this service, if it does. The code has exit status 2, after which systemd does not restart it. */
@@ -52,7 +62,6 @@ function reasonToStop(home: ActorHome, record: Membership | Revocation, isServin
 
 /** Resolves with the reason to stop. `client` is undefined during the start. */
 function watch(home: ActorHome, client: () => LedgerClient | undefined, signal: AbortSignal): Promise<MupibError> {
-  const quorum = quorumOf(home.genesis.validators.length)
   // one question to each at a time, so that one who stalls holds up no other
   const asked = new Set<string>()
   return new Promise(resolve => {
@@ -65,7 +74,7 @@ function watch(home: ActorHome, client: () => LedgerClient | undefined, signal: 
     }
     const look = (): void => {
       const serving = client()
-      if (serving && connectedValidators(serving) >= quorum) return
+      if (serving && connectedValidators(serving) >= quorumOf(home.epochs.present.validators.length)) return
       for (const other of [...home.members.all('bank'), ...home.members.all('auditor')])
         if (other.name !== home.name && !other.hasEnded && !asked.has(other.name)) void hear(other)
     }

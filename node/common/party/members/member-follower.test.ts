@@ -39,7 +39,7 @@ afterEach(async () => {
 /** Opens the members as a bank or an auditor knows them. */
 async function open(): Promise<{ readonly members: Members; readonly book: MemberRegistry; close(): Promise<void> }> {
   const members = new Members(net.genesis)
-  const book = await MemberRegistry.open(members, database)
+  const book = await MemberRegistry.open({ members, epochs: client.epochs }, database)
   const follower = await MemberFollower.open(client, book, {
     home: { role: 'bank', name: 'bank', fingerprint: net.genesis.members[0]!.certificate.fingerprint },
     log: ({ error }) => logged.push(String(error)),
@@ -79,7 +79,7 @@ function end(role: 'bank' | 'auditor', number = 1, previous = zeroDigest): Membe
 }
 
 it('reports how far it has come after a long absence', async () => {
-  const book = await MemberRegistry.open(new Members(net.genesis), database)
+  const book = await MemberRegistry.open({ members: new Members(net.genesis), epochs: client.epochs }, database)
   async function* follow() {
     for (let height = 6_000; height <= 30_000; height += 6_000) yield { height, answers: [] }
   }
@@ -235,7 +235,7 @@ describe('records that are passed on', () => {
     const none = { number: 0, digest: zeroDigest }
     const { records, answer } = book.after('revocation', 0)!
     const check = (changed: object, known = none) =>
-      checkPage({ records, answer, ...changed }, 'revocation', known, net.genesis)
+      checkPage({ records, answer, ...changed }, 'revocation', known, client.epochs)
     check({})
     check({ records: records.slice(1) }, { number: 1, digest: first.digest })
     expect(book.after('revocation', 3)).toBeUndefined()
@@ -245,7 +245,7 @@ describe('records that are passed on', () => {
     expect(() => check({ records: records.slice(0, 2) }), 'an answer to another record').toThrow(badProof)
     const inserted = signRecord(revocation(digestOfName('an innocent user'), 2, first.digest), keyOf('mallory')).bytes
     expect(() => check({ records: records.with(1, inserted) }), 'another in the middle').toThrow(badProof)
-    expect(() => checkPage({ records, answer }, 'membership', none, net.genesis), 'another kind').toThrow(badProof)
+    expect(() => checkPage({ records, answer }, 'membership', none, client.epochs), 'another kind').toThrow(badProof)
     const invented = revocation(digestOfName('an innocent user'), 4, third.digest)
     const bytes = signRecord(invented, keyOf('authority')).bytes
     expect(() => check({ records: [...records, bytes] }), 'never decided').toThrow(badProof)

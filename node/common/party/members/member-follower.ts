@@ -1,4 +1,5 @@
-// Lets banks and auditors learn about members and revocations from the ledger, continuing after a restart (P12).
+// Lets banks and auditors learn about members and revocations from the ledger, continuing after a restart (P12). It also
+// stores the charters that their client learns.
 
 import type { Digest } from '../../../../proto/crypto/hash.ts'
 import type { Role } from '../../../../proto/records.ts'
@@ -44,8 +45,16 @@ export class MemberFollower {
    */
   static async open(client: LedgerClient, book: MemberRegistry, owner: Owner, more = 0): Promise<MemberFollower> {
     const follower = new MemberFollower(client, book, owner)
-    await follower.#catchUp((await client.height()) + more)
+    client.onEpoch(() => follower.#keepCharters())
+    const height = await client.height()
+    await book.keepCharters()
+    await follower.#catchUp(height + more)
     return follower
+  }
+
+  /** A party that forgot a charter would believe retired keys again after its restart, so a failure stops the owner. */
+  #keepCharters(): void {
+    if (!this.#closing.signal.aborted) this.#book.keepCharters().catch(error => this.#owner.stopOn(error))
   }
 
   /** Starts to follow, and resolves once a height is reached. */

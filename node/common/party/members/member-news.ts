@@ -1,5 +1,5 @@
-// Lets tills and wallets, which do not reach the ledger, learn about members and revocations: their bank and auditors
-// pass on the authority's records. All of them are asked, so one can hide news only if the others do too.
+// Lets tills and wallets, which do not reach the ledger, learn about members, revocations and charters: their bank and
+// auditors pass on the authority's records. All of them are asked, so one can hide news only if the others do too.
 
 import { setTimeout as pause } from 'node:timers/promises'
 import { fromHex } from '../../../../proto/bytes.ts'
@@ -16,6 +16,7 @@ import type { Database } from '../../storage/database.ts'
 import { identityOf, type MemberRole, type PartyHome } from '../party-home.ts'
 import type { PartyLog } from '../party-log.ts'
 import { serviceNamed } from '../services.ts'
+import { learnCharters } from './charters.ts'
 import { authorityKinds, checkPage, MemberRegistry, pageMax } from './member-registry.ts'
 
 /** How long a wallet waits for answers before it acts, in milliseconds. */
@@ -90,7 +91,7 @@ export class MemberNews {
    */
   static async open(options: NewsOptions): Promise<MemberNews> {
     const { members } = options.home
-    const news = new MemberNews(options, await MemberRegistry.open(members, options.database))
+    const news = new MemberNews(options, await MemberRegistry.open(options.home, options.database))
     await news.read(() => news.#sources.map(({ role, name }) => members.named(role, name)))
     return news
   }
@@ -110,23 +111,19 @@ export class MemberNews {
     const numbers = `membership=${known.membership.number}&revocation=${known.revocation.number}${loss}${shown}`
     const limits = { signal: this.#closing.signal, limitMs: limitMs ?? longPollLimitMs }
     const caller = { identity: identityOf(home), checks: this.#checks, ...limits }
-    const reply = await signedCall(
-      caller,
-      serviceNamed(home.servicesFile, name, role),
-      'GET',
-      `/members?${numbers}${limitMs === undefined ? '&wait=1' : ''}`,
-    )
+    const peer = serviceNamed(home.servicesFile, name, role)
+    const reply = await signedCall(caller, peer, 'GET', `/members?${numbers}${limitMs === undefined ? '&wait=1' : ''}`)
     const told = new FieldReader(reply, `the news of ${name}`, 'malformed')
     const signer = this.#checks.lastOf(role, name, Date.now())
+    if (told.has('epoch') && told.integer('epoch', 1, countTextMax) > home.epochs.present.number)
+      await learnCharters(home.epochs, peer.base, limits)
+    await this.#stored(book.keepCharters())
     for (const kind of authorityKinds) {
       if (!told.has(kind)) continue
       const page = told.object(kind)
       const records = page.texts('records', pageMax).map(fromHex)
-      checkPage({ records, answer: decodeRecordAnswer(fromHex(page.text('answer'))) }, kind, known[kind], home.genesis)
-      await book.take(records.map(bytes => ({ bytes, answer: undefined }))).catch(error => {
-        this.#options.stopOn?.(error)
-        throw error
-      })
+      checkPage({ records, answer: decodeRecordAnswer(fromHex(page.text('answer'))) }, kind, known[kind], home.epochs)
+      await this.#stored(book.take(records.map(bytes => ({ bytes, answer: undefined }))))
     }
     if (loss !== '' && told.has('recoveredAt') && signer) {
       // after the records, which may admit the signer
@@ -134,6 +131,13 @@ export class MemberNews {
       await this.#hearLoss(name, told.integer('recoveredAt', 1, countTextMax))
     }
     return authorityKinds.some(kind => book.head(kind).number > known[kind].number)
+  }
+
+  #stored(writing: Promise<void>): Promise<void> {
+    return writing.catch(error => {
+      this.#options.stopOn?.(error)
+      throw error
+    })
   }
 
   /** A loss has the whole history read. A source can claim one with every reply, so it rests afterwards. */

@@ -1,13 +1,13 @@
 // Stores the authority's records, so that a party knows the members and the revoked certificates. The records can be
 // passed on without trust, because each names the one before it (R1), and the ledger certified the last. Whoever
-// passes them on can withhold only the newest.
+// passes them on can withhold only the newest. Also stores the charters, which say whose certificates count.
 
 import { Reader, Writer } from '../../../../proto/bytes.ts'
 import { decodeHeader } from '../../../../proto/chain.ts'
+import type { Epochs } from '../../../../proto/charter/epochs.ts'
 import { type Digest, zeroDigest } from '../../../../proto/crypto/hash.ts'
 import { MupibError } from '../../../../proto/errors.ts'
-import { type Genesis, genesisHash, validatorKeys } from '../../../../proto/genesis.ts'
-import type { Members } from '../../../../proto/payment/members.ts'
+import { Members } from '../../../../proto/payment/members.ts'
 import { verifyAnswer } from '../../../../proto/proof.ts'
 import {
   decodeRecord,
@@ -19,6 +19,7 @@ import {
 import { decodeRecordAnswer, encodeRecordAnswer, type RecordAnswer } from '../../../../proto/wire/client-messages.ts'
 import { Mutex } from '../../runtime/mutex.ts'
 import type { Database } from '../../storage/database.ts'
+import { noteCurrency } from '../currency.ts'
 import { type Column, codec, column, table } from '../table.ts'
 
 /** Sequences of the authority. */
@@ -59,6 +60,16 @@ const kindColumn: Column<AuthorityKind> = {
 const authorityRecords = table(0x70, [kindColumn, column.number], { encode: encodeRow, decode: decodeRow })
 /** The height up to which a follower of the ledger knows all of those records. */
 const authorityHeight = table(0x71, [], codec.number)
+/** By the epoch that it begins: a certified charter. */
+const charters = table(0x72, [column.number], { encode: (bytes: Uint8Array) => bytes, decode: bytes => bytes })
+
+/** What a party knows of its network. A registry brings it up to date. */
+interface Known {
+  readonly members: Members
+  readonly epochs: Epochs
+  /** The party's folder, in which commands look for the currency. */
+  readonly dir?: string
+}
 
 function encodeRow({ bytes, answer }: DecidedRecord): Uint8Array {
   const certified = answer ? encodeRecordAnswer(answer) : new Uint8Array(0)
@@ -80,7 +91,7 @@ function readRecord(bytes: Uint8Array): SignedRecord<Membership | Revocation> {
 }
 
 /** Checks that records from another party continue what is known of a sequence. Throws `bad_proof`, `malformed`. */
-export function checkPage(page: AuthorityPage, kind: AuthorityKind, known: AuthorityHead, genesis: Genesis): void {
+export function checkPage(page: AuthorityPage, kind: AuthorityKind, known: AuthorityHead, epochs: Epochs): void {
   let last = known
   for (const bytes of page.records) {
     const { record, digest } = readRecord(bytes)
@@ -88,24 +99,26 @@ export function checkPage(page: AuthorityPage, kind: AuthorityKind, known: Autho
       throw new MupibError('bad_proof', `a ${kind} that does not follow on the one before it`)
     last = { number: record.number, digest }
   }
-  checkAccepted(last.digest, page.answer, genesis)
+  checkAccepted(last.digest, page.answer, epochs)
 }
 
-function checkAccepted(record: Digest, answer: RecordAnswer, genesis: Genesis): void {
-  const { verdict } = verifyAnswer(answer, genesisHash(genesis), validatorKeys(genesis))
+function checkAccepted(record: Digest, answer: RecordAnswer, epochs: Epochs): void {
+  const { verdict } = verifyAnswer(answer, epochs.network, epochs)
   if (verdict.record !== record || verdict.refusal !== undefined)
     throw new MupibError('bad_proof', 'the ledger did not accept this record of the authority')
 }
 
 /** Returns a single record of the authority, if the answer proves that the ledger has accepted it. Throws `bad_proof`, `malformed`. */
-export function acceptedRecord(bytes: Uint8Array, answer: RecordAnswer, genesis: Genesis): Membership | Revocation {
+export function acceptedRecord(bytes: Uint8Array, answer: RecordAnswer, epochs: Epochs): Membership | Revocation {
   const { record, digest } = readRecord(bytes)
-  checkAccepted(digest, answer, genesis)
+  checkAccepted(digest, answer, epochs)
   return record
 }
 
 export class MemberRegistry {
   readonly members: Members
+  readonly epochs: Epochs
+  readonly #dir: string | undefined
   readonly #database: Database
   readonly #turn = new Mutex()
   readonly #listeners = new Set<() => void>()
@@ -115,24 +128,53 @@ export class MemberRegistry {
   }
   /** Numbers of the records that have ended members, by name. */
   readonly #ends = new Map<string, number>()
+  #storedEpoch = 0
   #height = 0
   #writtenHeight = 0
 
-  private constructor(members: Members, database: Database) {
+  private constructor({ members, epochs, dir }: Known, database: Database) {
     this.members = members
+    this.epochs = epochs
+    this.#dir = dir
     this.#database = database
   }
 
-  /** Reads what is stored, and updates `members`. */
-  static async open(members: Members, database: Database): Promise<MemberRegistry> {
-    const registry = new MemberRegistry(members, database)
+  /** Reads what is stored, and updates the members and epochs of `known`. */
+  static async open(known: Known | Members, database: Database): Promise<MemberRegistry> {
+    const registry = new MemberRegistry(known instanceof Members ? ({ members: known } as Known) : known, database)
+    for await (const { value } of charters.scan(database)) {
+      registry.epochs.add(value)
+      registry.#storedEpoch += 1
+    }
     registry.#writtenHeight = authorityHeight.get(database, []) ?? 0
     registry.#height = registry.#writtenHeight
     for await (const { value } of authorityRecords.scan(database)) {
       const { bytes, answer } = value
       registry.#apply(readRecord(bytes), answer)
     }
+    registry.#noteCurrency()
     return registry
+  }
+
+  #noteCurrency(): void {
+    if (this.#dir === undefined || this.#heads.membership.number === 0) return
+    try {
+      noteCurrency({ dir: this.#dir, genesis: this.epochs.genesis, members: this.members })
+    } catch {
+      // The folder may be read-only. Commands then show and take minor units, which are always right.
+    }
+  }
+
+  /** Stores the charters that `epochs` has learnt since. Resolves once they are on disk. */
+  keepCharters(): Promise<void> {
+    return this.#turn.run(async () => {
+      const fresh = this.epochs.charters.slice(this.#storedEpoch)
+      if (fresh.length === 0) return
+      const rows = fresh.map((charter, i) => charters.put([this.#storedEpoch + 1 + i], charter))
+      await this.#database.write(rows, { sync: true })
+      this.#storedEpoch += fresh.length
+      for (const tell of this.#listeners) tell()
+    })
   }
 
   #apply({ record, digest }: SignedRecord<Membership | Revocation>, answer: RecordAnswer | undefined): void {
@@ -167,6 +209,7 @@ export class MemberRegistry {
       }
       this.#height = height
       for (const { signed, answer } of fresh) this.#apply(signed, answer)
+      if (fresh.some(({ signed }) => signed.record.kind === 'membership')) this.#noteCurrency()
       if (fresh.length > 0) for (const tell of this.#listeners) tell()
     })
   }

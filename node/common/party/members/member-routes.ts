@@ -1,6 +1,6 @@
 // `GET /members` at banks and auditors: passes on the authority's records to tills and wallets (member-news.ts).
 // Tills also learn from it that an auditor has lost its store, or that a bank may have. `GET /dismissals` is for
-// members that the validators no longer answer (dismissal.ts).
+// members that the validators no longer answer (dismissal.ts). `GET /charters` passes on the charters (charters.ts).
 import type { FastifyInstance } from 'fastify'
 import { toHex } from '../../../../proto/bytes.ts'
 import type { Digest } from '../../../../proto/crypto/hash.ts'
@@ -9,6 +9,7 @@ import { encodeRecordAnswer } from '../../../../proto/wire/client-messages.ts'
 import { anyHex, count, countText, hex, list, object, route } from '../../http/schemas.ts'
 import { atMost } from '../../runtime/timers.ts'
 import { withResolvers } from '../../runtime/with-resolvers.ts'
+import { chartersPerPage } from './charters.ts'
 import { authorityKinds, type MemberRegistry, pageMax } from './member-registry.ts'
 
 /** How long a request waits for news, in milliseconds. */
@@ -17,7 +18,7 @@ const waitMs = 30_000
 const page = object({ records: list(anyHex(limits.recordBytes), pageMax, 1), answer: anyHex(limits.clientFrameBytes) })
 const schema = route(
   "the authority's records after those that the caller knows, by their numbers; wait=1 waits for one",
-  object({}, { membership: page, revocation: page, recoveredAt: count }),
+  object({}, { membership: page, revocation: page, recoveredAt: count, epoch: count }),
   {
     querystring: object(
       { membership: countText, revocation: countText },
@@ -30,6 +31,12 @@ const dismissalSchema = route(
   "the authority's record that has revoked the key of a member's certificate, or ended that member; else empty",
   object({}, { record: anyHex(limits.recordBytes), answer: anyHex(limits.clientFrameBytes) }),
   { params: object({ certificate: hex(32) }) },
+)
+
+const chartersSchema = route(
+  `the next ${chartersPerPage} certified charters after an epoch`,
+  object({ charters: list(anyHex(limits.certifiedCharterBytes), chartersPerPage) }),
+  { querystring: object({ after: countText }) },
 )
 
 interface Query {
@@ -53,6 +60,14 @@ export function addMemberRoutes(server: FastifyInstance, book: MemberRegistry, l
       return found ? { record: toHex(found.bytes), answer: toHex(encodeRecordAnswer(found.answer!)) } : {}
     },
   )
+  server.get<{ Querystring: { after: string } }>(
+    '/charters',
+    { config: { access: 'anyone' }, schema: chartersSchema },
+    async ({ query }) => {
+      const after = Number(query.after)
+      return { charters: book.epochs.charters.slice(after, after + chartersPerPage).map(toHex) }
+    },
+  )
   server.get<{ Querystring: Query }>(
     '/members',
     { config: { access: ['user', 'vendor', 'bank', 'auditor'] }, schema },
@@ -74,7 +89,12 @@ export function addMemberRoutes(server: FastifyInstance, book: MemberRegistry, l
           ? [[kind, { records: told.records.map(toHex), answer: toHex(encodeRecordAnswer(told.answer)) }]]
           : []
       })
-      return { ...Object.fromEntries(pages), ...(hasLoss() ? { recoveredAt: lossOf() } : {}) }
+      const epoch = book.epochs.present.number
+      return {
+        ...Object.fromEntries(pages),
+        ...(epoch > 0 ? { epoch } : {}),
+        ...(hasLoss() ? { recoveredAt: lossOf() } : {}),
+      }
     },
   )
 }

@@ -1,0 +1,39 @@
+// How a party that does not reach the ledger learns charters: it asks a bank or an auditor. Charters prove themselves,
+// so the question is not signed.
+import { fromHex } from '../../../../proto/bytes.ts'
+import { type Epochs, unknownEpochOf } from '../../../../proto/charter/epochs.ts'
+import { FieldReader } from '../../../../proto/field-reader.ts'
+import { type CallLimits, readPage } from '../../http/client.ts'
+
+/** Most charters in one reply. */
+export const chartersPerPage = 8
+
+/** Adds to `epochs` the later charters that a service has. Throws `bad_proof`, `malformed`, and like `readPage`. */
+export async function learnCharters(epochs: Epochs, base: string, limits: CallLimits): Promise<void> {
+  for (;;) {
+    const after = epochs.present.number
+    const page = new FieldReader(
+      await readPage(base, `/charters?after=${after}`, limits),
+      `the charters of ${base}`,
+      'malformed',
+    )
+    for (const charter of page.texts('charters', chartersPerPage)) epochs.add(fromHex(charter))
+    if (epochs.present.number < after + chartersPerPage) return
+  }
+}
+
+/** Runs a check of what a service has sent. If it lacks a charter, asks that service for it and checks again. */
+export async function withCharters<T>(
+  epochs: Epochs,
+  base: () => string,
+  limits: CallLimits,
+  check: () => T,
+): Promise<T> {
+  try {
+    return check()
+  } catch (error) {
+    if (unknownEpochOf(error) === undefined) throw error
+    await learnCharters(epochs, base(), limits)
+    return check()
+  }
+}
