@@ -73,9 +73,9 @@ export function checkWithdrawn(
 function checkPublication(
   group: TokenGroup,
   { publication, proof, record: shown }: Record<string, unknown>,
-  { genesis }: WalletHome,
+  { epochs }: WalletHome,
 ): { published: Publication; publishedAt: number } {
-  const { record, time } = verifyProof(parseProof(JSON.stringify(proof ?? null)), genesis)
+  const { record, time } = verifyProof(parseProof(JSON.stringify(proof ?? null)), epochs)
   if (record.kind !== 'publication' || record.refusal !== undefined) fail('the proof is not of a publication')
   if (record.signer !== group.bank || record.number !== group.publication || publication !== group.publication)
     fail('the proof is of another publication')

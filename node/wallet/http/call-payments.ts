@@ -105,7 +105,8 @@ export class CallPayments {
     await Promise.all([news.refresh({ role: 'auditor', name: home.own.auditor }), this.#recovery.checkStore()])
     checkBankServes(home)
     const { publicKey } = parties.checkVendor(name, certificateBytes(terms.certificate)).facts
-    const url = request ? new URL(request.url).origin : ''
+    // An x402 client does not tell its scheme the URL.
+    const url = request ? new URL(request.url).origin : 'unknown'
     const payee = { name, url, publicKey, auditors, prices: new Map() }
     const deadlineMs = Math.min(terms.timeoutSeconds * 1_000, home.genesis.timing.paymentMs)
     let signed: SignedCall | undefined

@@ -24,7 +24,7 @@ export async function openWallet(dir: string, { user }: { readonly user?: string
   return publicWallet(purse)
 }
 
-/** Returns the library's view of a wallet. */
+/** Returns the library's view of a wallet. @internal */
 export function publicWallet(purse: Purse): Wallet {
   const { home, state } = purse
   const client = new PayingClient(purse)
@@ -78,7 +78,10 @@ function readAmount({ home }: Purse, name: string, value: unknown): bigint {
   }
 }
 
-/** Throws `usage`, `bad_input`. A misspelt limit is refused, because the wallet would otherwise pay without it. */
+/**
+ * Throws `usage`, `bad_input`. A misspelt limit is refused, because the wallet would otherwise pay without it.
+ * @internal
+ */
 export function readLimits(purse: Purse, limits: SpendingLimits | undefined): CallLimits {
   const { maxPrice, budget, topUp, ...rest } = limits ?? {}
   const unknown = Object.keys(rest).find(name => name !== 'allowPlainHttp')

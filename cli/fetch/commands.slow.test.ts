@@ -1,0 +1,77 @@
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import * as fs from 'node:fs'
+import * as path from 'node:path'
+import { text } from 'node:stream/consumers'
+import { fileURLToPath } from 'node:url'
+import { expect, it, onTestFinished } from 'vitest'
+import { eventually } from '../../node/testing/waiting.ts'
+import { Market } from '../../node/wallet/http/testing/market.ts'
+import { run } from '../testing/in-process.ts'
+import type { Result } from '../testing/programs.ts'
+
+const program = fileURLToPath(new URL('../mupib.js', import.meta.url))
+
+const argumentsOf = ({ url, folder }: Market, page: string, flags: string[]) => [
+  'fetch',
+  url + page,
+  '--dir',
+  folder,
+  ...flags,
+]
+const codeOf = ({ exitCode, errors }: Result) => [exitCode, JSON.parse(errors).error.code]
+
+/** Starts `mupib fetch` as a process. `kill` resolves once it is dead. */
+function startFetch(market: Market, page: string, ...flags: string[]) {
+  const child = spawn(process.execPath, [program, ...argumentsOf(market, page, flags)])
+  onTestFinished(() => void child.kill('SIGKILL'))
+  const ended = Promise.all([once(child, 'close'), text(child.stdout), text(child.stderr)])
+  return { ended, kill: () => child.kill('SIGKILL') && ended }
+}
+
+it('a buyer that is killed before it reads the paid response pays once, and keeps to its budget', async () => {
+  const market = await Market.start()
+  const limits = ['--max-price', '2', '--top-up', '10', '--budget', '3']
+  const killed = startFetch(market, '/a', ...limits, '--idempotency-key', 'k')
+  market.loseResponse = killed.kill
+  expect(await killed.ended).toEqual([[null, 'SIGKILL'], '', ''])
+  market.loseResponse = undefined
+  expect(codeOf(await run(...argumentsOf(market, '/b', limits)))).toEqual([1, 'over_budget'])
+  const repeated = startFetch(market, '/a', ...limits, '--idempotency-key', 'k')
+  expect(await repeated.ended).toEqual([[0, null], 'answer 1', 'paid 2 to shop earlier, and nothing now\n'])
+  expect([market.runs, market.charged]).toEqual([1, [2]])
+}, 120_000)
+
+it('a buyer that is killed during a call that fails gets its tokens back with its next command', async () => {
+  const market = await Market.start({ '/*': { price: 2, timeoutSeconds: 4 } })
+  const killed = startFetch(market, '/a', '--max-price', '2', '--top-up', '10')
+  market.handler = async (_, response) => (await killed.kill()) && response.writeHead(500).end()
+  expect((await killed.ended)[0]).toEqual([null, 'SIGKILL'])
+  const balance = async () => JSON.parse((await run('user', 'balance', '--dir', market.folder)).output)
+  await eventually(async () => expect(await balance()).toMatchObject({ tokens: 10, pledged: 0, open: 0 }), 20_000, 500)
+  expect([market.runs, market.charged]).toEqual([1, []])
+}, 120_000)
+
+it('fetch takes the flags of curl, and a dry run pays nothing', async () => {
+  const market = await Market.start()
+  const fetch = (...flags: string[]) => run(...argumentsOf(market, '/a', ['--quiet', ...flags]))
+  expect(codeOf(await fetch())).toEqual([2, 'usage'])
+  expect(JSON.parse((await fetch('--dry-run')).output)).toMatchObject({ status: 402, price: '2', vendor: 'shop' })
+  expect(codeOf(await fetch('--dry-run', '--max-price', '1'))).toEqual([1, 'price_too_high'])
+  expect(codeOf(await fetch('--max-price', '2', '--budget', '5/year'))).toEqual([2, 'usage'])
+  expect(market.runs).toBe(0)
+
+  const [input, file] = ['input', 'output'].map(name => path.join(market.world.net.dir, name))
+  fs.writeFileSync(input, 'b=2')
+  market.handler = async (request, response) => {
+    response.statusCode = Number(request.headers['x-status'])
+    response.end(`${request.method} ${await text(request)}`)
+  }
+  const flags = ['--max-price', '2', '--top-up', '10', '-d', 'a=1', '-d', `@${input}`, '-o', file]
+  expect([(await fetch(...flags, '-H', 'X-Status: 201')).exitCode, fs.readFileSync(file, 'utf8')]).toEqual([
+    0,
+    'POST a=1&b=2',
+  ])
+  expect((await fetch(...flags, '-H', 'X-Status: 404', '-X', 'PUT')).exitCode).toBe(1)
+  expect([fs.readFileSync(file, 'utf8'), market.charged]).toEqual(['PUT a=1&b=2', [2]])
+})

@@ -1,0 +1,62 @@
+import { getRequestListener } from '@hono/node-server'
+import { x402ResourceServer } from '@x402/core/server'
+import { paymentMiddleware as expressMiddleware } from '@x402/express'
+import { wrapFetchWithPayment, x402Client } from '@x402/fetch'
+import { paymentMiddleware as honoMiddleware } from '@x402/hono'
+import express from 'express'
+import { Hono } from 'hono'
+import { expect, it } from 'vitest'
+import { facilitator, serverScheme } from '../../paywall/x402.ts'
+import { until } from '../../testing/waiting.ts'
+import { clientScheme, publicWallet } from './open-wallet.ts'
+import { Market, skipTime } from './testing/market.ts'
+
+const frameworks = {
+  express: (routes, server, answer) =>
+    express()
+      .use(expressMiddleware(routes, server))
+      .get('/:page', (request, response) => void response.status(answer(request.params.page)).json('text')),
+  hono: (routes, server, answer) =>
+    getRequestListener(
+      new Hono().use(honoMiddleware(routes, server)).get('/:page', c => c.json('text', answer(c.req.param('page'))))
+        .fetch,
+      { overrideGlobalObjects: false },
+    ),
+}
+
+it.each(['express', 'hono'] as const)('the wallet pays the unmodified @x402/%s', async framework => {
+  const market = await Market.start()
+  const { till } = market
+  // Without a facilitator of its own, the server would call a public one.
+  const server = new x402ResourceServer(facilitator(till)).register(till.network, serverScheme(till))
+  const accepts = { scheme: 'exact', network: till.network, payTo: till.name, price: 3, maxTimeoutSeconds: 30 }
+  const pages: string[] = []
+  const answer = (page: string) => (pages.push(page) && page === 'broken' ? 500 : 200)
+  const url = await market.listen(frameworks[framework]({ 'GET /*': { accepts } }, server, answer))
+  const wallet = publicWallet(await market.world.openWallet(market.folder))
+  const pay = wallet.fetch({ maxPrice: 3, topUp: 10 })
+
+  const paid = await pay(`${url}/article`, { idempotencyKey: 'k' })
+  expect([paid.status, await paid.json()]).toEqual([200, 'text'])
+  expect(await wallet.payments()).toMatchObject([{ price: 3, state: 'delivered' }])
+  expect(await (await pay(`${url}/article`, { idempotencyKey: 'k' })).json()).toBe('text')
+
+  expect((await pay(`${url}/broken`)).status).toBe(500)
+  skipTime(31_000)
+  await until(() => wallet.balance().available === 7)
+  expect([pages, market.charged]).toEqual([['article', 'broken'], [3]])
+})
+
+it("an x402 client pays within the wallet's budget, and the wallet keeps the receipt", async () => {
+  const market = await Market.start()
+  const wallet = publicWallet(await market.world.openWallet(market.folder))
+  const scheme = clientScheme(wallet, { maxPrice: 2, topUp: 10, budget: { amount: 3, per: 'hour' } })
+  const client = x402Client.fromConfig({
+    schemes: [{ network: wallet.network, client: scheme }],
+    spendControls: { allowedAssets: [{ network: wallet.network, asset: 'minor' }] },
+  })
+  const pay = wrapFetchWithPayment(fetch, client)
+  expect(await (await pay(market.url)).text()).toBe('answer 1')
+  await expect(pay(market.url)).rejects.toThrow(/exceeds the budget/)
+  expect(await wallet.payments()).toMatchObject([{ price: 2, state: 'delivered' }])
+})
