@@ -3,15 +3,14 @@
 import { readGenesis, readIdentity } from '../../../node/common/runtime/network-files.ts'
 import type { Database } from '../../../node/common/storage/database.ts'
 import { openLevelDatabase } from '../../../node/common/storage/level-database.ts'
-import { BlockAnswers } from '../../../node/validator/client-api/answers.ts'
 import { readValidatorConfig } from '../../../node/validator/config.ts'
 import { readHome } from '../../../node/validator/home.ts'
 import { Mempool } from '../../../node/validator/mempool/mempool.ts'
-import { ChainStore, charterOperations, heldRecordOperations } from '../../../node/validator/replica/chain-store.ts'
+import { ChainStore, heldRecordOperations } from '../../../node/validator/replica/chain-store.ts'
 import { type Commit, Executor } from '../../../node/validator/replica/executor.ts'
 import { bytesEqual, bytesOfHex } from '../../../proto/bytes.ts'
 import { type Ballot, createBlock, type QuorumCertificate, quorumOf, signVote } from '../../../proto/chain.ts'
-import { Epochs, encodeCertifiedCharter } from '../../../proto/charter/epochs.ts'
+import { Epochs } from '../../../proto/charter/epochs.ts'
 import type { SigningKey } from '../../../proto/crypto/keys.ts'
 import { assert } from '../../../proto/errors.ts'
 import { type Genesis, genesisHash } from '../../../proto/genesis.ts'
@@ -67,7 +66,7 @@ export class OfflineLedger {
     const held = whole.flatMap(({ digest, bytes }) => heldRecordOperations(digest, bytes))
     await this.#database.write([...held, ...commit.operations], { sync: true })
     commit.written()
-    await this.#keepCharter(records, commit)
+    if (commit.charter) this.epochs.add(commit.charter)
     return commit
   }
 
@@ -83,15 +82,6 @@ export class OfflineLedger {
       return { signer, signature: signVote(network, ballot, signer, key).signature }
     })
     return { ...ballot, signatures }
-  }
-
-  async #keepCharter(records: readonly SignedRecord[], commit: Commit): Promise<void> {
-    const final = commit.records.find(({ verdict }) => verdict.kind === 'charter')
-    if (!final) return
-    const answer = new BlockAnswers(this.chain, final.stored).at(final.place, final.answer)
-    const certified = encodeCertifiedCharter(records[final.place]!.bytes, answer)
-    this.epochs.add(certified)
-    await this.#database.write(charterOperations(this.epochs.present.number, certified), { sync: true })
   }
 }
 
