@@ -250,7 +250,7 @@ export class VendorChannels {
   /** Accepts the ledger's answer that a channel is open, from its client. Throws `not_found`, `bad_proof`, and what asking the bank throws. */
   async opened(channel: Digest, client: Uint8Array, answer: unknown): Promise<VendorChannelShown> {
     const { terms } = this.#stored(channel, client)
-    const shown = this.#ledger.read(answer)
+    const shown = await this.#ledger.readFromClient(channel, terms, answer)
     if (shown.status.channel !== channel) throw unknownChannel(channel)
     // If the channel opened before the till started, a lost store may have seen it end, and the news need time to catch
     // up. So the till asks the bank instead of believing the client's opening.
@@ -329,7 +329,7 @@ export class VendorChannels {
       here: (await vendor.progress(channel))!,
       multiaddrs: host.multiaddrs(),
       ...(this.#goods.chunkBytes === undefined ? {} : { chunkBytes: this.#goods.chunkBytes }),
-      ...(proof && { misconduct: misconductToJson(terms, proof) }),
+      ...(proof && { misconduct: misconductToJson(terms, proof, this.#home.epochs) }),
     }
   }
 
