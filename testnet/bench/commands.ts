@@ -50,12 +50,21 @@ export function addBenchCommand(program: Command): void {
       'of sync: compare a restore with block sync, on a history of so many tokens',
       wholeNumber(10_000, 100_000_000),
     )
+    .option(
+      '--price <n>',
+      'of purchases: what each costs, paid with denominations (default: 5, without them)',
+      wholeNumber(1, 1_000_000),
+    )
+    .option('--no-denominations', 'of purchases: pay --price with tokens of the base value, for comparison')
+    .option('--calls <n>', 'of paywall: paid calls over which to watch its memory', wholeNumber(100, 10_000_000))
     .addOption(warmUpOption())
     .addOption(outOption())
     .addOption(new Option('--peer <name>', 'measure throughput in turns with another ledger').choices(['cometbft']))
     .examples(
       'mupib bench',
       'mupib bench throughput --seconds 10 --out ./results',
+      'mupib bench purchases --price 1000',
+      'mupib bench paywall --calls 50000',
       'mupib bench --peer cometbft --seconds 5',
     )
     .does((output, name: string | undefined, options: GivenOptions) => {

@@ -12,6 +12,12 @@ export interface BenchOptions {
   readonly validators: number
   /** Processes among which the users of `purchases` are divided; default 1. */
   readonly auditors?: number
+  /** The price of each of `purchases`, in base values; default 5, paid without denominations. */
+  readonly price?: number
+  /** False pays a given price with tokens of the base value, for comparison. */
+  readonly denominations?: boolean
+  /** How many paid calls `paywall` makes under load, in place of its seconds. */
+  readonly calls?: number
   /** Makes `sync` compare a restore with block sync, on a history of so many tokens. */
   readonly tokens?: number
 }

@@ -11,6 +11,7 @@ const benches: Readonly<Record<string, Bench>> = {
   throughput: async (...run) => (await import('./throughput.ts')).benchThroughput(...run),
   cometbft: async (...run) => (await import('./peer.ts')).benchAgainstCometbft(...run),
   purchases: async (...run) => (await import('./purchases.ts')).benchPurchases(...run),
+  paywall: async (...run) => (await import('./paywall.ts')).benchPaywall(...run),
   latency: async (...run) => (await import('./latency.ts')).benchLatency(...run),
   idle: async (...run) => (await import('./latency.ts')).benchIdle(...run),
   scaling: async (...run) => (await import('./scaling.ts')).benchScaling(...run),
@@ -41,6 +42,9 @@ const ignoring: Readonly<Record<keyof BenchOptions, readonly string[]>> = {
   validators: ['scaling', 'engines', 'locks', 'channel', 'crypto'],
   auditors: benchNames.filter(name => name !== 'purchases'),
   tokens: benchNames.filter(name => name !== 'sync'),
+  price: benchNames.filter(name => name !== 'purchases'),
+  denominations: benchNames.filter(name => name !== 'purchases'),
+  calls: benchNames.filter(name => name !== 'paywall'),
   warmUp: ['cometbft', 'idle', 'engines', 'sync-live', 'sizes', 'console', 'locks', 'claims', 'crypto'],
 }
 

@@ -1,0 +1,37 @@
+// `mupib vendor paywall` as a process of its own, which ends with this one.
+import { type ChildProcess, spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { createInterface } from 'node:readline'
+import { MupibError } from '../../../proto/errors.ts'
+import { programFile } from '../../network/process-table.ts'
+
+export interface PaywallProcess {
+  readonly url: string
+  readonly process: ChildProcess
+  /** Sends the signal, and returns the exit code. */
+  stop(signal?: NodeJS.Signals): Promise<number | null>
+}
+
+const lifeline = new URL('../../network/lifeline.js', import.meta.url).href
+
+/** Starts a paywall with these options, and resolves once it listens. Throws `refused` with its words if it ends before. */
+export async function startPaywall(options: readonly string[]): Promise<PaywallProcess> {
+  const child = spawn(process.execPath, ['--import', lifeline, programFile, 'vendor', 'paywall', ...options], {
+    stdio: ['pipe', 'ignore', 'pipe'],
+  })
+  const ended = once(child, 'close').then(([exitCode]) => exitCode as number | null)
+  const said: string[] = []
+  const url = await new Promise<string>((resolve, reject) => {
+    createInterface({ input: child.stderr }).on('line', line => {
+      said.push(line)
+      const found = /answers at (\S+)/.exec(line)
+      if (found) resolve(found[1]!)
+    })
+    ended.then(() => reject(new MupibError('refused', `the paywall has ended: ${said.join('\n')}`)), reject)
+  })
+  const stop = (signal: NodeJS.Signals = 'SIGTERM'): Promise<number | null> => {
+    child.kill(signal)
+    return ended
+  }
+  return { url, process: child, stop }
+}
