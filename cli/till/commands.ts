@@ -1,61 +1,112 @@
-// The commands `vendor …`: run a till, and look at its sales.
+// The commands `vendor …`: make a vendor, run its till or a paywall, look at its sales, and refund them.
 
-import type { SaleRow } from '../../node/till/json.ts'
-import { short } from '../../proto/formatting.ts'
-import { pairs, table } from '../terminal/output.ts'
+import { MupibError } from '../../proto/errors.ts'
+import { timeIn } from '../terminal/durations.ts'
+import { pairs } from '../terminal/output.ts'
 import { type Command, wholeNumber } from '../terminal/program.ts'
-
-interface VendorOptions {
-  readonly vendor?: string
-}
+import type { ProxyOptions } from './paywall.ts'
+import type { RefundOptions, SalesOptions } from './sales.ts'
 
 const chosen = (command: Command): Command =>
   command.option('--vendor <name>', 'which vendor, where --dir is the directory of a network')
 
+const collect = (text: string, before: readonly string[] = []): string[] => [...before, text]
+
 /** Adds `vendor` with its subcommands. */
 export function addVendorCommands(program: Command): void {
   const vendor = program.command('vendor').description('tills: take payments, have them audited, deliver')
+  addCreate(vendor)
   chosen(vendor.command('serve').description('run a till until Ctrl-C'))
     .examples('mupib vendor serve --dir .mupib/vendors/kiosk', 'mupib vendor serve --dir .mupib --vendor kiosk')
-    .does(async (output, options: VendorOptions) => {
+    .does(async (output, options: { vendor?: string }) => {
       const { serveVendor } = await import('./serve.ts')
       await serveVendor(output, options.vendor)
     })
+  addPaywall(vendor)
+  addSales(vendor)
+}
+
+function addCreate(vendor: Command): void {
+  vendor
+    .command('create <name>')
+    .description('make a vendor in vendors/NAME of a network, with certificate and account; you run its till yourself')
+    .option('--bank <name>', 'its own bank (default: the first that was not removed)')
+    .examples('mupib vendor create shop')
+    .does(async (output, name: string, options: { bank?: string }) => {
+      const { createVendor } = await import('./create.ts')
+      output.result(await createVendor(output, name, options.bank), ({ folder, accounts, accountsMissing }) =>
+        pairs([
+          ['vendor', name],
+          ['folder', folder],
+          ['account at', accounts.join(', ') || 'no bank yet'],
+          ...accountsMissing.map(bank => [`at ${bank}`, `mupib bank open ${folder}/certificate.pem`] as const),
+          ['next', `mupib vendor paywall --vendor ${name} --upstream URL --port 8402 --price 'GET /*=1'`],
+        ]),
+      )
+    })
+}
+
+function addPaywall(vendor: Command): void {
+  chosen(
+    vendor
+      .command('paywall')
+      .description('run a till with a reverse proxy that charges for the routes of any server, until Ctrl-C')
+      .requiredOption('--upstream <url>', 'the server behind the paywall')
+      .requiredOption('--port <n>', 'where the paywall listens; 0 for any free port', wholeNumber(0, 65_535))
+      .requiredOption('--price <route=price>', "such as 'GET /api/*=2'; repeat it for more routes", collect)
+      .option('--host <address>', 'the address to listen at', '127.0.0.1')
+      .option('--settle-first <route>', 'a route of --price that is charged before it runs, even if it fails', collect)
+      .option('--timeout <seconds>', 'how long the upstream may take (default: 30)', timeIn('s', 1, 3_600))
+      .option('--max-body <bytes>', 'the longest body of a paid request (default: 8 MiB)', wholeNumber(0))
+      .option('--tls-cert <file>', 'certificate for HTTPS in PEM; SIGHUP reads it again')
+      .option('--tls-key <file>', 'its private key in PEM'),
+  )
+    .examples(
+      "mupib vendor paywall --vendor shop --upstream http://127.0.0.1:3000 --port 8402 --price 'GET /api/*=2'",
+      "mupib vendor paywall --vendor shop --upstream http://127.0.0.1:3000 --port 8402 --price 'POST /ask=0.25EUR' --settle-first 'POST /ask'",
+    )
+    .does(async (output, options: ProxyOptions) => {
+      const { servePaywall } = await import('./paywall.ts')
+      await servePaywall(output, options)
+    })
+}
+
+function addSales(vendor: Command): void {
   chosen(
     vendor
       .command('sales [payment]')
       .description('what was sold, newest first; with a payment, that sale and all that was signed about it')
-      .option('--limit <n>', 'so many of the newest (default: all)', wholeNumber(1)),
+      .option('--limit <n>', 'so many of the newest (default: all, or 10 with --follow)', wholeNumber(1))
+      .option('-f, --follow', 'print sales as they happen, oldest first, until Ctrl-C'),
   )
     .examples(
       'mupib vendor sales --dir .mupib --vendor kiosk',
+      'mupib vendor sales --vendor kiosk --follow',
       'mupib vendor sales 5d1e…(64 hex characters) --vendor kiosk --json > evidence.json',
     )
-    .does(async (output, payment: string | undefined, options: VendorOptions & { limit?: number }) => {
-      const { saleOf, readSales } = await import('../../node/till/operations.ts')
-      if (payment === undefined) {
-        const sales: SaleRow[] = []
-        await readSales(output.dir, options.vendor, sale => sales.push(sale), options.limit)
-        output.result(sales, salesTable)
-      } else
-        output.result(await saleOf(output.dir, options.vendor, payment), sale =>
-          pairs(Object.entries(sale).filter(([name]) => name !== 'evidence')),
-        )
+    .does(async (output, payment: string | undefined, options: SalesOptions) => {
+      if (options.follow && payment !== undefined)
+        throw new MupibError('usage', '--follow is for all sales', { hint: 'leave the payment out' })
+      const { listSales, printSales, showSale } = await import('./sales.ts')
+      if (payment !== undefined) await showSale(output, payment, options)
+      else await (options.follow ? printSales : listSales)(output, options)
+    })
+  chosen(
+    vendor
+      .command('refund <payment>')
+      .description("move money of a sale from the vendor's account back to the buyer's")
+      .option('--amount <n>', 'in minor units, or with its unit (default: all that has not been refunded)')
+      .option(
+        '--reference <text>',
+        'names the refund, so that a repeat changes nothing (default with --amount: random)',
+      ),
+  )
+    .examples(
+      'mupib vendor refund 5d1e…(64 hex characters) --vendor kiosk',
+      'mupib vendor refund 5d1e…(64 hex characters) --vendor kiosk --amount 250 --reference case-17',
+    )
+    .does(async (output, payment: string, options: RefundOptions) => {
+      const { refund } = await import('./sales.ts')
+      await refund(output, payment, options)
     })
 }
-
-const salesTable = (rows: readonly SaleRow[]): string =>
-  table(
-    rows,
-    [
-      { head: 'sale', cell: row => row.number, right: true },
-      { head: 'time', cell: row => row.time },
-      { head: 'user', cell: row => short(row.user) },
-      { head: 'item', cell: row => row.item },
-      { head: 'price', cell: row => row.price, right: true },
-      { head: 'state', cell: row => row.state },
-      { head: 'reason', cell: row => row.reason ?? '' },
-      { head: 'payment', cell: row => short(row.payment) },
-    ],
-    'no sales',
-  )

@@ -1,21 +1,27 @@
 // `openTill`: runs a vendor's till inside an application. It answers the vendor's commands as `mupib vendor serve` does.
 
 import { EventEmitter } from 'node:events'
+import { parseAmount } from '../../proto/money.ts'
+import { checkDigest } from '../../proto/payment/payment.ts'
 import { networkId } from '../../proto/x402/headers.ts'
 import { listenAsService } from '../common/http/listening.ts'
+import { currencyOf } from '../common/party/currency.ts'
 import { checkUnexpired } from '../common/party/party-home.ts'
+import type { PartyLog } from '../common/party/party-log.ts'
 import { addMetrics } from '../common/party/service-metrics.ts'
 import { addCopyRoute } from '../common/party/store-copies.ts'
 import { toMupibError } from '../common/runtime/errors.ts'
 import { removeRunFile, runOnce, writeRunFile } from '../common/runtime/run-file.ts'
 import { abandon, shutDown } from '../common/runtime/shut-down.ts'
+import { withResolvers } from '../common/runtime/with-resolvers.ts'
 import { tokenValueMaxOf } from '../till/bank.ts'
 import { openVendorHome } from '../till/home.ts'
 import { saleToJson } from '../till/json.ts'
+import type { Sale as StoredSale } from '../till/store.ts'
 import type { Till as InnerTill } from '../till/till.ts'
 import { openVendorService, unlistedWarning } from '../till/vendor.ts'
 import { Seller, sellerKey } from './seller.ts'
-import type { Till, TillEvents, TillOptions } from './types.ts'
+import type { Refund, RefundOptions, Till, TillEvents, TillOptions } from './types.ts'
 
 const warnOnConsole: Seller['warn'] = (message, cause) => console.warn(`mupib: ${message}`, ...(cause ? [cause] : []))
 
@@ -32,8 +38,12 @@ export async function openTill(dir: string, { vendor, onWarning = warnOnConsole 
   const warning = unlistedWarning(home)
   if (warning) onWarning(warning)
   let opened!: Till
+  const delivered: string[] = []
+  const log: PartyLog = ({ kind, payment }) => {
+    if (kind === 'delivered' && !opened) delivered.push(String(payment))
+  }
   await runOnce(home.runFile, async () => {
-    const { till, server, failed, close: closeVendor } = await openVendorService(home, {})
+    const { till, server, failed, close: closeVendor } = await openVendorService(home, { log })
     const close = (): Promise<void> =>
       shutDown(
         () => removeRunFile(home.runFile),
@@ -46,7 +56,7 @@ export async function openTill(dir: string, { vendor, onWarning = warnOnConsole 
       const { http } = await listenAsService(server, home.http, { info() {}, warn: (_, text) => onWarning(text) })
       const startedAt = new Date().toISOString()
       writeRunFile(home.runFile, { pid: process.pid, startedAt, peerId: '', multiaddrs: [], http })
-      opened = await publicTill(till, { onWarning, close })
+      opened = await publicTill(till, { onWarning, close, delivered })
     } catch (error) {
       await abandon(toMupibError(error), { close })
     }
@@ -56,30 +66,59 @@ export async function openTill(dir: string, { vendor, onWarning = warnOnConsole 
   return opened
 }
 
-/** Returns a till as applications see it. Call it once for each till. */
-export async function publicTill(
-  till: InnerTill,
-  { onWarning = warnOnConsole, close = () => till.close() }: TillOptions & { close?: () => Promise<void> } = {},
-): Promise<Till> {
+interface PublicOptions extends TillOptions {
+  readonly close?: () => Promise<void>
+  /** Payments of the sales that were delivered while the till opened. */
+  readonly delivered?: readonly string[]
+}
+
+/**
+ * Returns a till as applications see it. Call it once for each till.
+ * @internal
+ */
+export async function publicTill(till: InnerTill, options: PublicOptions = {}): Promise<Till> {
+  const { onWarning = warnOnConsole, close = () => till.close(), delivered = [] } = options
   const { home, signal, sales } = till.forCalls
   const seller = new Seller(till.forCalls, onWarning)
+  const events = new EventEmitter<TillEvents>()
+  const listening = withResolvers()
+  const announce = (sale: StoredSale): void => {
+    if (sale.state !== 'delivered') return
+    const { number, payment, time, user, item, price } = saleToJson(sale)
+    const via = seller.calls.store.claim(payment) ? 'paywall' : 'till'
+    // An exception in a listener belongs to the application, and must not pass through the till.
+    void listening.promise.then(() =>
+      events.emit('sale', { number, payment, time, user, item, price: Number(price), via }),
+    )
+  }
+  for (const payment of delivered) announce(till.sale(payment))
+  sales.onSettled(announce)
+
   const askBank = async (): Promise<void> => {
     seller.tokenValueMax = await tokenValueMaxOf(home, signal).catch(() => seller.tokenValueMax)
   }
   await askBank()
   const timer = setInterval(askBank, askBankMs).unref()
   signal.addEventListener('abort', () => clearInterval(timer))
-
-  const events = new EventEmitter<TillEvents>()
-  sales.onSettled(sale => {
-    if (sale.state !== 'delivered' || events.listenerCount('sale') === 0) return
-    const { number, payment, time, user, item, price } = saleToJson(sale)
-    const via = seller.calls.store.claim(payment) ? 'paywall' : 'till'
-    // An exception in a listener belongs to the application, and must not pass through the till.
-    process.nextTick(() => events.emit('sale', { number, payment, time, user, item, price: Number(price), via }))
-  })
+  // Sales that were open at the last stop may be delivered by now. The application gets one turn to add its listener.
+  setImmediate(listening.resolve)
 
   let closed: Promise<void> | undefined
-  const members = { name: home.name, network: networkId(home.network), close: () => (closed ??= close()) }
+  const members: Omit<Till, keyof EventEmitter> = {
+    name: home.name,
+    network: networkId(home.network),
+    refund: (payment, asked) => refund(till, payment, asked),
+    close() {
+      closed ??= close()
+      return closed
+    },
+  }
   return Object.defineProperty(Object.assign(events, members), sellerKey, { value: seller })
+}
+
+async function refund(till: InnerTill, payment: string, asked: RefundOptions = {}): Promise<Refund> {
+  const wanted = asked.amount === undefined ? undefined : parseAmount(String(asked.amount), currencyOf(till.home))
+  const result = await till.refund(checkDigest(payment), { amount: wanted, reference: asked.reference })
+  const { state, reference, amount, refunded } = result
+  return { state, payment, reference, amount: Number(amount), refunded: Number(refunded) }
 }

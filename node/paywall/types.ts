@@ -28,6 +28,24 @@ export interface Sale {
   readonly via: 'paywall' | 'till'
 }
 
+export interface RefundOptions {
+  /** By default, all of the price that has not been refunded yet. */
+  readonly amount?: Price
+  /** Names the refund among those of its payment, so that a repeat changes nothing. With an amount, the default is random. */
+  readonly reference?: string
+}
+
+/** The bank's answer to a refund. Amounts are in minor units. */
+export interface Refund {
+  /** `repeated` if no money has moved now, because this refund was made before. */
+  readonly state: 'refunded' | 'repeated'
+  readonly payment: string
+  readonly reference: string
+  readonly amount: number
+  /** The sum of all refunds of the payment. */
+  readonly refunded: number
+}
+
 export interface TillEvents {
   sale: [sale: Sale]
   /** The till cannot go on, for example because its disk is full. It takes no more payments. */
@@ -40,6 +58,8 @@ export interface Till extends EventEmitter<TillEvents> {
   readonly name: string
   /** The network's name in x402. */
   readonly network: `mupib:${string}`
+  /** Moves money of a sale from the vendor's account to the buyer's. */
+  refund(payment: string, options?: RefundOptions): Promise<Refund>
   /** Stops the till. Its next start resumes the sales that are open. */
   close(): Promise<void>
 }
@@ -65,11 +85,11 @@ export type Prices<Request = IncomingMessage> = Readonly<
 
 export interface PaywallOptions {
   /** How long a handler may take before its payment expires. Default: 30. */
-  readonly timeoutSeconds?: number
+  readonly timeoutSeconds?: number | undefined
   /** The longest body of a request with a price. Default: 8 MiB. */
-  readonly requestBytesMax?: number
+  readonly requestBytesMax?: number | undefined
   /** The longest response that is stored for repeats; a longer one counts as a stream. Default: 1 MiB. */
-  readonly responseBytesMax?: number
+  readonly responseBytesMax?: number | undefined
 }
 
 /** What the handler of a paid call finds in `request.payment`. */

@@ -3,8 +3,11 @@
 
 import type { FieldReader } from '../../proto/field-reader.ts'
 import { limits } from '../../proto/limits.ts'
+import { parseAmount } from '../../proto/money.ts'
 import { informationLimits } from '../../proto/payment/information.ts'
+import { currencyIn } from '../common/party/currency.ts'
 import { openServiceHome, type PartyHome, partyConfigFile, type ServiceHome } from '../common/party/party-home.ts'
+import { toMupibError } from '../common/runtime/errors.ts'
 import { type ChannelSettings, readChannelSettings } from './channels/channel-settings.ts'
 
 export interface VendorSettings {
@@ -44,13 +47,25 @@ export const salesPageMax = 10_000
 /** Most items in a catalogue. */
 const itemsMax = 10_000
 
-function readPrices(config: FieldReader): ReadonlyMap<string, bigint> {
+/** Reads minor units in quotes, or an amount with its unit, such as "19.99EUR". */
+function readPrice(listed: FieldReader, item: string, { dir }: PartyHome): bigint {
+  const text = listed.raw(item)
+  if (typeof text !== 'string' || !/[A-Za-z]/.test(text)) return listed.amount(item, limits.amount)
+  try {
+    return parseAmount(text, currencyIn(dir))
+  } catch (error) {
+    const { message, hint } = toMupibError(error)
+    return listed.fail(item, `a price (${[message, hint].filter(Boolean).join('; ')})`)
+  }
+}
+
+function readPrices(config: FieldReader, home: PartyHome): ReadonlyMap<string, bigint> {
   const listed = config.object('prices')
   const items = listed.names()
   if (items.length > itemsMax) config.fail('prices', `at most ${itemsMax} items`)
   if (items.some(item => Buffer.byteLength(item) > informationLimits.textBytes))
     config.fail('prices', `items of at most ${informationLimits.textBytes} bytes each`)
-  const prices = new Map(items.map(item => [item, listed.amount(item, limits.amount)] as const))
+  const prices = new Map(items.map(item => [item, readPrice(listed, item, home)] as const))
   listed.end()
   return prices
 }
@@ -62,13 +77,13 @@ function readResponses(fields: FieldReader): VendorSettings['responses'] {
   return { keepSeconds, storeBytes }
 }
 
-const readOwn = (config: FieldReader): RawSettings => ({
+const readOwn = (config: FieldReader, home: PartyHome): RawSettings => ({
   bank: config.text('bank'),
   auditors: config.has('auditors')
     ? config.texts('auditors', limits.members, 'a list of at least one name')
     : undefined,
   checkTokens: config.boolean('checkTokens', true),
-  prices: readPrices(config),
+  prices: readPrices(config, home),
   refuseUnlisted: config.boolean('refuseUnlisted', false),
   responses: readResponses(config.object('responses')),
   trustFloor: config.has('trustFloor') ? config.integer('trustFloor', 1, limits.blockTokens) : undefined,

@@ -31,7 +31,7 @@ export const toAnswer = ({ digest, state, authorization, receipt, reason }: Sale
 export type SaleRow = Omit<ReturnType<typeof saleToJson>, 'price'> & { readonly price: bigint | string }
 
 /** Formats a sale for commands and `GET /sales`. */
-export function saleToJson({ digest, number, takenAt, given, state, reason }: Sale) {
+export function saleToJson({ digest, number, takenAt, given, state, reason, refunds }: Sale) {
   const { auditor, details, holder, tokens } = given.payment
   return {
     number,
@@ -44,6 +44,7 @@ export function saleToJson({ digest, number, takenAt, given, state, reason }: Sa
     tokens: tokens.length,
     state,
     ...(reason === '' ? {} : { reason }),
+    ...(refunds ? { refunded: refunds.total } : {}),
   }
 }
 
@@ -52,6 +53,7 @@ export function evidenceToJson(sale: Sale): Record<string, unknown> {
   const { given, presentation, authorization, transfer, receipt } = sale
   return {
     ...saleToJson(sale),
+    ...(sale.refunds ? { refunds: sale.refunds.each } : {}),
     evidence: withFormerNames({
       ...userPaymentToJson(given),
       presentation: statementToJson(presentation),

@@ -1,10 +1,13 @@
 // Carries out a vendor's commands. They ask the running till or, if there is none, read the vendor's store.
 
 import type { Json } from '../../proto/formatting.ts'
+import { checkDigest } from '../../proto/payment/payment.ts'
+import { refundResultToJson } from '../../proto/payment/refund.ts'
 import { ownService } from '../common/http/client.ts'
 import { identityOf, runningService } from '../common/party/party-home.ts'
 import { openVendorHome, salesPageMax, type VendorHome, vendorFolder } from './home.ts'
 import type { SaleRow } from './json.ts'
+import type { RefundRequest } from './refunds.ts'
 import type { VendorStore } from './store.ts'
 
 /** Opens the store of a till that is not running. Open sales are not resumed. */
@@ -59,15 +62,30 @@ export async function saleOf(dir: string, name: string | undefined, payment: str
   const running = runningService(dir, 'vendor', vendorFolder(name))
   const home = openVendorHome(dir, name)
   if (running) return ownService(identityOf(home), running.http)('GET', `/sales/${encodeURIComponent(payment)}`)
-  const [{ evidenceToJson }, { notTaken }, { checkDigest }] = await Promise.all([
-    import('./json.ts'),
-    import('./store.ts'),
-    import('../../proto/payment/payment.ts'),
-  ])
+  const [{ evidenceToJson }, { notTaken }] = await Promise.all([import('./json.ts'), import('./store.ts')])
   const digest = checkDigest(payment)
   return inStore(home, async store => {
     const sale = store.sale(digest)
     if (!sale) throw notTaken(digest)
     return evidenceToJson(sale)
   })
+}
+
+/** Refunds a sale. A till that does not run is opened for that. Throws `bad_input`, and like `Till.refund`. */
+export async function refundSale(
+  dir: string,
+  name: string | undefined,
+  payment: string,
+  request: RefundRequest,
+): Promise<ReturnType<typeof refundResultToJson>> {
+  const digest = checkDigest(payment)
+  const running = runningService(dir, 'vendor', vendorFolder(name))
+  const home = openVendorHome(dir, name)
+  if (running) return ownService(identityOf(home), running.http)('POST', `/sales/${digest}/refunds`, request)
+  const till = await (await import('./till.ts')).Till.open({ home })
+  try {
+    return refundResultToJson(await till.refund(digest, request))
+  } finally {
+    await till.close()
+  }
 }

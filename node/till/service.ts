@@ -1,13 +1,16 @@
-// The till's HTTP API: users pay, anybody may read the offer, the operator reads the sales.
+// The till's HTTP API: users pay, anybody may read the offer, the operator reads and refunds sales.
 import type { FastifyInstance } from 'fastify'
 import { bytesEqual } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
+import { FieldReader } from '../../proto/field-reader.ts'
+import { limits } from '../../proto/limits.ts'
 import { certificateToText } from '../../proto/payment/certificate-text.ts'
 import { checkDigest, claimedTokens, userPaymentFromJson } from '../../proto/payment/payment.ts'
+import { checkRefundOrder, refundResultToJson } from '../../proto/payment/refund.ts'
 import { withFormerNames } from '../common/http/compat.ts'
 import { addOpenApiRoute } from '../common/http/openapi.ts'
 import { certificate, paymentFields } from '../common/http/payment-schemas.ts'
-import { countText, hex, list, object, report, route, text, wait } from '../common/http/schemas.ts'
+import { amount, countText, hex, list, object, report, route, text, wait } from '../common/http/schemas.ts'
 import { bodyLimits, callerOf, createServer, operatorScan, type ServerOptions } from '../common/http/server.ts'
 import type { ChannelOffer } from './channels/channel-offers.ts'
 import type { VendorChannels } from './channels/channels.ts'
@@ -54,6 +57,7 @@ export function createVendorServer(till: Till, options: ServerOptions, channels?
   )
   addPaymentRoutes(server, till, channels)
   addSalesRoutes(server, till)
+  addRefundRoute(server, till)
   if (channels) addChannelRoutes(server, channels)
   return server
 }
@@ -114,7 +118,7 @@ function addSalesRoutes(server: FastifyInstance, till: Till): void {
         ...operatorScan.config,
         description: route(
           'a page of the last sales, or of those before a number',
-          list(object(saleFields, { reason: text })),
+          list(object(saleFields, { reason: text, refunded: amount })),
           {
             querystring: object({}, { limit: countText, before: countText }),
           },
@@ -136,11 +140,29 @@ function addSalesRoutes(server: FastifyInstance, till: Till): void {
       config: {
         description: route(
           'a sale with everything that was signed about it',
-          object({ ...saleFields, evidence: report }, { reason: text }),
+          object({ ...saleFields, evidence: report }, { reason: text, refunded: amount, refunds: list(report) }),
           { params: ofPayment },
         ),
       },
     },
     async request => evidenceToJson(till.sale(checkDigest(request.params.digest))),
   )
+}
+
+function addRefundRoute(server: FastifyInstance, till: Till): void {
+  const description = route('has the bank give money of a sale back; without an amount, all that is left', report, {
+    params: ofPayment,
+    body: object({}, { amount, reference: text }),
+  })
+  server.post<{ Params: { digest: string } }>('/sales/:digest/refunds', { config: { description } }, async request => {
+    const fields = new FieldReader(request.body, 'the refund', 'bad_input')
+    const asked = {
+      amount: fields.has('amount') ? fields.amount('amount', limits.amount) : undefined,
+      reference: fields.has('reference') ? fields.text('reference') : undefined,
+    }
+    fields.end()
+    // A request may arrive twice, so the caller has to choose the reference.
+    checkRefundOrder(asked)
+    return refundResultToJson(await till.refund(checkDigest(request.params.digest), asked))
+  })
 }

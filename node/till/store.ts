@@ -6,6 +6,7 @@ import { signatureBytes } from '../../proto/crypto/keys.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { statementFromJson, statementToText } from '../../proto/payment/authorization.ts'
 import { type UserPayment, userPaymentFromJson, userPaymentToJson } from '../../proto/payment/payment.ts'
+import type { RefundResult } from '../../proto/payment/refund.ts'
 import {
   type Authorization,
   decodeStatement,
@@ -15,6 +16,7 @@ import {
   statementToJson,
   type Transfer,
 } from '../../proto/statements.ts'
+import { isoTime } from '../../proto/time.ts'
 import { clockSkewMsMax } from '../common/http/signed-http.ts'
 import { type Codec, codec, column, table } from '../common/party/table.ts'
 import { type Database, readInPages, type WriteOp } from '../common/storage/database.ts'
@@ -40,6 +42,14 @@ export interface Sale extends SaleStatus {
   readonly takenAt: number
   readonly given: UserPayment
   readonly presentation: SignedStatement<Presentation>
+  /** Absent until the bank has confirmed a refund. */
+  readonly refunds?: SaleRefunds | undefined
+}
+
+/** What the bank has told the till about a sale's refunds. Amounts are minor units as decimal text. */
+export interface SaleRefunds {
+  readonly total: string
+  readonly each: readonly { readonly time: string; readonly amount: string; readonly reference: string }[]
 }
 
 const statusToJson = ({ state, authorization, transfer, receipt, reason }: SaleStatus): Record<string, unknown> => ({
@@ -99,6 +109,9 @@ const tables = {
   paidAt: table(0x55, [column.text], codec.flag),
   /** By an auditor's name: its newest authorization. */
   newestAuthorization: table(0x56, [column.text], signedAuthorization),
+  // 0x57 to 0x5b are the paywall's.
+  /** By payment digest. */
+  refunds: table(0x5c, [payment], codec.json<SaleRefunds>()),
 }
 
 export class VendorStore {
@@ -182,8 +195,17 @@ export class VendorStore {
       takenAt: Number(takenAt),
       given: userPaymentFromJson(given, this.#network, 'sale', 'store_corrupt'),
       presentation: statementFromJson('presentation', presentation),
+      refunds: tables.refunds.get(this.database, [digest]),
       ...status,
     }
+  }
+
+  /** Notes a refund; a repeat replaces its earlier note. Only one call for a sale may run at a time. */
+  putRefund(digest: Digest, { time, amount, reference, refunded }: RefundResult): Promise<void> {
+    const refund = { time: isoTime(time), amount: String(amount), reference }
+    const others = tables.refunds.get(this.database, [digest])?.each.filter(other => other.reference !== reference)
+    const each = [...(others ?? []), refund].sort((a, b) => a.time.localeCompare(b.time))
+    return this.#write([tables.refunds.put([digest], { total: String(refunded), each })])
   }
 
   async openSales(): Promise<Digest[]> {

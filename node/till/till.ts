@@ -4,6 +4,7 @@ import { setMaxListeners } from 'node:events'
 import { bytesOfHex } from '../../proto/bytes.ts'
 import type { Digest } from '../../proto/crypto/hash.ts'
 import type { UserPayment } from '../../proto/payment/payment.ts'
+import type { RefundResult } from '../../proto/payment/refund.ts'
 import { CertificateChecks } from '../common/http/identity.ts'
 import { FailStop } from '../common/party/fail-stop.ts'
 import { MemberNews } from '../common/party/members/member-news.ts'
@@ -16,6 +17,7 @@ import type { TillHome } from './home.ts'
 import type { SaleAnswer } from './json.ts'
 import { handledLoss } from './recovery/lost-transfers.ts'
 import { TillRecovery } from './recovery/recovery.ts'
+import { type RefundRequest, Refunds } from './refunds.ts'
 import { Sales, type TillContext } from './sales.ts'
 import { type Sale, VendorStore } from './store.ts'
 
@@ -44,6 +46,7 @@ export class Till {
   readonly forCalls: CallSupport
   readonly #news: MemberNews
   readonly #sales: Sales
+  readonly #refunds: Refunds
   readonly #recovery: TillRecovery
 
   private constructor({ home, log = () => {} }: TillOptions, store: VendorStore, news: MemberNews, lastNumber: number) {
@@ -58,6 +61,7 @@ export class Till {
     const context: TillContext = { home, store, auditors, checks, failStop: this.#failStop, log, signal }
     this.#recovery = new TillRecovery(context, news, () => this.#sales.answersStored())
     this.#sales = new Sales(context, this.#recovery, lastNumber)
+    this.#refunds = new Refunds(context)
     this.forCalls = { ...context, sales: this.#sales }
     news.onChange(() => auditors.noteMembers())
     this.failed.catch(() => {})
@@ -112,6 +116,11 @@ export class Till {
   /** Returns at most `limit` sales with numbers below `before`, newest first. */
   sales(limit?: number, before?: number): Promise<Sale[]> {
     return this.#sales.list(limit, before)
+  }
+
+  /** Gives money of a sale back; see `Refunds.refund`. Throws `not_found` too. */
+  async refund(digest: Digest, request: RefundRequest): Promise<RefundResult> {
+    return this.#refunds.refund(this.sale(digest), request)
   }
 
   status(): Record<string, unknown> {

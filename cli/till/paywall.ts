@@ -1,0 +1,111 @@
+// `vendor paywall`: runs a till with a reverse proxy that charges for the routes of another server.
+
+import { once } from 'node:events'
+import { createServer, type RequestListener } from 'node:http'
+import { createServer as createTlsServer } from 'node:https'
+import type { AddressInfo } from 'node:net'
+import { warnIfUnencrypted } from '../../node/common/http/listening.ts'
+import { readTls, reloadOnHangUp, type ServerLog, type TlsFiles } from '../../node/common/http/tls.ts'
+import { connectionsMax } from '../../node/common/runtime/connections-max.ts'
+import { toMupibError } from '../../node/common/runtime/errors.ts'
+import { atMost } from '../../node/common/runtime/timers.ts'
+import { withResolvers } from '../../node/common/runtime/with-resolvers.ts'
+import { openTill } from '../../node/paywall/open-till.ts'
+import { paywall } from '../../node/paywall/paywall.ts'
+import { proxyTo, upstreamOf } from '../../node/paywall/proxy.ts'
+import { sellerOf } from '../../node/paywall/seller.ts'
+import type { Prices } from '../../node/paywall/types.ts'
+import { MupibError } from '../../proto/errors.ts'
+import { short } from '../../proto/formatting.ts'
+import type { Output } from '../terminal/output.ts'
+
+export interface ProxyOptions {
+  readonly vendor?: string
+  readonly upstream: string
+  readonly host: string
+  readonly port: number
+  /** Each is `ROUTE=PRICE`. */
+  readonly price: readonly string[]
+  /** Routes among those of `price`. */
+  readonly settleFirst?: readonly string[]
+  readonly timeout?: number
+  readonly maxBody?: number
+  readonly tlsCert?: string
+  readonly tlsKey?: string
+}
+
+/** How long calls that have begun may go on after Ctrl-C, in milliseconds. */
+const drainMs = 5_000
+
+/** Throws `usage`. */
+function pricesOf({ price, settleFirst = [] }: ProxyOptions): Prices {
+  const prices = new Map<string, { price: string; settleFirst: boolean }>()
+  for (const text of price) {
+    const [, route, amount] = /^\s*(.*\S)\s*=\s*([^=]+?)\s*$/.exec(text) ?? []
+    if (!route || !amount)
+      throw new MupibError('usage', `"${text}" is not ROUTE=PRICE`, { hint: "such as --price 'GET /api/*=2'" })
+    if (prices.has(route)) throw new MupibError('usage', `"${route}" has two prices`)
+    prices.set(route, { price: amount, settleFirst: settleFirst.includes(route) })
+  }
+  const unknown = settleFirst.find(route => !prices.has(route))
+  if (unknown === undefined) return Object.fromEntries(prices)
+  throw new MupibError('usage', `--settle-first names "${unknown}", which has no price`, {
+    hint: 'write the route as in --price',
+  })
+}
+
+function tlsOf({ tlsCert: cert, tlsKey: key }: ProxyOptions): TlsFiles | undefined {
+  if (cert !== undefined && key !== undefined) return { cert, key }
+  if (cert === key) return undefined
+  throw new MupibError('usage', '--tls-cert and --tls-key belong together', { hint: 'give both' })
+}
+
+/** Listens, and returns the URL and a function that stops gracefully. Throws `port_taken`, `permission`, `bad_config`. */
+async function listen(
+  listener: RequestListener,
+  { host, port }: ProxyOptions,
+  tls: TlsFiles | undefined,
+  log: ServerLog,
+) {
+  const limits = { headersTimeout: 10_000, connectionsCheckingInterval: 5_000 }
+  const secure = tls && createTlsServer({ ...readTls(tls), ...limits, handshakeTimeout: 10_000 }, listener)
+  const server = secure ?? createServer(limits, listener)
+  // Each client may need a second descriptor for the upstream, and the till's store must never lack one.
+  server.maxConnections = Math.ceil(connectionsMax() / 2)
+  await once(server.listen({ host, port }), 'listening').catch(error => Promise.reject(toMupibError(error)))
+  warnIfUnencrypted({ host, tls }, log)
+  if (secure) reloadOnHangUp(secure, tls, log)
+  const bound = (server.address() as AddressInfo).port
+  const close = async (): Promise<void> => {
+    await atMost(drainMs, once(server.close(), 'close'))
+    server.closeAllConnections()
+  }
+  return { url: `${tls ? 'https' : 'http'}://${host.includes(':') ? `[${host}]` : host}:${bound}`, close }
+}
+
+/** Runs until SIGINT or SIGTERM, and prints each sale. Throws why it could not start or continue. */
+export async function servePaywall(output: Output, options: ProxyOptions): Promise<void> {
+  const [upstream, prices, tls] = [upstreamOf(options.upstream), pricesOf(options), tlsOf(options)]
+  const warn = (message: string, cause?: unknown): void =>
+    output.progress(`warning: ${message}${cause instanceof Error ? `: ${cause.message}` : ''}`)
+  const till = await openTill(output.dir, { ...(options.vendor ? { vendor: options.vendor } : {}), onWarning: warn })
+  const { promise: stopped, resolve: stop, reject: fail } = withResolvers()
+  stopped.catch(() => {})
+  till.on('error', fail)
+  till.on('sale', sale =>
+    output.item(sale, ({ time, user, price, item }) =>
+      [time, short(user), sellerOf(till).format(BigInt(price)), item].join('  '),
+    ),
+  )
+  process.once('SIGINT', stop).once('SIGTERM', stop)
+  try {
+    const wall = paywall(till, prices, { timeoutSeconds: options.timeout, requestBytesMax: options.maxBody })
+    const log: ServerLog = { info: (_, text) => output.progress(text), warn: (_, text) => warn(text) }
+    const { url, close } = await listen(proxyTo(upstream, wall, warn), options, tls, log)
+    output.progress(`the paywall of ${till.name} answers at ${url} for ${upstream.href}; Ctrl-C stops it`)
+    await stopped.finally(close)
+  } finally {
+    process.off('SIGINT', stop).off('SIGTERM', stop)
+    await till.close()
+  }
+}

@@ -1,0 +1,103 @@
+// `vendor sales` and `vendor refund`.
+
+import { currencyIn } from '../../node/common/party/currency.ts'
+import { interruptible, underWay } from '../../node/common/runtime/interrupt.ts'
+import { followSales } from '../../node/till/follow.ts'
+import type { SaleRow } from '../../node/till/json.ts'
+import { readSales, refundSale, saleOf } from '../../node/till/operations.ts'
+import { withReference } from '../../node/till/refunds.ts'
+import type { SaleRefunds } from '../../node/till/store.ts'
+import { printableLine, short } from '../../proto/formatting.ts'
+import { formatAmount, parseAmount } from '../../proto/money.ts'
+import { type Column, type Output, pairs, table } from '../terminal/output.ts'
+
+export interface SalesOptions {
+  readonly vendor?: string
+  readonly limit?: number
+  readonly follow?: boolean
+}
+
+export interface RefundOptions {
+  readonly vendor?: string
+  readonly amount?: string
+  readonly reference?: string
+}
+
+type Money = (amount: bigint | string) => string
+
+function moneyIn({ dir }: Output): Money {
+  const currency = currencyIn(dir)
+  return amount => formatAmount(amount, currency)
+}
+
+function salesTable(rows: readonly SaleRow[], money: Money): string {
+  const refunded: Column<SaleRow> = {
+    head: 'refunded',
+    cell: row => (row.refunded ? money(row.refunded) : ''),
+    right: true,
+  }
+  return table(
+    rows,
+    [
+      { head: 'sale', cell: row => row.number, right: true },
+      { head: 'time', cell: row => row.time },
+      { head: 'user', cell: row => short(row.user) },
+      { head: 'item', cell: row => row.item },
+      { head: 'price', cell: row => money(row.price), right: true },
+      ...(rows.some(row => row.refunded) ? [refunded] : []),
+      { head: 'state', cell: row => row.state },
+      { head: 'reason', cell: row => row.reason ?? '' },
+      { head: 'payment', cell: row => short(row.payment) },
+    ],
+    'no sales',
+  )
+}
+
+export async function listSales(output: Output, { vendor, limit }: SalesOptions): Promise<void> {
+  const sales: SaleRow[] = []
+  await readSales(output.dir, vendor, sale => sales.push(sale), limit)
+  output.result(sales, rows => salesTable(rows, moneyIn(output)))
+}
+
+/** Prints a line for each sale until Ctrl-C. */
+export async function printSales(output: Output, { vendor, limit = 10 }: SalesOptions): Promise<void> {
+  const money = moneyIn(output)
+  const line = ({ number, time, user, price, state, reason, item, payment }: SaleRow): string =>
+    printableLine(
+      [number, time, short(user), money(price), reason ? `${state} (${reason})` : state, item, payment].join('  '),
+    )
+  const following = { dir: output.dir, name: vendor, earlier: limit, progress: output.progress }
+  await interruptible(signal => followSales({ ...following, take: sale => output.item(sale, line), signal }))
+}
+
+export async function showSale(output: Output, payment: string, { vendor }: SalesOptions): Promise<void> {
+  output.result(await saleOf(output.dir, vendor, payment), ({ evidence: _, refunds = [], ...sale }) => {
+    const money = moneyIn(output)
+    const isMoney = (name: string): boolean => name === 'price' || name === 'refunded'
+    return pairs([
+      ...Object.entries(sale).map(([name, value]) => [name, isMoney(name) ? money(String(value)) : value] as const),
+      ...(refunds as SaleRefunds['each']).map(
+        ({ time, amount, reference }) => ['refund', `${time}  ${money(amount)}  ${reference}`.trimEnd()] as const,
+      ),
+    ])
+  })
+}
+
+export async function refund(output: Output, payment: string, options: RefundOptions): Promise<void> {
+  const amount = options.amount === undefined ? undefined : parseAmount(options.amount, currencyIn(output.dir))
+  const request = withReference({ amount, reference: options.reference })
+  const again = options.reference === request.reference ? '' : ` with --reference ${request.reference}`
+  output.progress('asking the bank; it refunds a payment once the ledger has checked its tokens')
+  const result = await underWay(
+    output,
+    () => `to find out, repeat the command${again}; that refunds nothing twice`,
+    () => refundSale(output.dir, options.vendor, payment, request),
+  )
+  output.result(result, ({ state, buyer, reference, ...sums }) => {
+    const money = moneyIn(output)
+    const named = reference ? ` (reference ${reference})` : ''
+    const done = `${money(sums.amount)} to ${buyer}${named}`
+    const total = `${money(sums.refunded)} of ${money(sums.price)} are refunded, and the account holds ${money(sums.balance)}`
+    return `${state === 'repeated' ? `nothing has moved: ${done} was refunded before` : `refunded ${done}`}\n${total}`
+  })
+}

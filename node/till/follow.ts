@@ -1,0 +1,72 @@
+// Follows the sales of a running till for its operator, also across the till's restarts.
+
+import { setTimeout as pause } from 'node:timers/promises'
+import { ownService } from '../common/http/client.ts'
+import { identityOf, runningService } from '../common/party/party-home.ts'
+import { toMupibError } from '../common/runtime/errors.ts'
+import { passingCodes } from '../common/runtime/parts.ts'
+import { openVendorHome, salesPageMax, vendorFolder } from './home.ts'
+import type { SaleRow } from './json.ts'
+import { isOpen } from './rules.ts'
+
+const pollMs = 250
+
+export interface Following {
+  readonly dir: string
+  readonly name: string | undefined
+  /** How many earlier sales to begin with. */
+  readonly earlier: number
+  readonly take: (sale: SaleRow) => void
+  readonly progress: (text: string) => void
+  readonly signal: AbortSignal
+}
+
+/**
+ * Hands each sale to `take` once, when it is delivered or refused, until the signal aborts. Never opens the store, which
+ * would keep the till from starting.
+ */
+export async function followSales({ dir, name, earlier, take, progress, signal }: Following): Promise<void> {
+  const home = openVendorHome(dir, name)
+  /** Payments of the sales that were open at the last look. */
+  const open = new Set<string>()
+  let seen: number | undefined
+  const see = (sale: SaleRow): void => {
+    if (isOpen(sale.state)) open.add(sale.payment)
+    else {
+      open.delete(sale.payment)
+      take(sale)
+    }
+  }
+  const look = async (base: string): Promise<void> => {
+    const ask = ownService(identityOf(home), base, { signal })
+    const status = await ask<{ sales: number }>('GET', '/status')
+    for (const payment of open) {
+      const { evidence: _, ...sale } = await ask<SaleRow & { evidence: unknown }>('GET', `/sales/${payment}`)
+      see(sale)
+    }
+    // A till that was restored from an old copy counts from a lower number again.
+    seen = Math.min(seen ?? Math.max(0, status.sales - earlier), status.sales)
+    while (seen < status.sales) {
+      const from: number = seen
+      const limit = Math.min(status.sales - from, salesPageMax)
+      const page = await ask<SaleRow[]>('GET', `/sales?limit=${limit}&before=${from + limit + 1}`)
+      // The newest sales may have their numbers, and not be stored yet.
+      const fresh = page.filter(({ number }) => number > from).reverse()
+      if (fresh.length === 0) return
+      for (const sale of fresh) see(sale)
+      seen = fresh.at(-1)!.number
+    }
+  }
+  let wasRunning: boolean | undefined
+  while (!signal.aborted) {
+    const running = runningService(dir, 'vendor', vendorFolder(name))
+    if ((running !== undefined) !== wasRunning)
+      progress(running ? `following the sales of ${home.name}; Ctrl-C stops that` : `waiting for ${home.name} to run`)
+    wasRunning = running !== undefined
+    if (running)
+      await look(running.http).catch(error => {
+        if (!passingCodes.includes(toMupibError(error).code)) throw error
+      })
+    await pause(pollMs)
+  }
+}

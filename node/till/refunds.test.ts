@@ -1,0 +1,61 @@
+import Fastify from 'fastify'
+import { afterAll, beforeAll, expect, it } from 'vitest'
+import { serviceNamed } from '../common/party/services.ts'
+import { publicTill } from '../paywall/open-till.ts'
+import { openAccount } from '../testing/parties/bank.ts'
+import { PartyWorld, type ServedTill } from '../testing/parties/party-world.ts'
+import type { Wallet } from '../wallet/wallet.ts'
+import { evidenceToJson } from './json.ts'
+import { refundSale } from './operations.ts'
+
+let world: PartyWorld
+let kiosk: ServedTill
+let alice: Wallet
+beforeAll(async () => {
+  world = await PartyWorld.start()
+  await world.auditor(100)
+  await openAccount(world.bank, world.net, 'vendor', 'kiosk', 10)
+  kiosk = await world.till('kiosk')
+  alice = await world.wallet('alice', 20)
+  await alice.withdraw(20)
+})
+afterAll(() => world.close())
+
+async function buy(price: bigint): Promise<string> {
+  await alice.pay({ vendor: 'kiosk', item: 'tea', price })
+  return (await kiosk.till.sales(1))[0].digest
+}
+
+it('refunds a sale on credit in parts, each once and never beyond its price, and keeps them in its history', async () => {
+  const [payment, till] = [await buy(5n), await publicTill(kiosk.till)]
+  const part = { amount: 2, reference: 'cold' }
+  expect(await till.refund(payment, part)).toEqual({ state: 'refunded', payment, ...part, refunded: 2 })
+  expect(await till.refund(payment, part)).toMatchObject({ state: 'repeated', refunded: 2 })
+  await expect(till.refund(payment, { amount: 4 })).rejects.toMatchObject({ code: 'not_refundable' })
+  await expect(till.refund(payment, { amount: 0 })).rejects.toMatchObject({ code: 'bad_input' })
+  await expect(till.refund('0'.repeat(64))).rejects.toMatchObject({ code: 'not_found' })
+  const states = (await Promise.all([till.refund(payment), till.refund(payment)])).map(({ state }) => state)
+  expect([states, world.moneyOf(alice)]).toEqual([['refunded', 'repeated'], 5n])
+  expect(evidenceToJson(kiosk.till.sale(payment))).toMatchObject({
+    refunded: '5',
+    refunds: [
+      { amount: '2', reference: 'cold' },
+      { amount: '3', reference: '' },
+    ],
+  })
+})
+
+it('names the reference to repeat with if the bank is silent, and refunds while the till is stopped', async () => {
+  const payment = await buy(3n)
+  const { servicesFile, dir } = kiosk.till.home
+  const { base } = serviceNamed(servicesFile, 'bank', 'bank')
+  const gone = Fastify()
+  await world.serve('bank', gone)
+  await gone.close()
+  const error = await kiosk.till.refund(payment, { amount: 1n }).catch(error => error)
+  expect([error.code, error.hint]).toEqual(['unreachable', expect.stringContaining(error.fields.reference)])
+  world.address('bank', base)
+  await kiosk.stop()
+  const request = { amount: 1n, reference: error.fields.reference }
+  expect(await refundSale(dir, undefined, payment, request)).toMatchObject({ state: 'refunded', amount: '1' })
+})
