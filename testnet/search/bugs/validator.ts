@@ -154,7 +154,7 @@ export const validatorBugs: readonly PlantedBug[] = [
     'backlog-reordered',
     'records that wait for room in a client are overtaken by their successors',
     change(
-      'node/common/ledger-client/client.ts',
+      'node/common/ledger-client/lines.ts',
       'line.waiting.shift()!()',
       "line.waiting[line.waiting.length > 1 && BUG ? 'pop' : 'shift']()!()",
     ),
