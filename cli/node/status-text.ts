@@ -1,6 +1,7 @@
 // How tables show what a process says of itself, which may be anything.
 
 import { type Json, printableLine, short, toJson } from '../../proto/formatting.ts'
+import { epochOfView, firstViewOf } from '../../proto/views.ts'
 import { type Column, table } from '../terminal/output.ts'
 
 /** Returns the text of any value of JSON. */
@@ -12,11 +13,17 @@ function peersText(peers: unknown): string {
   return `${peers.filter(peer => peer?.connected === true).length} of ${peers.length}`
 }
 
+/** Shows a view of a later epoch than the first as EPOCH:VIEW, counted from that epoch's beginning. */
+function viewText(view: unknown): string {
+  if (typeof view !== 'number' || epochOfView(view) < 1) return shown(view)
+  return `${epochOfView(view)}:${view - firstViewOf(epochOfView(view))}`
+}
+
 /** The columns that follow name and state. */
 export const progressColumns: readonly Column<Json>[] = [
   { head: 'pid', cell: row => shown(row.pid), right: true },
   { head: 'height', cell: row => shown(row.height), right: true },
-  { head: 'view', cell: row => shown(row.view), right: true },
+  { head: 'view', cell: row => viewText(row.view), right: true },
   { head: 'state root', cell: row => short(shown(row.stateRoot)) },
   { head: 'peers', cell: row => peersText(row.peers) },
 ]
@@ -34,6 +41,8 @@ export function statusText(rows: readonly Json[]): string {
   const lines = table(rows, [
     { head: 'name', cell: row => shown(row.name) },
     { head: 'state', cell: row => shown(row.state) },
+    { head: 'epoch', cell: row => shown(row.epoch), right: true },
+    { head: 'rules', cell: row => shown(row.rules), right: true },
     ...progressColumns,
     { head: 'not voted', cell: notVotedText },
   ])
