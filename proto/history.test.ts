@@ -1,7 +1,16 @@
 import { expect, it } from 'vitest'
 import { toHex } from './bytes.ts'
 import { leafHash, merklePath, merkleRoot } from './crypto/merkle.ts'
-import { appendToHistory, emptyHistory, type History, historyPath, historyRoot, restoreHistory } from './history.ts'
+import {
+  appendToHistory,
+  earlierPath,
+  emptyHistory,
+  type History,
+  historyPath,
+  historyRoot,
+  pathOfNextLeaf,
+  restoreHistory,
+} from './history.ts'
 
 it('grows as a Merkle tree over all leaves, and gives each the same path, at every size up to 70', () => {
   const leaves = Array.from({ length: 70 }, (_, i) => leafHash(Uint8Array.of(i)))
@@ -22,4 +31,22 @@ it('grows as a Merkle tree over all leaves, and gives each the same path, at eve
         merklePath(all, index).map(toHex),
       )
   })
+})
+
+it('gives the paths of a leaf and all before it although the leaves from it on are not stored', () => {
+  const leaves = Array.from({ length: 20 }, (_, i) => leafHash(Uint8Array.of(i)))
+  const histories = [{ ...emptyHistory, completed: [] as Uint8Array[] }]
+  for (const leaf of leaves) histories.push(appendToHistory(histories.at(-1)!, leaf))
+  const completed = histories.map(history => history.completed)
+  for (let size = 1; size <= leaves.length; size++)
+    for (let index = 0; index < size; index++) {
+      const pathOf = (at: number) => merklePath(leaves.slice(0, size), at)
+      const path = pathOfNextLeaf(histories[index]!, completed.slice(index + 1, size + 1))
+      expect(path.map(toHex)).toEqual(pathOf(index).map(toHex))
+      const stored = completed.slice(0, index + 1)
+      for (let earlier = 0; earlier < index; earlier++) {
+        const found = earlierPath(earlier, { index, leaf: leaves[index]!, path }, size, at => stored[at]!)
+        expect(found.map(toHex)).toEqual(pathOf(earlier).map(toHex))
+      }
+    }
 })

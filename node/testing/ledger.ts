@@ -1,10 +1,14 @@
 // A validator's ledger in memory for tests: executes blocks, finalizes them with real certificates and answers
 // fetches, without a network.
 import { type Block, createBlock, quorumOf } from '../../proto/chain.ts'
+import { requirementsOf } from '../../proto/charter/approval.ts'
+import { signCharter, withSignatures } from '../../proto/charter/charter.ts'
+import { charterRecord, nextCharter } from '../../proto/charter/draft.ts'
 import { type Digest, zeroDigest } from '../../proto/crypto/hash.ts'
 import { type Genesis, genesisHash } from '../../proto/genesis.ts'
 import { type Publication, type SignedRecord, signRecord } from '../../proto/records.ts'
 import { certify, keyOf } from '../../proto/testing/fixtures.ts'
+import { firstViewOf } from '../../proto/views.ts'
 import type { FetchRequest, FetchResponse } from '../../proto/wire/validator-messages.ts'
 import { createMemoryDatabase, type MemoryDatabase } from '../common/storage/memory-database.ts'
 import { type Home, readHome } from '../validator/home.ts'
@@ -76,10 +80,27 @@ export class TestLedger {
     return signed
   }
 
+  /** Creates the next charter, approved. It lists the validators of genesis with these indices, or else the present ones. */
+  charter(indices?: readonly number[]): SignedRecord {
+    const { genesis } = this
+    const { present } = this.home.epochs
+    const validators = indices?.map(index => genesis.validators[index]!) ?? present.validators
+    const governors = [{ name: 'governor', publicKey: keyOf('governor').publicKey }]
+    const charter = nextCharter(present, { validators, governors, threshold: 1 }, Number.MAX_SAFE_INTEGER)
+    const signers = requirementsOf(charter, present).flatMap(({ of }) => of)
+    const signatures = signers.map(({ name }) => signCharter(charter, keyOf(name)))
+    return charterRecord(
+      withSignatures({ charter, signatures: [] }, signatures),
+      genesis.authority.fingerprint,
+      keyOf('authority'),
+    )
+  }
+
   /** Executes a block of these records on the last one, without making it final. */
   async extend(records: readonly SignedRecord[]): Promise<Block> {
     const { header, digest } = this.#head.block
-    const heading = { network: header.network, height: header.height + 1, view: header.view + 1, time: header.time + 1 }
+    const view = Math.max(header.view + 1, firstViewOf(this.home.epochs.present.number))
+    const heading = { network: header.network, height: header.height + 1, view, time: header.time + 1 }
     const block = createBlock(
       { ...heading, parent: digest, parentOutcome: this.#head.outcome },
       records.map(record => record.digest),
@@ -99,15 +120,20 @@ export class TestLedger {
     await this.home.database.write(operations, { sync: true })
   }
 
-  /** Makes every executed block final with one certificate for the last block. */
+  /** Makes every executed block final with one certificate for the last block. Those after a seal are discarded. */
   async finalize(): Promise<Commit> {
     const { block, outcome } = this.#head
     const ballot = { kind: 'finalize', view: block.header.view, digest: block.digest, outcome } as const
-    const quorum = quorumOf(this.genesis.validators.length)
+    const quorum = quorumOf(this.home.epochs.present.validators.length)
     const certificate = certify(this.home.network, ballot, [...Array(quorum).keys()])
-    const commit = this.executor.commit(this.#unfinalized.splice(0), { steps: [], certificate })
+    const blocks = this.#unfinalized.splice(0)
+    const seal = blocks.findIndex(({ block }) => this.executor.isSeal(block.digest))
+    const closing = seal < 0 ? [] : blocks.splice(seal + 1)
+    this.#head = blocks.at(-1)!
+    const commit = this.executor.commit(blocks, this.executor.finality(this.#head, closing, certificate))
     await this.home.database.write(commit.operations, { sync: true })
     commit.written()
+    if (commit.charter) this.home.epochs.add(commit.charter)
     return commit
   }
 

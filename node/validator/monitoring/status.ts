@@ -161,7 +161,7 @@ export class Status {
   show(): Record<string, unknown> {
     const { roster, core, mempool, sessions, limited, publicKeys, prunedUntil } = this.#sources
     const { epoch } = roster
-    const nameOf = (validator: number): string => epoch.validators[validator]!.name
+    const nameOf = (validator: number): string => epoch.validators[validator]?.name ?? String(validator)
     const { view, leader, silent, notarized, nullified, held, timeoutMs, clockOffsetMs } = statusOf(core())
     const linked = new Set(this.#sources.linked().map(peer => roster.nameOf(peer)))
     const { state, reason } = this.#state()

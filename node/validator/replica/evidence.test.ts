@@ -1,11 +1,15 @@
 // What a validator keeps against a liar is limited, so that a list of all evidence stays small enough to be read.
 import { expect, it } from 'vitest'
+import { toHex } from '../../../proto/bytes.ts'
 import { createBlock, signProposal } from '../../../proto/chain.ts'
 import type { Epoch } from '../../../proto/charter/approval.ts'
 import { sha256Hex, zeroDigest } from '../../../proto/crypto/hash.ts'
 import { keyOf } from '../../../proto/testing/fixtures.ts'
 import { createMemoryDatabase } from '../../common/storage/memory-database.ts'
 import { EvidenceKeeper, listEvidence } from './evidence.ts'
+
+const { publicKey } = keyOf('v1')
+const epoch = { number: 2, validators: [{ name: 'v1', publicKey }] } as unknown as Epoch
 
 it('keeps one pair of large proposals against a validator, also after a restart', async () => {
   const database = createMemoryDatabase()
@@ -23,10 +27,7 @@ it('keeps one pair of large proposals against a validator, also after a restart'
     })
     const keeper = await EvidenceKeeper.open(database)
     const evidence = { type: 'proposals', validator: 0, first: first!, second: second! } as const
-    await database.write(
-      keeper.equivocation(evidence, { number: 0, validators: [{}, { name: 'v1' }] } as unknown as Epoch),
-      { sync: true },
-    )
+    await database.write(keeper.equivocation(evidence, epoch), { sync: true })
   }
-  expect(await listEvidence(database)).toHaveLength(1)
+  expect(await listEvidence(database)).toMatchObject([{ guilty: 'v1', epoch: 2, key: toHex(publicKey) }])
 })
