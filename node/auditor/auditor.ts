@@ -101,7 +101,7 @@ export class Auditor {
     let client: LedgerClient | undefined
     let auditor: Auditor | undefined
     try {
-      const members = await MemberRegistry.open(home.members, opened)
+      const members = await MemberRegistry.open(home, opened)
       client = await connectMember(home, log, options.signal)
       await (reachMs === undefined ? client.ready() : reachLedger(client, reachMs))
       auditor = new Auditor(await openParts(context, client, members, recover))

@@ -224,5 +224,5 @@ function addChannelRoutes(server: FastifyInstance, { channels, home }: Auditor):
       return channelToJson(await channels.open(opening, callerKey(request)))
     },
   )
-  addChannelTrackerRoutes(server, channels.book, { network: home.network, access: ['user', 'vendor', 'self'] })
+  addChannelTrackerRoutes(server, channels.book, { network: home.epochs, access: ['user', 'vendor', 'self'] })
 }

@@ -160,10 +160,10 @@ export class Bank extends Books {
     this.#issuer = new Issuer(context, this.#records, policy ?? openPolicy)
     this.#publisher = new Publisher(context, this.#records)
     this.#returns = new Returns(context, this.#records)
-    this.#redemptions = new Redemptions(context)
+    this.#redemptions = new Redemptions(context, client)
     this.#expiry = new Expiry(context)
     this.#channels = new Channels(context, client)
-    this.#reputations = new Reputations(context)
+    this.#reputations = new Reputations(context, client)
   }
 
   /**
@@ -174,7 +174,7 @@ export class Bank extends Books {
     const { home, log = () => {}, recover = false, spending = true, isForCommand = false } = options
     const database = options.database ?? (await openPartyStore(home))
     const context = new Context(home, database, log, { allowsSpending: spending, isForCommand, createRecoveryHooks })
-    const members = await MemberRegistry.open(home.members, database)
+    const members = await MemberRegistry.open(home, database)
     let client: LedgerClient | undefined
     let follower: MemberFollower | undefined
     let bank: Bank | undefined
@@ -377,7 +377,7 @@ export class Bank extends Books {
     const stored = this.#context.records.answer('publication', number)
     if (!stored)
       throw new MupibError('undecided', `publication ${number} is not final yet`, { hint: 'mupib bank publish' })
-    return createProof(stored.answer, this.home.network)
+    return createProof(stored.answer, this.home.epochs)
   }
 
   /** Returns a serial as people write it, with this bank's name for its own tokens. */

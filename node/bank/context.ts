@@ -1,14 +1,10 @@
 // What the parts of a bank share: its home, its stores, its two mutexes, and a write whose failure stops the bank.
 
 import { MupibError } from '../../proto/errors.ts'
-import { validatorKeys } from '../../proto/genesis.ts'
-import { verifyAnswer } from '../../proto/proof.ts'
-import { decodeRecordAnswer } from '../../proto/wire/client-messages.ts'
 import { ChannelStore } from '../common/channel/escrow/store.ts'
 import { FailStop } from '../common/party/fail-stop.ts'
 import { LedgerShares } from '../common/party/ledger-shares.ts'
 import type { PartyLog } from '../common/party/party-log.ts'
-import { createSignatureCheck } from '../common/runtime/checked-signatures.ts'
 import { Mutex } from '../common/runtime/mutex.ts'
 import type { Database, WriteOp } from '../common/storage/database.ts'
 import { AccountStore } from './accounts/account-store.ts'
@@ -53,8 +49,6 @@ export class Context {
   /** Rejects if the bank cannot continue because a write failed. */
   readonly failed = this.#failStop.failed
   readonly #database: Database
-  readonly #keys: readonly Uint8Array[]
-  readonly #check = createSignatureCheck()
 
   constructor(home: BankHome, database: Database, log: PartyLog, options: ContextOptions) {
     this.allowsSpending = options.allowsSpending
@@ -69,7 +63,6 @@ export class Context {
     this.reputations = new ReputationStore(database, this.accounts)
     this.shares = new LedgerShares(home.genesis, database)
     this.#database = database
-    this.#keys = validatorKeys(home.genesis)
     this.recovery = options.createRecoveryHooks(this)
     this.failed.catch(() => {})
   }
@@ -77,11 +70,6 @@ export class Context {
   /** Starts changes to the books that are written together. The caller holds the `books` mutex. */
   draft(): BooksDraft {
     return new BooksDraft(this.accounts, this.tokens)
-  }
-
-  /** Verifies a certified answer that somebody brings. Throws `bad_proof`, `malformed`. */
-  readAnswer(bytes: Uint8Array): ReturnType<typeof verifyAnswer> {
-    return verifyAnswer(decodeRecordAnswer(bytes), this.home.network, this.#keys, this.#check)
   }
 
   /** Checks that a customer may put this much into tokens, a channel or a refund. Throws `stopped`, `insufficient_funds`. */

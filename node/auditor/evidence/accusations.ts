@@ -167,7 +167,7 @@ export class Accusations {
     if (!stored || !answer) return none
     const place = Number(transaction)
     const { tokens } = decodeTransactionVerdict(answer.transactionLeaves[place]!)
-    const prove = (token: number): VerdictProof => createProof(answer, home.network, { transaction: place, token })
+    const prove = (token: number): VerdictProof => createProof(answer, home.epochs, { transaction: place, token })
     const spent = await this.#doubleSpendings({ payload, user: String(user), stored, tokens, prove, listing })
     const { payment } = stored
     const certificates = [stored.certificate]
@@ -193,8 +193,11 @@ export class Accusations {
       reason === 'first_use_unsigned' ? firstUse!.record : undefined
     for (const place of firstOfEach(tokens, unsignedIn).slice(0, firstUsesMax)) {
       const { record, transaction } = tokens[place]!.firstUse!
-      const block = await this.#client.lookUp(record)
-      const proof = block && createProof(block.answer, this.#context.home.network, { transaction })
+      const block = await this.#client.lookUp(record).catch(error => {
+        // Only an archive has the payments of an old block. The evidence stays owed until one is connected.
+        if (error.code !== 'pruned') throw error
+      })
+      const proof = block && createProof(block.answer, this.#context.home.epochs, { transaction })
       made.push(proof ? this.#against(block.verdict.signer, { kind: 'forgery', proof }) : owed)
     }
     return together(made)

@@ -74,13 +74,16 @@ export class LostBlocks {
     this.#context.log({ kind: 'recovered', user: name, blocks: lost.length })
   }
 
-  /** Validators that are a moment behind do not know yet that the block is decided, so this asks until they do. */
+  /**
+   * Validators that are a moment behind do not know yet that the block is decided, and only an archive has an old one. So
+   * this asks until somebody shows it.
+   */
   async #recovered(block: LostBlock): Promise<Change> {
     for (;;)
       try {
         return await recoverBlock(this.#context, this.#parts.client, this.#parts, new Map(), block)
       } catch (error) {
-        if (toMupibError(error).code !== 'unreachable') throw error
+        if (!['unreachable', 'pruned'].includes(toMupibError(error).code)) throw error
         await pause(clientSettings.retryFirstMs)
       }
   }

@@ -2,7 +2,6 @@
 // to be compared with the books of banks and vendors.
 
 import type { Digest } from '../../../proto/crypto/hash.ts'
-import { validatorKeys } from '../../../proto/genesis.ts'
 import { verifyAnswer } from '../../../proto/proof.ts'
 import { storeLost } from '../../../proto/statements.ts'
 import type { Auditor } from '../auditor.ts'
@@ -146,7 +145,6 @@ export const nothingUnsold = 'no user has lost tokens to a payment that was give
 
 async function auditBlocks(auditor: Auditor, after: BlockOf | undefined, rowsMax: number): Promise<AuditPage> {
   const { money } = auditor.context
-  const keys = validatorKeys(auditor.home.genesis)
   const unproved: string[] = []
   const unbalanced: string[] = []
   const unsold: { readonly label: string; readonly amount: bigint }[] = []
@@ -157,7 +155,7 @@ async function auditBlocks(auditor: Auditor, after: BlockOf | undefined, rowsMax
     blocks.push({ user, number, record: books.record })
     const label = `block ${number} of ${user}`
     sums.blocks += 1
-    const consumed = consumedOf(auditor, user, number, keys)
+    const consumed = consumedOf(auditor, user, number)
     if (consumed === undefined) unproved.push(label)
     else {
       sums.proved += 1
@@ -212,12 +210,12 @@ async function auditBlocks(auditor: Auditor, after: BlockOf | undefined, rowsMax
  * Returns what a stored verdict consumed in each payment, in minor units; undefined if the validators did not
  * certify it for this block.
  */
-function consumedOf(auditor: Auditor, user: string, number: number, keys: readonly Uint8Array[]) {
+function consumedOf(auditor: Auditor, user: string, number: number) {
   const stored = auditor.blockAnswer(user, number)
   const block = auditor.context.store.block(user, number)
   if (!stored || !block) return undefined
   try {
-    const { digest, verdict, transactions } = verifyAnswer(stored.answer, auditor.home.network, keys)
+    const { digest, verdict, transactions } = verifyAnswer(stored.answer, auditor.home.network, auditor.home.epochs)
     if (digest !== block.record.digest) return undefined
     // The books count only the settled payments of a thief's block.
     const mayBeThiefs = auditor.home.members.isRevoked(verdict.signer)

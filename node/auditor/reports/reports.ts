@@ -1,6 +1,5 @@
 // What an auditor shows about users, blocks and money. Amounts in minor units; risk and gross loss as exact decimals.
 
-import { toHex } from '../../../proto/bytes.ts'
 import { decodeHeader } from '../../../proto/chain.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import type { Json } from '../../../proto/formatting.ts'
@@ -9,6 +8,7 @@ import { serialText } from '../../../proto/payment/serial.ts'
 import { proofToJson } from '../../../proto/proof.ts'
 import { isoTime } from '../../../proto/time.ts'
 import { explain, trustOf } from '../../../proto/trust/trust.ts'
+import { trustFileToJson } from '../../../proto/verify/trust-file.ts'
 import { withWorstCase } from '../../common/http/compat.ts'
 import type { Auditor } from '../auditor.ts'
 import { limitAt, totalOf } from '../authorization/exposure.ts'
@@ -256,12 +256,6 @@ export async function trustFileJson(auditor: Auditor, user: string): Promise<Jso
     throw new MupibError('conflict', `the first block of user ${user} has other terms, under a key that was revoked`, {
       hint: 'the auditor uses its own terms, which no file can prove; "mupib auditor trust USER" shows the result',
     })
-  return {
-    format: 'mupib-trust/1',
-    network: auditor.home.network,
-    user,
-    terms,
-    firstRecord: toHex(first.record.bytes),
-    steps: history.map(({ proof }) => JSON.parse(proofToJson(proof)) as Json),
-  }
+  const steps = history.map(({ proof }) => proof)
+  return trustFileToJson({ network: auditor.home.network, user, terms, firstRecord: first.record.bytes, steps })
 }

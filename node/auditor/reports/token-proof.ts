@@ -12,7 +12,7 @@ import { transactionsOf } from '../store.ts'
 export async function tokenProof(auditor: Auditor, serial: string, payload: string | undefined): Promise<unknown> {
   const named = parseSerial(serial)
   const { publication, index } = named
-  const { members, network } = auditor.home
+  const { members, epochs } = auditor.home
   let found: (Place & { readonly answer: Parameters<typeof createProof>[0] }) | undefined
   for (const bank of banksOf(members, named))
     for (const { user, number } of await auditor.context.store.blocksWith(bank, publication)) {
@@ -31,5 +31,5 @@ export async function tokenProof(auditor: Auditor, serial: string, payload: stri
       hint: 'is its block decided? mupib auditor queue',
     })
   const { answer, transaction, token } = found
-  return JSON.parse(proofToJson(createProof(answer, network, { transaction, token })))
+  return JSON.parse(proofToJson(createProof(answer, epochs, { transaction, token })))
 }

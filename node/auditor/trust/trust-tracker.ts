@@ -180,7 +180,7 @@ export class TrustTracker {
   async #follow(onReached: (height: number) => void): Promise<void> {
     const { signal } = this.#closing
     const from = this.#context.trust.height() + 1
-    for await (const batch of this.#client.follow(from, ['tokenBlock'], signal)) {
+    for await (const batch of this.#client.follow(from, ['tokenBlock'], signal, { payments: false })) {
       await this.#context.write([this.#takeBatch(batch)])
       onReached(batch.height)
       await this.#forget()
@@ -226,7 +226,7 @@ export class TrustTracker {
     return (await this.#context.trust.steps(user)).map(answer => {
       const { record, signer, user: trustState } = decodeRecordVerdict(answer.recordLeaf)
       const { sequence, gammaBefore, gammaAfter } = trustState!
-      const proof = createProof(answer, this.#context.home.network, {})
+      const proof = createProof(answer, this.#context.home.epochs, {})
       return { sequence, auditor: signer, record, charged: gammaAfter - gammaBefore, proof }
     })
   }

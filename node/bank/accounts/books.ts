@@ -104,7 +104,7 @@ export function checkRecovered({ home, tokens }: Context): void {
 export async function withStore<T>(home: BankHome, work: (context: Context) => Promise<T>): Promise<T> {
   const database = await openPartyStore(home, { createIfMissing: false })
   try {
-    await (await MemberRegistry.open(home.members, database)).close()
+    await (await MemberRegistry.open(home, database)).close()
     const options = { allowsSpending: true, isForCommand: true, createRecoveryHooks }
     return await work(new Context(home, database, () => {}, options))
   } finally {

@@ -32,7 +32,7 @@ export function addChannelRoutes(server: FastifyInstance, bank: Bank): void {
       return channelToJson(await bank.refusals.guard(reply, () => bank.openChannel({ terms, signatures })))
     },
   )
-  addChannelTrackerRoutes(server, bank.channels, { network: bank.home.network, ...parties })
+  addChannelTrackerRoutes(server, bank.channels, { network: bank.home.epochs, ...parties })
   server.get<{ Params: { key: string } }>(
     '/reputation/:key',
     { config: parties, schema: reputation },

@@ -5,6 +5,8 @@ import { decodeMisconduct, verifyMisconduct } from '../../../proto/channel/misco
 import { type ChannelTerms, channelDigest } from '../../../proto/channel/terms.ts'
 import { type Digest, sha256Hex } from '../../../proto/crypto/hash.ts'
 import { MupibError } from '../../../proto/errors.ts'
+import { decodeRecordAnswer } from '../../../proto/wire/client-messages.ts'
+import type { LedgerClient } from '../../common/ledger-client/types.ts'
 import type { AccountId } from '../accounts/accounts.ts'
 import type { Context } from '../context.ts'
 import { noAccountError } from '../errors.ts'
@@ -30,17 +32,19 @@ export function isFormerKey({ accounts, home }: Context, key: AccountId): boolea
 /** Handles evidence against the clients of channels. */
 export class Reputations {
   readonly #context: Context
+  readonly #client: LedgerClient
   /** Channels whose vendor reported a good lock as bad. */
   readonly #falselyReported = new Set<Digest>()
 
-  constructor(context: Context) {
+  constructor(context: Context, client: LedgerClient) {
     this.#context = context
+    this.#client = client
   }
 
   /**
    * Lowers the client's reputation, once for each kind and channel, and returns the new one. `reporter` is the public
    * key of whoever brings the evidence. Throws `no_account`, `wrong_network`, `bad_proof`, `malformed`, `wrong_role`,
-   * `not_found`.
+   * `not_found`, `unreachable`.
    */
   async report(evidence: ReputationEvidence, reporter: Uint8Array): Promise<Reputation> {
     const { kind, terms } = evidence
@@ -54,7 +58,7 @@ export class Reputations {
       throw new MupibError('bad_proof', `this key of ${account.name} was revoked or replaced`)
     if (terms.network !== home.network) throw new MupibError('wrong_network', 'a channel of another network')
     if (reputations.has(key, { kind, channel })) return reputations.of(key)
-    if (!this.#proves(evidence, channel, reporter))
+    if (!(await this.#proves(evidence, channel, reporter)))
       throw new MupibError('bad_proof', `this does not prove ${kind.replaceAll('_', ' ')}`)
     await this.#context.books.run(async () => {
       // Store nothing once the reputation is 0, or a client could fill the store with reports on channels that it
@@ -66,9 +70,13 @@ export class Reputations {
     return reputations.of(key)
   }
 
-  #proves({ kind, terms, material }: ReputationEvidence, channel: Digest, reporter: Uint8Array): boolean {
+  async #proves(
+    { kind, terms, material }: ReputationEvidence,
+    channel: Digest,
+    reporter: Uint8Array,
+  ): Promise<boolean> {
     if (kind === 'contested_close') {
-      const { verdict } = this.#context.readAnswer(material)
+      const { verdict } = await this.#client.confirm(decodeRecordAnswer(material))
       return verdict.channel?.channel === channel && verdict.channel.contestedAt !== undefined
     }
     const misconduct = decodeMisconduct(material)

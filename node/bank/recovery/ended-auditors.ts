@@ -5,6 +5,7 @@
 import { MupibError } from '../../../proto/errors.ts'
 import { verifyPayload } from '../../../proto/token.ts'
 import { encodeRecordAnswer } from '../../../proto/wire/client-messages.ts'
+import { isPruned } from '../../common/ledger-client/answers.ts'
 import type { LedgerClient, VerifiedAnswer } from '../../common/ledger-client/types.ts'
 import type { Context } from '../context.ts'
 import type { Redemptions } from '../tokens/redemption.ts'
@@ -22,26 +23,30 @@ export interface RedeemedStretch {
 /** For how long one call reads the ledger, in milliseconds. */
 const stretchMs = 5_000
 
-/** Returns whether the bank has yet to pay this auditor for a token block. */
-function isDue(
-  { home, accounts }: Context,
-  auditor: string,
-  { digest, verdict, transactions }: VerifiedAnswer,
-): boolean {
-  const { members, name } = home
-  const { signer, user, refusal } = verdict
-  if (!user || refusal !== undefined || members.ofCertificate(signer)?.name !== auditor || accounts.redemption(digest))
-    return false
-  return transactions.some(
+/** Returns whether a record is a token block of this auditor that the bank has not paid for. */
+const isUnredeemed = ({ home, accounts }: Context, auditor: string, { digest, verdict }: VerifiedAnswer): boolean =>
+  verdict.refusal === undefined &&
+  home.members.ofCertificate(verdict.signer)?.name === auditor &&
+  !accounts.redemption(digest)
+
+/** Returns whether a token block has consumed tokens of this bank, in a payment that their holder has signed. */
+const isDue = ({ home: { members, name } }: Context, { verdict, transactions }: VerifiedAnswer): boolean =>
+  transactions.some(
     ({ tokens, payload, signature }) =>
       tokens.some(({ use, bank }) => use === 'consumed' && members.bankOf(bank)?.name === name) &&
-      verifyPayload(payload, user.key, signature),
+      verifyPayload(payload, verdict.user!.key, signature),
   )
+
+/** Adds the payments to an answer that lacks them. Throws `pruned` if that takes an archive, and `unreachable`. */
+async function withPayments(client: LedgerClient, answer: VerifiedAnswer): Promise<VerifiedAnswer> {
+  const whole = isPruned(answer) ? await client.lookUp(answer.digest) : answer
+  if (!whole) throw new MupibError('unreachable', `no validator shows the payments of record ${answer.digest}`)
+  return whole
 }
 
 /**
  * Redeems an ended auditor's token blocks above a height, for some seconds. Idempotent. Throws
- * `not_admitted`, `bad_input` if the auditor has not ended, and like `Redemptions.redeem`.
+ * `not_admitted`, `bad_input` if the auditor has not ended, `pruned`, and like `Redemptions.redeem`.
  */
 export async function redeemEnded(
   context: Context,
@@ -55,8 +60,12 @@ export async function redeemEnded(
     })
   const stretch = { reached: after, height: await client.height(), blocks: 0, amount: 0n }
   const endsAt = performance.now() + stretchMs
-  for await (const { height, answers } of client.follow(after + 1, ['tokenBlock'], new AbortController().signal)) {
-    const due = answers.filter(one => isDue(context, auditor, one)).map(({ answer }) => encodeRecordAnswer(answer))
+  // Following takes f + 1 validators, and one archive is enough for the payments of the few blocks that matter.
+  const batches = client.follow(after + 1, ['tokenBlock'], new AbortController().signal, { payments: false })
+  for await (const { height, answers } of batches) {
+    const unredeemed = answers.filter(one => isUnredeemed(context, auditor, one))
+    const whole = await Promise.all(unredeemed.map(one => withPayments(client, one)))
+    const due = whole.filter(one => isDue(context, one)).map(({ answer }) => encodeRecordAnswer(answer))
     const results = due.length > 0 ? (await redemptions.redeem(due, 'operator')).results : []
     for (const { amount } of results.filter(({ state }) => state === 'redeemed')) {
       stretch.blocks += 1

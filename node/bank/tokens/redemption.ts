@@ -1,5 +1,6 @@
 // Message 10 in figure 1 of the first paper: an auditor presents the ledger's certified answer to a token block, and is
-// paid for this bank's consumed tokens, each only once. The bank relies only on what it verified against genesis.
+// paid for this bank's consumed tokens, each only once. The bank relies only on what the present validators have
+// certified, because nobody guards the keys of earlier ones.
 //
 // A thief of an auditor's key can put payments into a block that the auditor had given up. If that key is revoked, the
 // auditor may name those payments, and the bank passes their money on to the tokens' holder, also once.
@@ -10,6 +11,8 @@ import { MupibError } from '../../../proto/errors.ts'
 import { createAmount } from '../../../proto/money.ts'
 import { verifyPayload } from '../../../proto/token.ts'
 import type { TokenVerdict, TransactionVerdict } from '../../../proto/verdict.ts'
+import { decodeRecordAnswer } from '../../../proto/wire/client-messages.ts'
+import type { LedgerClient, VerifiedAnswer } from '../../common/ledger-client/types.ts'
 import type { Redemption } from '../accounts/account-tables.ts'
 import { type AccountId, redeemEvent, repayEvent } from '../accounts/accounts.ts'
 import type { BooksDraft } from '../accounts/books-draft.ts'
@@ -43,15 +46,18 @@ const isSignedBy = (holder: Uint8Array, { payload, signature }: TransactionVerdi
 
 export class Redemptions {
   readonly #context: Context
+  readonly #client: LedgerClient
 
-  constructor(context: Context) {
+  constructor(context: Context, client: LedgerClient) {
     this.#context = context
+    this.#client = client
   }
 
   /**
    * Pays for the consumed tokens in one auditor's token blocks, in one write. Throws `bad_proof`, `bad_input`,
-   * `wrong_role` (another auditor's block), `bad_signature` (not signed by the holder), `no_account`, and `conflict`
-   * if another record already used a token. The amounts exclude what went to holders for `givenUp`.
+   * `wrong_role` (another auditor's block), `bad_signature` (not signed by the holder), `no_account`, `conflict` if
+   * another record already used a token, and `unreachable` if the answer of an ended epoch was not proved anew. The
+   * amounts exclude what went to holders for `givenUp`.
    */
   async redeem(
     answers: readonly Uint8Array[],
@@ -60,7 +66,8 @@ export class Redemptions {
   ): Promise<{ results: Redeemed[]; balance: bigint }> {
     if (by === 'operator' && Object.keys(givenUp).length > 0)
       throw new MupibError('wrong_role', 'only an auditor can give up its payments', { field: 'givenUp' })
-    const claims = answers.map((bytes, i) => this.#read(bytes, by, givenUp, `answers[${i}]`))
+    const proved = await Promise.all(answers.map(decodeRecordAnswer).map(answer => this.#client.confirm(answer)))
+    const claims = proved.map((answer, i) => this.#read(answer, by, givenUp, `answers[${i}]`))
     const [first] = claims
     if (!first) throw new MupibError('bad_input', 'no answers', { field: 'answers' })
     if (claims.some(({ auditor }) => auditor !== first.auditor))
@@ -78,8 +85,7 @@ export class Redemptions {
     })
   }
 
-  #read(bytes: Uint8Array, by: Redeemer, givenUp: GivenUp, field: string): Claim {
-    const { verdict, transactions } = this.#context.readAnswer(bytes)
+  #read({ verdict, transactions }: VerifiedAnswer, by: Redeemer, givenUp: GivenUp, field: string): Claim {
     const { record, kind, signer, number, user, refusal } = verdict
     if (kind !== 'tokenBlock' || refusal !== undefined || !user)
       throw new MupibError('bad_input', `record ${record} is no token block that the ledger decided`, { field })
