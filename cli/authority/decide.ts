@@ -120,7 +120,7 @@ async function fetchMissing(
     progress(`takes ${kind} ${number} from the ledger: this folder lacks it`)
     const der = record.kind === 'membership' ? record.certificateDer : undefined
     // signed again, because the digest does not cover the signature that came with it
-    keepDecision(home, { signed: signRecord(record, home.key), certificate: der && readable(der) }, decided)
+    keepDecision(home, client, { signed: signRecord(record, home.key), certificate: der && readable(der) }, decided)
   }
 }
 
@@ -155,7 +155,7 @@ async function submitNew(
   const kept: StoredRecord = { signed: signRecord(whole, home.key), certificate }
   keepPending(home, kept)
   progress(`submits ${record.kind} ${whole.number}`)
-  return keepDecision(home, kept, await client.submit(kept.signed))
+  return keepDecision(home, client, kept, await client.submit(kept.signed))
 }
 
 /** Finishes the record of a kind that waits. Returns undefined if there is none, if it was refused, or can only be refused. */
@@ -182,7 +182,7 @@ async function finishLeft(
     return undefined
   }
   try {
-    return keepDecision(home, left, answer ?? (await client.submit(left.signed)))
+    return keepDecision(home, client, left, answer ?? (await client.submit(left.signed)))
   } catch (error) {
     if (!(error instanceof MupibError) || error.fields.refused !== true) throw error
     progress(error.message)
@@ -198,7 +198,7 @@ function reasonFor(record: AuthorityRecord, refusal: Refusal): string {
   return refusal.replaceAll('_', ' ')
 }
 
-function keepDecision(home: AuthorityHome, kept: StoredRecord, answer: VerifiedAnswer): Decision {
+function keepDecision(home: AuthorityHome, client: LedgerClient, kept: StoredRecord, answer: VerifiedAnswer): Decision {
   const { record, digest } = kept.signed
   const { refusal } = answer.verdict
   if (refusal !== undefined) {
@@ -206,7 +206,7 @@ function keepDecision(home: AuthorityHome, kept: StoredRecord, answer: VerifiedA
     const message = `the ledger refused ${record.kind} ${record.number}: ${reasonFor(record, refusal)}`
     throw new MupibError(refusal, message, { refused: true, height: answer.height })
   }
-  const proofFile = keepDecided(home, kept, proofToJson(createProof(answer.answer, home.network)))
+  const proofFile = keepDecided(home, kept, proofToJson(createProof(answer.answer, client.epochs)))
   const { height, time } = answer
   return { record, certificate: kept.certificate, digest, height, time, proofFile }
 }

@@ -1,8 +1,8 @@
 // The commands `charter …` and `node ready`: they change the validators, the governors and the rules of a running network.
 import { timeIn } from '../terminal/durations.ts'
-import { followLinks, newFile } from '../terminal/output-paths.ts'
+import { followLinks, newFile, outputFile } from '../terminal/output-paths.ts'
 import { type Command, wholeNumber } from '../terminal/program.ts'
-import type { DraftOptions, NetworkOptions, SignOptions, SubmitOptions } from './operations.ts'
+import type { DraftOptions, ShowOptions, SignOptions, SubmitOptions } from './operations.ts'
 
 const operations = () => import('./operations.ts')
 
@@ -63,8 +63,9 @@ export function addCharterCommands(program: Command): void {
     )
   askingValidators(charter.command('show [file]'))
     .description('show the charter in force, or what the one in a file changes and who has signed it')
-    .examples('mupib charter show', 'mupib charter show charter.json')
-    .does(async (output, file: string | undefined, options: NetworkOptions) =>
+    .option('--out <file>', 'also save the accepted charters, for "mupib verify --charters"', outputFile)
+    .examples('mupib charter show', 'mupib charter show charter.json', 'mupib charter show --out charters.json')
+    .does(async (output, file: string | undefined, options: ShowOptions) =>
       (await operations()).show(output, file, options),
     )
 }

@@ -1,30 +1,29 @@
 // `charter draft`: learns the present epoch from the validators, and makes the next charter out of what should change.
-import { readPage, silentMs } from '../../node/common/http/client.ts'
-import { fromHex } from '../../proto/bytes.ts'
+import { silentMs } from '../../node/common/http/client.ts'
 import { charterFormFault, type Epoch } from '../../proto/charter/approval.ts'
 import type { NamedKey } from '../../proto/charter/charter.ts'
 import { type CharterChanges, nextCharter } from '../../proto/charter/draft.ts'
-import { Epochs } from '../../proto/charter/epochs.ts'
+import type { Epochs } from '../../proto/charter/epochs.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Genesis } from '../../proto/genesis.ts'
 import { limits } from '../../proto/limits.ts'
 import { type Governor, type Member, readMember } from '../key/member-file.ts'
 import { type Asked, addressesOf } from '../node/status.ts'
+import { epochsAt } from '../verify/charters.ts'
 import type { Draft } from './charter-file.ts'
 
 /** Asks the validators for their charters, and returns the longest chain that holds. Throws `unreachable`. */
 export async function fetchEpochs(genesis: Genesis, asked: Asked): Promise<Epochs> {
-  const epochs = new Epochs(genesis)
-  const learn = async (http: string): Promise<void> => {
-    const { charters } = await readPage<{ charters: string[] }>(http, '/charters', { limitMs: silentMs })
-    for (const charter of charters) epochs.add(fromHex(charter))
-  }
-  const results = await Promise.allSettled(addressesOf(asked).map(learn))
-  const failures = results.flatMap(result => (result.status === 'rejected' ? [result.reason as Error] : []))
-  if (failures.length < results.length) return epochs
-  throw new MupibError('unreachable', `no validator shows the charters of this network: ${failures[0]?.message}`, {
-    hint: 'check that they run, and that their program is new enough to know charters',
-    cause: failures[0],
+  const results = await Promise.allSettled(
+    addressesOf(asked).map(http => epochsAt(http, genesis, { limitMs: silentMs })),
+  )
+  const chains = results.flatMap(result => (result.status === 'fulfilled' ? [result.value] : []))
+  const [longest] = chains.sort((a, b) => b.present.number - a.present.number)
+  if (longest) return longest
+  const cause = (results[0] as PromiseRejectedResult).reason as Error
+  throw new MupibError('unreachable', `no validator shows the charters of this network: ${cause.message}`, {
+    hint: 'check that they run, and that they are of this genesis',
+    cause,
   })
 }
 

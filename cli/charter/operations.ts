@@ -3,9 +3,11 @@ import { join } from 'node:path'
 import { genesisFileOf } from '../../node/common/runtime/files.ts'
 import { readGenesis } from '../../node/common/runtime/network-files.ts'
 import { readValidatorConfig } from '../../node/validator/config.ts'
+import { toHex } from '../../proto/bytes.ts'
 import { epochOfCharter } from '../../proto/charter/approval.ts'
 import { type CharterSignature, withSignatures } from '../../proto/charter/charter.ts'
 import type { Epochs } from '../../proto/charter/epochs.ts'
+import { toJson } from '../../proto/formatting.ts'
 import type { Genesis } from '../../proto/genesis.ts'
 import { authorityKeyFile } from '../authority/home.ts'
 import { type PassphraseOptions, passphraseOf } from '../key/ask-passphrase.ts'
@@ -83,7 +85,14 @@ export async function submit(output: Output, files: readonly string[], options: 
   )
 }
 
-export async function show(output: Output, file: string | undefined, options: NetworkOptions): Promise<void> {
-  if (file !== undefined) return output.result(shownDraft(readDraft(file, genesisOf(output, options))), draftText)
-  output.result(shownEpoch((await epochsOf(output, options)).present), epochText)
+export interface ShowOptions extends NetworkOptions {
+  readonly out?: string
+}
+
+export async function show(output: Output, file: string | undefined, options: ShowOptions): Promise<void> {
+  const read = file === undefined ? undefined : readDraft(file, genesisOf(output, options))
+  const epochs = read?.epochs ?? (await epochsOf(output, options))
+  if (options.out !== undefined) writeOutput(options.out, `${toJson({ charters: epochs.charters.map(toHex) }, 2)}\n`)
+  if (read) output.result(shownDraft(read), draftText)
+  else output.result(shownEpoch(epochs.present), epochText)
 }

@@ -24,6 +24,7 @@ import {
   type MemberKind,
   memberRoles,
   memberToText,
+  nodeAddress,
   parseHost,
 } from './member-file.ts'
 
@@ -79,7 +80,16 @@ async function createKey(name: string, options: KeyOptions): Promise<Record<stri
   makeFolder(options.out)
   createKeyFile(keyFile, content, () => writeAtomic(memberFile, memberToText(member, key)))
   const host = member.role === 'governor' ? {} : { host: hostText(member.host) }
-  return { name, role: member.role, ...host, publicKey: toHex(key.publicKey), keep: keyFile, 'hand over': memberFile }
+  const address = member.role === 'validator' && { address: nodeAddress(member.host, key.publicKey) }
+  return {
+    name,
+    role: member.role,
+    ...host,
+    ...address,
+    publicKey: toHex(key.publicKey),
+    keep: keyFile,
+    'hand over': memberFile,
+  }
 }
 
 /** Replaces a plain key file by an encrypted one. Throws `usage`, `no_change`, `bad_key`, `bad_passphrase`. */

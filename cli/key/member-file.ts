@@ -4,6 +4,7 @@ import { isIP } from 'node:net'
 import { parsePublicKey, readJson } from '../../node/common/runtime/files.ts'
 import { toHex, Writer } from '../../proto/bytes.ts'
 import { type SigningKey, sign, signatureBytes, verify } from '../../proto/crypto/keys.ts'
+import { peerIdOf } from '../../proto/crypto/peer-id.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { FieldReader } from '../../proto/field-reader.ts'
 import { toJson } from '../../proto/formatting.ts'
@@ -55,6 +56,12 @@ export function parseHost(text: string, defaultPort: number): Host {
 
 /** Formats a host for URLs and for `parseHost`. */
 export const hostText = ({ name, port }: Host): string => `${isIP(name) === 6 ? `[${name}]` : name}:${port}`
+
+/** Returns a node's entry in peers.json. It names the key, so that it also serves whoever knows no charter with that key yet. */
+export function nodeAddress({ name, port }: Host, publicKey: Uint8Array): string {
+  const protocol = { 0: 'dns', 4: 'ip4', 6: 'ip6' }[isIP(name)]
+  return `/${protocol}/${name}/tcp/${port}/p2p/${peerIdOf(publicKey)}`
+}
 
 function signedBytes(member: Member | Governor): Uint8Array {
   const writer = new Writer(256).text(member.name).text(member.role)

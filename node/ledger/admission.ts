@@ -132,7 +132,7 @@ function kindRefusal(state: StateReader, record: LedgerRecord, { member }: Signe
     case 'channelClose':
       return closeRefusal(state, record, at)
     case 'charter':
-      // A charter is never refused: `charterFault` keeps a bad one out of blocks (G6).
+      // A charter is never refused: `charterFault` keeps a bad one out of blocks (CH6).
       return undefined
   }
 }

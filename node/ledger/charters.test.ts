@@ -1,4 +1,4 @@
-// Cases for charters in the ledger (G6 to G9), and for what the versions of the rules switch on.
+// Cases for charters in the ledger (CH6 to CH9), and for what the versions of the rules switch on.
 import { beforeEach, expect, it } from 'vitest'
 import { type Epoch, foundingEpoch } from '../../proto/charter/approval.ts'
 import { newestRules, type SignedCharter } from '../../proto/charter/charter.ts'
@@ -47,7 +47,7 @@ it.each(['authority', 'bank', 'auditor'])('accepts a charter from the %s, which 
   expect(admission(world.draft, record, { height: 3, time: world.time })).toMatchObject({ repeat: { height: 2 } })
 })
 
-it('G6, I14: a charter that is not valid makes its block invalid, and gets no refusal', () => {
+it('CH6, I14: a charter that is not valid makes its block invalid, and gets no refusal', () => {
   expect(world.attempt(submitted(signedBy(drafted(), 'authority')))).toEqual(invalid('of the present validators'))
   expect(world.attempt(submitted(signedByAll(drafted({}, world.time), present())))).toEqual(invalid('deadline'))
   expect(world.attempt(charter({}, 'stranger'))).toEqual(invalid('no member'))
@@ -55,7 +55,7 @@ it('G6, I14: a charter that is not valid makes its block invalid, and gets no re
   expect(world.attempt(charter())).toEqual(invalid('no member'))
 })
 
-it('G6, I15: of rival charters one wins, and a block ends at most one epoch', () => {
+it('CH6, I15: of rival charters one wins, and a block ends at most one epoch', () => {
   const [one, rival] = [charter({ rules: 2 }), charter({ rules: 3 })]
   expect(world.attempt(one, rival)).toEqual(invalid('ended its epoch already'))
   const before = world.draft
@@ -66,7 +66,7 @@ it('G6, I15: of rival charters one wins, and a block ends at most one epoch', ()
   expect(world.attempt(one, following)).toEqual(invalid('ended its epoch already'))
 })
 
-it('G7: a charter takes no name or key of a member, and keeps members from taking its own', () => {
+it('CH7: a charter takes no name or key of a member, and keeps members from taking its own', () => {
   const withKeyOf = (name: string, owner: string) => [{ name, publicKey: keyOf(owner).publicKey }]
   expect(world.attempt(charter({ standbys: withKeyOf('bank', 'x') }))).toEqual(invalid('name of a member'))
   expect(world.attempt(charter({ standbys: withKeyOf('x', 'auditor') }))).toEqual(invalid('key of a member'))
@@ -82,7 +82,7 @@ it('G7: a charter takes no name or key of a member, and keeps members from takin
   ])
 })
 
-it('G8: after the seal, blocks of the ended epoch are empty, and no epoch begins without one', () => {
+it('CH8: after the seal, blocks of the ended epoch are empty, and no epoch begins without one', () => {
   const { signed } = world.publication(1, 'alice')
   expect(inView(firstViewOf(1), signed)).toEqual(invalid('has not begun'))
   world.run(charter())
@@ -90,7 +90,7 @@ it('G8: after the seal, blocks of the ended epoch are empty, and no epoch begins
   for (const valid of [inView(9), inView(firstViewOf(1), signed)]) expect(valid).toHaveProperty('stateRoot')
 })
 
-it('G9: a program that lacks the rules finishes the old epoch, and executes no block of the new one', () => {
+it('CH9: a program that lacks the rules finishes the old epoch, and executes no block of the new one', () => {
   world.run(charter({ rules: newestRules + 1 }))
   expect(inView(9)).toHaveProperty('stateRoot')
   expect(() => inView(firstViewOf(1))).toThrow(expect.objectContaining({ code: 'upgrade_needed' }))

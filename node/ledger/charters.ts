@@ -1,9 +1,9 @@
 // Charters in the ledger's state: which epoch and rules are in force, and when a block may end the epoch.
-// G6 A block with a charter that is not valid (G1 to G5, proto/charter/approval.ts) is invalid. A charter never gets
-//    a certified refusal, because that would stop programs that do not know the kind.
-// G7 A charter reserves its validators' and standbys' names and keys as genesis does, and takes none of a member.
-// G8 The block that accepts a charter is the seal. Its descendants in the views of the ended epoch are empty.
-// G9 A program that lacks the rules in force executes no block of their epoch.
+// CH6 A block with a charter that is not valid (CH1 to CH5, proto/charter/approval.ts) is invalid. A charter never gets
+//     a certified refusal, because that would stop programs that do not know the kind.
+// CH7 A charter reserves its validators' and standbys' names and keys as genesis does, and takes none of a member.
+// CH8 The block that accepts a charter is the seal. Its descendants in the views of the ended epoch are empty.
+// CH9 A program that lacks the rules in force executes no block of their epoch.
 import { approvalFault, type Epoch, epochOfCharter } from '../../proto/charter/approval.ts'
 import { type Charter, requireRules, ruleVersions } from '../../proto/charter/charter.ts'
 import type { CharterRecord } from '../../proto/records.ts'
@@ -25,10 +25,10 @@ export function presentEpoch(state: StateReader, founding: Epoch): Epoch {
   return charter ? epochOfCharter(charter) : founding
 }
 
-/** Returns whether a block of this view on this state only serves to finalize a seal (G8). */
+/** Returns whether a block of this view on this state only serves to finalize a seal (CH8). */
 export const isClosing = (state: StateReader, view: number): boolean => epochOfView(view) < epochIn(state).epoch
 
-/** Returns why a block of this view cannot follow this state (G8), or undefined. Throws `upgrade_needed` (G9). */
+/** Returns why a block of this view cannot follow this state (CH8), or undefined. Throws `upgrade_needed` (CH9). */
 export function epochFault(state: StateReader, view: number | undefined, records: number): string | undefined {
   const { epoch, rules } = epochIn(state)
   const own = view === undefined ? epoch : epochOfView(view)
@@ -39,7 +39,7 @@ export function epochFault(state: StateReader, view: number | undefined, records
 }
 
 /**
- * Returns why a block at this moment may not contain the charter, or undefined if it may (G6). Mempools and leaders
+ * Returns why a block at this moment may not contain the charter, or undefined if it may (CH6). Mempools and leaders
  * must ask, because `admission` does not look at charters. One that the ledger has accepted has a fault too.
  */
 export function charterFault(

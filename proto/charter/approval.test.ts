@@ -1,4 +1,4 @@
-// Cases for the rules by which a charter is valid (G1 to G5).
+// Cases for the rules by which a charter is valid (CH1 to CH5).
 import { beforeAll, describe, expect, it } from 'vitest'
 import { zeroDigest } from '../crypto/hash.ts'
 import { decodeRecord } from '../records.ts'
@@ -24,7 +24,7 @@ const faultOf = (changes: Partial<Charter>, ...signers: string[]) =>
 const faultIfAllSign = (changes: Partial<Charter>) =>
   approvalFault(signedByAll(next(changes), governed), governed, start)
 
-it('G1: a charter names nobody twice, and has validators, governors and a threshold that they can reach', () => {
+it('CH1: a charter names nobody twice, and has validators, governors and a threshold that they can reach', () => {
   const smallOrder = { name: 'weak', publicKey: new Uint8Array(32) }
   expect(faultIfAllSign({})).toBeUndefined()
   expect(faultIfAllSign({ standbys: named('validator-1') })).toMatch('names validator-1 twice')
@@ -39,7 +39,7 @@ it('G1: a charter names nobody twice, and has validators, governors and a thresh
   for (const threshold of [0, 4]) expect(faultIfAllSign({ threshold })).toMatch('its threshold')
 })
 
-it('G2: a charter follows the present one, comes in time, and keeps or raises the rules', () => {
+it('CH2: a charter follows the present one, comes in time, and keeps or raises the rules', () => {
   expect(faultIfAllSign({ network: zeroDigest })).toMatch('another network')
   for (const epoch of [1, 3]) expect(faultIfAllSign({ epoch })).toMatch('the next one is 2')
   expect(faultIfAllSign({ previous: founding.digest })).toMatch('follows another charter')
@@ -48,7 +48,7 @@ it('G2: a charter follows the present one, comes in time, and keeps or raises th
   expect(faultIfAllSign({ rules: 999 })).toBeUndefined()
 })
 
-describe('G3', () => {
+describe('CH3', () => {
   it('needs the threshold of the present governors, and no authority', () => {
     expect(faultOf({}, 'ann', 'cy', ...quorum)).toBeUndefined()
     expect(faultOf({}, 'ann', ...four)).toMatch('1 of the 2 signatures that it needs of the governors')
@@ -77,7 +77,7 @@ describe('G3', () => {
   })
 })
 
-it('G4: a quorum of the next validators is ready, and every new key', () => {
+it('CH4: a quorum of the next validators is ready, and every new key', () => {
   expect(faultOf({}, 'ann', 'ben', 'validator-0', 'validator-1')).toMatch(
     '2 of the 3 signatures that it needs of the validators',
   )
@@ -89,7 +89,7 @@ it('G4: a quorum of the next validators is ready, and every new key', () => {
   expect(faultOf({ standbys: named('new') }, 'ann', 'ben', ...quorum)).toBeUndefined()
 })
 
-it('G5: every signature is over this charter, and by somebody who has a say', () => {
+it('CH5: every signature is over this charter, and by somebody who has a say', () => {
   expect(faultOf({}, 'ann', 'ben', ...quorum, 'stranger')).toMatch('has no say')
   const { charter, signatures } = signedBy(next(), 'ann', ...quorum)
   const ofAnother = signCharter(next({ rules: 3 }), keyOf('ben'))

@@ -1,11 +1,11 @@
 // When a charter is valid. The ledger asks before it accepts one, and every verifier asks again, so a quorum of
 // validators alone cannot name its successors.
-// G1 A charter names no name and no key twice, and at least one validator and one governor.
-// G2 It follows the present epoch by number and digest, comes by its deadline, and does not lower the rules.
-// G3 The threshold of the present epoch's governors has signed it. While a network has no governors, the authority
-//    and a quorum of the present validators sign in their place.
-// G4 A quorum of its own validators has signed it, including every key that is not a validator's yet.
-// G5 Every signature holds, and is by one of these.
+// CH1 A charter names no name and no key twice, and at least one validator and one governor.
+// CH2 It follows the present epoch by number and digest, comes by its deadline, and does not lower the rules.
+// CH3 The threshold of the present epoch's governors has signed it. While a network has no governors, the authority
+//     and a quorum of the present validators sign in their place.
+// CH4 A quorum of its own validators has signed it, including every key that is not a validator's yet.
+// CH5 Every signature holds, and is by one of these.
 import { bytesEqual, bytesOfHex, toHex } from '../bytes.ts'
 import { quorumOf } from '../chain.ts'
 import type { Digest } from '../crypto/hash.ts'
@@ -35,7 +35,7 @@ export interface Epoch extends Governance {
   readonly standbys: readonly GenesisValidator[]
   /** The validators' public keys by index. */
   readonly keys: readonly Uint8Array[]
-  /** The authority's key, only while there are no governors (G3). */
+  /** The authority's key, only while there are no governors (CH3). */
   readonly authority: Uint8Array | undefined
 }
 
@@ -69,7 +69,7 @@ export function epochOfCharter(charter: Charter): Epoch {
 
 const firstRepeat = (texts: readonly string[]): number => texts.findIndex((text, i) => texts.indexOf(text) < i)
 
-/** Returns why no network can accept a charter (G1), or undefined. */
+/** Returns why no network can accept a charter (CH1), or undefined. */
 export function charterFormFault({ epoch, validators, standbys, governors, threshold }: Charter): string | undefined {
   if (epoch < 1 || epoch >= limits.epochs) return `its epoch is not from 1 to ${limits.epochs - 1}`
   if (validators.length === 0) return 'it names no validator'
@@ -86,7 +86,7 @@ export function charterFormFault({ epoch, validators, standbys, governors, thres
   return weak && `the key of ${weak.name} is not ${publicKeyFault(weak.publicKey)}`
 }
 
-/** Returns why a charter cannot follow this epoch in a block of this time (G2), or undefined. */
+/** Returns why a charter cannot follow this epoch in a block of this time (CH2), or undefined. */
 export function successionFault(charter: Charter, present: Epoch, time: number): string | undefined {
   if (charter.network !== present.network) return 'it is for another network'
   if (charter.epoch !== present.number + 1)
@@ -106,7 +106,7 @@ export interface Requirement {
 const holds = (list: readonly { readonly publicKey: Uint8Array }[], key: Uint8Array): boolean =>
   list.some(({ publicKey }) => bytesEqual(publicKey, key))
 
-/** Returns whose signatures a charter needs in order to follow this epoch (G3, G4). */
+/** Returns whose signatures a charter needs in order to follow this epoch (CH3, CH4). */
 export function requirementsOf(charter: Charter, present: Epoch): Requirement[] {
   const approvers: Requirement[] = present.authority
     ? [
@@ -126,7 +126,7 @@ export function requirementsOf(charter: Charter, present: Epoch): Requirement[] 
 export const signersOf = ({ signatures }: SignedCharter, { of }: Requirement): NamedKey[] =>
   of.filter(({ publicKey }) => holds(signatures, publicKey))
 
-/** Returns why a signature does not belong on the charter (G5), or undefined. It ignores missing ones. */
+/** Returns why a signature does not belong on the charter (CH5), or undefined. It ignores missing ones. */
 export function signatureFault(
   signed: SignedCharter,
   present: Epoch,
@@ -143,7 +143,7 @@ export function signatureFault(
   return undefined
 }
 
-/** Says which signatures the charter still lacks (G3, G4); undefined if none. It does not check those that it has. */
+/** Says which signatures the charter still lacks (CH3, CH4); undefined if none. It does not check those that it has. */
 export function missingSignatures(signed: SignedCharter, present: Epoch): string | undefined {
   for (const requirement of requirementsOf(signed.charter, present)) {
     const { length } = signersOf(signed, requirement)

@@ -1,7 +1,14 @@
 // A network over several machines: one folder for each member, to be copied to its host, and the authority's apart.
 import { isIP } from 'node:net'
 import * as path from 'node:path'
-import { defaultPorts, type Governor, type Host, hostText, type Member, parseHost } from '../../cli/key/member-file.ts'
+import {
+  defaultPorts,
+  type Governor,
+  hostText,
+  type Member,
+  nodeAddress,
+  parseHost,
+} from '../../cli/key/member-file.ts'
 import { checkFree } from '../../cli/terminal/output-paths.ts'
 import { toMupibError } from '../../node/common/runtime/errors.ts'
 import { writeAtomic } from '../../node/common/runtime/files.ts'
@@ -72,11 +79,6 @@ function checkAddresses(founders: readonly Founder[]): void {
       owners.set(address, name)
     }
   }
-}
-
-function multiaddrOf({ name, port }: Host): string {
-  const protocol = { 0: 'dns', 4: 'ip4', 6: 'ip6' }[isIP(name)]
-  return `/${protocol}/${name}/tcp/${port}`
 }
 
 /** Where a member listens: on all addresses of the family that it is reached by, or of both. */
@@ -220,7 +222,7 @@ async function writeFolders(
     writeJson(
       path.join(folder, 'peers.json'),
       Object.fromEntries(
-        validators.map(({ name, host }, i) => [name, [`${multiaddrOf(host)}/p2p/${genesis.validators[i]!.peerId}`]]),
+        validators.map(({ name, host }, i) => [name, [nodeAddress(host, genesis.validators[i]!.publicKey)]]),
       ),
     )
     writeJson(
