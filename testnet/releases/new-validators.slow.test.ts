@@ -1,0 +1,85 @@
+// The stored network of 7235c2e has all four validators replaced, while alice goes on buying with tokens and in her channel.
+import * as fs from 'node:fs'
+import * as path from 'node:path'
+import { afterAll, beforeAll, expect, it } from 'vitest'
+import { addValidator, removeValidator } from '../network/validators.ts'
+import { type StoredNetwork, startStoredNetwork } from './stored-network.ts'
+
+let stored: StoredNetwork
+let originalGenesis: string
+let rounds = 0
+
+const run = <T = Record<string, unknown>>(command: string): Promise<T> => stored.mupib.run<T>(command)
+const names = (nodes: unknown): string[] => (nodes as { name: string }[]).map(({ name }) => name)
+
+/** Makes a purchase and a payment in the channel. The purchase has its verdict when this resolves. */
+async function buy(): Promise<void> {
+  expect(await run('user pay --user alice --vendor vendor-1 --item bread --price 5')).toMatchObject({
+    state: 'delivered',
+  })
+  await run('channel pay --user alice --count 1')
+  await run('auditor flush')
+  rounds += 1
+}
+
+/** Alice's tokens last for 16 purchases, so she begins one with each change and not more. */
+const whileBuying = (change: () => Promise<unknown>) => Promise.all([change(), buy()])
+
+beforeAll(async () => {
+  stored = await startStoredNetwork('7235c2e')
+  const { dir, genesisFile } = stored.network.files
+  originalGenesis = fs.readFileSync(genesisFile, 'utf8')
+  const options = { limitMs: 300_000, progress: () => {} }
+  await whileBuying(() => run('testnet add-validator w1'))
+  await whileBuying(() => run('testnet remove-validator v1'))
+  for (const number of [2, 3, 4]) {
+    await whileBuying(() => addValidator(dir, `w${number}`, options))
+    await whileBuying(() => removeValidator(dir, `v${number}`, options))
+  }
+  await whileBuying(() => run('testnet rekey-validator w2'))
+  await whileBuying(() => run('testnet add-validator archive --standby'))
+}, 900_000)
+afterAll(() => stored?.close())
+
+it('runs on new validators and the newest rules, with the genesis file that it had', async () => {
+  const charter = await run('charter show')
+  expect(charter).toMatchObject({ epoch: 14, rules: 3, threshold: 2 })
+  expect(names(charter.validators)).toEqual(['w1', 'w2', 'w3', 'w4'])
+  expect(await run('testnet status')).toMatchObject({
+    epoch: 14,
+    standbys: ['archive'],
+    leader: expect.stringMatching(/^w/),
+  })
+  expect(fs.readFileSync(stored.network.files.genesisFile, 'utf8')).toBe(originalGenesis)
+})
+
+it('verifies old files and new proofs against that genesis file', async () => {
+  for (const { command } of stored.stock.answers.filter(answer => answer.command.startsWith('verify')))
+    expect(await run(command), command).toMatchObject({ holds: true })
+  const [newest] = (await run<{ tokens: { serial: string }[] }[]>('auditor blocks')).slice(-1)
+  for (const serial of ['bank-1-0', newest!.tokens[0]!.serial]) {
+    const proof = await run(`token proof ${serial}`)
+    expect(proof.format).toBe('mupib-proof/2')
+    fs.writeFileSync(path.join(stored.mupib.folder, 'proof.json'), JSON.stringify(proof))
+    expect(await run('verify proof.json --genesis .mupib/genesis.json')).toMatchObject({ holds: true })
+  }
+})
+
+it('lets the authority decide, although it knows none of the validators from genesis', async () => {
+  const { proof } = await run('authority revoke oscar --reason cheated')
+  expect(await run(`verify ${proof} --genesis .mupib/genesis.json`)).toMatchObject({ holds: true })
+})
+
+it('starts again, settles the channel that the old validators opened, and has books that hold', async () => {
+  await stored.network.stop()
+  await run('testnet up --detach')
+  await run('user withdraw --user alice --count 10')
+  await buy()
+  expect(await run('channel close --user alice --wait')).toMatchObject({ state: 'settled', paid: String(5 + rounds) })
+  expect(await run('user balance --user alice')).toMatchObject({ tokens: 83 + 10 - 5 * rounds })
+  expect(await run('auditor books --reconcile')).toMatchObject({ holds: true })
+  expect(await run('bank books')).toMatchObject({ check: { holds: true }, own: { escrow: '0' } })
+  // vendor-1 had 7, and gets four fifths of each purchase and all payments of the channel
+  const accounts = await run<{ name: string; balance: string }[]>('bank accounts')
+  expect(accounts.find(({ name }) => name === 'vendor-1')!.balance).toBe(String(7 + 4 * rounds + 5 + rounds))
+}, 300_000)
