@@ -73,13 +73,8 @@ export async function crashPayments(
   signal: AbortSignal,
 ): Promise<CrashResult> {
   const random = new SeededRandom(options.seed)
-  const network = openMarket(files)
-  const users = numbered('shopper', options.users)
-  await forAll(users, name => openUser(network, name, BigInt(purseTokens) * network.tokenValue))
-  const start = (name: string): ShopperProcess => startShopper(files, name, options.seed + users.indexOf(name))
-  const shoppers = new Map(users.map(name => [name, start(name)]))
   const kills: Record<string, number> = {}
-  try {
+  const counted = await shopDuring(files, options, progress, signal, async ({ users, restart }) => {
     const victims = [files.bank, ...files.auditors, ...files.vendors].map(({ name }) => name).concat(users)
     for (let count = 1; count <= options.kills; count++) {
       signal.throwIfAborted()
@@ -87,24 +82,51 @@ export async function crashPayments(
       await pause(random.integer(0, pauseMsMax))
       const victim = random.pick(victims)
       kills[victim] = (kills[victim] ?? 0) + 1
-      const shopper = shoppers.get(victim)
-      if (shopper) {
-        await killShopper(shopper)
-        shoppers.set(victim, start(victim))
-      } else {
+      if (users.includes(victim)) await restart(victim)
+      else {
         await killActor(actorNamed(files, victim))
         await restartActor(actorNamed(files, victim))
       }
       if (count % 10 === 0) progress(`${count} of ${options.kills} kills`)
     }
+  })
+  return { kills, ...counted }
+}
+
+/** The wallets' processes, as the faults see them. */
+interface Shoppers {
+  readonly users: readonly string[]
+  /** Kills a user's process, and starts another. */
+  restart(user: string): Promise<void>
+}
+
+/** Lets users shop while `faults` runs. Then has everything that is open finished, and counts. */
+export async function shopDuring(
+  files: NetworkFiles,
+  options: Omit<CrashOptions, 'kills'>,
+  progress: Progress,
+  signal: AbortSignal,
+  faults: (shoppers: Shoppers) => Promise<void>,
+): Promise<Omit<CrashResult, 'kills'>> {
+  const network = openMarket(files)
+  const users = numbered('shopper', options.users)
+  await forAll(users, name => openUser(network, name, BigInt(purseTokens) * network.tokenValue))
+  const start = (name: string): ShopperProcess => startShopper(files, name, options.seed + users.indexOf(name))
+  const shoppers = new Map(users.map(name => [name, start(name)]))
+  const restart = async (user: string): Promise<void> => {
+    await killShopper(shoppers.get(user)!)
+    shoppers.set(user, start(user))
+  }
+  try {
+    await faults({ users, restart })
     progress('no more kills: wallets finish what is open')
     for (const { child } of shoppers.values()) child.send('stop', () => {})
     const reports = await unlessAborted(signal, Promise.all([...shoppers.values()].map(({ report }) => report)))
     progress('the auditor sends what is queued, and the books are held against each other')
     const { outbox } = await network.auditor<AuditorAnswer<'flush'>>('POST', '/flush', {})
-    const { faults, ...counted } = await count(network, reports, signal)
-    const isThrough = outbox.transfers.open === 0 && outbox.redemptions.open === 0
-    return { kills, ...counted, faults: isThrough ? faults : [`the outbox holds ${JSON.stringify(outbox)}`, ...faults] }
+    const counted = await count(network, reports, signal)
+    if (outbox.transfers.open === 0 && outbox.redemptions.open === 0) return counted
+    return { ...counted, faults: [`the outbox holds ${JSON.stringify(outbox)}`, ...counted.faults] }
   } finally {
     for (const { child } of shoppers.values()) child.kill('SIGKILL')
   }

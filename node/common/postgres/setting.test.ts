@@ -1,0 +1,24 @@
+import { afterEach, expect, test, vi } from 'vitest'
+import { FieldReader } from '../../../proto/field-reader.ts'
+import { placeOf, readPostgresSetting } from './setting.ts'
+
+const read = config => readPostgresSetting(new FieldReader(config, 'config.json', 'bad_config'), 'config.json')
+
+afterEach(() => vi.unstubAllEnvs())
+
+test('the environment takes the place of the config', () => {
+  expect(read({})).toBeUndefined()
+  expect(placeOf(read({ postgres: 'postgres://bank:secret@db:5432/books?password=secret' }))).toBe('db:5432/books')
+  vi.stubEnv('MUPIB_POSTGRES', 'postgresql://other/books')
+  expect(placeOf(read({ postgres: 'postgres://db/books' }))).toBe('other/books')
+})
+
+test.for([
+  'host=db password=secret',
+  'postgres://bank:secret@db:port/books',
+  'postgres://bank:12/secret@db/books',
+  'postgres://bank:12#secret@db/books',
+])('%s is refused without being quoted', postgres => {
+  const refusal = expect.objectContaining({ code: 'bad_config', message: expect.not.stringContaining('secret') })
+  expect(() => read({ postgres })).toThrow(refusal)
+})
