@@ -1,0 +1,104 @@
+// The package as its users get it: installed by npm in an empty project.
+import * as fs from 'node:fs'
+import * as path from 'node:path'
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { root } from '../../cli/built.js'
+import { processesUnder } from '../network/process-table.ts'
+import { runToEnd } from '../shared/run-program.ts'
+import { openScratch } from '../shared/scratch.ts'
+
+const timeout = 900_000
+let scratch
+/** A repository with the working tree's files as its only commit. */
+let repository
+
+/** Runs a command as a user would: without what `npm test` has put into the environment. */
+async function run(cwd, file, ...args) {
+  const own = Object.entries(process.env).filter(
+    ([name]) => !/^(npm_(package|lifecycle|config_local)|INIT_CWD)/.test(name),
+  )
+  const PATH = process.env.PATH.split(':')
+    .filter(folder => !folder.includes('node_modules'))
+    .join(':')
+  const { exitCode, output, errors } = await runToEnd(file, args, { cwd, env: { ...Object.fromEntries(own), PATH } })
+  expect(exitCode, `${file} ${args.join(' ')}\n${output}\n${errors}`).toBe(0)
+  return output
+}
+
+beforeAll(async () => {
+  scratch = await openScratch('package')
+  repository = path.join(scratch.folder, 'repository')
+  const files = await run(root, 'git', 'ls-files', '--cached', '--others', '--exclude-standard')
+  for (const file of files.split('\n').filter(name => name && fs.existsSync(path.join(root, name))))
+    fs.cpSync(path.join(root, file), path.join(repository, file))
+  const author = ['-c', 'user.name=test', '-c', 'user.email=test@example.invalid', '-c', 'commit.gpgsign=false']
+  for (const args of [['init'], ['add', '.'], [...author, 'commit', '-m', 'Test']])
+    await run(repository, 'git', ...args)
+})
+
+afterAll(async () => {
+  expect(processesUnder(scratch.folder)).toEqual([])
+  await scratch.remove()
+})
+
+/** Returns the project's folder. The TypeScript loader is removed, so that nothing can fall back on it. */
+async function install(name, source) {
+  const project = path.join(scratch.folder, name)
+  fs.mkdirSync(project)
+  fs.writeFileSync(path.join(project, 'package.json'), '{"type": "module", "private": true}')
+  await run(project, 'npm', 'install', '--prefer-offline', '--no-audit', '--no-fund', source)
+  fs.rmSync(path.join(project, 'node_modules/tsx'), { recursive: true })
+  return project
+}
+
+const application = `import { readFileSync } from 'node:fs'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { openTill, openWallet, paywall, startTestnet, verify } from 'mupib'
+import { clientScheme, facilitator, serverScheme } from 'mupib/x402'
+
+const network = await startTestnet({ validators: 1, users: ['alice'], vendors: ['shop'] })
+const [till, wallet] = [await openTill(network.vendorDir('shop')), await openWallet(network.userDir('alice'))]
+const wall = paywall(till, { 'GET /': 2 })
+const server = createServer((request, response) => wall(request, response, () => response.end('paid for')))
+await new Promise<void>(resolve => server.listen(0, '127.0.0.1', resolve))
+const response = await wallet.fetch({ maxPrice: 2, topUp: 10 })(\`http://127.0.0.1:\${(server.address() as AddressInfo).port}/\`)
+const schemes = [clientScheme(wallet, { maxPrice: 1 }).scheme, serverScheme(till).scheme, typeof facilitator(till).settle]
+const refusal = await verify('{}', readFileSync(network.genesisFile, 'utf8')).catch(error => error.code)
+console.log(JSON.stringify({ body: await response.text(), schemes, refusal }))
+server.close()
+await Promise.all([wallet.close(), till.close()])
+await network.stop()
+`
+
+async function expectToWork(project) {
+  fs.writeFileSync(path.join(project, 'app.ts'), application)
+  const types = ['--types', 'node', '--typeRoots', path.join(root, 'node_modules/@types')]
+  const tsc = path.join(root, 'node_modules/.bin/tsc')
+  await run(project, tsc, 'app.ts', '--strict', '--module', 'nodenext', '--target', 'es2023', ...types)
+  const printed = JSON.parse(await run(project, process.execPath, 'app.js'))
+  expect(printed).toEqual({ body: 'paid for', schemes: ['exact', 'exact', 'function'], refusal: 'bad_input' })
+  // the demo ends with an error unless the books hold
+  expect(JSON.parse(await run(project, 'npx', '--no', 'mupib', 'testnet', 'demo'))).toBeTypeOf('object')
+}
+
+test('from npm pack, it has no tests, runs the libraries that we test, and works', { timeout }, async () => {
+  // a copy, because packing builds dist/ anew while other tests use it
+  await run(repository, 'cp', '-a', path.join(root, 'node_modules'), '.')
+  const [{ filename, files }] = JSON.parse(
+    await run(repository, 'npm', 'pack', '--json', '--ignore-scripts=false', '--foreground-scripts=false'),
+  )
+  expect(files.map(file => file.path).filter(file => /\.(test|fixture|bench)\.|\/testing\//.test(file))).toEqual([])
+  const project = await install('from-tarball', path.join(repository, filename))
+  const locked = Object.entries(JSON.parse(fs.readFileSync(path.join(root, 'package-lock.json'), 'utf8')).packages)
+  const tested = locked.map(([place, { name = place.split('node_modules/').at(-1), version }]) => `${name}@${version}`)
+  const licenses = fs.readFileSync(path.join(project, 'node_modules/mupib/dist/LICENSES.md'), 'utf8')
+  const bundled = [...licenses.matchAll(/^## (\S+@\d\S+) \(/gm)].map(([, library]) => library)
+  expect(bundled).toContainEqual(expect.stringMatching(/^@libp2p\/utils@/))
+  expect(bundled.filter(library => !tested.includes(library))).toEqual([])
+  await expectToWork(project)
+})
+
+test('from a git URL, it builds itself and works', { timeout }, async () => {
+  await expectToWork(await install('from-git', `git+file://${repository}`))
+})
