@@ -1,4 +1,5 @@
 // Runs a bank or an auditor as a process: first it becomes the owner of its store, if that is in PostgreSQL.
+import type { Registry } from 'prom-client'
 import type { LedgerClient } from '../../node/common/ledger-client/types.ts'
 import { untilDismissed } from '../../node/common/party/members/dismissal.ts'
 import {
@@ -9,6 +10,7 @@ import {
 } from '../../node/common/party/ownership-routes.ts'
 import type { ActorHome } from '../../node/common/party/party-home.ts'
 import type { PartyLog } from '../../node/common/party/party-log.ts'
+import { measureLinks } from '../../node/common/party/service-metrics.ts'
 import { lastTerm } from '../../node/common/postgres/history.ts'
 import type { OwnedStore } from '../../node/common/postgres/owned-store.ts'
 import { placeOf, postgresVariable } from '../../node/common/postgres/setting.ts'
@@ -50,7 +52,11 @@ export async function serveMember(
       return open(store ? { log, signal: AbortSignal.any([signal, lost.signal]), database: store } : { log, signal })
     }).catch(error => abandon(store?.failure ?? error, store))
     addHealthRoute(party.server)
-    return store ? asOwner(party, home, store) : party
+    const measure = (registry: Registry): void => {
+      party.measure?.(registry)
+      measureLinks(registry, party.client)
+    }
+    return store ? asOwner({ ...party, measure }, home, store) : { ...party, measure }
   })
 }
 

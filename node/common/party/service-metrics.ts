@@ -2,16 +2,20 @@
 import type { FastifyInstance } from 'fastify'
 import { Counter, Gauge, Histogram, Registry } from 'prom-client'
 import { measureProgram } from '../http/program-metrics.ts'
+import type { LedgerClient } from '../ledger-client/types.ts'
 import { folderBytes } from '../runtime/files.ts'
+import { visibleMetrics } from './metrics-access.ts'
 import type { ServiceHome } from './party-home.ts'
 
 /** Adds `GET /metrics` to a service before it listens. `state` returns the state as in its status. Returns their registry. */
 export function addMetrics(
   server: FastifyInstance,
-  { name, role, certificate, store }: ServiceHome,
+  home: ServiceHome,
   state: () => string = () => 'running',
 ): Registry {
+  const { name, role, certificate, store } = home
   const registry = new Registry()
+  const visible = visibleMetrics(registry, home)
   const registers = [registry]
   measureProgram(registry, { name, role, state, storeBytes: () => folderBytes(store) })
   new Gauge({
@@ -40,11 +44,25 @@ export function addMetrics(
     responses.inc({ status: `${Math.floor(reply.statusCode / 100)}xx` })
     requests.observe({ method, route, status: reply.statusCode }, reply.elapsedTime / 1_000)
   })
-  server.get('/metrics', { config: { access: 'anyone' } }, async (_request, reply) =>
+  server.get('/metrics', { config: { access: 'anyone' } }, async ({ headers }, reply) =>
     reply
       .type(registry.contentType)
       .serializer(String)
-      .send(await registry.metrics()),
+      .send(await visible(headers.authorization)),
   )
   return registry
+}
+
+/** Adds the sessions of a bank or an auditor with the validators. */
+export function measureLinks(registry: Registry, client: LedgerClient): void {
+  new Gauge({
+    name: 'mupib_validator_link',
+    help: '1 for each validator with which this party has a session, 0 for the others',
+    labelNames: ['validator'],
+    registers: [registry],
+    collect() {
+      this.reset()
+      for (const { name, connected } of client.connections()) this.set({ validator: name }, Number(connected))
+    },
+  })
 }
