@@ -7,7 +7,8 @@ import { expect, it, onTestFinished, vi } from 'vitest'
 import { stopAfter } from '../../testing/p2p.ts'
 import { startScript } from '../../testing/scripts.ts'
 import { until } from '../../testing/waiting.ts'
-import { boundConnections, isLoopback, listenAt } from './http-server.ts'
+import { boundConnections } from './http-server.ts'
+import { isLoopback, listenAt } from './listening.ts'
 
 it('closes the oldest connection for one too many, but none that is protected', async () => {
   const server = http.createServer()

@@ -20,8 +20,6 @@ export const httpServerOptions = {
   http: { headersTimeout: 10_000, connectionsCheckingInterval: 5_000 },
 } as const
 
-export { isLoopback, listenAt } from './listening.ts'
-
 /**
  * Refuses requests that another site made the browser send. A name that somebody points at this machine (DNS
  * rebinding) is not a name of loopback, and a page from elsewhere has another origin. Throws `permission`.
