@@ -14,7 +14,10 @@ const debianFolder = '/usr/lib/postgresql'
 /** Returns the folder of `initdb` and `pg_ctl`; undefined if PostgreSQL is not installed. */
 export function postgresPrograms(): string | undefined {
   const versions = fs.existsSync(debianFolder) ? fs.readdirSync(debianFolder).sort((a, b) => Number(b) - Number(a)) : []
-  const folders = [...(process.env.PATH ?? '').split(':'), ...versions.map(each => path.join(debianFolder, each, 'bin'))]
+  const folders = [
+    ...(process.env.PATH ?? '').split(':'),
+    ...versions.map(each => path.join(debianFolder, each, 'bin')),
+  ]
   return folders.find(folder => fs.existsSync(path.join(folder, 'initdb')))
 }
 

@@ -33,7 +33,9 @@ export async function addSecondMachine(network: NetworkFiles, first: Actor): Pro
     logFile: moved(first.logFile),
     command: [first.kind, 'serve', '--dir', path.relative(network.dir, folder)],
   }
-  const port = fs.existsSync(folder) ? Number(new URL(addressOf(second)).port) : (await reservePorts(network.dir, 1))[0]!
+  const port = fs.existsSync(folder)
+    ? Number(new URL(addressOf(second)).port)
+    : (await reservePorts(network.dir, 1))[0]!
   fs.mkdirSync(folder, { recursive: true, mode: 0o700 })
   for (const file of [first.keyFile, first.certificateFile]) fs.copyFileSync(file, moved(file))
   const config = readJson(first.configFile, 'bad_config') as Listening
@@ -51,5 +53,7 @@ export const isOwner = (actor: Actor): Promise<boolean> =>
 /** Resolves when this process serves. Throws `timeout`. */
 export async function untilOwner(actor: Actor, limitMs: number): Promise<void> {
   if (await holdsWithin(() => isOwner(actor), limitMs)) return
-  throw new MupibError('timeout', `${actor.name} has not taken over in ${actor.folder}`, { hint: `see ${actor.logFile}` })
+  throw new MupibError('timeout', `${actor.name} has not taken over in ${actor.folder}`, {
+    hint: `see ${actor.logFile}`,
+  })
 }

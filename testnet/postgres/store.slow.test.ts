@@ -163,7 +163,10 @@ describe.skipIf(!postgresPrograms())('a store in PostgreSQL', () => {
     service.get('/status', async () => ({ state: 'running' }))
     answerOnlyAsOwner(service, 'bank', former)
     const origin = await service.listen({ host: '127.0.0.1', port: 0 })
-    const answer = fetch(`${origin}/payment`).then(reply => reply.status, () => 'cut off')
+    const answer = fetch(`${origin}/payment`).then(
+      reply => reply.status,
+      () => 'cut off',
+    )
     await asked.promise
     line.isCut = true
     const write = former.write([put(1, 2)]).catch(error => error.code)
@@ -266,7 +269,9 @@ describe.skipIf(!postgresPrograms())('a store in PostgreSQL', () => {
   })
 
   test('a wrong password is refused at once, and not shown', async () => {
-    const refusal = await ownStore(newParty()('a', server.url.replace(server.password, 'mistyped'))).catch(error => error)
+    const refusal = await ownStore(newParty()('a', server.url.replace(server.password, 'mistyped'))).catch(
+      error => error,
+    )
     expect(refusal.code).toBe('bad_config')
     expect(JSON.stringify(refusal)).not.toContain('mistyped')
   })

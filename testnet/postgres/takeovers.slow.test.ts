@@ -30,7 +30,11 @@ describe.skipIf(!postgresPrograms())('bank and auditor on PostgreSQL', () => {
 
   beforeAll(async () => {
     ;[server, scratch] = [await PostgresServer.open(), await openScratch('takeovers')]
-    network = await upNetwork(path.join(scratch.folder, 'net'), { validators: 1, vendors: 1, postgres: server.url }, ignore)
+    network = await upNetwork(
+      path.join(scratch.folder, 'net'),
+      { validators: 1, vendors: 1, postgres: server.url },
+      ignore,
+    )
     for (const first of [network.files.bank, network.files.auditor]) {
       editConfig(first.configFile, () => ({ leaseMs: 2_000 }))
       await restartActor(first)
@@ -90,7 +94,10 @@ describe.skipIf(!postgresPrograms())('bank and auditor on PostgreSQL', () => {
     await server.crash()
     const away = await soon(async () => {
       const status = await statusOf(bank)
-      expect(status).toMatchObject({ state: 'postgres_away', postgres: { reason: expect.stringMatching(/^PostgreSQL at/) } })
+      expect(status).toMatchObject({
+        state: 'postgres_away',
+        postgres: { reason: expect.stringMatching(/^PostgreSQL at/) },
+      })
       return status
     })
     expect(JSON.stringify(away)).not.toContain(server.password)
@@ -100,22 +107,28 @@ describe.skipIf(!postgresPrograms())('bank and auditor on PostgreSQL', () => {
 
   test('30 takeovers and 5 crashes of PostgreSQL lose nothing, and the books hold', { timeout: 900_000 }, async () => {
     const random = new SeededRandom(1)
-    const result = await shopDuring(network.files, { seed: 1, users: 1 }, ignore, new AbortController().signal, async () => {
-      for (let takeover = 0; takeover < 30; takeover++) {
-        const machines = await ready(pairs[takeover % 2])
-        await pause(random.integer(0, 200))
-        await faults[takeover % 3](...machines)
-        if (takeover % 6 === 5) await crashPostgres()
-        await Promise.all(pairs.map(ready))
-        await purchasesGoOn()
-      }
-      // the books are read by commands in the first machines' folders
-      for (const pair of pairs) {
-        await ready(pair)
-        await stopActor(pair[1])
-        await untilOwner(pair[0], failureLimitMs)
-      }
-    })
+    const result = await shopDuring(
+      network.files,
+      { seed: 1, users: 1 },
+      ignore,
+      new AbortController().signal,
+      async () => {
+        for (let takeover = 0; takeover < 30; takeover++) {
+          const machines = await ready(pairs[takeover % 2])
+          await pause(random.integer(0, 200))
+          await faults[takeover % 3](...machines)
+          if (takeover % 6 === 5) await crashPostgres()
+          await Promise.all(pairs.map(ready))
+          await purchasesGoOn()
+        }
+        // the books are read by commands in the first machines' folders
+        for (const pair of pairs) {
+          await ready(pair)
+          await stopActor(pair[1])
+          await untilOwner(pair[0], failureLimitMs)
+        }
+      },
+    )
     expect(result.faults).toEqual([])
     expect(result.purchases).toBeGreaterThan(30)
     for (const { logFile } of pairs.flat()) expect(fs.readFileSync(logFile, 'utf8')).not.toContain(server.password)
