@@ -1,5 +1,5 @@
 // What checkers see of a simulated network, and what a checker is. They look at what happened, never into a core.
-import type { Proposal, Vote } from '../../proto/chain.ts'
+import type { Proposal, QuorumCertificate, Vote } from '../../proto/chain.ts'
 import type { Digest } from '../../proto/crypto/hash.ts'
 import type { CoreEvent, Effect, FinalBlock } from '../types.ts'
 
@@ -7,8 +7,15 @@ import type { CoreEvent, Effect, FinalBlock } from '../types.ts'
 export type Observed =
   | { readonly type: 'votes'; readonly vote: Vote }
   | { readonly type: 'proposes'; readonly proposal: Proposal }
-  /** Final for this node, with the outcome that its own application came to. */
-  | { readonly type: 'finalizes'; readonly final: FinalBlock; readonly own: Digest | undefined }
+  /** Final for this node, with the outcome that its own application came to, and the proof if it keeps one. */
+  | {
+      readonly type: 'finalizes'
+      readonly final: FinalBlock
+      readonly own: Digest | undefined
+      readonly certificate?: QuorumCertificate | undefined
+    }
+  /** Descendants of a seal, the last of which this certificate finalizes. */
+  | { readonly type: 'discards'; readonly closing: readonly FinalBlock[]; readonly certificate: QuorumCertificate }
   | { readonly type: 'reports'; readonly event: CoreEvent }
   /** It holds evidence against a validator. */
   | { readonly type: 'accuses'; readonly validator: number }

@@ -33,11 +33,13 @@ export function addSearchCommands(program: Command): void {
       wholeNumber(0, 31),
     )
     .option('--twins [n]', 'some validators run twice; with a number, so many of four, at most 3', wholeNumber(1, 4))
+    .option('--changes', 'every schedule changes the validators, and has faults at the end of an epoch')
     .option('--shrink', 'make the first failing schedule smaller, and store it')
     .option('--out <file>', 'with --shrink: where to store it', outputFile, 'search-failure.json')
     .option('--scenario <file>', 'run a stored schedule again')
     .examples(
       'mupib search consensus --seeds 17 --trace',
+      'mupib search consensus --changes --seeds 1-1000',
       'mupib search consensus --twins --seeds 0-65535',
       'mupib search consensus --bug notarize-twice --shrink',
       'mupib search consensus --list bugs',

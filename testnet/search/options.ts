@@ -27,7 +27,7 @@ export interface SearchOptions extends Omit<Search, 'of'> {
 type Name = keyof SearchOptions
 
 /** What shapes the schedule that a seed draws. */
-const wishes: readonly Name[] = ['validators', 'adversary', 'byzantine']
+const wishes: readonly Name[] = ['validators', 'adversary', 'byzantine', 'changes']
 
 /** Modes of a search, each with the options that it has no use for. */
 const modes: readonly (readonly [Name, readonly Name[]])[] = [

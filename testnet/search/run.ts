@@ -41,9 +41,9 @@ const progressEveryMs = 10_000
  * to the test. Throws `usage` for an unknown bug, and `bad_input` for a file without a schedule.
  */
 export function runSearch(of: Search['of'], options: SearchOptions, output: Output): Promise<number> {
-  const { validators, adversary, byzantine, twins, bug, bugs, minutes = Number.POSITIVE_INFINITY } = options
+  const { validators, adversary, byzantine, twins, changes, bug, bugs, minutes = Number.POSITIVE_INFINITY } = options
   const endsAt = performance.now() + minutes * 60_000
-  const context = { search: { of, validators, adversary, byzantine, twins, bug }, options, output, endsAt }
+  const context = { search: { of, validators, adversary, byzantine, twins, changes, bug }, options, output, endsAt }
   const known = of === 'consensus' ? consensusBugs : plantedBugs
   const named = (name: string) => {
     const planted = known.find(one => one.name === name)

@@ -22,6 +22,8 @@ export interface Search {
   readonly byzantine?: number | undefined
   /** Some validators run twice; of four validators so many, if it is a number. */
   readonly twins?: boolean | number | undefined
+  /** Every schedule changes the validators. */
+  readonly changes?: boolean | undefined
   /** The planted bug's name. */
   readonly bug?: string | undefined
 }
@@ -80,14 +82,16 @@ export async function prepare({ of, bug }: Search): Promise<void> {
 }
 
 /** Returns the schedule of a seed. */
-async function scenarioOf(seed: number, { validators, adversary, byzantine, twins, bug }: Search): Promise<Scenario> {
-  const { drawScenario, twinsScenario } = await loadConsensus(bug)
+async function scenarioOf(seed: number, search: Search): Promise<Scenario> {
+  const { validators, adversary, byzantine, twins, changes, bug } = search
+  const { drawChanges, drawScenario, twinsScenario } = await loadConsensus(bug)
   if (twins) return twinsScenario(seed, twins === true ? undefined : twins)
   const size = validators && new Random(seed).fork(100).pick(validators)
   const wished = consensusBugNamed(bug)?.wish
   const adversaries = adversary && [adversary]
   const wish = Object.entries({ validators: size, adversaries, byzantine }).filter(([, value]) => value !== undefined)
-  return drawScenario(seed, { ...wished, ...Object.fromEntries(wish) })
+  const draw = changes || consensusBugNamed(bug)?.needsChanges ? drawChanges : drawScenario
+  return draw(seed, { ...wished, ...Object.fromEntries(wish) })
 }
 
 /** Plays a scenario of consensus alone. */
@@ -96,7 +100,13 @@ export async function play(seed: number, scenario: Scenario, bug?: string, print
   const result = await runSchedule(seed, scenario, print)
   const { height, view, recoveryMs, boundMs } = result
   const liars = Object.entries(scenario.byzantine).map(([node, name]) => `v${node} ${name}`)
-  const who = [`${scenario.validators} validators`, ...liars, ...scenario.faults.map(({ type }) => type)].join(', ')
+  const lists = scenario.changes?.steps.map(({ validators }) => `then v${validators.join(' v')}`) ?? []
+  const who = [
+    `${scenario.validators} validators`,
+    ...lists,
+    ...liars,
+    ...scenario.faults.map(({ type }) => type),
+  ].join(', ')
   const recovery = recoveryMs === undefined ? 'not recovered' : `recovered in ${recoveryMs} of ${boundMs} ms`
   const text = `${who}; height ${height}, view ${view}, ${recovery}`
   return { ...result, text, scenario, recoveryShare: (recoveryMs ?? 0) / (boundMs || 1) }

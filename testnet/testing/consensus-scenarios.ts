@@ -7,10 +7,12 @@ import { MupibError } from '../../proto/errors.ts'
 import { type Genesis, genesisHash } from '../../proto/genesis.ts'
 import type { SignedRecord } from '../../proto/records.ts'
 import { injectedOf } from '../network/byzantine/injected.ts'
+import { Charters } from '../search/consensus/charters.ts'
 import { Links } from '../search/consensus/links.ts'
 import { Bank, banks, genesisOf } from '../search/consensus/network.ts'
+import { peersOf } from '../search/consensus/peers.ts'
 import { Validator, type World } from '../search/consensus/validator.ts'
-import { Words } from '../search/consensus/words.ts'
+import { viewText, Words } from '../search/consensus/words.ts'
 import { Scheduler } from '../simulated/scheduler.ts'
 
 type Options = ReadonlyMap<string, string>
@@ -24,6 +26,7 @@ class Stage implements World {
   readonly validators: readonly Validator[]
   readonly links: Links
   readonly words = new Words()
+  readonly charters = new Charters()
   readonly backups = new Map<string, ReturnType<Validator['backup']>>()
   /** Messages for which one of these says true are lost. */
   readonly losses: ((from: number, to: number, message: Message) => boolean)[] = []
@@ -34,7 +37,7 @@ class Stage implements World {
   #lines = new Map<string, Set<number>>()
   #endsAt = 0
 
-  /** network validators=4 timeout=1000 idle=10000 latency=10 byzantine=1:equivocating-proposer */
+  /** network validators=4 timeout=1000 idle=10000 latency=10 newcomers=0 byzantine=1:equivocating-proposer */
   constructor(options: Options) {
     const option = (name: string, preset: number): number => Number(options.get(name) ?? preset)
     this.scheduler.readMsMax = 0
@@ -46,7 +49,7 @@ class Stage implements World {
     })
     const [liar, adversary] = (options.get('byzantine') ?? '').split(':')
     this.#liar = liar
-    this.validators = Array.from({ length: count }, (_, index) => {
+    this.validators = Array.from({ length: count + option('newcomers', 0) }, (_, index) => {
       const injected = String(index) === liar ? injectedOf(adversaryNamed(adversary), 1, new Set()) : undefined
       return new Validator(this, index, { index, injected })
     })
@@ -57,6 +60,8 @@ class Stage implements World {
     })
     this.#banks = Array.from({ length: banks + 1 }, (_, index) => new Bank(genesisHash(this.genesis), index))
   }
+
+  peersOf = (validator: Validator) => peersOf(validator, this)
 
   connects({ index: from }: Validator, { index: to }: Validator, about: Message | number): boolean {
     return typeof about === 'number' || !this.losses.some(loses => loses(from, to, about))
@@ -146,6 +151,17 @@ const commands: Readonly<Record<string, Command>> = {
           stage.scheduler.after(0, validator.life, () => validator.take(bytes, false))
         }
   },
+  /** charter c1 validators=0,1,4 [standbys=2] [rekeyed=1] [to=0]: these validators (all) get a charter that follows their epoch. */
+  charter(stage, [name = ''], options) {
+    const list = (option: string): number[] => numbersOf(options.get(option)) ?? []
+    const receivers = stage.validators.filter(
+      one => one.isListed && (!options.has('to') || list('to').includes(one.index)),
+    )
+    const lists = { validators: list('validators'), standbys: list('standbys'), rekeyed: list('rekeyed') }
+    const { digest, bytes } = stage.charters.sign(receivers[0]!.epochs!.present, lists)
+    stage.words.name(digest, name)
+    for (const validator of receivers) validator.submit(bytes, false)
+  },
   /** crash 1 2: the power goes. */
   crash(stage, nodes) {
     for (const validator of named(stage, nodes)) validator.crash(true)
@@ -192,7 +208,7 @@ const commands: Readonly<Record<string, Command>> = {
 
 const show = ({ validators }: Stage): string[] =>
   validators.map(({ index, replica, view, height, signing }) =>
-    replica ? `n${index} view ${view} final ${height} signing ${signing}` : `n${index} is down`,
+    replica ? `n${index} view ${viewText(view)} final ${height} signing ${signing}` : `n${index} is down`,
   )
 
 /** Runs the commands of a file, and returns the file as it should be. */

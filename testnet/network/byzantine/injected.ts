@@ -43,10 +43,12 @@ const neverSuspended = (machine: Machine): Machine =>
  */
 function committingOnce(machine: Machine, height: number): Machine {
   let done = height
+  let isSealed = false
   const kept = (effect: Effect): readonly Effect[] => {
     if (effect.type === 'abandon') return []
     if (effect.type !== 'commit') return [effect]
-    const blocks = effect.blocks.filter(({ block }) => block.header.height > done)
+    const blocks = effect.blocks.filter(({ block }) => block.header.height > done && !isSealed)
+    isSealed ||= blocks.length > 0 && effect.closing !== undefined
     done = Math.max(done, ...blocks.map(({ block }) => block.header.height))
     return blocks.length > 0 ? [{ ...effect, blocks }] : []
   }

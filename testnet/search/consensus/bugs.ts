@@ -1,10 +1,13 @@
 // Bugs planted in consensus: schedules must find every one of them. A check counts only if it can fail.
 import { change, type PlantedBug } from '../bugs/change.ts'
+import { epochBugs } from './epoch-bugs.ts'
 import type { Wish } from './scenario.ts'
 
 export interface ConsensusBug extends PlantedBug {
   /** Asks for the kind of schedule that brings it out. */
   readonly wish?: Wish
+  /** It shows only when the validators change. */
+  readonly needsChanges?: boolean
 }
 
 /** Switches a condition off. */
@@ -329,4 +332,5 @@ export const consensusBugs: readonly ConsensusBug[] = [
     ],
     wish: { kind: 'sparse' },
   },
+  ...epochBugs.map(bug => ({ ...bug, needsChanges: true })),
 ]

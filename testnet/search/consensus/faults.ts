@@ -21,7 +21,12 @@ export class FaultInjector {
 
   schedule(): void {
     this.#world.links.faults = this.#scenario.linkFaults
-    for (const fault of this.#scenario.faults) this.#later(fault.at, () => this.#begin(fault))
+    this.scheduleAt(undefined)
+  }
+
+  /** Schedules the faults that count from an epoch's seal, or from no seal. */
+  scheduleAt(seal: number | undefined): void {
+    for (const fault of this.#scenario.faults) if (fault.seal === seal) this.#later(fault.at, () => this.#begin(fault))
   }
 
   hasLostStore = (validator: Validator): boolean => this.#lost.has(validator)
@@ -111,7 +116,9 @@ export class FaultInjector {
   #followLeader(times: number): void {
     const { validators } = this.#world
     if (times === 0) return
-    const leader = validators[leaderOf(Math.max(...validators.map(({ view }) => view)), this.#scenario.validators)]!
+    const farthest = validators.reduce((one, other) => (other.view > one.view ? other : one))
+    const list = farthest.listAt(farthest.view)
+    const leader = validators[list[leaderOf(farthest.view, list.length)]!]!
     const halfMs = this.#scenario.timing.timeoutMs / 2
     this.#cut(this.#linksOf(leader), halfMs)
     this.#later(halfMs, () => this.#followLeader(times - 1))
@@ -168,12 +175,13 @@ export class FaultInjector {
     const losers = losersOf(this.#scenario)
     const last = validator.lastSigned
     if (last.view === 0) return true
+    const list = validator.listAt(last.view)
     let count = 0
-    for (const other of validators) {
+    for (const other of list.map(node => validators[node]!)) {
       if (this.#scenario.byzantine[other.index] || losers.includes(other.index)) continue
       if (other.remembers(validator, last)) count++
     }
-    return count > validators.length - quorumOf(validators.length)
+    return count > list.length - quorumOf(list.length)
   }
 
   async #rejoin(validator: Validator): Promise<void> {

@@ -1,4 +1,5 @@
 // What the simulated build of consensus alone offers.
+export { drawChanges } from './changes.ts'
 export { drawScenario } from './scenario.ts'
 export { runSchedule } from './schedule.ts'
 export { shrink } from './shrink.ts'

@@ -133,6 +133,13 @@ export class Links {
     this.#dial(a, b)
   }
 
+  /** Breaks every stream between ends on different sides. `sides` are by position. */
+  breakBetween(sides: readonly number[]): void {
+    for (const a of this.#ends)
+      for (const b of this.#ends)
+        if (a.position < b.position && sides[a.position] !== sides[b.position]) this.break(a, b)
+  }
+
   #dial(a: End, b: End): void {
     const stream = this.#stream(a, b)
     if (stream.isDialling || stream.isUp || a === b) return

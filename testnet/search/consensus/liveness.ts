@@ -43,7 +43,9 @@ export function boundOf(scenario: Scenario, timeoutsMs: readonly number[]): numb
   let learningMs = 0
   let grownMs = Math.max(timing.timeoutMs, Math.min(...timeoutsMs))
   for (; grownMs < 3 * hopMs; grownMs *= 2) learningMs += (faultsTolerated(validators) + 2) * (grownMs + 3 * hopMs)
-  const views = faultyInRow(faultyLeaders(scenario), validators) + 2
+  const faulty = faultyLeaders(scenario)
+  // each charter orders the validators anew, and their round begins again
+  const views = (scenario.changes ? 2 * faulty.size : faultyInRow(faulty, validators)) + 2
   const pausesMs = allowanceMs + (isTangled(scenario) ? begunPauseMs : 0)
   return Math.ceil(learningMs + views * Math.max(grownMs, ...timeoutsMs) + network.redialMs + 12 * hopMs + pausesMs)
 }

@@ -2,6 +2,8 @@
 
 import { LRUCache } from 'lru-cache'
 import type { Timing } from '../../../consensus/types.ts'
+import { bytesEqual } from '../../../proto/bytes.ts'
+import { type Governance, type NamedKey, newestRules } from '../../../proto/charter/charter.ts'
 import { type Digest, sha256, sha256Hex, zeroDigest } from '../../../proto/crypto/hash.ts'
 import { type SigningKey, signingKeyFromSeed } from '../../../proto/crypto/keys.ts'
 import { createGenesis, type Genesis } from '../../../proto/genesis.ts'
@@ -17,6 +19,19 @@ export function keyOf(name: string): SigningKey {
   return key
 }
 
+/** A node's first key, or the one that replaces it. */
+export const nodeKeyOf = (node: number, isRekeyed: boolean): SigningKey =>
+  keyOf(isRekeyed ? `v${node} again` : `v${node}`)
+
+/** Returns the key that `keyOf` has made with this public key. */
+export const privateKeyOf = (publicKey: Uint8Array): SigningKey =>
+  [...keys.values()].find(key => bytesEqual(key.publicKey, publicKey))!
+
+export const governorsNamed = (word: string): NamedKey[] =>
+  [0, 1, 2].map(index => ({ name: `${word}-${index}`, publicKey: keyOf(`${word}-${index}`).publicKey }))
+
+export const governance: Governance = { rules: newestRules, governors: governorsNamed('governor'), threshold: 2 }
+
 const dayMs = 86_400_000
 const validity = { notBefore: epochMs - dayMs, notAfter: epochMs + 365 * dayMs }
 /** Banks whose records keep validators busy; one more is there for the record that shows whether they have recovered. */
@@ -25,6 +40,8 @@ export const banks = 3
 /** Nobody checks certificates here, so that any bytes will do. */
 const certificateOf = (name: string): Uint8Array => Buffer.from(`certificate of ${name}`)
 
+export const authorityFingerprint = sha256Hex(certificateOf('authority'))
+
 const geneses = new LRUCache<string, Genesis>({ max: 256 })
 
 interface Settings {
@@ -32,6 +49,8 @@ interface Settings {
   /** The virtual millisecond at which the first bank's certificate ends. */
   readonly expiresAt?: number
   readonly bytesPerDay?: number
+  /** Genesis names governors and the newest rules. */
+  readonly isGoverned?: boolean | undefined
 }
 
 /** A network of validators and three banks. */
@@ -43,7 +62,7 @@ export function genesisOf(validators: number, timing: Timing, settings: Settings
 }
 
 function newGenesis(validators: number, timing: Timing, settings: Settings): Genesis {
-  const { proposalRecords = 32, expiresAt, bytesPerDay = 64_000_000_000 } = settings
+  const { proposalRecords = 32, expiresAt, bytesPerDay = 64_000_000_000, isGoverned } = settings
   const root = certificateOf('authority')
   return createGenesis({
     name: 'simulated',
@@ -52,6 +71,7 @@ function newGenesis(validators: number, timing: Timing, settings: Settings): Gen
     limits: { proposalRecords, clientRecords: Math.min(8, proposalRecords), clientBytesPerDay: bytesPerDay },
     authority: { publicKey: keyOf('authority').publicKey, fingerprint: sha256Hex(root) },
     roots: [root],
+    ...(isGoverned && { governance }),
     validators: Array.from({ length: validators }, (_, index) => ({
       name: `v${index}`,
       publicKey: keyOf(`v${index}`).publicKey,
@@ -68,7 +88,7 @@ function newGenesis(validators: number, timing: Timing, settings: Settings): Gen
 
 /** The authority's first record, which revokes the first bank. */
 export function revocationOf(network: Digest): SignedRecord {
-  const links = { network, signer: sha256Hex(certificateOf('authority')), number: 1, previous: zeroDigest }
+  const links = { network, signer: authorityFingerprint, number: 1, previous: zeroDigest }
   const certificate = sha256Hex(certificateOf('bank-0'))
   return signRecord<Revocation>({ kind: 'revocation', ...links, certificate, reason: 'search' }, keyOf('authority'))
 }

@@ -5,8 +5,11 @@ import type { Timing } from '../../../consensus/types.ts'
 import { faultsTolerated, type VoteKind } from '../../../proto/chain.ts'
 import { banks } from './network.ts'
 
-/** Begins at a virtual millisecond, and ends after `lastsMs` or with all others. */
-export type Fault = { readonly at: number; readonly lastsMs: number } & (
+/**
+ * Begins at a virtual millisecond, and ends after `lastsMs` or with all others. With `seal`, `at` counts from the first
+ * proposal of a charter in that epoch.
+ */
+export type Fault = { readonly at: number; readonly lastsMs: number; readonly seal?: number } & (
   | { readonly type: 'crash'; readonly nodes: readonly number[]; readonly losesPower: boolean }
   /** Crashes after so many more writes and sends. */
   | { readonly type: 'crashAtStep'; readonly node: number; readonly steps: number; readonly losesPower: boolean }
@@ -54,8 +57,36 @@ export interface LinkFaults {
  */
 export type SieveRates = Readonly<Record<VoteKind | 'proposal' | 'finalization' | 'data', number>>
 
+/** A charter. It is submitted at a virtual millisecond, or later once the epoch before it has begun. */
+export interface CharterStep {
+  readonly at: number
+  readonly validators: readonly number[]
+  readonly standbys: readonly number[]
+  /** The nodes that it names by their second key. */
+  readonly rekeyed: readonly number[]
+  /** The validators of another approved charter for the same epoch. It names the same nodes. */
+  readonly rival?: readonly number[]
+  /** A charter for the same epoch is submitted without the approval that it needs. */
+  readonly usurper?: 'self-approved' | 'one-short'
+}
+
+export interface Changes {
+  /** Nodes that genesis does not name. They are numbered after its validators. */
+  readonly newcomers: number
+  readonly steps: readonly CharterStep[]
+  /** Genesis names governors. Otherwise the authority and the validators approve the first charter. */
+  readonly isGoverned: boolean
+  /** Around each seal, a sieve holds messages back, or the processes are parted: see boundary.ts. */
+  readonly sieve?: SieveRates | undefined
+  readonly isParted?: boolean | undefined
+  /** Retired keys turn Byzantine: see retired.ts. */
+  readonly isBetrayed: boolean
+}
+
 export interface Scenario {
+  /** Of genesis. */
   readonly validators: number
+  readonly changes?: Changes
   readonly timing: Timing
   readonly network: { readonly delayMs: number; readonly jitterMs: number; readonly redialMs: number }
   readonly linkFaults: LinkFaults
@@ -79,6 +110,8 @@ export interface Scenario {
   /** Validators that run twice under one key, and on which side each process stands in each view: see twins.ts. */
   readonly twins?: { readonly of: readonly number[]; readonly sides: readonly (readonly number[])[] }
 }
+
+export const nodesOf = ({ validators, changes }: Scenario): number => validators + (changes?.newcomers ?? 0)
 
 export const isTangled = ({ submissions }: Scenario): boolean => submissions.some(({ tangle }) => tangle)
 
@@ -293,7 +326,7 @@ function drawFaults(
   return faults.sort((a, b) => a.at - b.at)
 }
 
-function drawFault(random: Random, type: Passing, at: number, validators: number): Fault {
+export function drawFault(random: Random, type: Passing, at: number, validators: number): Fault {
   const when = { at, lastsMs: random.pick([50, 300, 1000, 2000]) }
   const shuffled = random.shuffle([...Array(validators).keys()])
   const [node = 0, other = 0] = shuffled

@@ -1,28 +1,35 @@
 // One schedule of consensus alone: validators run in virtual time under a scenario's faults until all of these end. Then a new record must become
 // final everywhere in time. Everything follows from the seed.
 import { createAgreement } from '../../../consensus/invariants/agreement.ts'
+import { createClosings, createEpochs } from '../../../consensus/invariants/epochs.ts'
 import type { Invariant, Observed, Violation } from '../../../consensus/invariants/invariant.ts'
 import { createOutcomes } from '../../../consensus/invariants/outcomes.ts'
 import { createValidity } from '../../../consensus/invariants/validity.ts'
 import { createVotes } from '../../../consensus/invariants/votes.ts'
+import { viewOf } from '../../../consensus/state.ts'
 import type { CoreEvent, Message } from '../../../consensus/types.ts'
+import type { InjectedMachineFor } from '../../../node/validator/replica/fault-injection.ts'
 import { faultsTolerated } from '../../../proto/chain.ts'
 import { type Genesis, genesisHash } from '../../../proto/genesis.ts'
 import type { SignedRecord } from '../../../proto/records.ts'
+import { firstViewOf } from '../../../proto/views.ts'
+import type { FetchRequest, FetchResponse } from '../../../proto/wire/validator-messages.ts'
 import { injectedOf } from '../../network/byzantine/injected.ts'
 import { epochMs, Scheduler } from '../../simulated/scheduler.ts'
 import { FaultInjector } from './faults.ts'
 import { Links } from './links.ts'
 import { boundOf, HealingTimeouts } from './liveness.ts'
 import { Bank, banks, genesisOf, revocationOf } from './network.ts'
-import { isTangled, leadMsOf, type Scenario } from './scenario.ts'
+import { peersOf } from './peers.ts'
+import { isTangled, leadMsOf, nodesOf, type Scenario } from './scenario.ts'
 import { Sieve } from './sieve.ts'
-import { Validator, viewOf, type World } from './validator.ts'
-import { Words } from './words.ts'
+import { Succession } from './succession.ts'
+import { Validator, type World } from './validator.ts'
+import { viewText, Words } from './words.ts'
 
 export interface ScheduleResult {
   readonly seed: number
-  /** Unknown if nothing was final before the faults ended, so that nothing was put to the test. */
+  /** Unknown if nothing was final before the faults ended, or no charter was proposed, so that nothing was put to the test. */
   readonly outcome: 'pass' | 'fail' | 'unknown'
   readonly violations: readonly Violation[]
   readonly traceHash: string
@@ -57,7 +64,9 @@ class Schedule implements World {
   readonly #violations: Violation[] = []
   readonly #words = new Words()
   readonly #faults: FaultInjector
+  readonly #succession: Succession | undefined
   #sieve: Sieve | undefined
+  #phase: 'faults' | 'alone' | 'recovery' = 'faults'
   #isCaught = false
   /** Views up to this one are parted no more. */
   #joinedView = 0
@@ -70,17 +79,18 @@ class Schedule implements World {
     // twins have work for one view after the other
     this.genesis = genesisOf(scenario.validators, scenario.timing, {
       proposalRecords: scenario.twins && 1,
+      isGoverned: scenario.changes?.isGoverned,
       ...scenario.bankEnds,
     })
     const validity = createValidity(genesisHash(this.genesis), at => epochMs + at + leadMsOf(scenario))
-    this.#invariants = [createAgreement(), validity, createOutcomes(), createVotes()]
-    const all = [...Array(scenario.validators).keys()]
+    this.#succession =
+      scenario.changes && new Succession(this, scenario.changes, epoch => this.#faults.scheduleAt(epoch))
+    const epochs = createEpochs(this.#succession?.charters.submitted ?? new Map())
+    this.#invariants = [createAgreement(), validity, createOutcomes(), createVotes(), epochs, createClosings()]
+    const all = [...Array(nodesOf(scenario)).keys()]
     const conspiracy = new WeakMap()
-    const liars = Object.keys(scenario.byzantine).map(Number)
     this.validators = [...all, ...(scenario.twins?.of ?? [])].map((index, position) => {
-      const adversary = scenario.byzantine[index]
-      const accomplices = new Set(liars.filter(other => other !== index))
-      const injected = adversary && injectedOf(adversary, seed, accomplices, conspiracy)
+      const injected = this.#adversaryOf(index, conspiracy)
       return new Validator(this, position, { index, injected, wrongFrom: scenario.wrongFrom[index] })
     })
     this.links = new Links(this.scheduler, this.validators, scenario.network)
@@ -88,24 +98,44 @@ class Schedule implements World {
     this.#sieve = scenario.sieve && new Sieve(scenario.sieve, scenario.timing.timeoutMs, this.scheduler.fork('sieve'))
   }
 
+  #adversaryOf(node: number, conspiracy: WeakMap<object, 0 | 1>): InjectedMachineFor | undefined {
+    const { byzantine } = this.#scenario
+    const adversary = byzantine[node]
+    if (!adversary) return undefined
+    return (honest, config, restored) => {
+      // a core knows others by their places in its epoch's list
+      const list = this.validators[node]!.listAt(firstViewOf(config.seals?.length ?? 0))
+      const accomplices = new Set(list.flatMap((other, place) => (other !== node && byzantine[other] ? place : [])))
+      return injectedOf(adversary, this.#seed, accomplices, conspiracy)(honest, config, restored)
+    }
+  }
+
+  answer(one: Validator, request: FetchRequest, honest: Promise<FetchResponse>): Promise<FetchResponse> | undefined {
+    return this.isHonest(one) && one.isListed
+      ? undefined
+      : this.#succession?.retired?.answer(one.epochs!, request, honest)
+  }
+
+  peersOf = (validator: Validator) => peersOf(validator, this)
+
   isHonest({ index }: Validator): boolean {
     return this.#scenario.byzantine[index] === undefined && !this.#scenario.twins?.of.includes(index)
   }
 
   connects(from: Validator, to: Validator, about: Message | number): boolean {
+    const view = typeof about === 'number' ? about : viewOf(about)
+    const message = typeof about === 'number' ? undefined : about
+    if (this.#phase === 'faults' && this.#succession?.boundary.passes(from, to, message, view) === false) return false
     // copies that heard of each other's votes before they may sign would take their own stores for old ones
     if (from.signing === 'asking') return true
-    const view = typeof about === 'number' ? about : viewOf(about)
-    if (this.#sieve) {
-      const [message, { position }] = typeof about === 'number' ? [undefined, from] : [about, to]
-      return this.#sieve.passes(message, view, position, this.scheduler.now)
-    }
+    if (this.#sieve) return this.#sieve.passes(message, view, (message ? to : from).position, this.scheduler.now)
     const sides = view > this.#joinedView ? this.#scenario.twins?.sides[view - 1] : undefined
     return sides === undefined || sides[from.position] === sides[to.position]
   }
 
   observe(validator: Validator, observed: Observed): void {
     this.#trace(validator, observed)
+    this.#succession?.observe(validator, observed)
     if (!this.isHonest(validator)) return
     if (observed.type === 'accuses' && !this.isHonest(this.validators[observed.validator]!)) {
       this.#isCaught = true
@@ -121,7 +151,7 @@ class Schedule implements World {
 
   #checkOwnProposal(validator: Validator, event: CoreEvent): void {
     // its clock may have jumped
-    if (event.type === 'rejected' && event.leader === validator.index && !event.reason.startsWith('its time'))
+    if (event.type === 'rejected' && validator.leads(event.view) && !event.reason.startsWith('its time'))
       this.failed(validator, `its own proposal is invalid: ${event.reason}`)
   }
 
@@ -148,12 +178,16 @@ class Schedule implements World {
     this.scheduler.after(0, undefined, () => {
       for (const validator of this.validators) {
         // two processes of one validator must not propose the same block
-        const isSecond = validator.position >= this.#scenario.validators
+        const isSecond = validator.position !== validator.index
         validator.jumpClock((skewMs[validator.index] ?? 0) + (isSecond ? 1 : 0))
         validator.start()
       }
       records.push(...this.#submitAll(), new Bank(genesisHash(this.genesis), banks).publish())
       this.#faults.schedule()
+      this.#succession?.submitOnAndOn(
+        () => this.#lasting(),
+        () => this.#phase === 'alone',
+      )
       const views = twins?.sides.length ?? 0
       for (let view = 1; view <= views; view++)
         this.scheduler.after((view * healMs) / views, undefined, () => this.#join(view))
@@ -163,9 +197,9 @@ class Schedule implements World {
     process.on('unhandledRejection', onError)
     try {
       await this.#runUntil(healMs)
-      const height = this.#height()
+      const isTested = this.#height() > 0 && this.#succession?.boundary.wasReached !== false
       const recovery = this.#violations.length > 0 ? undefined : await this.#recover(records)
-      return this.#result(height, recovery)
+      return this.#result(isTested, recovery)
     } finally {
       process.off('unhandledRejection', onError)
     }
@@ -189,51 +223,57 @@ class Schedule implements World {
         : issuer.publish()
       records.push(signed)
       this.scheduler.after(at, undefined, () => {
-        for (const node of nodes) this.#submit(this.validators[node]!, signed, gossips)
+        for (const node of nodes) this.validators[node]!.submit(signed.bytes, gossips)
       })
     }
     const revokedAt = this.#scenario.bankEnds?.revokedAt
     if (revokedAt !== undefined)
       this.scheduler.after(revokedAt, undefined, () => {
-        for (const validator of this.validators) this.#submit(validator, revocationOf(genesisHash(this.genesis)), false)
+        for (const validator of this.validators) validator.submit(revocationOf(genesisHash(this.genesis)).bytes, false)
       })
     return records
   }
 
-  #submit(validator: Validator, { bytes }: SignedRecord, gossips: boolean): void {
-    if (validator.replica) this.scheduler.after(0, validator.life, () => validator.take(bytes, gossips))
-  }
-
   /** The sides of a view come together: links between them come up anew. */
   #join(view: number): void {
-    const sides = this.#scenario.twins!.sides[view - 1]!
     this.#joinedView = view
-    for (const a of this.validators)
-      for (const b of this.validators)
-        if (a.position < b.position && sides[a.position] !== sides[b.position]) this.links.break(a, b)
+    this.links.breakBetween(this.#scenario.twins!.sides[view - 1]!)
   }
 
   #height = (): number => Math.max(...this.validators.filter(one => this.isHonest(one)).map(({ height }) => height))
 
-  /** Returns how long it took until all sound validators had a new record final and could sign, and how long it may take. */
-  async #recover(records: SignedRecord[]): Promise<{ recoveryMs: number | undefined; boundMs: number }> {
-    const { deadAtEnd, wrongFrom, banksRepeat, byzantine, validators } = this.#scenario
-    const sound = this.validators.filter(
+  /** Returns the nodes that have to be well in the end, unless a charter removes them. */
+  #lasting(): Validator[] {
+    const { deadAtEnd, wrongFrom } = this.#scenario
+    return this.validators.filter(
       one => this.isHonest(one) && !deadAtEnd.includes(one.index) && wrongFrom[one.index] === undefined,
     )
-    const timeouts = new HealingTimeouts(sound, validators)
+  }
+
+  /** Returns how long it took until all sound validators had a new record final and could sign, and how long it may take. */
+  async #recover(records: SignedRecord[]): Promise<{ recoveryMs: number | undefined; boundMs: number }> {
+    const { banksRepeat, validators } = this.#scenario
+    const sound = this.#lasting().filter(one => this.#succession?.stays(one) ?? true)
+    let timeouts = new HealingTimeouts(sound, validators)
     const probe = records.pop()!
     this.#sieve = undefined
     this.scheduler.after(0, undefined, () => void this.#faults.endAll())
+    this.#phase = 'alone'
     if (this.#scenario.isLeftAlone) await this.#leaveAlone(sound, timeouts)
+    this.#phase = 'recovery'
+    if (this.#succession) {
+      if (!(await this.#finishChanges(sound, timeouts))) return { recoveryMs: undefined, boundMs: 0 }
+      timeouts = new HealingTimeouts(sound, validators)
+    }
     const { random, now } = this.scheduler
     let boundMs = boundOf(this.#scenario, timeouts.ms)
     this.scheduler.after(100, undefined, () => {
-      if (banksRepeat) for (const record of records) this.#submit(random.pick(sound), record, false)
-      this.#submit(random.pick(sound), probe, random.chance(0.5))
+      if (banksRepeat) for (const record of records) random.pick(sound).submit(record.bytes, false)
+      random.pick(sound).submit(probe.bytes, random.chance(0.5))
     })
     const isSound = (one: Validator): boolean =>
-      one.hasDecided(probe.digest) && (one.signing === 'may' || this.#faults.mayStaySuspended(one))
+      one.hasDecided(probe.digest) &&
+      (one.signing === 'may' || one.signing === 'standby' || this.#faults.mayStaySuspended(one))
     const isOver = (): boolean => {
       timeouts.follow()
       return this.#violations.length > 0 || sound.every(isSound)
@@ -247,16 +287,32 @@ class Schedule implements World {
       if (isTangled(this.#scenario)) await this.#rest(sound, 4 * boundMs)
       return { recoveryMs, boundMs }
     }
+    const late = `not decided everywhere within ${boundMs} ms of the end of all faults`
+    this.#stuck(end === 'events' ? 'too many events' : late, sound, one => one.hasDecided(probe.digest))
+    return { recoveryMs: undefined, boundMs }
+  }
+
+  /** I9 for each charter that is still to come. Returns whether all sound nodes have all of them. */
+  async #finishChanges(sound: readonly Validator[], timeouts: HealingTimeouts): Promise<boolean> {
+    const { hasAllCharters } = this.#succession!
+    await this.#runUntil(this.scheduler.now + 100)
+    timeouts.follow()
+    const longestMs = this.#lasting().map(({ viewTimeoutMs }) => viewTimeoutMs)
+    const boundMs = this.#scenario.changes!.steps.length * boundOf(this.#scenario, [...timeouts.ms, ...longestMs])
+    const isDone = (): boolean => this.#violations.length > 0 || sound.every(hasAllCharters)
+    if ((await this.scheduler.run({ until: this.scheduler.now + boundMs, isDone, eventsMax })) !== 'done')
+      this.#stuck(`not all charters everywhere within ${boundMs} ms`, sound, hasAllCharters)
+    return sound.every(hasAllCharters) && this.#violations.length === 0
+  }
+
+  #stuck(text: string, sound: readonly Validator[], hasDecided: (one: Validator) => boolean): void {
+    const { byzantine, validators } = this.#scenario
     const where = sound.map(
       one =>
-        `v${one.position} ${one.signing} view ${one.view} height ${one.height}${one.hasDecided(probe.digest) ? ' decided' : ''}`,
+        `v${one.position} ${one.signing} view ${viewText(one.view)} height ${one.height}${hasDecided(one) ? ' decided' : ''}`,
     )
     if (Object.keys(byzantine).length <= faultsTolerated(validators))
-      this.#violate(
-        'I9',
-        `${end === 'events' ? 'too many events' : `not decided everywhere within ${boundMs} ms of the end of all faults`}: ${where.join(', ')}`,
-      )
-    return { recoveryMs: undefined, boundMs }
+      this.#violate('I9', `${text}: ${where.join(', ')}`)
   }
 
   async #leaveAlone(sound: readonly Validator[], timeouts: HealingTimeouts): Promise<void> {
@@ -277,12 +333,12 @@ class Schedule implements World {
   }
 
   #result(
-    heightBefore: number,
+    isTested: boolean,
     recovery: { recoveryMs: number | undefined; boundMs: number } | undefined,
   ): ScheduleResult {
     return {
       seed: this.#seed,
-      outcome: this.#violations.length > 0 ? 'fail' : heightBefore === 0 ? 'unknown' : 'pass',
+      outcome: this.#violations.length > 0 ? 'fail' : isTested ? 'pass' : 'unknown',
       violations: this.#violations,
       traceHash: this.scheduler.hash,
       events: this.scheduler.events,

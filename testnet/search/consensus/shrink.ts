@@ -83,7 +83,9 @@ function smallerThan(scenario: Scenario): Scenario[] {
     ...(healMs > 200 ? [0.5, 0.8].map(share => ({ healMs: Math.ceil(healMs * share) })) : []),
   ]
   const smaller = fewer.map(change => ({ ...scenario, ...change }))
-  return validators > validatorsMin && !scenario.twins ? [among(scenario, validators - 1), ...smaller] : smaller
+  return validators > validatorsMin && !scenario.twins && !scenario.changes
+    ? [among(scenario, validators - 1), ...smaller]
+    : smaller
 }
 
 /** The scenario among the first of its validators only. */

@@ -35,7 +35,7 @@ function sampledCase(seed: number, twinCount: number | undefined): Scenario {
 }
 
 /** Mostly two sides of any sizes, now and then three, or one. */
-function drawSides(random: Random, processes: number): number[] {
+export function drawSides(random: Random, processes: number): number[] {
   if (random.chance(0.15)) return Array(processes).fill(0)
   const order = random.shuffle([...Array(processes).keys()])
   const cuts = [random.between(1, processes - 1), random.chance(0.25) ? random.between(1, processes - 1) : processes]

@@ -9,15 +9,17 @@ import type { InjectedMachineFor } from '../../../node/validator/replica/fault-i
 import { allowRejoin, decodeHeldVotes } from '../../../node/validator/replica/journal.ts'
 import { type Peers, Replica } from '../../../node/validator/replica/replica.ts'
 import { type Block, leaderOf, outcomeOf } from '../../../proto/chain.ts'
+import type { Epochs } from '../../../proto/charter/epochs.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'
-import { MupibError } from '../../../proto/errors.ts'
+import { peerIdOf } from '../../../proto/crypto/peer-id.ts'
 import type { Genesis } from '../../../proto/genesis.ts'
-import { decodeFetchResponse, encodeFetchResponse } from '../../../proto/wire/validator-messages.ts'
+import { epochOfView } from '../../../proto/views.ts'
+import type { FetchRequest, FetchResponse } from '../../../proto/wire/validator-messages.ts'
 import { worldFiles } from '../../simulated/files.ts'
 import { storeIn } from '../../simulated/replaced/level-database.ts'
 import type { Life, Scheduler } from '../../simulated/scheduler.ts'
 import type { End, Links } from './links.ts'
-import { keyOf } from './network.ts'
+import { nodeKeyOf } from './network.ts'
 
 /** What validators share. */
 export interface World {
@@ -25,16 +27,23 @@ export interface World {
   readonly genesis: Genesis
   readonly validators: readonly Validator[]
   readonly links: Links
+  peersOf(validator: Validator): Peers
   /** Whether a message passes between two processes, or anything else while the sender is in this view. */
   connects(from: Validator, to: Validator, about: Message | number): boolean
   /** `to`: the only one to whom it was said. */
   observe(validator: Validator, observed: Observed, to?: number): void
+  /** Returns what a validator answers in place of the truth, if it lies. */
+  answer?(
+    validator: Validator,
+    request: FetchRequest,
+    honest: Promise<FetchResponse>,
+  ): Promise<FetchResponse> | undefined
   /** It found something wrong with itself, or cannot go on. */
   failed(validator: Validator, error: unknown): void
 }
 
 export interface ValidatorOptions {
-  /** Its index in genesis. Twins share one. */
+  /** The number in its name: its index in genesis, or a higher one. Twins share one. */
   readonly index: number
   readonly injected?: InjectedMachineFor | undefined
   /** From this height on it executes blocks wrongly. */
@@ -51,16 +60,14 @@ interface LastSigned {
 /** Far more than the records of any schedule can fill. */
 const blocksPerEventMax = 200
 
-export const viewOf = (message: Message): number => {
-  if (message.type === 'vote') return message.vote.view
-  return message.type === 'proposal' ? message.proposal.block.header.view : message.certificate.view
-}
-
 export class Validator implements End {
   readonly position: number
   readonly index: number
   life: Life | undefined
   replica: Replica | undefined
+  /** Under which it connects. */
+  peerId: string
+  #fellows: readonly Validator[] = []
   readonly #world: World
   readonly #options: ValidatorOptions
   readonly #folder: string
@@ -73,6 +80,7 @@ export class Validator implements End {
     this.#world = world
     this.position = position
     this.index = options.index
+    this.peerId = peerIdOf(nodeKeyOf(this.index, false).publicKey)
     this.#options = options
     this.#folder = `/v${position}`
   }
@@ -98,10 +106,11 @@ export class Validator implements End {
     const replica = new Replica({
       home,
       genesis,
-      self: this.index,
-      key: keyOf(`v${this.index}`),
+      name: `v${this.index}`,
+      key: nodeKeyOf(this.index, false),
+      nextKey: nodeKeyOf(this.index, true),
       injectedFor: this.#options.injected,
-      peers: this.#peers(),
+      peers: this.#world.peersOf(this),
       observe: effect => this.#observe(effect),
       wrote: () => {},
       provable: () => {},
@@ -111,10 +120,13 @@ export class Validator implements End {
         if (tip.block.digest === replica.executor.tip.block.digest) this.#checkWaiting()
       },
       caughtUp: () => {},
+      rosterChanged: () => this.#followRoster(),
       failed,
       stopped: failed,
     })
     this.replica = replica
+    this.#fellows = []
+    this.#followRoster()
     this.#watchForSpin()
     if (this.#options.wrongFrom !== undefined) this.executeWrongly(this.#options.wrongFrom)
     this.#see({ type: 'restarts' })
@@ -174,7 +186,10 @@ export class Validator implements End {
    * Whether this validator has on its disk what another one signed last. If too few have, a copy that is older by an instant cannot be told from
    * the present store.
    */
-  remembers({ index }: Validator, { view, votes, hasProposed }: LastSigned): boolean {
+  remembers(other: Validator, { view, votes, hasProposed }: LastSigned): boolean {
+    const index = other.listAt(view).indexOf(other.index)
+    // one that has left that epoch answers nobody who is still in it
+    if ((this.epochs?.present.number ?? 0) > epochOfView(view)) return true
     const isIt = (held: HeldVotes | undefined): boolean =>
       held?.view === view && held.votes.length >= votes.size && (held.proposal !== undefined || !hasProposed)
     // a look into its memory is cheaper, and the disk never has more
@@ -189,48 +204,30 @@ export class Validator implements End {
 
   // Network
 
-  #peers(): Peers {
-    const { validators, links, scheduler } = this.#world
-    const others = validators.filter(peer => peer.index !== this.index)
-    const sendAll = (
-      to: number | undefined,
-      run: (peer: Validator) => void,
-      about: Message | number = this.view,
-    ): void => {
-      for (const peer of others) {
-        if (to !== undefined && peer.index !== to) continue
-        this.life?.step()
-        if (!this.life?.isAlive) return
-        if (this.#world.connects(this, peer, about)) links.send(this, peer, () => peer.replica && run(peer))
-      }
-    }
-    const sendMessage = (to: number | undefined, message: Message): void =>
-      sendAll(to, peer => peer.receive(this.index, message), message)
-    const reachable = (): Validator[] =>
-      others.filter(peer => links.isUp(this, peer) && this.#world.connects(this, peer, this.view))
-    return {
-      send: sendMessage,
-      broadcast: message => sendMessage(undefined, message),
-      publish: (_topic, bytes) => sendAll(undefined, peer => peer.take(bytes, false)),
-      announce: (digests, to) => sendAll(to, peer => peer.replica!.announced(this.index, digests)),
-      reachable: () => [...new Set(reachable().map(({ index }) => index))],
-      blame: (peer, reason) => scheduler.note(`${this.index} blames ${peer}: ${reason}`),
-      request: async (to, request, { silenceMs }) => {
-        const peer = reachable().find(({ index }) => index === to)
-        if (!peer) throw new MupibError('stopped', 'no link')
-        // what liars answer must pass for an answer
-        return decodeFetchResponse(
-          await links.ask(this, peer, silenceMs, async () =>
-            encodeFetchResponse(await peer.replica!.answer(this.index, request)),
-          ),
-        )
-      },
-    }
+  /** Returns the number by which its roster knows another process. */
+  numberOf({ peerId }: Validator): number {
+    return this.replica?.roster.numberOf(peerId) ?? -1
   }
 
-  receive(from: number, message: Message): void {
+  isFellow(peer: Validator): boolean {
+    return this.replica?.roster.isFellow(this.numberOf(peer)) ?? false
+  }
+
+  /** A node that connects under another key loses all its links, and a retired one those to its former fellows. */
+  #followRoster(): void {
+    const { links, validators } = this.#world
+    const { peerId } = this.replica!.roster
+    const former = this.#fellows
+    this.#fellows = validators.filter(peer => peer !== this && this.isFellow(peer))
+    for (const peer of former) if (!this.#fellows.includes(peer)) links.break(this, peer)
+    if (peerId === this.peerId) return
+    this.peerId = peerId
+    links.changed(this)
+  }
+
+  receive(from: Validator, message: Message): void {
     try {
-      this.replica!.receive(from, message)
+      this.replica!.receive(this.numberOf(from), message)
     } catch (error) {
       if (!isSendersFault(codeOf(error))) throw error
       this.#world.scheduler.note(`${this.index} refuses: ${codeOf(error)}`)
@@ -238,8 +235,13 @@ export class Validator implements End {
   }
 
   linkUp(peer: Validator): void {
-    this.replica?.linkUp(peer.index)
+    this.replica?.linkUp(this.numberOf(peer))
     this.replica?.peerReachable()
+  }
+
+  /** A client hands it a record, if it runs and its epoch lists it. */
+  submit(bytes: Uint8Array, gossips: boolean): void {
+    if (this.isListed) this.#world.scheduler.after(0, this.life, () => this.take(bytes, gossips))
   }
 
   /** Takes a record of a client, who may leave it to this validator to pass it on, or one that was gossiped. */
@@ -255,6 +257,27 @@ export class Validator implements End {
   }
 
   // What can be seen of it
+
+  /** The charters that its last process knew. */
+  get epochs(): Epochs | undefined {
+    return this.#home?.epochs
+  }
+
+  get isListed(): boolean {
+    const standing = this.replica?.roster.standing
+    return standing === 'validator' || standing === 'standby'
+  }
+
+  /** Returns the validators of a view, by the numbers in their names; none if it does not know that epoch. */
+  listAt(view: number): number[] {
+    const validators = view === 0 ? this.#world.genesis.validators : this.epochs?.ofView(view)?.validators
+    return validators?.map(({ name }) => Number(name.slice(1))) ?? []
+  }
+
+  leads(view: number): boolean {
+    const list = this.listAt(view)
+    return list[leaderOf(view, list.length)] === this.index
+  }
 
   get view(): number {
     return this.replica?.core.view ?? 0
@@ -295,9 +318,9 @@ export class Validator implements End {
     while (this.#height < height) {
       this.#height++
       const stored = this.#height === height ? tip : this.#home!.chain.mustHave(this.#height)
-      const { block, outcome, verdictRoot, stateRoot, historyRoot } = stored
+      const { block, outcome, verdictRoot, stateRoot, historyRoot, finality } = stored
       const own = outcomeOf(verdictRoot, stateRoot, historyRoot)
-      this.#see({ type: 'finalizes', final: { block, outcome }, own })
+      this.#see({ type: 'finalizes', final: { block, outcome }, own, certificate: finality?.certificate })
     }
   }
 
@@ -324,7 +347,10 @@ export class Validator implements End {
   }
 
   #observe(effect: Effect): void {
-    if (effect.type === 'evidence') this.#see({ type: 'accuses', validator: effect.evidence.validator })
+    if (effect.type === 'evidence')
+      this.#see({ type: 'accuses', validator: this.listAt(this.view)[effect.evidence.validator]! })
+    else if (effect.type === 'commit' && effect.closing?.length)
+      this.#see({ type: 'discards', closing: effect.closing, certificate: effect.certificate })
     else if (effect.type === 'report') this.#see({ type: 'reports', event: effect.event })
     else if (effect.type === 'send') this.#observeMessage(effect.message, effect.to)
     else if (effect.type === 'broadcast') this.#observeMessage(effect.message)
@@ -332,13 +358,13 @@ export class Validator implements End {
   }
 
   #observeMessage(message: Message, to?: number): void {
-    if (message.type === 'vote' && message.vote.signer === this.index) {
+    if (message.type === 'vote' && this.listAt(message.vote.view)[message.vote.signer] === this.index) {
       const { view, kind, digest } = message.vote
       this.#signed(view)?.votes.add(`${kind} ${digest}`)
       this.#see({ type: 'votes', vote: message.vote }, to)
     } else if (message.type === 'proposal') {
       const { view } = message.proposal.block.header
-      if (leaderOf(view, this.#world.genesis.validators.length) !== this.index) return
+      if (!this.leads(view)) return
       const signed = this.#signed(view)
       if (signed) signed.hasProposed = true
       this.#see({ type: 'proposes', proposal: message.proposal }, to)

@@ -3,6 +3,13 @@ import type { Observed } from '../../../consensus/invariants/invariant.ts'
 import type { CoreEvent } from '../../../consensus/types.ts'
 import type { Block } from '../../../proto/chain.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'
+import { epochOfView, firstViewOf } from '../../../proto/views.ts'
+
+/** Returns a view as `7`, or from epoch 1 on as `1.7`. */
+export function viewText(view: number): string {
+  const epoch = epochOfView(view)
+  return epoch === 0 ? `${view}` : `${epoch}.${view - firstViewOf(epoch)}`
+}
 
 /** Calls blocks after their views, and records as they were named. */
 export class Words {
@@ -19,7 +26,7 @@ export class Words {
   #blockName({ digest, header }: Block): string {
     let name = this.#names.get(digest)
     if (name !== undefined) return name
-    for (name = `b${header.view}`; this.#taken.has(name); name += "'");
+    for (name = `b${viewText(header.view)}`; this.#taken.has(name); name += "'");
     this.name(digest, name)
     return name
   }
@@ -31,16 +38,19 @@ export class Words {
     switch (observed.type) {
       case 'votes': {
         const { kind, view, digest } = observed.vote
-        return kind === 'nullify' ? `nullifies ${view}` : `${kind.slice(0, -1)}es ${this.#nameOf(digest)}`
+        return kind === 'nullify' ? `nullifies ${viewText(view)}` : `${kind.slice(0, -1)}es ${this.#nameOf(digest)}`
       }
       case 'proposes': {
         const { block, nullifications } = observed.proposal
-        const gaps = nullifications.length > 0 ? ` over ${nullifications.map(({ view }) => view).join(' ')}` : ''
+        const gaps =
+          nullifications.length > 0 ? ` over ${nullifications.map(({ view }) => viewText(view)).join(' ')}` : ''
         const parent = block.header.height === 1 ? 'genesis' : this.#nameOf(block.header.parent)
         return `proposes ${this.#block(block)} on ${parent}${gaps}`
       }
       case 'finalizes':
         return `commits ${this.#block(observed.final.block)}`
+      case 'discards':
+        return `discards ${observed.closing.map(({ block }) => this.#block(block)).join(' ')}`
       case 'reports':
         return this.#event(observed.event)
       case 'accuses':
@@ -48,9 +58,9 @@ export class Words {
       case 'fetchBlock':
         return `fetches block ${this.#nameOf(observed.digest)}`
       case 'fetchCertificate':
-        return `fetches certificate of view ${observed.view}`
+        return `fetches certificate of view ${viewText(observed.view)}`
       case 'catchUp':
-        return `catches up to view ${observed.certificate.view}`
+        return `catches up to view ${viewText(observed.certificate.view)}`
       case 'abandon':
         return `abandons ${observed.digests.map(this.#nameOf).join(' ')}`
       case 'restarts':
@@ -65,19 +75,19 @@ export class Words {
   #event(event: CoreEvent): string | undefined {
     switch (event.type) {
       case 'entered':
-        return `enters ${event.view} by ${event.by}`
+        return `enters ${viewText(event.view)} by ${event.by}`
       case 'timedOut':
-        return `times out in ${event.view}`
+        return `times out in ${viewText(event.view)}`
       case 'timeoutChanged':
         return `gives each view ${event.timeoutMs} ms`
       case 'skipped':
-        return `skips silent leader n${event.leader} of ${event.view}`
+        return `skips silent leader n${event.leader} of ${viewText(event.view)}`
       case 'rejected':
-        return `rejects the proposal of ${event.view}: ${event.reason}`
+        return `rejects the proposal of ${viewText(event.view)}: ${event.reason}`
       case 'maySign':
-        return `may sign from ${event.fromView}`
+        return `may sign from ${viewText(event.fromView)}`
       case 'suspended':
-        return `is suspended: others hold its votes of ${event.view}`
+        return `is suspended: others hold its votes of ${viewText(event.view)}`
       case 'outcomeDiffers':
         return `stops: own outcome of ${this.#nameOf(event.digest)}`
       case 'split':
