@@ -29,6 +29,8 @@ export interface BlockSeen {
   readonly tokens: number
   /** Of the payment that waited for the verdict; 0 if none did. */
   readonly pending: number
+  /** Value of the largest token that was delivered before the verdict, in minor units. */
+  readonly largest?: string
   /** With verdict 01. */
   readonly altered: number
   readonly gammaBefore: number
@@ -113,6 +115,13 @@ export type Seen =
       readonly user?: string | undefined
       /** Of a token block that was not refused: how much of it waited for the verdict, and what the user is charged for. */
       readonly block?: BlockSeen | undefined
+    }
+  /** Who validates after this height. Only a run with a change of validators has these, from epoch 0 on. */
+  | {
+      readonly type: 'epoch'
+      readonly epoch: number
+      readonly height: number
+      readonly validators: readonly string[]
     }
   /** A vote of a node, as another one holds it. */
   | {
@@ -202,6 +211,10 @@ export type Seen =
       readonly stateRoot: string
       /** Digest of everything that equal nodes must have equal: chain, answers, state. */
       readonly content: string
+      /** Digest of what pruning leaves of that: blocks, their roots, and each record's leaf. */
+      readonly chain?: string
+      /** How many records it has pruned; undefined for an archive. */
+      readonly pruned?: number | undefined
       readonly check: 'sound' | 'damaged' | 'unread'
       /** It holds an operator's permission to rejoin. */
       readonly mayRejoin?: boolean
@@ -213,6 +226,8 @@ export type Seen =
       readonly record: string
       /** Digest over verdict and transaction verdicts; undefined if the node does not have it. */
       readonly answer: string | undefined
+      /** It says that it has pruned the record, and gives no answer. */
+      readonly isPruned?: true
     }
   /** With nothing left to decide, a node went through so many views in so many milliseconds, up to `view`. */
   | {
@@ -350,9 +365,10 @@ export type HistoryEvent = { readonly at: number } & Seen
 /** A run to be checked. Node names of adversaries are those whose word counts for nothing. */
 export interface Run {
   readonly engine: 'simulated' | 'real'
+  /** All that are validators or standbys at some time. */
   readonly validators: readonly string[]
   readonly adversaries: readonly string[]
-  /** Validators that were dead or damaged for good when faults ended: they need not catch up. */
+  /** Validators that were dead, damaged or removed for good when faults ended: they need not catch up. */
   readonly lost: readonly string[]
   /** View timeout of genesis and the longest pause between two dials, in milliseconds. */
   readonly timeoutMs: number

@@ -32,6 +32,8 @@ export interface ProbeOptions {
   readonly seconds: number
   /** Milliseconds after which a call counts as unanswered. */
   readonly callLimitMs: number
+  /** Each probe connects to all validators, instead of its own part. */
+  readonly reachesAll?: boolean
   readonly seed: number
   readonly see: (seen: Seen) => void
 }
@@ -241,7 +243,10 @@ export class Probes {
     const opened = await Promise.all(Array.from({ length: holders }, open))
     const clients: GenesisClient[] = []
     try {
-      for (const [place, name] of probeClients.entries()) clients.push(await connectClient(market.files, name, place))
+      for (const [place, name] of probeClients.entries())
+        clients.push(
+          await (options.reachesAll ? openGenesisClient(market.files, name) : connectClient(market.files, name, place)),
+        )
       return new Probes(clients, opened, options)
     } catch (error) {
       await Promise.allSettled(clients.map(({ ledger }) => ledger.close()))

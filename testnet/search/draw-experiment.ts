@@ -5,6 +5,7 @@ import { faultsTolerated } from '../../proto/chain.ts'
 import { type Fault, type Manifest, manifestSchema } from '../experiments/file/manifest.ts'
 import { dishonestClients, dishonestVendors, lateVendors, type VendorBehaviour } from '../load/dishonest/index.ts'
 import { validatorNames } from '../network/folders.ts'
+import { changesFrom, withChanges } from './changes.ts'
 import {
   feignedLagFrom,
   overtakenAnswersFrom,
@@ -62,8 +63,21 @@ interface Named {
 
 /** Draws the experiment of a seed. At most f validators lie or lose their stores. */
 export function drawExperiment(seed: number): Manifest {
+  if (seed >= changesFrom) return withChanges(seed, drawPlain(seed).manifest)
   if (seed >= tightLimitsFrom) return drawExperiment(seed % tightLimitsFrom)
   if (seed >= slowMotionFrom) return inSlowMotion(seed, drawExperiment(seed % slowMotionFrom))
+  return withTheme(seed, drawPlain(seed))
+}
+
+interface Plain {
+  readonly manifest: Manifest
+  /** The f validators that may lie or lose their stores. */
+  readonly heavy: readonly string[]
+  /** It has an attack that goes with no theme. */
+  readonly isComplete: boolean
+}
+
+function drawPlain(seed: number): Plain {
   const random = new Random(seed).fork(77)
   const count = random.pick([4, 4, 4, 4, 5, 7])
   const kind = drawKind(random, seed)
@@ -93,17 +107,23 @@ export function drawExperiment(seed: number): Manifest {
   const attack = kind.isSlow ? [] : drawAttack(random, named, kind, drawn.network.byzantine)
   // this attack is on processors, and takes long to simulate
   const isPlain = !kind.isSlow && !kind.isBusy && !('kilobytesPerSecond' in drawn.network)
-  if (isPlain && random.chance(0.02) && !isLying) {
+  if (isPlain && random.chance(0.02) && !isLying && seed < changesFrom) {
     const faults = [{ for: '1s', flood: { by: 'auditor', what: 'forgeries', perSecond: 8 } }]
     // validators give a quarter of their time to these four seconds of checks
     const long = { phases: { ...drawn.phases, faults: '24s' }, load: { ...drawn.load, rate: 4 } }
-    return manifestSchema.parse({ ...drawn, ...long, network: { ...drawn.network, processors: count + 1 }, faults })
+    const network = { ...drawn.network, processors: count + 1 }
+    return { manifest: manifestSchema.parse({ ...drawn, ...long, network, faults }), heavy, isComplete: true }
   }
   if (!kind.isSlow) drawn.faults.push(...drawPartyFaults(new Random(seed).fork(78), named))
   // only a bank and an auditor that are there, with all that they knew, can tell a wallet that it is old
   if (!/bank|auditor|all/.test(JSON.stringify(drawn.faults)) && random.chance(0.3))
     attack.push({ every: '250ms', oldWallet: {} })
   const manifest = manifestSchema.parse({ ...drawn, faults: [...drawn.faults, ...attack] })
+  return { manifest, heavy, isComplete: false }
+}
+
+function withTheme(seed: number, { manifest, heavy, isComplete }: Plain): Manifest {
+  if (isComplete) return manifest
   if (seed >= impostorsFrom) return withImpostor(seed, manifest)
   if (seed >= bankTheftsFrom) return withBankTheft(seed, manifest)
   if (seed >= slowDisksFrom) return withSlowDisks(seed, manifest)
@@ -134,7 +154,11 @@ function drawMembers(random: Random, { network, phases, faults }: Manifest): Fau
 }
 
 function drawKind(random: Random, seed: number): Kind {
-  const [isSlow, isExpiring, hasChannels] = [random.chance(0.05), random.chance(0.1), random.chance(0.25)]
+  const [isSlow, isExpiring, hasChannels] = [
+    random.chance(0.05),
+    random.chance(seed < changesFrom ? 0.1 : 0.2),
+    random.chance(0.25),
+  ]
   return { isSlow, isExpiring, hasChannels, isBusy: seed % 10 === 3 && !isSlow && !isExpiring }
 }
 

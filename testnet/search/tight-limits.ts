@@ -2,13 +2,15 @@
 // so what happens when they are full would never be tried. FoundationDB turns its knobs for the same reason.
 import type { Manifest } from '../experiments/file/manifest.ts'
 import { change } from './bugs/change.ts'
+import { changesFrom } from './changes.ts'
 import { isSlowRun } from './twists.ts'
 
 /** From this seed on, a schedule is that of a seed so much lower, with tight limits. */
 export const tightLimitsFrom = 20_000_000
 
 /** Where each round trip takes seconds, small windows would only show that they are slow. */
-export const isTight = (seed: number, manifest: Manifest): boolean => seed >= tightLimitsFrom && !isSlowRun(manifest)
+export const isTight = (seed: number, manifest: Manifest): boolean =>
+  seed >= tightLimitsFrom && seed < changesFrom && !isSlowRun(manifest)
 
 /**
  * By file, and by the text before each value. `stalledMost` has to fit into an announcement, and `newestMax` into a page of

@@ -1,6 +1,7 @@
 // Schedules of the whole system: a seed draws an experiment, the programs run it in a simulated world, and every rule is checked.
 import type { EngineRun } from '../experiments/engine.ts'
 import type { Manifest } from '../experiments/file/manifest.ts'
+import { nodesOf } from '../experiments/file/validators.ts'
 import { loadSimulated } from '../simulated/build.ts'
 import { type PlantedBug, patchesOf, plant } from './bugs/change.ts'
 import { checkWhole } from './checks/index.ts'
@@ -34,8 +35,10 @@ export interface WholeOptions {
  * Ten times what a usual schedule takes, for each minute of faults. Every validator sends its votes to every other, and a
  * crowd has twice the work.
  */
-const eventsMaxOf = ({ network, load, phases }: Manifest): number =>
-  (load.users > 4 ? 25_000 : 12_500) * network.validators ** 2 * Math.max(1, phases.faults / 60_000)
+const eventsMaxOf = (manifest: Manifest): number =>
+  (manifest.load.users > 4 ? 25_000 : 12_500) *
+  nodesOf(manifest).length ** 2 *
+  Math.max(1, manifest.phases.faults / 60_000)
 
 /** Runs the schedule of a seed to its end. */
 export const runWholeSchedule = (seed: number, options?: WholeOptions): Promise<WholeResult> =>

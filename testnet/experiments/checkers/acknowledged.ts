@@ -28,10 +28,11 @@ export const acknowledgedSurvive: Checker = run => {
       if (answers.size > 0) inquiry.broken(`${node} was not read at the end`)
       continue
     }
+    const pruned = new Set(reads.get(node)?.flatMap(({ record, isPruned }) => (isPruned ? [record] : [])))
     for (const [record, { answer, client }] of answers) {
       inquiry.checked += 1
       const read = ofNode.get(record)
-      if (read === answer) continue
+      if (read === answer || pruned.has(record)) continue
       const what = read === undefined ? 'does not have it' : `answers ${brief(read)}`
       inquiry.broken(`record ${brief(record)}, acknowledged to ${client} as ${brief(answer)}: ${node} ${what}`)
     }

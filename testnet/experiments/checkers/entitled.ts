@@ -12,6 +12,7 @@ const roles: Readonly<Record<string, readonly string[]>> = {
   // valid by what is signed inside them, whichever member carries them
   channelOpen: ['bank', 'auditor'],
   channelClose: ['bank', 'auditor'],
+  charter: ['authority', 'bank', 'auditor'],
 }
 
 /** Once its auditor can know of it, nothing is sold to a revoked user or by a revoked vendor. */

@@ -1,9 +1,10 @@
 // I9: after healing, with a quorum up, the next verdict comes within (dead leaders in a row + 2) view timeouts, as long as they were then, and the
 // longest pause between two dials, and every sound node has caught up at the end.
 import { faultsTolerated } from '../../../proto/chain.ts'
+import { sum } from '../../shared/lists.ts'
 import type { ActionName } from '../file/manifest.ts'
 import type { Checker, Run } from '../history.ts'
-import { counted, endOf, eventsOf, firstFinals, honestOf, Inquiry, phaseAt, soundOf } from './inquiry.ts'
+import { counted, endOf, epochAt, eventsOf, firstFinals, honestOf, Inquiry, phaseAt, soundOf } from './inquiry.ts'
 
 /** How a run came back after its faults, or one of them; in milliseconds. */
 export interface Recovery {
@@ -47,7 +48,7 @@ function timeoutAt(run: Run, at: number): number {
  */
 export function verdictBoundMs(run: Run, at: number, deadInRow: number): number {
   const timeoutMs = timeoutAt(run, at)
-  const tooShort = timeoutMs < 4 * run.linkMs ? faultsTolerated(run.validators.length) + 2 : 0
+  const tooShort = timeoutMs < 4 * run.linkMs ? faultsTolerated(epochAt(run, at).validators.length) + 2 : 0
   return (deadInRow + 2 + tooShort) * timeoutMs + run.redialCapMs
 }
 
@@ -91,7 +92,10 @@ function waitingSince(run: Run, from: number): number | undefined {
 }
 
 /** Honest validators that are well at the end make a quorum. */
-const hasQuorum = (run: Run): boolean => soundOf(run).length > (2 * run.validators.length) / 3
+function hasQuorum(run: Run): boolean {
+  const { validators } = epochAt(run, Number.POSITIVE_INFINITY)
+  return soundOf(run).filter(name => validators.includes(name)).length > (2 * validators.length) / 3
+}
 
 /** Undefined if there was nothing to heal or no quorum left, or nobody asked for anything afterwards. */
 export function recoveryOf(run: Run): Recovery | undefined {
@@ -108,7 +112,10 @@ function recoveryFrom(run: Run, healedAt: number): Recovery | undefined {
     (first, at) => (at >= since && at < first ? at : first),
     Infinity,
   )
-  const boundMs = verdictBoundMs(run, healedAt, longestRow(run.validators, deadLeaders(run, healedAt)))
+  // a charter that has waited for the healing may come first, and leaders then start a new round
+  const epochs = new Map([healedAt, next].map(at => epochAt(run, at)).map(one => [one.epoch, one.validators]))
+  const rows = [...epochs.values()].map(validators => longestRow(validators, deadLeaders(run, healedAt)))
+  const boundMs = verdictBoundMs(run, healedAt, sum(rows))
   return { ms: next === Infinity ? undefined : next - since, boundMs }
 }
 

@@ -6,6 +6,7 @@ import { boundedUnderFlood } from './bounds.ts'
 import { channelsFair } from './channels.ts'
 import { damageNeverServed } from './damage.ts'
 import { signersEntitled } from './entitled.ts'
+import { epochsFollow, prunedEqualArchives } from './epochs.ts'
 import { recoversAfterHealing } from './healing.ts'
 import { spendsLinearizable } from './linearizability.ts'
 import { moneyBalances } from './money.ts'
@@ -27,6 +28,8 @@ const checkers: readonly Checker[] = [
   damageNeverServed,
   repeatedOnce,
   boundedUnderFlood,
+  epochsFollow,
+  prunedEqualArchives,
   spendsLinearizable,
   channelsFair,
 ]

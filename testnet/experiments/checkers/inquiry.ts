@@ -58,6 +58,10 @@ export const honestOf = ({ validators, adversaries }: Run): string[] =>
 /** Honest validators that have to be well at the end. */
 export const soundOf = (run: Run): string[] => honestOf(run).filter(name => !run.lost.includes(name))
 
+/** Returns the epoch at a moment, with its validators in the order in which they lead. */
+export const epochAt = (run: Run, at: number): Pick<EventOf<'epoch'>, 'epoch' | 'validators'> =>
+  [...eventsOf(run, 'epoch')].findLast(event => event.at <= at) ?? { epoch: 0, validators: run.validators }
+
 /** Blocks as honest validators made them final. */
 export function honestFinals(run: Run): EventOf<'final'>[] {
   const honest = new Set(honestOf(run))

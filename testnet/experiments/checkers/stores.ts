@@ -32,7 +32,8 @@ export const crashedEqualOthers: Checker = run => {
     if (!sound.has(store.node)) continue
     if (store.check === 'damaged') inquiry.broken(`the store of ${store.node} is damaged`)
     else if (store.check === 'unread') inquiry.broken(`the store of ${store.node} cannot be read: ${store.content}`)
-    else byHeight.set(store.height, [...(byHeight.get(store.height) ?? []), store])
+    // I16 compares pruned stores
+    else if (store.pruned === undefined) byHeight.set(store.height, [...(byHeight.get(store.height) ?? []), store])
   }
   for (const [height, stores] of byHeight) {
     const [reference] = stores

@@ -1,6 +1,7 @@
 // I7: no honest key signs two conflicting votes, power loss included: no two different Notarize in one view, as others hold them, and nothing of which
 // validators keep evidence (rule 9). A node whose store was wiped or replaced by an old one is suspended before it votes anew (rule 8c).
 // A vote that it may have signed before the loss is held against its other votes only; the search of consensus sees each vote as it leaves.
+import { epochOfView } from '../../../proto/views.ts'
 import type { Checker } from '../history.ts'
 import { brief, counted, type EventOf, eventsOf, honestOf, Inquiry } from './inquiry.ts'
 
@@ -38,7 +39,11 @@ export const votesOnce: Checker = run => {
     inquiry.broken(`${node} votes in view ${view} with a store that lacks votes, without having been suspended`)
     signer.replacedAfter = undefined
   }
+  let epoch = 0
   for (const event of run.history) {
+    // votes of an ended epoch contradict none of a later one, so nobody is suspended for them
+    if (event.type === 'epoch') epoch = event.epoch
+    for (const signer of signers.values()) if (epochOfView(signer.view) < epoch) signer.replacedAfter = undefined
     if (event.type === 'signed') {
       const signer = signers.get(event.node)
       if (signer) sign(signer, event)

@@ -5,6 +5,7 @@ import { unitsMs } from '../../../cli/terminal/durations.ts'
 import { adversaryNames } from '../../../consensus/adversaries/index.ts'
 import { channelLimits } from '../../../node/common/channel/limits.ts'
 import { lockSuites } from '../../../proto/channel/terms.ts'
+import { newestRules } from '../../../proto/charter/charter.ts'
 import { limits } from '../../../proto/limits.ts'
 import { dishonestClients, dishonestVendors } from '../../load/dishonest/index.ts'
 
@@ -36,6 +37,10 @@ const target = z
 const validator = z.string().regex(/^(v\d+|leader)$/, 'a validator, such as v1, or leader')
 const targets = z.union([target.transform(name => [name]), z.array(target).min(1)])
 const validators = z.union([validator.transform(name => [name]), z.array(validator).min(1)])
+
+const numberedValidator = z.string().regex(/^v\d+$/, 'a validator, such as v5')
+const namedValidators = z.union([numberedValidator.transform(name => [name]), z.array(numberedValidator)])
+const rules = z.number().int().min(1).max(newestRules)
 
 /** Links between validators: all, all of one, or one pair. Both directions. */
 const links = z
@@ -190,6 +195,17 @@ const actions = {
   }),
   /** An auditor that genesis does not know is admitted, gets an account, and starts for the first time. */
   join: z.strictObject({ member: z.enum(['auditor-2', 'auditor-3', 'auditor-4']) }),
+  // the ledger's life
+  /** One charter. Those that it adds are standbys from the warm-up on; those that it removes leave for good. */
+  changeValidators: z.strictObject({
+    add: namedValidators.default([]),
+    remove: namedValidators.default([]),
+    rules: rules.optional(),
+  }),
+  /** Each is stopped, drops the tokens that expired longer ago than `keep`, and starts again. */
+  prune: z.strictObject({ nodes: namedValidators, keep: duration }),
+  /** Each gets its ledger from a snapshot of another node, and keeps its journal. */
+  restore: z.strictObject({ nodes: namedValidators, from: numberedValidator, keep: duration.optional() }),
 } as const
 
 export type ActionName = keyof typeof actions
@@ -254,6 +270,8 @@ const network = z
     /** Everybody has an account at each of them, and names one as its own. */
     banks: z.number().int().min(1).max(2).default(1),
     auditors: z.number().int().min(1).max(4).default(1),
+    /** The version of the rules in genesis. Left out, the newest. */
+    rules: rules.optional(),
     /** The view timeout. */
     timeout: duration.default(1_000),
     /** How every link is before any fault. */
@@ -366,10 +384,12 @@ export const invariantIds = [
   'I11',
   'I12',
   'I13',
+  'I15',
+  'I16',
   'L1',
   'F1',
 ] as const
-/** I1 to I13 as docs/reference/experiment-files.md lists them; L1: the spends of every token are linearizable; F1: channels are fair. */
+/** I1 to I16 as docs/reference/experiment-files.md lists them; L1: the spends of every token are linearizable; F1: channels are fair. */
 export type InvariantId = (typeof invariantIds)[number]
 
 const expect = z

@@ -10,6 +10,7 @@ import type { Flaw } from './explain.ts'
 import { auditorTricks, bankTricks, type Fault, floodsBy, type Manifest, newcomersOf } from './manifest.ts'
 import { misbehaviourOf } from './misbehaviour.ts'
 import { type Path, timeText } from './schema.ts'
+import { archivesIn, changesIn, nodesOf } from './validators.ts'
 
 interface Named {
   readonly path: Path
@@ -29,6 +30,7 @@ function namesIn(value: unknown, path: Path): Named[] {
 function namedBy(fault: Fault, at: number): Named[] {
   const path = ['faults', at, fault.action]
   if ('party' in fault && fault.party !== 'users') return [{ path: [...path, 'party'], names: [fault.party] }]
+  if (fault.action === 'restore') return [...namesIn(fault, path), { path: [...path, 'from'], names: [fault.from] }]
   if (!('member' in fault)) return namesIn(fault, path)
   // every load has these, but they are no processes
   return ['flooder', 'user-1'].includes(fault.member) ? [] : [{ path: [...path, 'member'], names: [fault.member] }]
@@ -37,12 +39,13 @@ function namedBy(fault: Fault, at: number): Named[] {
 const numbered = (name: string, count: number): string[] => Array.from({ length: count }, (_, at) => `${name}${at + 1}`)
 
 /** Everything that a fault may name in this network. */
-function processesOf({ network, load }: Manifest): string[] {
+function processesOf(manifest: Manifest): string[] {
+  const { network, load } = manifest
   const members = [...numbered('bank-', network.banks), ...numbered('auditor-', network.auditors)]
   const together = ['leader', 'validators', 'all']
   const paying = load.channels ? ['till', ...numbered('client-', load.channels.count)] : []
   return [
-    ...numbered('v', network.validators),
+    ...nodesOf(manifest),
     ...members.map(name => name.replace(/-1$/, '')),
     ...numbered('vendor-', load.vendors),
     ...paying,
@@ -240,9 +243,10 @@ function misbehavioursOf({ network, phases }: Manifest): Flaw[] {
   })
 }
 
-function adversariesOf({ network, expect }: Manifest): Flaw[] {
+function adversariesOf(manifest: Manifest): Flaw[] {
+  const { network, expect } = manifest
   const names = Object.keys(network.byzantine)
-  const known = numbered('v', network.validators)
+  const known = nodesOf(manifest)
   const strangers = names
     .filter(name => !known.includes(name))
     .map(name => ({
@@ -358,6 +362,7 @@ export function checkManifest(manifest: Manifest): Flaw[] {
     ...deadlineOf(manifest),
     ...channelsOf(manifest),
     ...faults,
+    ...(faults.length === 0 ? [...changesIn(manifest), ...archivesIn(manifest)] : []),
     ...(faults.length === 0 ? clocksOf(manifest) : []),
     ...unprobedIn(manifest),
   ]

@@ -27,6 +27,7 @@ import { whenPassed } from '../../shared/waiting.ts'
 import type { Engine, EngineOptions, EngineRun } from '../engine.ts'
 import { defraudedBanks, type Manifest, newcomersOf } from '../file/manifest.ts'
 import { misbehaviourOf } from '../file/misbehaviour.ts'
+import { addedIn, changesOf } from '../file/validators.ts'
 import type { Seen } from '../history.ts'
 import { flushAll } from './books.ts'
 import { addChannelParties, startChannels } from './channel-load.ts'
@@ -34,6 +35,7 @@ import { Disks, disksMissing } from './disks.ts'
 import { isOfLinks, runFaults, targetsOf } from './faults/index.ts'
 import { LinkBook } from './faults/link-book.ts'
 import { takeSnapshot } from './faults/stores.ts'
+import { startStandbys } from './faults/validators.ts'
 import { Field } from './field.ts'
 import { bringBack, finishCertifying, finishStoreChecks } from './healing.ts'
 import { Observer } from './observer.ts'
@@ -70,7 +72,8 @@ async function openNetwork(
   { folder, scratch, seed, progress, signal, adversaryCode = {} }: RealOptions,
   cleanups: Cleanup[],
 ): Promise<RunningNetwork> {
-  const { validators, banks, auditors, timeout, tokenLife, paymentTime, bytesPerDay } = manifest.network
+  const validators = manifest.network.validators + addedIn(manifest).length
+  const { banks, auditors, rules, timeout, tokenLife, paymentTime, bytesPerDay } = manifest.network
   if (validators > relayedValidatorsMax && (baseRules(manifest) || manifest.faults.some(isOfLinks)))
     throw new MupibError('usage', `${validators} validators have no relay that could slow or break their links`, {
       hint: `use at most ${relayedValidatorsMax}, or leave the links as they are`,
@@ -82,9 +85,11 @@ async function openNetwork(
     validators,
     banks,
     auditors,
+    denominations: manifest.load.denominations,
     paymentMs: paymentTime,
     clientBytesPerDay: bytesPerDay,
-    newcomers: newcomersOf(manifest),
+    newcomers: [...newcomersOf(manifest), ...addedIn(manifest)],
+    ...(rules === undefined ? {} : { rules }),
     vendors,
     trustingVendors: trustingOf(vendors),
     blockSize: manifest.load.blockSize,
@@ -218,6 +223,8 @@ async function openLoads(
     tokens: load.tokens,
     seconds,
     callLimitMs: callTimeouts * network.timeout,
+    // half of the validators may be all that a change removes
+    reachesAll: changesOf(manifest).length > 0,
     seed,
     see,
   })
@@ -239,6 +246,7 @@ async function warmUp(run: RealRun): Promise<void> {
   const { manifest, field, signal } = run
   const { warmUp: lengthMs } = manifest.phases
   const start = performance.now()
+  await startStandbys(run)
   const targets = manifest.faults.filter(({ action }) => action === 'oldSnapshot').flatMap(targetsOf)
   if (targets.length > 0) {
     await whenPassed(start, lengthMs / 2, signal)

@@ -76,7 +76,9 @@ export class Field {
   readonly removed = new Set<string>()
   /** Vendors with a new key and auditors that have joined: their accounts were opened during the run. */
   readonly newAccounts = new Set<Actor>()
-  /** Auditors that have yet to join. Until then nothing starts them. */
+  /** Validators that a charter has removed. */
+  readonly retired = new Set<string>()
+  /** Auditors and validators that have yet to join. Until then nothing starts them. */
   readonly #newcomers: Set<string>
   /** A member gets one new certificate after the other: each must fit the key that it has then. */
   readonly certifying = new KeyedMutex<string>()
@@ -92,7 +94,9 @@ export class Field {
     this.files = network.files
     this.validators = network.files.names.validators
     this.#recorder = recorder
-    this.#newcomers = new Set(this.files.auditors.flatMap(({ name }) => (network.processes.has(name) ? [] : [name])))
+    this.#newcomers = new Set(
+      [...this.validators, ...this.files.names.auditors].filter(name => !network.processes.has(name)),
+    )
     for (const [name, started] of network.processes) {
       recorder.see({ type: 'life', node: name, state: 'ready', code: undefined }, 0)
       this.#watch(started)
@@ -174,9 +178,9 @@ export class Field {
     if (names.some((name, at) => this.#turns.get(name) !== turns[at])) await this.whenIdle(names)
   }
 
-  /** Resolves when everybody for whom the authority was asked goes on with its new certificate. */
+  /** Resolves when everybody for whom the authority was asked goes on with its new certificate, and all charters are final. */
   async whenCertified(): Promise<void> {
-    await Promise.all(this.parties.map(name => this.certifying.run(name, async () => {})))
+    await Promise.all([...this.parties, 'validators'].map(name => this.certifying.run(name, async () => {})))
   }
 
   /** How the process is started from now on; undefined as usual. */
@@ -245,6 +249,13 @@ export class Field {
       this.#newcomers.delete(name)
       this.#recorder.see({ type: 'life', node: name, state: 'ready', code: undefined })
     })
+  }
+
+  /** Starts a node for the first time, once a charter has made it a standby. Throws what it refuses with. */
+  async standBy(name: string): Promise<void> {
+    this.#newcomers.delete(name)
+    const refusal = await this.start(name)
+    if (refusal) throw refusal
   }
 
   /** Stops a process and starts it again. No other fault starts it during `meanwhile`, which may change its files. */

@@ -36,7 +36,7 @@ export async function bringBack(context: FaultContext, name: string): Promise<vo
     await field.restart(name, () => field.wipe(name))
   }
   if (lost.has(name)) return
-  const state = await field.untilState(name, ['voting', 'suspended', 'halted'], votingLimitMs)
+  const state = await field.untilState(name, ['voting', 'standby', 'suspended', 'halted'], votingLimitMs)
   if (state !== 'suspended') return
   // it may be over before the observer has connected again
   recorder.see({ type: 'life', node: name, state, code: 'needs_rejoin' })

@@ -28,7 +28,7 @@ import { drainChannels, readChannels } from './channel-load.ts'
 import { recoverWithAllBanks, votingLimitMs } from './healing.ts'
 import type { RealRun } from './real-run.ts'
 import { checkRemovedBank, type RemovedBank, readRemovedBank, ruleOn, ruleOnPerhapsPaid } from './removed-banks.ts'
-import { readAnswers, readChain, readStore, type StoredChain } from './stores.ts'
+import { type Read, readAnswers, readChain, readStore, type StoredChain } from './stores.ts'
 
 /** Bounds for failure only, in milliseconds. */
 const drainLimitMs = 45_000
@@ -211,6 +211,8 @@ async function agreedBooks(run: RealRun, removed: RemovedBank | undefined): Prom
 const honestOf = ({ field, adversaries }: RealRun): string[] =>
   field.validators.filter(name => !adversaries.includes(name))
 
+const stayingOf = (run: RealRun): string[] => honestOf(run).filter(name => !run.field.retired.has(name))
+
 /** Returns the validators that only follow: they reach every height, so no other check would notice. */
 async function notVoting(run: RealRun): Promise<string[]> {
   const names = honestOf(run).filter(name => !run.lost.has(name))
@@ -220,7 +222,7 @@ async function notVoting(run: RealRun): Promise<string[]> {
 
 async function allCaughtUp(run: RealRun): Promise<boolean> {
   const { field, lost } = run
-  const names = honestOf(run).filter(name => !lost.has(name) || field.isRunning(name))
+  const names = stayingOf(run).filter(name => !lost.has(name) || field.isRunning(name))
   return holdsWithin(catchUpLimitMs, 100, async () => {
     const heights = await Promise.all(names.map(async name => (await field.status(name))?.height))
     return heights.every(height => height !== undefined && height === heights[0])
@@ -232,11 +234,11 @@ async function watchRest(run: RealRun): Promise<void> {
   const { field, recorder, manifest, signal } = run
   const { rest: ms } = manifest.phases
   if (ms === undefined) return
-  const statuses = () => Promise.all(honestOf(run).map(name => field.status(name)))
+  const statuses = () => Promise.all(stayingOf(run).map(name => field.status(name)))
   const before = await statuses()
   await pause(ms, signal)
   const after = await statuses()
-  for (const [at, node] of honestOf(run).entries()) {
+  for (const [at, node] of stayingOf(run).entries()) {
     const [from, to] = [before[at], after[at]]
     if (from && to)
       recorder.see({ type: 'rest', node, view: to.view, views: to.view - from.view, ms, pending: to.pendingRecords })
@@ -250,11 +252,12 @@ interface ShownRecord {
 const bytes = (hex: string): Uint8Array => Buffer.from(hex, 'hex')
 
 /** What a node answers for a record now; undefined if it says nothing in time, which is no word on the record. */
-async function ask(http: string, record: string): Promise<{ readonly answer: string | undefined } | undefined> {
+async function ask(http: string, record: string): Promise<Read | undefined> {
   try {
     const { proof } = await getJson<ShownRecord>(`/records/${record}`, http, readLimitMs)
     return { answer: answerDigest(bytes(proof.recordLeaf), proof.transactionLeaves.map(bytes)) }
   } catch (error) {
+    if (codeOf(error) === 'pruned') return { answer: undefined, isPruned: true }
     return codeOf(error) === 'not_found' ? { answer: undefined } : undefined
   }
 }
@@ -269,7 +272,7 @@ async function finalReads(run: RealRun): Promise<void> {
   const records = acknowledgedIn(run).slice(-readsMax).reverse()
   const read = async (node: string, record: string): Promise<void> => {
     const told = await ask(field.http(node), record)
-    if (told) recorder.see({ type: 'read', node, record, answer: told.answer })
+    if (told) recorder.see({ type: 'read', node, record, ...told })
   }
   const running = honestOf(run).filter(name => field.isRunning(name))
   await forAll(running, node => forAll(records, record => read(node, record), readsAtOnce))
@@ -283,8 +286,8 @@ async function readTheRest(run: RealRun, node: string): Promise<void> {
   )
   const rest = acknowledgedIn(run).filter(record => !told.has(record))
   if (rest.length === 0) return
-  for (const [record, answer] of await readAnswers(field.actor(node), rest))
-    recorder.see({ type: 'read', node, record, answer })
+  for (const [record, told] of await readAnswers(field.actor(node), rest))
+    recorder.see({ type: 'read', node, record, ...told })
 }
 
 /** Stops everything, reads the stores, and completes the history. */
@@ -305,7 +308,7 @@ export async function finishReading(run: RealRun, books: BooksSeen | undefined):
     const seen = await readStore(actor, text => recorder.see({ type: 'bug', node: name, text }))
     recorder.see(seen)
     if (seen.check === 'sound') await readTheRest(run, name)
-    if (seen.check !== 'sound' || seen.height <= best) continue
+    if (seen.check !== 'sound' || seen.pruned !== undefined || seen.height <= best) continue
     best = seen.height
     chain = await readChain(actor)
   }
@@ -321,6 +324,8 @@ export async function finishReading(run: RealRun, books: BooksSeen | undefined):
     for (const { height, at } of blocks) firstSeen.set(height, Math.min(at, firstSeen.get(height) ?? at))
     for (const record of chain.records)
       recorder.see({ type: 'record', ...record }, firstSeen.get(record.height) ?? recorder.now)
+    for (const charter of chain.charters)
+      recorder.see({ type: 'epoch', ...charter }, firstSeen.get(charter.height) ?? recorder.now)
     if (books) {
       recorder.see({
         type: 'money',

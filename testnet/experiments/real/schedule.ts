@@ -25,6 +25,9 @@ const momentary: ReadonlySet<ActionName> = new Set<ActionName>([
   'admit',
   'remove',
   'join',
+  'changeValidators',
+  'prune',
+  'restore',
   'hideTransfers',
   'restartWallets',
 ])

@@ -31,6 +31,7 @@ export interface StoredRecord extends Omit<Extract<Seen, { type: 'record' }>, 't
 /** The final chain of one store. */
 export interface StoredChain {
   readonly records: readonly StoredRecord[]
+  readonly charters: readonly Omit<Extract<Seen, { type: 'epoch' }>, 'type'>[]
   /** Serials of the tokens that token blocks consumed. */
   readonly consumed: ReadonlySet<string>
   /** Serials of the tokens that the bank took back. */
@@ -51,22 +52,31 @@ async function reading<T>(actor: Actor, read: (database: Database, genesis: Gene
   }
 }
 
-/** Digest over everything that equal nodes have equal: blocks and records without their signatures, answers, state. */
-async function contentOf(database: Database): Promise<string> {
+/**
+ * Returns digests over everything that equal nodes have equal: blocks and records without their signatures, answers and state;
+ * and over what pruning leaves of that.
+ */
+async function contentOf(database: Database): Promise<Pick<StoreSeen, 'content' | 'chain' | 'pruned'>> {
   const chain = new ChainStore(database)
-  const hash = createHash('sha256')
+  const [hash, kept] = [createHash('sha256'), createHash('sha256')]
+  let pruned = 0
   for (let height = 0; height <= (chain.tipHeight() ?? -1); height++) {
     const { block, outcome, verdictRoot, stateRoot } = chain.mustHave(height)
-    hash.update(encodeBlock(block)).update(`${outcome} ${verdictRoot} ${stateRoot}`)
+    for (const each of [hash, kept]) each.update(encodeBlock(block)).update(`${outcome} ${verdictRoot} ${stateRoot}`)
     for (const digest of block.records) {
       const answer = chain.answer(digest)
+      kept.update(answer?.leaf ?? '')
+      if (answer?.isPruned) {
+        pruned += 1
+        continue
+      }
       // nodes may hold a record with different signatures (R10)
       hash.update(digestOfRecordBytes(chain.recordBytes(digest)!)).update(answer?.leaf ?? '')
       for (const leaf of answer?.transactions ?? []) hash.update(leaf)
     }
   }
   for await (const [key, value] of database.iterate(rangeOf(prefixes.stateRow))) hash.update(key).update(value)
-  return hash.digest('hex')
+  return { content: hash.digest('hex'), chain: kept.digest('hex'), pruned: chain.horizon && pruned }
 }
 
 /** Verifies the store of a stopped validator in full and reads what it holds. Never throws. */
@@ -75,7 +85,7 @@ export async function readStore(actor: Actor, bug: (text: string) => void): Prom
   try {
     const { height, stateRoot } = await checkNode(actor.configFile, () => {})
     const held = await reading(actor, async database => ({
-      content: await contentOf(database),
+      ...(await contentOf(database)),
       mayRejoin: mayRejoin(database),
     }))
     return { type: 'store', node, height, stateRoot, ...held, check: 'sound' }
@@ -135,7 +145,10 @@ function detailsOf(
   const user = toHex(record.user)
   if (!trust) return { user }
   const { transactions, pending, terms } = record
+  const delivered = (pending ? transactions.slice(0, -1) : transactions).flatMap(({ tokens }) => tokens)
+  const values = delivered.map(({ group }) => record.groups[group]!.value)
   const block = {
+    largest: String(values.reduce((most, value) => (value > most ? value : most), 0n)),
     tokens: transactions.reduce((sum, { tokens }) => sum + tokens.length, 0),
     pending: pending ? transactions.at(-1)!.tokens.length : 0,
     altered,
@@ -146,13 +159,17 @@ function detailsOf(
   return { user, block }
 }
 
-/** What a stopped validator's store answers to each of these records; undefined if it has no answer. */
-export function readAnswers(actor: Actor, records: readonly string[]): Promise<Map<string, string | undefined>> {
+/** What a node says about a record. */
+export type Read = Pick<Extract<Seen, { type: 'read' }>, 'answer' | 'isPruned'>
+
+/** What a stopped validator's store answers to each of these records. */
+export function readAnswers(actor: Actor, records: readonly string[]): Promise<Map<string, Read>> {
   return reading(actor, async database => {
     const chain = new ChainStore(database)
-    const answerTo = (record: string): string | undefined => {
+    const answerTo = (record: string): Read => {
       const answer = chain.answer(record)
-      return answer && answerDigest(answer.leaf, answer.transactions)
+      if (answer?.isPruned) return { answer: undefined, isPruned: true }
+      return { answer: answer && answerDigest(answer.leaf, answer.transactions) }
     }
     return new Map(records.map(record => [record, answerTo(record)]))
   })
@@ -164,6 +181,7 @@ export function readChain(actor: Actor): Promise<StoredChain> {
     const chain = new ChainStore(database)
     const members = new Members(genesis)
     const records: StoredRecord[] = []
+    const charters: StoredChain['charters'][number][] = []
     const consumed = new Set<string>()
     const returned = new Set<string>()
     const late = new Set<string>()
@@ -174,6 +192,10 @@ export function readChain(actor: Actor): Promise<StoredChain> {
         const answer = chain.answer(digest)!
         const { refusal, kind, number, signer, user } = decodeRecordVerdict(answer.leaf)
         if (refusal === undefined) members.note(record, height)
+        if (record.kind === 'charter' && refusal === undefined) {
+          const { epoch, validators } = record.charter
+          charters.push({ epoch, height, validators: validators.map(({ name }) => name) })
+        }
         const by = members.at(signer, height)
         const verdicts = { '11': 0, '01': 0, '10': 0, '00': 0 }
         const used: string[] = []
@@ -199,6 +221,6 @@ export function readChain(actor: Actor): Promise<StoredChain> {
         records.push({ ...seen, ...detailsOf(record, user, verdicts['01']) })
       }
     }
-    return { records, consumed, returned, late }
+    return { records, charters, consumed, returned, late }
   })
 }

@@ -26,7 +26,7 @@ import { deliveries, loadFinals, percentilesOf, seriesOf } from './series.ts'
 function findingsOf(run: EngineRun): Finding[] {
   const findings = check(run)
   findings.splice(
-    findings.findIndex(({ invariant }) => invariant === 'L1'),
+    findings.findIndex(({ invariant }) => invariant === 'I15'),
     0,
     sameTrace([run.traceHash, run.repeatedTraceHash]),
   )

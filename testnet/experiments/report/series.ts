@@ -1,6 +1,7 @@
 // What a run did over time: tokens and blocks, views for each block, latencies; in stretches of equal length.
 
 import { percentile } from '../../../cli/terminal/statistics.ts'
+import { epochOfView, firstViewOf } from '../../../proto/views.ts'
 import { floodClient } from '../../load/flood-records.ts'
 import { sinceDueMs } from '../../load/shopper.ts'
 import { sum } from '../../shared/lists.ts'
@@ -81,7 +82,9 @@ export function seriesOf(run: Run, plannedMs: number): ExperimentReport['series'
     const stretch = stretchAt(block.at)
     stretch.blocks += 1
     stretch.tokens += sum(Object.values(block.verdicts))
-    if (before?.height === block.height - 1) stretch.views.push(block.view - before.view)
+    // an epoch's views begin far above those of the one before
+    if (before?.height === block.height - 1)
+      stretch.views.push(block.view - Math.max(before.view, firstViewOf(epochOfView(block.view)) - 1))
     before = block
   }
   for (const delivery of deliveries(run)) stretchAt(delivery.at).latencies.push(sinceDueMs(delivery))

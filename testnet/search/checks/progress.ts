@@ -3,11 +3,13 @@ import { waitMsMax } from '../../../node/auditor/authorization/intake.ts'
 import { clientSettings } from '../../../node/common/ledger-client/settings.ts'
 import { pauses } from '../../../node/till/retries.ts'
 import { leaderOf } from '../../../proto/chain.ts'
+import { firstViewOf } from '../../../proto/views.ts'
 import { recoveryOf, verdictBoundMs } from '../../experiments/checkers/healing.ts'
 import {
   brief,
   counted,
   doubtedIn,
+  epochAt,
   eventsOf,
   firstFinals,
   honestFinals,
@@ -181,9 +183,10 @@ function orphansIn(run: Run): number {
  * which stays until a later view is final (P7).
  */
 function undecidedOfAdversaries(run: Run, upTo: number): number {
+  const { epoch, validators } = epochAt(run, Number.POSITIVE_INFINITY)
   let count = 0
-  for (let view = (firstFinals(run).at(-1)?.view ?? 0) + 1; view <= upTo; view++)
-    if (run.adversaries.includes(run.validators[leaderOf(view, run.validators.length)]!)) count++
+  for (let view = Math.max((firstFinals(run).at(-1)?.view ?? 0) + 1, firstViewOf(epoch)); view <= upTo; view++)
+    if (run.adversaries.includes(validators[leaderOf(view, validators.length)]!)) count++
   return count
 }
 

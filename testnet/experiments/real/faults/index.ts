@@ -12,6 +12,7 @@ import * as moves from './moves.ts'
 import * as processes from './processes.ts'
 import * as stores from './stores.ts'
 import * as thefts from './thefts.ts'
+import { changeValidators, prune, restore } from './validators.ts'
 import * as wallets from './wallets.ts'
 
 /** Each is exported under its name. */
@@ -25,6 +26,9 @@ const begins: { readonly [Name in ActionName]: Begin<Name> } = {
   ...stores,
   ...thefts,
   ...wallets,
+  changeValidators,
+  prune,
+  restore,
 }
 
 /** Begins a fault, with the names of processes for what its `nodes` say. Throws `Skipped` if it cannot be given here. */
