@@ -81,7 +81,8 @@ export class Signers {
   }
 
   publish(holder: string, count: number, expiry: number): { signed: SignedRecord; tokens: HeldToken[] } {
-    const terms = { value: 1n, issuedAt: this.#genesis.time, payBy: expiry - 1, expiry }
+    const { tokenValue: value } = this.#genesis.members.find(({ name }) => name === 'bank')!
+    const terms = { value, issuedAt: this.#genesis.time, payBy: expiry - 1, expiry }
     const place = { bank: this.#fingerprint('bank'), publication: this.#next('bank').number }
     const group = { ...place, ...terms, holder: keyOf(holder).publicKey }
     const digest = groupDigest(bytesOfHex(genesisHash(this.#genesis)), group)
