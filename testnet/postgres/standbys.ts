@@ -52,7 +52,7 @@ export const isOwner = (actor: Actor): Promise<boolean> =>
 
 /** Resolves when this process serves. Throws `timeout`. */
 export async function untilOwner(actor: Actor, limitMs: number): Promise<void> {
-  if (await holdsWithin(() => isOwner(actor), limitMs)) return
+  if (await holdsWithin(limitMs, 100, () => isOwner(actor))) return
   throw new MupibError('timeout', `${actor.name} has not taken over in ${actor.folder}`, {
     hint: `see ${actor.logFile}`,
   })
