@@ -26,6 +26,8 @@ export interface Ask {
   readonly price: bigint
   readonly timeoutSeconds: number
   readonly settlesFirst: boolean
+  /** Whether the request's connection has closed. A handler could then no longer read its body. */
+  readonly hasLeft?: () => boolean
 }
 
 /** What a handler has produced so far: a whole response, or only the status of a stream. */
@@ -103,7 +105,7 @@ export class Calls {
     try {
       this.#checkRunning()
       const claim = this.store.claim(call.digest)
-      if (claim) return await this.#repeat(call, claim, handler)
+      if (claim) return await this.#repeat(call, ask, claim, handler)
       // The claim has aged out, or the buyer gave the payment to the till itself.
       if (this.#till.sales.find(call.digest)) return await this.#verdict(call, undefined)
       return await this.#first(call, ask, handler)
@@ -131,7 +133,7 @@ export class Calls {
     if (reason) return { kind: 'refused', reason }
     if (ask.settlesFirst || performance.now() < (this.#distrusted.get(call.user) ?? 0)) {
       await this.#claim(call, { stage: 'paying' })
-      return this.#payThenRun(call, handler)
+      return this.#payThenRun(call, ask, handler)
     }
     await this.#claim(call, { stage: 'run' })
     const leftMs = call.payment.details.deadline - Date.now()
@@ -152,9 +154,11 @@ export class Calls {
     return outcome
   }
 
-  async #payThenRun(call: Call, handler: Handler): Promise<Outcome> {
+  async #payThenRun(call: Call, ask: Ask, handler: Handler): Promise<Outcome> {
     const outcome = await this.settle(call)
     if (outcome.kind !== 'paid') return outcome
+    // The buyer has paid for one run, which is kept for its repeat.
+    if (ask.hasLeft?.()) return { kind: 'pending' }
     await this.#claim(call, { stage: 'run' })
     const response = (await atMost(paidRunMs, handler()))?.response
     if (response) await this.store.putResponse(call.digest, response, true)
@@ -162,10 +166,10 @@ export class Calls {
   }
 
   /** Goes on where an earlier request with this payment ended, perhaps with a crash. */
-  async #repeat(call: Call, claim: Claim, handler: Handler): Promise<Outcome> {
+  async #repeat(call: Call, ask: Ask, claim: Claim, handler: Handler): Promise<Outcome> {
     if (claim.secret !== sha256Hex(call.secret)) return { kind: 'refused', reason: 'wrong_secret' }
     if (claim.failure) return { kind: 'not_charged', reason: claim.failure }
-    if (claim.stage === 'paying') return this.#payThenRun(call, handler)
+    if (claim.stage === 'paying') return this.#payThenRun(call, ask, handler)
     const response = this.store.response(call.digest)
     if (!response && !this.#till.sales.find(call.digest)) return { kind: 'not_charged', reason: 'interrupted' }
     return (await this.#present(call)) ?? this.#verdict(call, response)

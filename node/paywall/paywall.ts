@@ -139,7 +139,7 @@ class Wall {
   }
 
   async #demandOf({ given, request }: Exchange, route: Route): Promise<Demand> {
-    const { method = 'GET', headers } = request
+    const { method = 'GET', headers, socket } = request
     const body = await peekBody(request, this.#requestBytesMax)
     let { price } = route
     if (typeof price === 'function') {
@@ -151,10 +151,11 @@ class Wall {
       }
     }
     const { path, query } = splitTarget(request.originalUrl ?? request.url ?? '/')
-    const isTls = 'encrypted' in request.socket || headers['x-forwarded-proto'] === 'https'
+    const isTls = 'encrypted' in socket || headers['x-forwarded-proto'] === 'https'
     const url = `${isTls ? 'https' : 'http'}://${headers.host ?? headers[':authority'] ?? ''}${path}${query}`
+    const hasLeft = (): boolean => socket.destroyed
     const isBrowser = headers.accept?.includes('text/html') ?? false
-    return { ...route, price, item: itemOf({ method, url, path, body }), method, url, isBrowser }
+    return { ...route, price, item: itemOf({ method, url, path, body }), method, url, isBrowser, hasLeft }
   }
 
   /** Starts the handler, with its response held back. */
