@@ -1,0 +1,222 @@
+import { text } from 'node:stream/consumers'
+import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest'
+import { encodeHeader, headerNames } from '../../proto/x402/headers.ts'
+import { withResolvers } from '../common/runtime/with-resolvers.ts'
+import { createMemoryDatabase } from '../common/storage/memory-database.ts'
+import { dyingAt, kept } from '../testing/parties/stores.ts'
+import { eventually, until } from '../testing/waiting.ts'
+import { paywall } from './paywall.ts'
+import { sellerOf } from './seller.ts'
+import { paymentOf, Shop, summaryOf } from './testing/shop.ts'
+
+let shop: Shop
+beforeAll(async () => {
+  shop = await Shop.start()
+})
+afterAll(() => shop.world.close())
+afterEach(() => {
+  vi.useRealTimers()
+  shop.auditor.script = () => 'approved'
+})
+
+let sellers = 0
+
+/** A seller whose till can be started again behind the same URL. Its handler counts its runs. */
+async function seller(own = {}) {
+  const [name, database] = [`kiosk-${++sellers}`, createMemoryDatabase()]
+  const self = {
+    runs: 0,
+    work: async () => 200,
+    /** Makes the till die at a write for a call, counted from now. */
+    dieAt(write: number, reaches: boolean) {
+      const dying = dyingAt(database, write, reaches)
+      // The tables of sales and of calls. The till also notes what it hears of members, at times of its own.
+      const isOfCall = ({ key }) => [0x50, 0x51, 0x57, 0x59].includes(key[0])
+      self.store.write = (ops, options) => (ops.some(isOfCall) ? dying : database).write(ops, options)
+    },
+    async start() {
+      await self.served?.stop().catch(() => {})
+      self.store = kept(database)
+      Object.assign(self, await shop.till(name, own, self.store))
+      self.wall = paywall(self.till, { '/a': 1, '/first': { price: 1, settleFirst: true } })
+    },
+  }
+  await self.start()
+  self.url = await shop.listen((request, response) =>
+    self.wall(request, response, async () => {
+      const run = ++self.runs
+      response.writeHead(await self.work(request), { 'x-run': run }).end(`run ${run}`)
+    }),
+  )
+  return self
+}
+
+const isPresented = (response: Response) => shop.auditor.presented.has(paymentOf(response).transaction)
+
+describe('a paid call', () => {
+  it.each(['/a', '/first'])(
+    'runs %s once if its header comes ten times at once, and after a restart (PW2)',
+    async path => {
+      const kiosk = await seller()
+      const { send } = await shop.prepare(kiosk.url + path)
+      const responses = await Promise.all(Array.from({ length: 10 }, () => send()))
+      await kiosk.start()
+      for (const response of [...responses, await send()])
+        expect([summaryOf(response), response.headers.get('x-run'), await response.text()]).toEqual([
+          '200 paid',
+          '1',
+          'run 1',
+        ])
+      expect([kiosk.runs, kiosk.served.till.status().sales]).toEqual([1, 1])
+    },
+  )
+
+  // The writes of a call: claim, response, sale, the auditor's answer.
+  it.each([
+    [1, false, '200 paid', 1],
+    [1, true, '402 not_charged interrupted', 0],
+    [2, false, '402 not_charged interrupted', 1],
+    [2, true, '200 paid', 1],
+    [3, false, '200 paid', 1],
+    [3, true, '200 paid', 1],
+    [4, false, '200 paid', 1],
+  ])('whose seller dies at write %i (stored: %s) ends as %s (PW2, PW3)', async (write, reaches, summary, runs) => {
+    const kiosk = await seller()
+    kiosk.dieAt(write, reaches)
+    const { send } = await shop.prepare(`${kiosk.url}/a`)
+    const before = shop.auditor.presented.size
+    const lost = send()
+    await kiosk.served.till.failed.catch(() => {})
+    expect(shop.auditor.presented.size - before).toBe(write === 4 ? 1 : 0)
+    await kiosk.start()
+    expect((await lost).status).toBe(503)
+    const repeat = await send()
+    expect([summaryOf(repeat), kiosk.runs]).toEqual([summary, runs])
+    expect(isPresented(repeat)).toBe(summary === '200 paid')
+    if (repeat.ok) expect(await repeat.text()).toBe('run 1')
+  })
+
+  it('is not presented if its response was stored and its deadline passes before the repeat (PW3)', async () => {
+    const kiosk = await seller()
+    kiosk.dieAt(2, true)
+    const { send } = await shop.prepare(`${kiosk.url}/a`)
+    expect((await send()).status).toBe(503)
+    await kiosk.start()
+    vi.setSystemTime(Date.now() + 31_000)
+    const repeat = await send()
+    expect([summaryOf(repeat), isPresented(repeat)]).toEqual(['402 not_charged deadline_passed', false])
+  })
+
+  it.each(['/a', '/first'])('to %s gets nothing while it is pending, and its response afterwards (PW4)', async path => {
+    const kiosk = await seller()
+    // The till stops waiting at once, as it does when its time is up.
+    const status = vi.spyOn(kiosk.served.till.forCalls.sales, 'saleStatus')
+    status.mockImplementationOnce(digest => kiosk.served.till.saleStatus(digest, false))
+    shop.auditor.script = () => 'pending'
+    const { send } = await shop.prepare(kiosk.url + path)
+    const pending = await send()
+    expect([summaryOf(pending), pending.headers.get('x-run')]).toEqual(['402 settlement_pending', null])
+    expect([(await pending.json()).error.code, kiosk.runs]).toEqual(['payment_pending', path === '/a' ? 1 : 0])
+    await until(() => isPresented(pending))
+    await kiosk.start()
+    const sale = new Promise(resolve => kiosk.till.once('sale', resolve))
+    shop.auditor.rule(paymentOf(pending).transaction, 'approved')
+    expect(await sale).toMatchObject({ payment: paymentOf(pending).transaction })
+    expect([await (await send()).text(), kiosk.runs]).toEqual(['run 1', 1])
+  })
+
+  it('that is declined gets no response, and its buyer has to settle first afterwards (PW4, PW5)', async () => {
+    const kiosk = await seller()
+    shop.auditor.script = () => 'declined'
+    const { send } = await shop.prepare(`${kiosk.url}/a`)
+    for (const response of [await send(), await send(), await shop.pay(`${kiosk.url}/a`)]) {
+      expect(summaryOf(response)).toBe('402 payment_declined invalid_tokens')
+      expect(await response.text()).not.toContain('run 1')
+      expect(paymentOf(response).extra.authorization).toBeDefined()
+    }
+    expect(kiosk.runs).toBe(1)
+  })
+
+  it('with a deadline too short for the handler makes its buyer settle first (PW5)', async () => {
+    const kiosk = await seller()
+    kiosk.work = request => new Promise(resolve => request.payment.signal.addEventListener('abort', () => resolve(200)))
+    const hasty = await shop.pay(`${kiosk.url}/a`, {}, { deadline: Date.now() + 1_500 })
+    expect(summaryOf(hasty)).toBe('504 not_charged deadline_passed')
+    kiosk.work = async () => 500
+    expect(summaryOf(await shop.pay(`${kiosk.url}/a`))).toBe('500 paid')
+  })
+
+  it('is stored and presented although its buyer has left', async () => {
+    const kiosk = await seller()
+    const leaving = new AbortController()
+    const sale = withResolvers()
+    kiosk.till.once('sale', sale.resolve)
+    kiosk.work = request => new Promise(resolve => leaving.abort(request.socket.once('close', () => resolve(200))))
+    const { send } = await shop.prepare(`${kiosk.url}/a`)
+    await expect(send(undefined, { signal: leaving.signal })).rejects.toBeDefined()
+    await sale.promise
+    expect(await (await send()).text()).toBe('run 1')
+  })
+
+  it('that settles first keeps its run for a buyer who left before the verdict', async () => {
+    const kiosk = await seller()
+    const [leaving, closed, { wall }] = [new AbortController(), withResolvers(), kiosk]
+    const { send } = await shop.prepare(`${kiosk.url}/first`, { method: 'POST', body: 'asked' })
+    kiosk.wall = (request, response, next) => wall(request, response.once('close', closed.resolve), next)
+    kiosk.work = async request => ((await text(request)) === 'asked' ? 200 : 400)
+    const presented = withResolvers()
+    shop.auditor.script = digest => {
+      presented.resolve(digest)
+      return 'pending'
+    }
+    const lost = send(undefined, { signal: leaving.signal }).catch(() => {})
+    const digest = await presented.promise
+    leaving.abort()
+    await Promise.all([lost, closed.promise])
+    shop.auditor.rule(digest, 'approved')
+    expect([summaryOf(await send()), kiosk.runs]).toEqual(['200 paid', 1])
+  })
+
+  it('gives its stored response to nobody who lacks its secret', async () => {
+    const kiosk = await seller()
+    const { send, header } = await shop.prepare(`${kiosk.url}/a`)
+    await send()
+    const content = JSON.parse(atob(header))
+    const bytes = Buffer.from(content.payload.payment, 'base64')
+    bytes[1] ^= 1
+    const headers = {
+      [headerNames.signature]: encodeHeader({ ...content, payload: { payment: bytes.toString('base64') } }),
+    }
+    expect(summaryOf(await send(undefined, { headers }))).toBe('402 payment_refused wrong_secret')
+  })
+})
+
+describe('the store of responses', () => {
+  it('drops the oldest when it is full, also after a restart', async () => {
+    const kiosk = await seller({ responses: { storeBytes: 400 } })
+    const calls = []
+    for (let at = 0; at < 3; at++) {
+      calls.push(await shop.prepare(`${kiosk.url}/a`))
+      await calls[at].send()
+      if (at === 1) await kiosk.start()
+    }
+    await eventually(async () => expect(summaryOf(await calls[0].send())).toBe('410 paid'))
+    expect([await (await calls[2].send()).text(), kiosk.runs]).toEqual(['run 3', 3])
+  })
+
+  it('forgets responses and claims with age, and still runs no payment twice (PW2)', async () => {
+    const kiosk = await seller({ responses: { keepSeconds: 100 } })
+    const { store } = sellerOf(kiosk.till).calls
+    const [paid, failed] = [await shop.prepare(`${kiosk.url}/a`), await shop.prepare(`${kiosk.url}/a`)]
+    const digests = [paymentOf(await paid.send()).transaction]
+    kiosk.work = async () => 500
+    digests.push(paymentOf(await failed.send()).transaction)
+    await store.sweep()
+    expect(summaryOf(await paid.send())).toBe('200 paid')
+    vi.setSystemTime(Date.now() + 200_000)
+    await store.sweep()
+    expect(digests.flatMap(digest => store.claim(digest) ?? store.response(digest) ?? [])).toEqual([])
+    expect(summaryOf(await paid.send())).toBe('410 paid')
+    expect([summaryOf(await failed.send()), kiosk.runs]).toEqual(['402 payment_refused deadline_passed', 2])
+  })
+})
