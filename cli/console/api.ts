@@ -1,4 +1,5 @@
 // The JSON between the console's server and its page.
+import type { Currency } from '../../proto/money.ts'
 import type { Verdict } from '../../proto/verdict.ts'
 
 /** A validator's status. Everything after `state` is its own report, and absent if it has not answered yet. */
@@ -80,8 +81,13 @@ export interface Now {
   /** The server's clock, in milliseconds since 1970. */
   readonly at: number
   readonly validators: readonly ShownValidator[]
-  /** How many more there are in genesis. */
+  /** How many more the present epoch has. */
   readonly unwatched: number
+  /** Nodes that do not vote: standbys, newcomers, and former validators that still run. */
+  readonly others: readonly ShownValidator[]
+  /** As genesis and the charters prove it; absent without a genesis file. */
+  readonly epoch?: { readonly number: number; readonly rules: number; readonly standbys: readonly string[] }
+  readonly currency?: Currency | undefined
   /** Starting with the requested one. The newest may still change. */
   readonly seconds: readonly Second[]
   /** Newest first. */

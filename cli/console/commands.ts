@@ -14,11 +14,8 @@ interface Options {
 
 /** Returns the validators with these addresses, or those in a directory. Throws `usage`, `bad_config`. */
 export async function validatorsOf(dir: string, nodes: readonly string[]): Promise<WatchedValidator[]> {
-  const { addressesOf, readStatus, validatorFolders } = await import('../node/status.ts')
-  if (nodes.length === 0) {
-    const { readRunFile } = await import('../../node/common/runtime/run-file.ts')
-    return validatorFolders(dir).map(({ name, runFile }) => ({ name, http: () => readRunFile(runFile)?.http }))
-  }
+  if (nodes.length === 0) return (await import('./console.ts')).validatorsIn(dir)
+  const { addressesOf, readStatus } = await import('../node/status.ts')
   const asked = await Promise.all(
     nodes.map(async node => {
       const http = addressesOf({ dir, http: node })[0]!
@@ -50,14 +47,16 @@ export function addConsoleCommand(program: Command): void {
       'mupib console --node http://127.0.0.1:4080 --dir auditor',
     )
     .does(async (output, { node, genesis, port }: Options) => {
-      const { openConsole } = await import('./console.ts')
+      const { openConsole, validatorsIn } = await import('./console.ts')
       const { genesisFileOf } = await import('../../node/common/runtime/files.ts')
       // the default folder may hold another network than that of these validators
       const dir = node.length === 0 || program.opts().dir !== undefined ? output.dir : undefined
       const genesisFile = genesis ?? (dir === undefined ? undefined : genesisFileOf(dir))
       await interruptible(async signal => {
         const validators = await validatorsOf(output.dir, node)
-        const { url, close } = await openConsole({ validators, genesisFile, dir, isByAddress: node.length > 0, port })
+        const isByAddress = node.length > 0
+        const rescan = isByAddress ? undefined : () => validatorsIn(output.dir)
+        const { url, close } = await openConsole({ validators, rescan, genesisFile, dir, isByAddress, port })
         output.result({ console: url }, () => pairs([['console', url]]))
         output.progress('open this address in a browser on this machine; Ctrl-C ends it')
         await aborted(signal)

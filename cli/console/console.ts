@@ -3,13 +3,18 @@ import { readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import type { FastifyInstance } from 'fastify'
 import { readPage, silentMs } from '../../node/common/http/client.ts'
+import { currencyByGenesis } from '../../node/common/party/currency.ts'
 import { statOf } from '../../node/common/runtime/files.ts'
 import { readGenesis } from '../../node/common/runtime/network-files.ts'
+import { readRunFile } from '../../node/common/runtime/run-file.ts'
+import { toHex } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { genesisToJson } from '../../proto/genesis.ts'
 import { auditorHomes } from '../evidence/evidence.ts'
+import { validatorFolders } from '../node/status.ts'
 import type { Now } from './api.ts'
 import { bundlePage } from './bundle.ts'
+import { EpochWatch } from './epoch-watch.ts'
 import { addLookups } from './lookups.ts'
 import { Purchases } from './purchases.ts'
 import { type ConsoleServer, startConsoleServer } from './server.ts'
@@ -17,6 +22,8 @@ import { Watch, type WatchedValidator } from './watch.ts'
 
 export interface ConsoleOptions {
   readonly validators: readonly WatchedValidator[]
+  /** Lists the validators again, so that the console finds those that were added since. */
+  readonly rescan?: (() => readonly WatchedValidator[]) | undefined
   /** If undefined, nothing is verified. */
   readonly genesisFile: string | undefined
   /** Folder with the keys of own services. */
@@ -43,12 +50,21 @@ const ownPage = new URL('./page/main.tsx', import.meta.url)
 /** Pages of validators about the ledger, served here under the same names. */
 const validatorPages = ['/blocks', '/blocks/:height', '/records/:digest'] as const
 
+/** Returns the validators that have a folder in a directory. Throws `bad_config`. */
+export const validatorsIn = (dir: string): WatchedValidator[] =>
+  validatorFolders(dir).map(({ name, runFile }) => ({ name, http: () => readRunFile(runFile)?.http }))
+
 /** Starts the console. Throws `port_taken`, `bad_genesis`. */
 export async function openConsole(options: ConsoleOptions): Promise<ConsoleServer> {
-  const { validators, genesisFile, dir, isByAddress = dir === undefined, port = 0, extension } = options
+  const { validators, rescan, genesisFile, dir, isByAddress = dir === undefined, port = 0, extension } = options
   const genesis = genesisFile === undefined ? undefined : readGenesis(genesisFile)
   const checkNetwork = genesisFile === undefined ? undefined : watchGenesis(genesisFile)
   const watch = new Watch(validators)
+  const epochs = new EpochWatch(watch, genesis)
+  const readFolder = atMostEvery(folderMs, () => {
+    if (genesisFile !== undefined && statOf(genesisFile)) watch.add(rescan?.() ?? [])
+    return { currency: genesisFile === undefined ? undefined : currencyByGenesis(genesisFile) }
+  })
   const auditors = genesis && dir !== undefined ? auditorHomes(dir, genesis) : []
   const purchases = new Purchases(auditors, verdictsMs => watch.verdictsTook(verdictsMs))
   const server = await startConsoleServer({
@@ -57,12 +73,13 @@ export async function openConsole(options: ConsoleOptions): Promise<ConsoleServe
     page: () => bundlePage(fileURLToPath(extension?.page ?? ownPage)),
     addRoutes(api) {
       api.get('/genesis', () => ({ genesis: genesis && genesisToJson(genesis) }))
+      api.get('/charters', async () => ({ charters: (await epochs.charters()).map(toHex) }))
       api.get<{ Querystring: { from?: string } }>('/now', ({ query: { from } }): Now => {
         checkNetwork?.()
         const now: Now = {
           at: Date.now(),
-          validators: watch.validators(),
-          unwatched: Math.max(0, (genesis?.validators.length ?? 0) - validators.length),
+          ...readFolder(),
+          ...epochs.now(),
           seconds: watch.seconds(Number(from ?? 0)),
           blocks: watch.blocks(),
           happenings: watch.happenings(),
@@ -71,7 +88,7 @@ export async function openConsole(options: ConsoleOptions): Promise<ConsoleServe
         return extension ? extension.amend(now) : now
       })
       extension?.addRoutes(api)
-      addValidatorPages(api, validators)
+      addValidatorPages(api, watch)
       const given = isByAddress && { nodes: validators.flatMap(({ http }) => http() ?? []) }
       addLookups(api, auditors, { dir: dir ?? '.', ...given }, genesisFile)
     },
@@ -87,6 +104,18 @@ export async function openConsole(options: ConsoleOptions): Promise<ConsoleServe
   }
 }
 
+/** How often the console looks into its folder for new validators and a new currency, in milliseconds. */
+const folderMs = 2_000
+
+/** Returns a function that repeats the last result of `read` for so many milliseconds. */
+function atMostEvery<T>(ms: number, read: () => T): () => T {
+  let last: { readonly at: number; readonly value: T } | undefined
+  return () => {
+    if (!last || performance.now() - last.at >= ms) last = { at: performance.now(), value: read() }
+    return last.value
+  }
+}
+
 /** Returns a check that throws `wrong_network` once the file is that of another network, whose blocks would mix with these. */
 function watchGenesis(file: string): () => void {
   const first = readFileSync(file, 'utf8')
@@ -97,10 +126,10 @@ function watchGenesis(file: string): () => void {
 }
 
 /** Passes on what a single validator shows, so that the page can ask several and compare. */
-function addValidatorPages(api: FastifyInstance, validators: readonly WatchedValidator[]): void {
+function addValidatorPages(api: FastifyInstance, watch: Watch): void {
   for (const page of validatorPages)
     api.get<{ Params: Record<string, string> }>(`/validators/:name${page}`, ({ params, query }) => {
-      const http = validators.find(({ name }) => name === params.name)?.http()
+      const http = watch.httpOf(params.name!)
       if (http === undefined) throw new MupibError('unreachable', `${params.name} does not run`)
       const path = page.replace(/:(\w+)/, (_, part: string) => encodeURIComponent(params[part]!))
       const search = new URLSearchParams(query as Record<string, string>)

@@ -74,6 +74,8 @@ function wordsOf(event: NodeEvent): string | undefined {
       return `a proposal of ${text(event.leader)} was rejected: ${text(event.reason)}`
     case 'equivocation':
       return `${text(event.validator)} signed two ${text(event.evidence)} of which it may sign one`
+    case 'epoch':
+      return `a charter began epoch ${number(event.epoch)}`
     case 'suspended':
       return 'lacks votes that others hold of its key, and votes no more'
     case 'may_vote':
@@ -91,7 +93,7 @@ function wordsOf(event: NodeEvent): string | undefined {
 const ofItself = new Set(['suspended', 'may_vote', 'outcome_differs', 'split'])
 
 export class Watch {
-  readonly #validators: readonly WatchedValidator[]
+  readonly #validators: WatchedValidator[] = []
   readonly #stop = new AbortController()
   readonly #status = new Map<string, ShownValidator>()
   readonly #askedAt = new Map<string, number>()
@@ -102,16 +104,32 @@ export class Watch {
   readonly #happenings: Happening[] = []
   #lookedAt = Number.NEGATIVE_INFINITY
   #height = 0
+  #voters: number | undefined
   /** Of the newest second. */
   #verdictsMs: readonly number[] = []
 
   constructor(validators: readonly WatchedValidator[]) {
-    this.#validators = validators
     setMaxListeners(0, this.#stop.signal)
+    this.add(validators)
+  }
+
+  /** Also watches those of these that are new. */
+  add(validators: readonly WatchedValidator[]): void {
     for (const validator of validators) {
+      if (this.#validators.some(({ name }) => name === validator.name)) continue
+      this.#validators.push(validator)
       void this.#follow(validator)
       void this.#askOnAndOn(validator)
     }
+  }
+
+  /** Tells how many of the nodes vote. Former validators and standbys do not raise how many may lie. */
+  setVoters(count: number): void {
+    this.#voters = count
+  }
+
+  httpOf(name: string): string | undefined {
+    return this.#validators.find(validator => validator.name === name)?.http()
   }
 
   close(): void {
@@ -205,7 +223,8 @@ export class Watch {
   #noteBlock(by: string, { height, records, verdicts }: NodeEvent): void {
     this.#reached.set(by, number(height))
     const asFar = [...this.#reached.values()].filter(reached => reached >= number(height))
-    if (number(height) <= this.#height || asFar.length <= faultsTolerated(this.#validators.length)) return
+    if (number(height) <= this.#height || asFar.length <= faultsTolerated(this.#voters ?? this.#validators.length))
+      return
     const tokens = tokensOf(verdicts)
     const block = { height: number(height), at: Date.now(), records: number(records), tokens }
     this.#blocks.unshift(block)

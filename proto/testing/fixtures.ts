@@ -36,6 +36,7 @@ import {
 } from '../verdict.ts'
 import type { RecordAnswer } from '../wire/client-messages.ts'
 import { amount, arbitraryBytes, arbitraryDigest, safe } from './arbitrary.ts'
+import { arbitraryCharterRecord } from './arbitrary-charter.ts'
 import { arbitraryClaim, arbitraryStatus, arbitraryTerms } from './channel.ts'
 
 /** Returns a key that is the same in every run. */
@@ -149,6 +150,7 @@ const aloneHeading = {
 }
 
 export const arbitraryRecords: Readonly<Record<RecordKind, fc.Arbitrary<LedgerRecord>>> = {
+  charter: arbitraryCharterRecord,
   membership: fc.record({
     kind: fc.constant('membership' as const),
     ...heading,

@@ -8,7 +8,7 @@ import { MupibError } from '../../proto/errors.ts'
 import { addDelayTo } from '../faults-commands.ts'
 import { setClock } from '../network/clock/clock.ts'
 import { killActor, pauseActor, restartActor, resumeActor } from '../network/control.ts'
-import { actorNamed, type NetworkFiles } from '../network/folders.ts'
+import { actorNamed, type NetworkFiles, openNetwork } from '../network/folders.ts'
 import { listProcesses, processesOf } from '../network/process-table.ts'
 import { RelayClient } from '../network/relay/client.ts'
 import { directionsBetween, directionsOf, partitionRules } from '../network/relay/rules.ts'
@@ -31,14 +31,19 @@ const control = z.discriminatedUnion('action', [
 export type Control = z.infer<typeof control>
 
 export class Controls {
-  readonly #network: NetworkFiles
+  readonly #dir: string
   readonly #steps = new Steps()
   /** Two tabs may ask at once. */
   readonly #turn = new Mutex()
   #isChecking = false
 
   constructor(network: NetworkFiles) {
-    this.#network = network
+    this.#dir = network.dir
+  }
+
+  /** Read anew each time, because validators come and go. */
+  get #network(): NetworkFiles {
+    return openNetwork(this.#dir)
   }
 
   addRoutes(api: FastifyInstance): void {

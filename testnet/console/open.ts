@@ -1,7 +1,7 @@
 // The console of a network on this machine, with controls.
 import type { FastifyInstance } from 'fastify'
 import type { Now } from '../../cli/console/api.ts'
-import { openConsole } from '../../cli/console/console.ts'
+import { openConsole, validatorsIn } from '../../cli/console/console.ts'
 import type { ConsoleServer } from '../../cli/console/server.ts'
 import { readRunFile } from '../../node/common/runtime/run-file.ts'
 import type { NetworkFiles } from '../network/folders.ts'
@@ -26,5 +26,5 @@ export function openNetworkConsole(network: NetworkFiles): Promise<ConsoleServer
     amend: (now: Now) => controls.amend(now),
     close: () => experiments.close(),
   }
-  return openConsole({ validators, genesisFile, dir, extension })
+  return openConsole({ validators, rescan: () => validatorsIn(dir), genesisFile, dir, extension })
 }

@@ -5,8 +5,9 @@ import { type Now, spanMs } from '../api.ts'
 import { BlocksView } from './blocks.tsx'
 import { api, type Refusal } from './client.ts'
 import { EvidenceFileView, EvidenceView } from './evidence.tsx'
-import { BlockView, PaymentView, RecordView, TokenView, UsersView, UserView, VendorView } from './lookups.tsx'
+import { BlockView, PaymentView, RecordView, TokenView } from './lookups.tsx'
 import { type ControlsView, Network, summaryOf } from './network.tsx'
+import { UsersView, UserView, VendorView } from './parties.tsx'
 import { Problem, usePath } from './parts.tsx'
 import { Search } from './search.tsx'
 
@@ -50,7 +51,7 @@ const views: readonly View[] = [
   [/^\/records\/([0-9a-f]{64})$/, (now, digest) => <RecordView now={now} digest={digest} />],
   [/^\/payments\/([0-9a-f]{64})$/, (now, digest) => <PaymentView now={now} digest={digest} />],
   [/^\/tokens\/([^/]+)$/, (now, serial) => <TokenView now={now} serial={serial} />],
-  [/^\/users$/, () => <UsersView />],
+  [/^\/users$/, now => <UsersView now={now} />],
   [/^\/users\/([^/]+)$/, (now, name) => <UserView now={now} name={name} />],
   [/^\/vendors\/([^/]+)$/, (now, name) => <VendorView now={now} name={name} />],
   [/^\/evidence$/, () => <EvidenceView />],

@@ -1,40 +1,19 @@
-// What can be looked up: blocks, records, tokens, payments, users and vendors. What validators certified is verified before it is shown.
+// What can be looked up: blocks, records, tokens and payments. What validators certified is verified before it is shown.
 import type { ComponentChildren } from 'preact'
 import { toHex } from '../../../proto/bytes.ts'
 import { MupibError } from '../../../proto/errors.ts'
+import { formatAmount } from '../../../proto/money.ts'
 import { hasSerial, placeOf, serialText } from '../../../proto/payment/serial.ts'
 import type { ProvedAnswer } from '../../../proto/proof.ts'
 import { parseSerial } from '../../../proto/serial.ts'
 import type { TokenVerdict } from '../../../proto/verdict.ts'
 import type { TokenHistory } from '../../token/show.ts'
-import type { Gathered, Now, Purchase } from '../api.ts'
-import { Chart, type Point } from './chart.tsx'
+import type { Now, Purchase } from '../api.ts'
 import { api } from './client.ts'
 import { PurchaseTable } from './network.tsx'
-import { Answered, Badge, Card, count, Facts, Gaps, Hex, Table, time, useAnswer } from './parts.tsx'
-import { type Trusted, trusted, type Verified, verifiedBlock, verifiedRecord, type Witness } from './verify.ts'
-
-/** Whether what is shown was certified, by whom, and who says otherwise. */
-function Proof({ by, signers, witnesses }: { by: Trusted; signers: readonly number[]; witnesses: readonly Witness[] }) {
-  const names = signers.map(signer => by.validators[signer]).join(', ')
-  return (
-    <div class="proof">
-      <p>
-        <Badge kind="pass">verified in this browser</Badge> certified by {names}
-      </p>
-      {witnesses
-        .filter(({ says }) => says !== 'agrees')
-        .map(({ name, says, why }) => (
-          <p key={name}>
-            <Badge
-              kind={says === 'lies' ? 'fail' : 'unknown'}
-            >{`${name} ${says === 'lies' ? 'shows something that nobody certified' : 'does not show it'}`}</Badge>{' '}
-            {why}
-          </p>
-        ))}
-    </div>
-  )
-}
+import { Answered, Card, count, Facts, Hex, Table, time, useAnswer } from './parts.tsx'
+import { Proof } from './proof.tsx'
+import { type Trusted, trusted, type Verified, verifiedBlock, verifiedRecord } from './verify.ts'
 
 function TokenBadge({ by, token }: { by: Trusted; token: TokenVerdict }) {
   const serial = serialText(by.members, token.bank, token.publication, token.index)
@@ -52,12 +31,12 @@ function TokenBadge({ by, token }: { by: Trusted; token: TokenVerdict }) {
 
 type Record = { readonly by: Trusted; readonly record: Verified<ProvedAnswer> }
 
+/** A standby may be an archive, which has what the validators have pruned. */
+const nodesOf = ({ validators, others }: Now): string[] => [...validators, ...others].map(({ name }) => name)
+
 const recordOf = async (now: Now, digest: string): Promise<Record> => ({
   by: await trusted(),
-  record: await verifiedRecord(
-    now.validators.map(({ name }) => name),
-    digest,
-  ),
+  record: await verifiedRecord(nodesOf(now), digest),
 })
 
 /** Payments of a record with the verdict on each token; one alone where it is named. */
@@ -84,14 +63,14 @@ export function RecordView({ now, digest }: { now: Now; digest: string }) {
   return (
     <Answered answer={answer}>
       {({ by, record }) => {
-        const { verdict, height, signers, transactions } = record.value
+        const { verdict, height, transactions } = record.value
         const { kind, number, signer, refusal, user } = verdict
         return (
           <Card
             title={`Record ${number} of ${by.members.ofCertificate(signer)?.name ?? 'the authority or a later member'}`}
             note={kind}
           >
-            <Proof by={by} signers={signers} witnesses={record.witnesses} />
+            <Proof by={by} of={record} />
             <Facts
               of={[
                 ['digest', <code key="">{digest}</code>],
@@ -122,17 +101,17 @@ export function RecordView({ now, digest }: { now: Now; digest: string }) {
 }
 
 export function BlockView({ now, height }: { now: Now; height: number }) {
-  const names = now.validators.map(({ name }) => name)
+  const names = nodesOf(now)
   const answer = useAnswer(async () => ({ by: await trusted(), block: await verifiedBlock(names, height) }), [height])
   return (
     <Answered answer={answer}>
-      {({ by, block: { value, witnesses } }) => (
+      {({ by, block, block: { value } }) => (
         <Card title={`Block ${count(height)}`} note={time(value.time)}>
           <p class="pager">
             {height > 0 && <a href={`/blocks/${height - 1}`}>← block {count(height - 1)}</a>}{' '}
             <a href={`/blocks/${height + 1}`}>block {count(height + 1)} →</a>
           </p>
-          <Proof by={by} signers={value.signers} witnesses={witnesses} />
+          <Proof by={by} of={block} />
           <Facts of={[['digest', <code key="">{value.block}</code>]]} />
           {value.records.length === 0 && <p class="note">No records: a block that shows that the network is alive.</p>}
           {value.records.length > 0 && (
@@ -180,7 +159,7 @@ export function TokenView({ now, serial }: { now: Now; serial: string }) {
         const steps: [string, ComponentChildren][] = [
           [
             'issued',
-            `${time(token.issuedAt)} by ${token.bank}, worth ${token.value}; to be paid by ${time(token.payBy)}`,
+            `${time(token.issuedAt)} by ${token.bank}, worth ${formatAmount(token.value, now.currency)}; to be paid by ${time(token.payBy)}`,
           ],
         ]
         if (consumed && decided)
@@ -229,9 +208,7 @@ export function TokenView({ now, serial }: { now: Now; serial: string }) {
                 </li>
               ))}
             </ol>
-            {decided && (
-              <Proof by={decided.by} signers={decided.record.value.signers} witnesses={decided.record.witnesses} />
-            )}
+            {decided && <Proof by={decided.by} of={decided.record} />}
             {decided && consumed && <Payments {...decided} only={consumed.payload} />}
           </Card>
         )
@@ -249,10 +226,10 @@ export function PaymentView({ now, digest }: { now: Now; digest: string }) {
     <Answered answer={answer}>
       {({ purchase, decided }) => (
         <Card title={`${purchase.user} bought ${purchase.item} from ${purchase.vendor}`} note={time(purchase.takenAt)}>
-          <PurchaseTable purchases={[purchase]} now={now.at} />
+          <PurchaseTable purchases={[purchase]} now={now} />
           {decided ? (
             <>
-              <Proof by={decided.by} signers={decided.record.value.signers} witnesses={decided.record.witnesses} />
+              <Proof by={decided.by} of={decided.record} />
               <Payments {...decided} only={digest} />
             </>
           ) : (
@@ -272,210 +249,6 @@ export function PaymentView({ now, digest }: { now: Now; digest: string }) {
             </>
           )}
         </Card>
-      )}
-    </Answered>
-  )
-}
-
-interface Exposure {
-  readonly tokens: number
-  readonly amount: string
-  readonly below: { readonly tokens: number }
-}
-
-interface UserRow {
-  readonly auditor: string
-  readonly user: string
-  readonly name?: string
-  readonly gamma: number
-  readonly blockSize: number
-  readonly exposure: Exposure
-  readonly risk: string
-}
-
-export function UsersView() {
-  const answer = useAnswer(() => api<Gathered<UserRow>>('/users'), [])
-  return (
-    <Answered answer={answer}>
-      {({ rows: users, gaps }) => (
-        <Card
-          title="Users"
-          note={`${users.length}; γ counts invalid tokens, and W is how many may be spent before the ledger is asked`}
-        >
-          <Gaps of={gaps} />
-          <Table
-            head={['user', 'auditor', 'γ', 'W', 'not verified yet', 'cost so far']}
-            rows={users
-              .toSorted((a, b) => b.gamma - a.gamma || (a.name ?? '').localeCompare(b.name ?? ''))
-              .map(({ user, name, auditor, gamma, blockSize, exposure, risk }) => [
-                <a key="" href={`/users/${name ?? user}`}>
-                  {name ?? <Hex of={user} />}
-                </a>,
-                auditor,
-                gamma,
-                blockSize === 0 ? 'blocked' : blockSize,
-                `${exposure.tokens} of ${exposure.below.tokens} tokens`,
-                risk,
-              ])}
-          />
-        </Card>
-      )}
-    </Answered>
-  )
-}
-
-interface Step {
-  readonly block: number
-  readonly beta: number
-  readonly gamma: number
-  readonly trust: string
-  readonly blockSize: number
-  readonly height: number
-  readonly time: string
-  readonly record: string
-}
-
-interface User extends Omit<UserRow, 'exposure' | 'risk'> {
-  readonly trust: string
-  readonly model: string
-  readonly w0: number
-  readonly history: readonly Step[]
-  readonly risk?: {
-    readonly exposure: Exposure
-    readonly history: readonly { readonly record: string; readonly tokens: number }[]
-  }
-}
-
-interface CurveProps {
-  readonly title: string
-  readonly of: readonly Step[]
-  /** Before the first verdict. */
-  readonly first: number
-  readonly read: (step: Step) => number
-  readonly now: number
-}
-
-/** What each verdict changed, over time. */
-function Curve({ title, of, first, read, now }: CurveProps) {
-  const from = Date.parse(of[0]!.time) - Math.max(5_000, (now - Date.parse(of[0]!.time)) / 20)
-  const points: Point[] = [{ at: from, value: first }]
-  for (const step of of) {
-    const at = Date.parse(step.time)
-    points.push({ at, value: points.at(-1)!.value }, { at, value: read(step) })
-  }
-  points.push({ at: now, value: points.at(-1)!.value })
-  const format = (value: number): string => value.toLocaleString('en', { maximumFractionDigits: 2 })
-  return (
-    <Card title={title}>
-      <Chart label={`${title} over time`} points={points} from={from} to={now} format={format} least={1} />
-    </Card>
-  )
-}
-
-export function UserView({ now, name }: { now: Now; name: string }) {
-  const answer = useAnswer(() => api<User>(`/users/${encodeURIComponent(name)}`), [name])
-  return (
-    <Answered answer={answer}>
-      {({ user, name: own, gamma, trust, blockSize, w0, model, history, risk }) => {
-        const tokens = new Map(risk?.history.map(({ record, tokens: spent }) => [record, spent]))
-        return (
-          <>
-            <Card title={own ?? 'User'} note={<Hex of={user} />}>
-              <Facts
-                of={[
-                  ['invalid tokens (γ)', gamma],
-                  ['trust', trust],
-                  [
-                    'may spend before the ledger is asked (W)',
-                    blockSize === 0 ? 'nothing: blocked' : `${blockSize} of at first ${w0} tokens, ${model} model`,
-                  ],
-                  ['not verified yet', risk && `${risk.exposure.tokens} tokens, worth ${risk.exposure.amount}`],
-                ]}
-              />
-            </Card>
-            {history.length > 0 && (
-              <div class="quarters">
-                <Curve title="γ" of={history} first={0} read={step => step.gamma} now={now.at} />
-                <Curve
-                  title="Trust"
-                  of={history}
-                  first={(w0 + 1) / (w0 + 2)}
-                  read={step => Number(step.trust)}
-                  now={now.at}
-                />
-                <Curve title="W" of={history} first={w0} read={step => step.blockSize} now={now.at} />
-                <Curve
-                  title="Spent before each verdict"
-                  of={history}
-                  first={0}
-                  read={step => tokens.get(step.record) ?? 0}
-                  now={now.at}
-                />
-              </div>
-            )}
-            <Card title="Verdicts behind it" note="newest first">
-              <Table
-                head={['block', 'ledger block', 'invalid', 'γ', 'trust', 'W', 'record']}
-                rows={history
-                  .toReversed()
-                  .slice(0, 200)
-                  .map(step => [
-                    step.block,
-                    <a key="" href={`/blocks/${step.height}`}>
-                      {step.height}
-                    </a>,
-                    step.beta,
-                    step.gamma,
-                    step.trust,
-                    step.blockSize,
-                    <a key="" href={`/records/${step.record}`}>
-                      <Hex of={step.record} />
-                    </a>,
-                  ])}
-              />
-            </Card>
-          </>
-        )
-      }}
-    </Answered>
-  )
-}
-
-/** What one auditor's books say of a vendor's key. */
-interface Vendor {
-  readonly auditor: string
-  readonly key: string
-  readonly payments: number
-  readonly worth: string
-  readonly due: string
-  readonly paid: string
-  readonly open: string
-}
-
-export function VendorView({ now, name }: { now: Now; name: string }) {
-  const answer = useAnswer(() => api<Gathered<Vendor>>(`/vendors/${encodeURIComponent(name)}`), [name])
-  return (
-    <Answered answer={answer}>
-      {({ rows, gaps }) => (
-        <>
-          <Card title={name}>
-            <Gaps of={gaps} />
-            <Table
-              head={['auditor', 'key', 'delivered', 'due to it', 'paid to it', 'on its way']}
-              rows={rows.map(({ auditor, key, payments, worth, due, paid, open }) => [
-                auditor,
-                <Hex key="" of={key} />,
-                `${count(payments)} payments, worth ${worth}`,
-                due,
-                paid,
-                open,
-              ])}
-            />
-          </Card>
-          <Card title="Newest purchases">
-            <PurchaseTable purchases={now.purchases.filter(({ vendor: of }) => of === name)} now={now.at} />
-          </Card>
-        </>
       )}
     </Answered>
   )

@@ -2,6 +2,8 @@
 import type { ComponentChildren } from 'preact'
 import { useState } from 'preact/hooks'
 import { quorumOf } from '../../../proto/chain.ts'
+import { formatAmount } from '../../../proto/money.ts'
+import { epochOfView, firstViewOf } from '../../../proto/views.ts'
 import { type NewBlock, type Now, type Purchase, spanMs } from '../api.ts'
 import { Chart, type Point } from './chart.tsx'
 import { Card, count, lasting, milliseconds, recordsText, tokenCount, verdicts } from './parts.tsx'
@@ -75,7 +77,7 @@ function Chain({ blocks }: { blocks: readonly NewBlock[] }) {
 
 const answers: Readonly<Record<string, string>> = { approved: 'pass', declined: 'fail' }
 
-export const PurchaseTable = ({ purchases, now }: { purchases: readonly Purchase[]; now: number }) => (
+export const PurchaseTable = ({ purchases, now }: { purchases: readonly Purchase[]; now: Now }) => (
   <div class="scroll">
     <table>
       <thead>
@@ -99,7 +101,7 @@ export const PurchaseTable = ({ purchases, now }: { purchases: readonly Purchase
               <a href={`/vendors/${vendor}`}>{vendor}</a>
             </td>
             <td class="roomy">{item}</td>
-            <td class="number">{price}</td>
+            <td class="number">{formatAmount(price, now.currency)}</td>
             <td>
               <a class={`badge ${answers[answer] ?? 'unknown'}`} href={`/payments/${digest}`}>
                 {answer}
@@ -107,7 +109,7 @@ export const PurchaseTable = ({ purchases, now }: { purchases: readonly Purchase
               <small>{reason.replaceAll('_', ' ')}</small>
             </td>
             <td class="number roomy">{milliseconds(Math.max(0, answeredAt - takenAt))}</td>
-            <td class="number">{lasting(now - answeredAt)}</td>
+            <td class="number">{lasting(now.at - answeredAt)}</td>
           </tr>
         ))}
       </tbody>
@@ -154,14 +156,23 @@ export function Network({ now, Controls }: { now: Now; Controls: ControlsView | 
       <div class="halves">
         <Card
           title="Validators"
-          note={best?.height === undefined ? '' : `block ${count(best.height)}, view ${count(best.view!)}`}
+          note={
+            best?.height === undefined
+              ? ''
+              : `block ${count(best.height)}, view ${count(best.view! - firstViewOf(epochOfView(best.view!)))}`
+          }
         >
           <Ring validators={now.validators} chosen={chosen} onChoose={choose} />
           <p class="legend">
             <span class="leads" /> leads <span class="voted" /> has voted <span class="cut" /> no link
           </p>
+          {now.epoch && (
+            <p class="note">
+              Epoch {now.epoch.number}, rules {now.epoch.rules}, standbys: {now.epoch.standbys.join(', ') || 'none'}
+            </p>
+          )}
           <ul class="reasons">
-            {now.validators
+            {[...now.validators, ...now.others]
               .filter(({ name, reason, state }) => chosen.has(name) || reason !== undefined || state !== 'voting')
               .map(({ name, state, reason }) => (
                 <li key={name}>
@@ -203,7 +214,7 @@ export function Network({ now, Controls }: { now: Now; Controls: ControlsView | 
       </div>
       {now.purchases.length > 0 && (
         <Card title="Newest purchases">
-          <PurchaseTable purchases={now.purchases.slice(0, 12)} now={now.at} />
+          <PurchaseTable purchases={now.purchases.slice(0, 12)} now={now} />
         </Card>
       )}
     </>

@@ -1,13 +1,13 @@
-// Verifies in the browser what validators say, by the genesis file alone. All of them are asked: one that shows something else than what a quorum
+// Verifies in the browser what validators say, by the genesis file and the charters that follow from it. All of them are asked: one that shows something else than what a quorum
 // certified is named.
 import { fromHex, toHex } from '../../../proto/bytes.ts'
-import type { Digest } from '../../../proto/crypto/hash.ts'
+import { Epochs, unknownEpochOf } from '../../../proto/charter/epochs.ts'
 import { type SignatureCheck, verify } from '../../../proto/crypto/keys.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import type { VerifiedEvidence } from '../../../proto/evidence/claims.ts'
 import { parseEvidence } from '../../../proto/evidence/evidence-file.ts'
 import { verifyEvidence } from '../../../proto/evidence/verify.ts'
-import { type Genesis, genesisHash, parseGenesis, validatorKeys } from '../../../proto/genesis.ts'
+import { parseGenesis } from '../../../proto/genesis.ts'
 import { Members } from '../../../proto/payment/members.ts'
 import { answerFromJson, type ProvedAnswer, type ProvedBlock, verifyAnswer, verifyBlock } from '../../../proto/proof.ts'
 import type { RecordVerdict } from '../../../proto/verdict.ts'
@@ -40,11 +40,7 @@ const check: SignatureCheck = (domain, message, publicKey, signature) => {
 
 /** What everything is verified by. */
 export interface Trusted {
-  readonly genesis: Genesis
-  readonly network: Digest
-  readonly keys: readonly Uint8Array[]
-  /** Names of the validators, by their place in certificates. */
-  readonly validators: readonly string[]
+  readonly epochs: Epochs
   /** Banks and auditors of genesis; others have no name here. */
   readonly members: Members
 }
@@ -52,7 +48,7 @@ export interface Trusted {
 let trust: Promise<Trusted> | undefined
 
 /** Reads the genesis file, once. Throws `Refusal` if there is none. */
-export function trusted(): Promise<Trusted> {
+function founded(): Promise<Trusted> {
   trust ??= api<{ genesis?: string }>('/genesis').then(({ genesis: file }) => {
     if (file === undefined)
       throw new Refusal({
@@ -61,15 +57,20 @@ export function trusted(): Promise<Trusted> {
         hint: 'Start the console with --genesis.',
       })
     const genesis = parseGenesis(file)
-    const validators = genesis.validators.map(({ name }) => name)
-    const [network, keys, members] = [genesisHash(genesis), validatorKeys(genesis), new Members(genesis)]
-    return { genesis, network, keys, validators, members }
+    return { epochs: new Epochs(genesis), members: new Members(genesis) }
   })
   // the console may answer next time
   trust.catch(() => {
     trust = undefined
   })
   return trust
+}
+
+/** Returns genesis with the charters as of now, each checked here. Throws `Refusal`, `bad_proof`. */
+export async function trusted(): Promise<Trusted> {
+  const [by, { charters }] = await Promise.all([founded(), api<{ charters: string[] }>('/charters')])
+  for (const charter of charters.slice(by.epochs.present.number)) by.epochs.add(fromHex(charter), check)
+  return by
 }
 
 type Shown = Record<string, unknown>
@@ -81,7 +82,7 @@ const hexFields = (shown: Shown, fields: readonly string[]): Shown =>
 
 const allFromHex = (value: unknown): Uint8Array[] => (value as string[]).map(fromHex)
 
-async function ask<T>(
+async function ask<T extends ProvedBlock>(
   validators: readonly string[],
   path: string,
   verify: (shown: Shown, by: Trusted) => T,
@@ -96,11 +97,16 @@ async function ask<T>(
         const shown = await api<Shown>(`/validators/${encodeURIComponent(name)}${path}`)
         // whatever cannot even be read was not certified either
         try {
-          value = verify(shown, by)
+          const proved = verify(shown, by)
+          if (!value || proved.epoch >= value.epoch) value = proved
           witnesses.push({ name, says: 'agrees', why: '' })
         } catch (error) {
           refusal = error
-          witnesses.push({ name, says: 'lies', why: (error as Error).message })
+          witnesses.push({
+            name,
+            says: unknownEpochOf(error) === undefined ? 'lies' : 'silent',
+            why: (error as Error).message,
+          })
         }
       } catch (error) {
         refusal ??= error
@@ -118,8 +124,8 @@ function isAsked(holds: boolean): void {
 
 /** What was decided about a record. Throws `Refusal`, and `bad_proof` if no answer holds. */
 export const verifiedRecord = (validators: readonly string[], digest: string): Promise<Verified<ProvedAnswer>> =>
-  ask(validators, `/records/${digest}`, ({ proof }, { network, keys }) => {
-    const proved = verifyAnswer(answerFromJson(proof), network, keys, check)
+  ask(validators, `/records/${digest}`, ({ proof }, { epochs }) => {
+    const proved = verifyAnswer(answerFromJson(proof), epochs.network, epochs, check)
     isAsked(proved.digest === digest)
     return proved
   })
@@ -130,18 +136,18 @@ export interface BlockAndRecords extends ProvedBlock {
 
 /** A block with what was decided about its records. Throws as `verifiedRecord`. */
 export const verifiedBlock = (validators: readonly string[], height: number): Promise<Verified<BlockAndRecords>> =>
-  ask(validators, `/blocks/${height}`, (shown, { network, keys }) => {
+  ask(validators, `/blocks/${height}`, (shown, { epochs }) => {
     const answer = { ...hexFields(shown, ['header', 'finality']), recordLeaves: allFromHex(shown.recordLeaves) }
-    const proved = verifyBlock(answer as unknown as Parameters<typeof verifyBlock>[0], network, keys, check)
+    const proved = verifyBlock(answer as unknown as Parameters<typeof verifyBlock>[0], epochs.network, epochs, check)
     isAsked(proved.height === height)
     return proved
   })
 
 /** Returns what a piece of evidence proves, or why it proves nothing. Throws `Refusal`. */
 export async function provedBy(file: unknown): Promise<{ readonly proved?: VerifiedEvidence; readonly why?: string }> {
-  const { genesis } = await trusted()
+  const { epochs } = await trusted()
   try {
-    return { proved: verifyEvidence(parseEvidence(JSON.stringify(file)), genesis) }
+    return { proved: verifyEvidence(parseEvidence(JSON.stringify(file)), epochs) }
   } catch (error) {
     return { why: (error as Error).message }
   }

@@ -39,8 +39,10 @@ export function currencyOf({ genesis, members }: Knowledge): Currency | undefine
 const noteBeside = (genesisFile: string): string => join(dirname(genesisFile), 'currency.json')
 
 /** Returns the currency for a command that opens no store; undefined if there is none, or the folder has no genesis. */
-export function currencyIn(dir: string): Currency | undefined {
-  const file = genesisFileOf(dir)
+export const currencyIn = (dir: string): Currency | undefined => currencyByGenesis(genesisFileOf(dir))
+
+/** Does the same for a genesis file. */
+export function currencyByGenesis(file: string): Currency | undefined {
   if (!statOf(file)) return undefined
   const genesis = readGenesis(file)
   const note = statOf(noteBeside(file)) && readConfig(noteBeside(file))
