@@ -132,10 +132,14 @@ function checkWidth(cells: readonly string[], line: number, { names, delimiter }
 }
 
 /**
- * Calls `onRow` with each row and the line on which it starts. Returns the headings of the columns that were ignored.
+ * Calls `onRow` with each row, the line on which it starts, and the separator. Returns the headings of the columns that were ignored.
  * Throws `bad_input` with the line.
  */
-export function readTable(utf8: Uint8Array, layout: Layout, onRow: (row: Row, line: number) => void): string[] {
+export function readTable(
+  utf8: Uint8Array,
+  layout: Layout,
+  onRow: (row: Row, line: number, delimiter: string) => void,
+): string[] {
   const bytes = Buffer.from(utf8.buffer, utf8.byteOffset, utf8.length)
   const header = findHeader(bytes, layout)
   checkSize(bytes, header, layout)
@@ -148,7 +152,7 @@ export function readTable(utf8: Uint8Array, layout: Layout, onRow: (row: Row, li
       checkWidth(cells, line, header, isWanted)
       const row: Record<string, string> = {}
       for (const [at, name] of names.entries()) if (isWanted[at]) row[name] = cells[at]!
-      onRow(row, line)
+      onRow(row, line, delimiter)
     }
     for (; position < start + end; position++) if (endsLine(bytes, position)) line += 1
     return null

@@ -128,6 +128,46 @@ describe('parseTrace', () => {
     expect(() => parseTrace(text, { tokenValue: 5n })).toThrow('line 2: a price of 2048 cannot be paid')
   })
 
+  const pricesOf = (mark: string, prices: string[], options = {}) =>
+    parseTrace(
+      [
+        'time,user,vendor,item,price'.replaceAll(',', mark),
+        ...prices.map(price => ['2026-03-02 08:00', 'a', 'b', 'c', price].join(mark)),
+      ].join('\n'),
+      options,
+    ).map(({ price }) => price)
+  const major = { prices: 'major' }
+
+  test('reads major units only if told so, because spreadsheets save 20.00 as 20', () => {
+    expect(pricesOf(',', ['19.99', '20', '0.5'], major)).toEqual([1999n, 2000n, 50n])
+    expect(pricesOf(';', ['19,99', '20', '19.99'], major)).toEqual([1999n, 2000n, 1999n])
+    expect(pricesOf(',', ['20'], { ...major, currency: { code: 'JPY', decimals: 0 } })).toEqual([20n])
+    const hinted = expect.objectContaining({ hint: expect.stringContaining('--prices major') })
+    expect(() => pricesOf(',', ['20', '19.99'])).toThrow(hinted)
+    expect(() => pricesOf(';', ['20', '19,99'])).toThrow(hinted)
+  })
+
+  test.each([
+    [',', '"1,000"'],
+    [',', '"19,99"'],
+    [';', '1.000'],
+    [';', '1,000'],
+    [';', '1.234,50'],
+    [',', '19.999'],
+    [',', '0.00'],
+    [',', '-1.00'],
+  ])('beside %j, takes %s for no price in major units', (mark, price) => {
+    expect(() => pricesOf(mark, [price], major)).toThrow(/line 2: .* is no price/)
+  })
+
+  test('with denominations, limits the prices only of users who cheat', () => {
+    const options = { tokenValue: 1n, denominations: true }
+    const [large, cheat] = ['2026-03-02 08:00,a,b,c,1999,', '2026-03-02 08:00,a,b,c,1,forged']
+    expect(parseTrace(`${header}\n${large}\n${cheat.replace(',a,', ',z,')}`, options)).toHaveLength(2)
+    expect(() => parseTrace(`${header}\n${large}\n${cheat}`, options)).toThrow('line 2: a price of 1999 is above')
+    expect(() => parseTrace(`${header}\n${cheat}\n${large}`, options)).toThrow('line 3: a price of 1999 is above')
+  })
+
   test('refuses a row of too many separators before it holds their cells', () => {
     expect(refusalOf(`${header}\n${','.repeat(70_000)}`).message).toBe('line 2: a row of more than 65536 bytes')
   })

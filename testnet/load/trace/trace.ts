@@ -5,6 +5,7 @@ import { MupibError } from '../../../proto/errors.ts'
 import { limits } from '../../../proto/limits.ts'
 import { isName } from '../../../proto/records.ts'
 import { asUtf8 } from '../../../proto/text.ts'
+import { LargePrices, type PriceOptions, readPrice } from './prices.ts'
 import { type Layout, type Row, readTable, refuse } from './table.ts'
 import { readTime } from './times.ts'
 
@@ -45,9 +46,7 @@ const layout: Layout = {
 }
 
 /** How a trace is going to be used. */
-export interface TraceOptions {
-  /** What a token is worth where the trace is replayed. If given, a price that one payment cannot cover is refused. */
-  readonly tokenValue?: bigint
+export interface TraceOptions extends PriceOptions {
   /** Is told once of ignored columns, and once if the purchases had to be sorted. */
   readonly note?: (text: string) => void
 }
@@ -69,27 +68,6 @@ function readName(text: string, column: string, line: number): string {
       "bank, relay, authority, auditors and validators are the network's own",
     )
   return text
-}
-
-function readPrice(text: string, line: number, tokenValue: bigint | undefined): bigint {
-  const price = /^[0-9]{1,19}$/.test(text) ? BigInt(text) : 0n
-  if (price <= 0n || price > limits.amount)
-    refuse(line, `"${text}" is no price`, 'a price is a whole number of minor units, at least 1: 350 for 3.50')
-  if (tokenValue === undefined) return price
-  if (price % tokenValue !== 0n)
-    refuse(
-      line,
-      `a price of ${price} cannot be paid with tokens worth ${tokenValue}`,
-      `write a multiple of ${tokenValue}`,
-    )
-  const priceMax = BigInt(limits.paymentTokens) * tokenValue
-  if (price > priceMax)
-    refuse(
-      line,
-      `a price of ${price} is above the limit of ${priceMax}: a payment holds at most ${limits.paymentTokens} tokens, each worth ${tokenValue}`,
-      'give the prices in a larger unit, or split the purchase',
-    )
-  return price
 }
 
 function readBehaviour(text: string, line: number): Pick<Purchase, 'behaviour' | 'doubleSpends'> {
@@ -116,19 +94,21 @@ function readItem(text: string, line: number): string {
 }
 
 /** Returns the purchases of a table in the order of its rows, and the columns that were ignored. */
-function readPurchases(utf8: Uint8Array, tokenValue: bigint | undefined): { purchases: Purchase[]; ignored: string[] } {
+function readPurchases(utf8: Uint8Array, options: PriceOptions): { purchases: Purchase[]; ignored: string[] } {
   // Names repeat, so purchases share them. That lets the longest trace fit into a small heap.
   const texts = new Map<string, string>()
   const shared = (cell: string): string => texts.get(cell) ?? texts.set(cell, textOfCell(cell)).get(cell)!
   const purchases: Purchase[] = []
-  const ignored = readTable(utf8, layout, (row: Row, line) => {
+  const large = new LargePrices(options)
+  const ignored = readTable(utf8, layout, (row: Row, line, delimiter) => {
     const time = readTime(row.time!, line)
     const user = readName(shared(row.user!), 'user', line)
     const vendor = readName(shared(row.vendor!), 'vendor', line)
     const item = readItem(shared(row.item!), line)
-    const price = readPrice(row.price!, line, tokenValue)
     const { behaviour, doubleSpends } = readBehaviour(row.behaviour ?? '', line)
+    const price = readPrice(row.price!, line, delimiter, options)
     const purchase = { time, user, vendor, item, price, behaviour }
+    large.check(purchase, isHonestUser(purchase), line)
     purchases.push(doubleSpends === undefined ? purchase : { ...purchase, doubleSpends })
   })
   return { purchases, ignored }
@@ -145,8 +125,8 @@ function sortByTime(purchases: Purchase[]): boolean {
 }
 
 /** Reads a trace, given as text or UTF-8, and returns its purchases by time. Throws `bad_input` with line and hint. */
-export function parseTrace(content: string | Uint8Array, { tokenValue, note }: TraceOptions = {}): Purchase[] {
-  const { purchases, ignored } = readPurchases(typeof content === 'string' ? Buffer.from(content) : content, tokenValue)
+export function parseTrace(content: string | Uint8Array, { note, ...options }: TraceOptions = {}): Purchase[] {
+  const { purchases, ignored } = readPurchases(typeof content === 'string' ? Buffer.from(content) : content, options)
   if (purchases.length === 0) refuse(1, 'there is no purchase', 'write a line for each purchase below the header')
   if (ignored.length > 0) note?.(`ignoring the columns ${ignored.map(name => JSON.stringify(name)).join(', ')}`)
   if (sortByTime(purchases))
