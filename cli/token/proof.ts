@@ -3,11 +3,20 @@
 import { type CallLimits, readPage } from '../../node/common/http/client.ts'
 import { genesisFileOf } from '../../node/common/runtime/files.ts'
 import { readGenesis } from '../../node/common/runtime/network-files.ts'
+import { Epochs } from '../../proto/charter/epochs.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { Members } from '../../proto/payment/members.ts'
 import { isDigest } from '../../proto/payment/payment.ts'
 import { hasSerial, placeOf } from '../../proto/payment/serial.ts'
-import { answerFromJson, createProof, parseProof, proofToJson, proving, verifyProof } from '../../proto/proof.ts'
+import {
+  answerFromJson,
+  createProof,
+  epochOfAnswer,
+  parseProof,
+  proofToJson,
+  proving,
+  verifyProof,
+} from '../../proto/proof.ts'
 import { parseSerial } from '../../proto/serial.ts'
 import { decodeTransactionVerdict } from '../../proto/verdict.ts'
 import { type Asked, askValidator } from '../node/status.ts'
@@ -52,9 +61,10 @@ export async function proveToken(
   const { proof, bank, http } = await askValidator(asked, async (http, limits) => {
     const digest = record ?? (await consumerAt(http, serial, limits))
     const answer = await readPage<{ proof?: unknown }>(http, `/records/${digest}`, limits)
-    const epochs = await epochsAt(http, genesis, limits)
-    return proving(`the answer of ${http}`, () => {
-      const certified = answerFromJson(answer.proof)
+    const what = `the answer of ${http}`
+    const certified = proving(what, () => answerFromJson(answer.proof))
+    const epochs = epochOfAnswer(certified) === 0 ? new Epochs(genesis) : await epochsAt(http, genesis, limits)
+    return proving(what, () => {
       const transactions = certified.transactionLeaves.map(decodeTransactionVerdict)
       const place = placeOf(transactions, (token, of) => isNamed(token) && (!payment || of.payload === payment))
       if (!place) throw new Error(`record ${digest} does not hold ${serial}${payment ? ' in that payment' : ''}`)

@@ -1,22 +1,17 @@
 // Fetches the charters from validators' HTTP pages, for commands that keep none.
 import { type CallLimits, readPage, silentMs } from '../../node/common/http/client.ts'
 import { Epochs } from '../../proto/charter/epochs.ts'
-import { MupibError } from '../../proto/errors.ts'
 import type { Genesis } from '../../proto/genesis.ts'
 import { proving } from '../../proto/proof.ts'
 import { parseCharters } from '../../proto/verify/verify.ts'
 
 /** Returns the epochs that one validator proves. Throws `bad_proof`, and like `readPage`. */
 export async function epochsAt(http: string, genesis: Genesis, limits: CallLimits): Promise<Epochs> {
-  const page = await readPage(http, '/charters', limits).catch((error: unknown) => {
-    // A validator of a release without charters lacks the page.
-    if (error instanceof MupibError && error.code === 'not_found') return { charters: [] }
-    throw error
-  })
+  const page = await readPage(http, '/charters', limits)
   return proving(`the charters of ${http}`, () => new Epochs(genesis, parseCharters(JSON.stringify(page), 'the page')))
 }
 
-/** Returns the longest chain of charters that any of these validators proves. Skips those that fail. */
+/** Returns the longest chain of charters that any of these validators proves. Skips those that fail, as one of an earlier release does. */
 export async function newestEpochs(addresses: readonly string[], genesis: Genesis): Promise<Epochs> {
   const told = await Promise.allSettled(addresses.map(http => epochsAt(http, genesis, { limitMs: silentMs })))
   const all = told.flatMap(one => (one.status === 'fulfilled' ? [one.value] : []))

@@ -10,10 +10,7 @@ export function addVerifyCommand(program: Command): void {
     .command('verify <file>')
     .description('check a proof, a trust history or evidence offline: what was proved, and by whom')
     .requiredOption('--genesis <file>', 'genesis file of the network')
-    .option(
-      '--charters <file>',
-      "a validator's answer to GET /charters, to tell whether the certifying epoch has ended",
-    )
+    .option('--charters <file>', 'what "charter show --out" wrote, to tell whether the certifying epoch has ended')
     .examples(
       'mupib verify proof.json --genesis .mupib/genesis.json',
       'mupib verify evidence.json --genesis .mupib/genesis.json',

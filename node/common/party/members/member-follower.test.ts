@@ -84,7 +84,11 @@ it('reports how far it has come after a long absence', async () => {
     for (let height = 6_000; height <= 30_000; height += 6_000) yield { height, answers: [] }
   }
   const [home, log] = [{ role: 'bank', name: 'other', fingerprint: other } as const, vi.fn()]
-  const far = { height: async () => 30_000, follow } as unknown as LedgerClient
+  const far = {
+    onEpoch() {},
+    height: async () => 30_000,
+    follow,
+  } as unknown as LedgerClient
   toClose.push(book, await MemberFollower.open(far, book, { home, log, stopOn: error => errors.push(error) }))
   expect(log.mock.calls.flat()).toEqual(
     [12_000, 24_000].map(height => ({ kind: 'catching_up', height, target: 30_000 })),

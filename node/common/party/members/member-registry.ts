@@ -7,7 +7,7 @@ import { decodeHeader } from '../../../../proto/chain.ts'
 import type { Epochs } from '../../../../proto/charter/epochs.ts'
 import { type Digest, zeroDigest } from '../../../../proto/crypto/hash.ts'
 import { MupibError } from '../../../../proto/errors.ts'
-import { Members } from '../../../../proto/payment/members.ts'
+import type { Members } from '../../../../proto/payment/members.ts'
 import { verifyAnswer } from '../../../../proto/proof.ts'
 import {
   decodeRecord,
@@ -140,8 +140,8 @@ export class MemberRegistry {
   }
 
   /** Reads what is stored, and updates the members and epochs of `known`. */
-  static async open(known: Known | Members, database: Database): Promise<MemberRegistry> {
-    const registry = new MemberRegistry(known instanceof Members ? ({ members: known } as Known) : known, database)
+  static async open(known: Known, database: Database): Promise<MemberRegistry> {
+    const registry = new MemberRegistry(known, database)
     for await (const { value } of charters.scan(database)) {
       registry.epochs.add(value)
       registry.#storedEpoch += 1
