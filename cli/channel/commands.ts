@@ -7,7 +7,7 @@ import type { ClientChannelShown } from '../../node/wallet/channels/wallet-chann
 import { type LockSuiteName, lockSuites } from '../../proto/channel/terms.ts'
 import { printableLine, short } from '../../proto/formatting.ts'
 import { limits } from '../../proto/limits.ts'
-import { parseAmount } from '../../proto/money.ts'
+import { type Currency, formatAmount, parseAmount } from '../../proto/money.ts'
 import { isoTime } from '../../proto/time.ts'
 import type { ChannelStatus } from '../../proto/verdict.ts'
 import { durationMs, ratePerSecond } from '../terminal/durations.ts'
@@ -19,6 +19,17 @@ import type { Paid, Progress } from './paying.ts'
 
 // loaded only when a command runs, so that `mupib --help` is quick
 const operationsModule = () => import('./operations.ts')
+
+const currencyFor = async ({ dir }: Output): Promise<Currency | undefined> =>
+  (await import('../../node/common/party/currency.ts')).currencyIn(dir)
+
+/** Formats an amount for people; one that is not known yet stays empty. */
+type Money = (amount: bigint | number | string | null | undefined) => string
+
+async function moneyFor(output: Output): Promise<Money> {
+  const currency = await currencyFor(output)
+  return amount => (amount === undefined || amount === null ? '' : formatAmount(amount, currency))
+}
 
 interface UserOptions {
   readonly user?: string
@@ -58,7 +69,7 @@ function addOpen(channel: Command): void {
       'how many there may be (default: 1000, or as many as the vendor takes)',
       wholeNumber(1, limits.channelPayments),
     )
-    .option('--unit <amount>', 'money of one payment, in minor units (default: what the vendor asks)')
+    .option('--unit <amount>', 'money of one payment, such as 2 or 0.02EUR (default: what the vendor asks)')
     .addOption(new Option('--suite <name>', 'how signatures are locked').choices(suites).default('schnorr'))
     .addOption(
       new Option('--expires <time>', 'when it ends by itself; vendors want more than 20s')
@@ -74,6 +85,7 @@ function addOpen(channel: Command): void {
     )
     .does(async (output, options: OpenOptions) => {
       const { openChannel } = await operationsModule()
+      const money = await moneyFor(output)
       const whose = { dir: output.dir, user: options.user }
       const { channel, vendor, payments, unit, suite, expires, window } = options
       if ((channel === undefined) === (vendor === undefined)) {
@@ -92,11 +104,11 @@ function addOpen(channel: Command): void {
               payments,
               suite,
               expiresInMs: expires,
-              ...(unit === undefined ? {} : { unit: parseAmount(unit) }),
+              ...(unit === undefined ? {} : { unit: parseAmount(unit, await currencyFor(output)) }),
               ...(window === undefined ? {} : { windowMs: window }),
             },
       )
-      output.result(shownJson(opened), () => channelText(opened))
+      output.result(shownJson(opened), () => channelText(opened, money))
     })
 }
 
@@ -125,25 +137,26 @@ function addPay(channel: Command): void {
     )
     .does(async (output, given: string | undefined, options: PayOptions) => {
       const { payChannel } = await operationsModule()
+      const money = await moneyFor(output)
       const { user, rate, for: forMs, count, ahead, out } = options
       const asked = { rate, seconds: forMs === undefined ? undefined : forMs / 1000, count, ahead, out }
       const line = liveLine(output)
       const paid = await payChannel({ dir: output.dir, user }, given, asked, progress =>
-        line.show(progressText(progress)),
+        line.show(progressText(progress, money)),
       )
       line.end()
-      output.result(paid, paidText)
+      output.result(paid, () => paidText(paid, money))
       if (paid.ended !== null) process.exitCode = exitCodes.refused
     })
 }
 
-const progressText = ({ paid, served, perSecond, seconds, spent, left }: Progress): string =>
-  `${paid} paid, ${served} came, ${perSecond}/s, ${Math.round(seconds)} s; ${spent} spent, ${left} payments left`
+const progressText = ({ paid, served, perSecond, seconds, spent, left }: Progress, money: Money): string =>
+  `${paid} paid, ${served} came, ${perSecond}/s, ${Math.round(seconds)} s; ${money(spent)} spent, ${left} payments left`
 
-function paidText(paid: Paid): string {
+function paidText(paid: Paid, money: Money): string {
   const waited = paid.p50Ms === null ? '' : `; a unit came after ${paid.p50Ms} ms (p50), ${paid.p99Ms} ms (p99)`
   const ended = paid.ended === null ? '' : `\nended: ${printableLine(paid.ended)}`
-  return `${progressText(paid)}${waited}${ended}`
+  return `${progressText(paid, money)}${waited}${ended}`
 }
 
 /** Updates one line on a terminal; elsewhere prints a line now and then. */
@@ -182,15 +195,16 @@ function addClose(channel: Command): void {
     )
     .does(async (output, given: string | undefined, options: CloseOptions) => {
       const { closeChannel, endVendorChannel } = await operationsModule()
+      const money = await moneyFor(output)
       if (options.vendor !== undefined) {
         const ended = await endVendorChannel(output.dir, options.vendor, await channelNamed(given))
-        output.result(ended, () => vendorTable([ended]))
+        output.result(ended, () => vendorTable([ended], money))
         return
       }
       const whose = { dir: output.dir, user: options.user }
       const { alone = false, wait = false } = options
       const status = await closeChannel(whose, given, { alone, wait })
-      output.result(statusJson(status), () => statusText(status))
+      output.result(statusJson(status), () => statusText(status, money))
     })
 }
 
@@ -211,8 +225,9 @@ const shownJson = ({ status, expiry, ...rest }: ClientChannelShown): Record<stri
   ...(status ? { status: statusJson(status) } : {}),
 })
 
-function statusText({ state, index, paid, returned, windowEnd, by }: ChannelStatus): string {
-  if (state === 'settled') return `settled after ${index} payments (${by}): ${paid} to the vendor, ${returned} back`
+function statusText({ state, index, paid, returned, windowEnd, by }: ChannelStatus, money: Money): string {
+  if (state === 'settled')
+    return `settled after ${index} payments (${by}): ${money(paid)} to the vendor, ${money(returned)} back`
   if (state === 'closing')
     return `closing after ${index} payments: the vendor may show more until ${isoTime(windowEnd)}`
   return `open; the vendor may claim until ${isoTime(windowEnd)}`
@@ -223,13 +238,16 @@ const unopenedText = ({ state }: ClientChannelShown): string =>
     ? 'draft: mupib channel open --channel goes on with it'
     : 'lapsed: too late to open it; any money that the bank took for it comes back'
 
-const channelText = (shown: ClientChannelShown, reputations?: string): string =>
+const channelText = (shown: ClientChannelShown, money: Money, reputations?: string): string =>
   pairs([
     ['channel', shown.channel],
     ['vendor', shown.vendor],
-    ['state', shown.status ? statusText(shown.status) : unopenedText(shown)],
-    ['payments', `${shown.made} of ${shown.paymentsMax}, ${shown.unit} each (${shown.suite} locks)`],
-    ['spent', `${shown.unit * BigInt(shown.made)} of ${shown.unit * BigInt(shown.paymentsMax)} in escrow`],
+    ['state', shown.status ? statusText(shown.status, money) : unopenedText(shown)],
+    ['payments', `${shown.made} of ${shown.paymentsMax}, ${money(shown.unit)} each (${shown.suite} locks)`],
+    [
+      'spent',
+      `${money(shown.unit * BigInt(shown.made))} of ${money(shown.unit * BigInt(shown.paymentsMax))} in escrow`,
+    ],
     ['ends', isoTime(shown.expiry)],
     ['window', `${shown.windowMs / 1000} s`],
     ['reputation', reputations],
@@ -247,24 +265,27 @@ function addShow(channel: Command): void {
     )
     .does(async (output, given: string | undefined, options: UserOptions & { vendor?: string }) => {
       const { showChannel, showChannels, vendorChannels } = await operationsModule()
+      const money = await moneyFor(output)
       if (options.vendor !== undefined) {
         const channels = await vendorChannels(output.dir, options.vendor, given)
-        output.result(channels, vendorTable)
+        output.result(channels, () => vendorTable(channels, money))
         return
       }
       const whose = { dir: output.dir, user: options.user }
       if (given === undefined) {
         const shown = await showChannels(whose, output.progress)
-        output.result(shown.map(shownJson), () => channelsTable(shown))
+        output.result(shown.map(shownJson), () => channelsTable(shown, money))
         return
       }
       const { reputations, ...shown } = await showChannel(whose, given, output.progress)
       const both = reputations && `client ${reputations.client.reputation}, vendor ${reputations.vendor.reputation}`
-      output.result({ ...shownJson(shown), ...(reputations ? { reputations } : {}) }, () => channelText(shown, both))
+      output.result({ ...shownJson(shown), ...(reputations ? { reputations } : {}) }, () =>
+        channelText(shown, money, both),
+      )
     })
 }
 
-const vendorTable = (rows: readonly VendorChannelJson[]): string =>
+const vendorTable = (rows: readonly VendorChannelJson[], money: Money): string =>
   table(
     rows,
     [
@@ -275,14 +296,14 @@ const vendorTable = (rows: readonly VendorChannelJson[]): string =>
       { head: 'held', cell: row => `${row.here.held} of ${row.paymentsMax}`, right: true },
       { head: 'served', cell: row => row.here.served, right: true },
       { head: 'locks checked', cell: row => row.here.checked, right: true },
-      { head: 'unit', cell: row => row.unit, right: true },
-      { head: 'paid', cell: row => row.paid ?? '', right: true },
+      { head: 'unit', cell: row => money(row.unit), right: true },
+      { head: 'paid', cell: row => money(row.paid), right: true },
       { head: 'ends', cell: row => isoTime(row.expiry) },
     ],
     'no channels',
   )
 
-const channelsTable = (rows: readonly ClientChannelShown[]): string =>
+const channelsTable = (rows: readonly ClientChannelShown[], money: Money): string =>
   table(
     rows,
     [
@@ -290,9 +311,9 @@ const channelsTable = (rows: readonly ClientChannelShown[]): string =>
       { head: 'vendor', cell: row => row.vendor },
       { head: 'state', cell: row => row.state },
       { head: 'paid', cell: row => `${row.made} of ${row.paymentsMax}`, right: true },
-      { head: 'unit', cell: row => row.unit, right: true },
-      { head: 'to vendor', cell: row => row.status?.paid ?? '', right: true },
-      { head: 'back', cell: row => row.status?.returned ?? '', right: true },
+      { head: 'unit', cell: row => money(row.unit), right: true },
+      { head: 'to vendor', cell: row => money(row.status?.paid), right: true },
+      { head: 'back', cell: row => money(row.status?.returned), right: true },
       { head: 'ends', cell: row => isoTime(row.expiry) },
     ],
     'no channels',

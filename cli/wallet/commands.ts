@@ -8,13 +8,14 @@ import type { WalletSettings } from '../../node/wallet/home.ts'
 import type { Purchase } from '../../node/wallet/payments.ts'
 import type { LeftAtBank } from '../../node/wallet/recovery/missing-orders.ts'
 import type { Wallet } from '../../node/wallet/wallet.ts'
-import { printableLine, short } from '../../proto/formatting.ts'
+import { MupibError } from '../../proto/errors.ts'
+import { printableLine } from '../../proto/formatting.ts'
 import { limits } from '../../proto/limits.ts'
-import { parseAmount } from '../../proto/money.ts'
 import { timeIn } from '../terminal/durations.ts'
-import { type Output, pairs, table } from '../terminal/output.ts'
+import { type Output, pairs } from '../terminal/output.ts'
 import { newFile } from '../terminal/output-paths.ts'
 import { type Command, wholeNumber } from '../terminal/program.ts'
+import type { WalletViews } from './views.ts'
 
 // loaded only when a command runs, so that `mupib --help` is quick
 const operationsModule = () => import('./operations.ts')
@@ -30,7 +31,7 @@ const chosen = (command: Command): Command =>
 const withWallet = async (
   output: Output,
   { user }: UserOptions,
-  work: (wallet: Wallet) => Promise<void>,
+  work: (wallet: Wallet, views: WalletViews) => Promise<void>,
 ): Promise<void> =>
   (await operationsModule()).withWallet(
     output.dir,
@@ -40,7 +41,8 @@ const withWallet = async (
       const hint = () =>
         state.openEntries.length > 0 || state.hasFailed ? 'mupib user recover finishes what is open' : undefined
       try {
-        await underWay(output, hint, () => work(wallet))
+        const views = (await import('./views.ts')).viewsOf(wallet)
+        await underWay(output, hint, () => work(wallet, views))
       } finally {
         const robbed = await robbedBankOf(wallet)
         if (robbed)
@@ -60,12 +62,6 @@ const robbedBankOf = (wallet: Wallet): Promise<string | undefined> =>
   import('../../node/wallet/recovery/write-offs.ts')
     .then(({ bankToAskAgain }) => bankToAskAgain(wallet))
     .catch(() => undefined)
-
-/** Formats an entry as JSON, with the problem that stopped it, if any. */
-async function outcomeJson({ entry, problem, isRefused }: Outcome): Promise<Record<string, unknown>> {
-  const { entryView } = await entriesModule()
-  return { ...entryView(entry), ...(isRefused && { state: 'refused' }), ...(problem && { problem: problem.toJSON() }) }
-}
 
 const shown = (result: Record<string, unknown>): string =>
   pairs(Object.entries(result).filter(([, value]) => typeof value !== 'object' || value === null))
@@ -116,20 +112,34 @@ function addMaking(user: Command): void {
 
 function addWithdraw(user: Command): void {
   chosen(user.command('withdraw').description("get tokens from the bank, paid from the user's account"))
-    .requiredOption('--count <n>', 'how many tokens', wholeNumber(1, limits.publicationTokens))
-    .examples('mupib user withdraw --count 100 --user alice')
-    .does((output, options: UserOptions & { count: number }) =>
-      withWallet(output, options, async wallet => {
+    .option('--amount <amount>', 'how much money, in a mix of the values that the bank issues: 500, or 5.00EUR')
+    .option('--count <n>', "how many tokens of the bank's base value", wholeNumber(1, limits.publicationTokens))
+    .examples('mupib user withdraw --amount 2500 --user alice', 'mupib user withdraw --count 100 --user alice')
+    .does((output, { amount, count, ...options }: UserOptions & { amount?: string; count?: number }) => {
+      if ((amount === undefined) === (count === undefined))
+        throw new MupibError('usage', 'how much? give one of --amount N and --count N')
+      return withWallet(output, options, async (wallet, views) => {
         await wallet.reachBank()
-        output.progress(`ordering ${options.count} tokens; they come once their publication is final`)
-        const entry = await wallet.withdraw(options.count)
-        const { entryView } = await entriesModule()
+        if (amount !== undefined) return withdrawAmount(output, wallet, views, views.parse(amount))
+        output.progress(`ordering ${count} tokens; they come once their publication is final`)
+        const entry = await wallet.withdraw(count!)
         output.result(
-          { ...entryView(entry), balance: wallet.balance() },
+          { ...views.outcome({ entry, problem: undefined }), balance: wallet.balance() },
           () => `${entry.count} tokens of publication ${entry.publication}, proved final`,
         )
-      }),
-    )
+      })
+    })
+}
+
+async function withdrawAmount(output: Output, wallet: Wallet, views: WalletViews, amount: bigint): Promise<void> {
+  output.progress(`ordering tokens for ${views.money(amount)}; they come once their publications are final`)
+  const entries = await wallet.withdrawAmount(amount)
+  const tokens = entries.reduce((sum, { count }) => sum + count, 0)
+  const withdrawals = entries.map(entry => views.outcome({ entry, problem: undefined }))
+  output.result(
+    { amount, tokens, withdrawals, balance: wallet.balance() },
+    () => `${views.money(amount)} in ${tokens} tokens, proved final`,
+  )
 }
 
 interface PayOptions extends UserOptions {
@@ -143,64 +153,27 @@ function addPay(user: Command): void {
   chosen(user.command('pay').description('pay a vendor for an item'))
     .requiredOption('--vendor <vendor>', 'its name in services.json, NAME@ADDRESS, or its address alone')
     .requiredOption('--item <item>', 'what to buy')
-    .option('--price <amount>', "in minor units (default: the vendor's listed price)")
+    .option('--price <amount>', "such as 1999 or 19.99EUR (default: the vendor's listed price)")
     .option('--deadline <seconds>', 'how long the auditor may take the payment', timeIn('s', 1, 86_400))
     .examples(
       'mupib user pay --vendor kiosk --item newspaper --price 5 --user alice',
       'mupib user pay --vendor kiosk@http://127.0.0.1:4300 --item newspaper --price 5 --deadline 60 --user alice',
     )
     .does((output, options: PayOptions) =>
-      withWallet(output, options, async wallet => {
+      withWallet(output, options, async (wallet, views) => {
         const purchase: Purchase = {
           vendor: options.vendor,
           item: options.item,
-          ...(options.price === undefined ? {} : { price: parseAmount(options.price) }),
+          ...(options.price === undefined ? {} : { price: views.parse(options.price) }),
           ...(options.deadline === undefined ? {} : { deadlineMs: options.deadline * 1000 }),
         }
         const outcome = await wallet.pay(purchase)
-        output.result(await outcomeJson(outcome), () => printableLine(paidText(outcome)))
+        output.result(views.outcome(outcome), () => printableLine(views.paidText(outcome)))
         if (outcome.problem) process.exitCode = exitCodeOf(outcome.problem)
         else if (outcome.entry.state !== 'delivered') process.exitCode = exitCodes.refused
       }),
     )
 }
-
-function paidText({ entry, problem }: Outcome): string {
-  if (entry.kind !== 'payment') return ''
-  const { item, price } = entry.payment.details
-  const what = `${item} for ${price} from ${entry.vendor.name}`
-  const hint = 'mupib user recover asks again'
-  switch (entry.state) {
-    case 'delivered':
-      return `delivered: ${what}`
-    case 'declined':
-      return `rejected: ${what} (${entry.authorization?.statement.reason || 'not queued'}); the tokens are free again`
-    case 'claim':
-      return `paid and no receipt: ${what}; the auditor's authorization is kept as a claim. ${hint}`
-    case 'open':
-      return `not known yet: ${what}${problem ? ` (${problem.message})` : ''}. ${hint}`
-  }
-}
-
-const outcomeTable = (rows: readonly Record<string, unknown>[], ifEmpty = 'nothing yet'): string =>
-  table(
-    rows,
-    [
-      { head: 'entry', cell: row => String(row.number), right: true },
-      { head: 'time', cell: row => String(row.time) },
-      { head: 'kind', cell: row => String(row.kind) },
-      { head: 'state', cell: row => String(row.state) },
-      { head: 'tokens', cell: row => String(row.tokens), right: true },
-      { head: 'vendor', cell: row => String(row.vendor ?? '') },
-      { head: 'item', cell: row => String(row.item ?? '') },
-      { head: 'payment', cell: row => short(String(row.payment ?? '')) },
-      {
-        head: 'remark',
-        cell: row => String((row.problem as { message?: string } | undefined)?.message ?? row.reason ?? ''),
-      },
-    ],
-    ifEmpty,
-  )
 
 /** Returns whether an open entry holds money. A claim does not, because its tokens are spent. */
 const holdsMoney = (open: Entry): boolean => open.kind !== 'payment' || open.state === 'open'
@@ -230,19 +203,21 @@ function addReturn(user: Command): void {
     .option('--anyway', 'also if the auditor does not confirm that this wallet is no old copy')
     .examples('mupib user return --count 10 --user alice', 'mupib user return --all --user alice')
     .does((output, options: UserOptions & { count?: number; all?: boolean; unchecked?: boolean; anyway?: boolean }) =>
-      withWallet(output, options, async wallet => {
+      withWallet(output, options, async (wallet, views) => {
         if ([options.count, options.all, options.unchecked].filter(Boolean).length !== 1) {
-          const { MupibError } = await import('../../proto/errors.ts')
           throw new MupibError('usage', 'how many? give one of --count N, --all and --unchecked')
         }
         await wallet.reachBank()
         const outcomes = await (options.unchecked
           ? wallet.returnUnchecked()
           : wallet.returnTokens(options.count, options.anyway))
-        const rows = await Promise.all(outcomes.map(outcomeJson))
+        const rows = outcomes.map(views.outcome)
         // A user who empties the wallet before its key is revoked must learn if money is left in it.
         const note = options.all ? await moneyLeftIn(wallet) : options.unchecked ? moneyAtFormerBank(wallet) : ''
-        output.result({ returns: rows, balance: wallet.balance() }, () => outcomeTable(rows, 'no token is free') + note)
+        output.result(
+          { returns: rows, balance: wallet.balance() },
+          () => views.entryTable(rows, 'no token is free') + note,
+        )
         const problem = outcomes.find(outcome => outcome.problem)?.problem
         const { isShortReturn } = await entriesModule()
         if (problem) process.exitCode = exitCodeOf(problem)
@@ -265,11 +240,11 @@ function addRecover(user: Command): void {
     )
     .examples('mupib user recover --user alice', 'mupib user recover --unordered --user alice')
     .does((output, options: UserOptions & { unordered?: boolean }) =>
-      withWallet(output, options, async wallet => {
+      withWallet(output, options, async (wallet, views) => {
         if (options.unordered) await wallet.adoptUnordered()
         const { outcomes, problem, unordered } = await wallet.recover(true)
         const left = await wallet.leftAtFormerBanks()
-        const rows = await Promise.all(outcomes.map(outcomeJson))
+        const rows = outcomes.map(views.outcome)
         const result = {
           entries: rows,
           unordered,
@@ -280,7 +255,7 @@ function addRecover(user: Command): void {
         const trouble = problem ? `\n${problem.message}${problem.hint ? ` (${problem.hint})` : ''}` : ''
         const heldElsewhere = moneyAtFormerBank(wallet)
         const notes = [trouble, unorderedText(unordered), ...left.map(leftText), heldElsewhere]
-        output.result(result, () => outcomeTable(rows, 'nothing is open') + notes.join(''))
+        output.result(result, () => views.entryTable(rows, 'nothing is open') + notes.join(''))
         const { isShortReturn } = await entriesModule()
         const hasFailed = ({ entry, problem }: Outcome) =>
           entry.kind === 'payment' ? holdsMoney(entry) : problem || (entry.kind === 'return' && isShortReturn(entry))
@@ -305,7 +280,7 @@ function addReading(user: Command): void {
     .option('--offline', 'do not ask the bank')
     .examples('mupib user balance --user alice')
     .does((output, options: UserOptions & { offline?: boolean }) =>
-      withWallet(output, options, async wallet => {
+      withWallet(output, options, async (wallet, views) => {
         const { silentMs } = await import('../../node/common/http/client.ts')
         const account =
           options.offline === true
@@ -314,38 +289,25 @@ function addReading(user: Command): void {
                 output.progress(`the bank did not say what the account holds: ${(error as Error).message}`)
                 return undefined
               })
-        const balance = wallet.balance()
-        output.result({ ...balance, account: account ?? null }, () =>
-          pairs([
-            ['wallet', balance.name],
-            ['tokens', `${balance.tokens} free, worth ${balance.amount}`],
-            ['pledged', balance.pledged],
-            ['returning', balance.returning],
-            ['unchecked', balance.unchecked],
-            ['too old to pay', balance.payByPassed],
-            [
-              'expired',
-              balance.expired &&
-                `${balance.expired} (after an outage, "mupib user return --all" may still bring money)`,
-            ],
-            ['of other banks', balance.ofOtherBanks || undefined],
-            ['open entries', balance.open],
-            ['account', account?.balance],
-          ]),
-        )
+        output.result({ ...wallet.balance(), account: account ?? null }, views.balanceText)
       }),
     )
-  chosen(user.command('history').description('what the wallet did, newest first'))
+  chosen(user.command('history').description("what the wallet did, and vendors' refunds, newest first"))
     .option('--limit <n>', 'how many entries', wholeNumber(1, 100_000), 100)
+    .option('--offline', 'do not ask the bank for refunds')
     .examples('mupib user history --user alice')
-    .does((output, options: UserOptions & { limit: number }) =>
-      withWallet(output, options, async wallet => {
-        const { historyView } = await entriesModule()
-        const entries = await wallet.history(options.limit)
-        output.result(
-          entries.map(entry => historyView(entry, wallet.home.members)),
-          outcomeTable,
-        )
+    .does((output, options: UserOptions & { limit: number; offline?: boolean }) =>
+      withWallet(output, options, async (wallet, views) => {
+        const { silentMs } = await import('../../node/common/http/client.ts')
+        const refunds = options.offline
+          ? []
+          : await wallet.refunds(options.limit, { limitMs: silentMs }).catch(error => {
+              // A bank of an earlier version has no refunds.
+              if (error.code !== 'not_found') output.progress(`the bank did not list refunds: ${error.message}`)
+              return []
+            })
+        const rows = views.history(await wallet.history(options.limit), refunds).slice(0, options.limit)
+        output.result(rows, views.entryTable)
       }),
     )
 }

@@ -4,8 +4,8 @@ import { bytesOfHex, toHex } from '../../proto/bytes.ts'
 import type { Digest } from '../../proto/crypto/hash.ts'
 import type { ErrorCode } from '../../proto/errors.ts'
 import { FieldReader } from '../../proto/field-reader.ts'
+import { limits } from '../../proto/limits.ts'
 import { statementFromJson } from '../../proto/payment/authorization.ts'
-import type { Members } from '../../proto/payment/members.ts'
 import {
   type GivenBack,
   type PresentedPayment,
@@ -18,7 +18,9 @@ import { serialText } from '../../proto/payment/serial.ts'
 import { type Authorization, type Receipt, type SignedStatement, statementToJson } from '../../proto/statements.ts'
 import { isoTime } from '../../proto/time.ts'
 import type { LooseToken, TokenGroup } from '../../proto/token.ts'
-import type { PaymentState } from './rules.ts'
+import type { WalletHome } from './home.ts'
+import type { Lot } from './mix.ts'
+import { type PaymentState, worthOf } from './rules.ts'
 
 interface Heading {
   /** Order in the wallet's journal, from 1. */
@@ -35,6 +37,10 @@ export interface Withdrawal extends Heading {
   /** The order's name, 16 bytes in hex (order-names.ts). The bank fills each name once. */
   readonly order: string
   readonly count: number
+  /** What each token is worth, in minor units; absent for the bank's base value. */
+  readonly value?: bigint
+  /** The order replaces tokens that were returned for change (U13). */
+  readonly isChange?: boolean
   readonly publication: number | undefined
 }
 
@@ -63,6 +69,8 @@ export interface ReturnEntry extends Heading {
   readonly digest: Digest
   readonly payment: GivenBack
   readonly refunded: number | undefined
+  /** If the tokens are returned for change: what to order once the bank has refunded them (U13). */
+  readonly change?: readonly Lot[]
 }
 
 export type Entry = Withdrawal | PaymentEntry | ReturnEntry
@@ -79,8 +87,20 @@ export function isOpenEntry(entry: Entry): boolean {
   }
 }
 
-/** Returns whether release 7235c2e would misread an entry. It would post the payment for an HTTP call to the till (U10). */
-export const needsNewestFormat = (entry: Entry): boolean => entry.kind === 'payment' && entry.isCall === true
+/**
+ * Returns whether release 7235c2e would misread an entry. It would post the payment for an HTTP call to the till (U10),
+ * and take every token for one of the base value.
+ */
+export function needsNewestFormat(entry: Entry): boolean {
+  switch (entry.kind) {
+    case 'withdrawal':
+      return entry.value !== undefined
+    case 'payment':
+      return entry.isCall === true
+    case 'return':
+      return entry.change !== undefined
+  }
+}
 
 /** Returns whether the bank has decided a return, and has refunded fewer tokens than it holds. */
 export const isShortReturn = ({ refunded, payment }: ReturnEntry): boolean =>
@@ -90,8 +110,10 @@ export function entryToJson(entry: Entry): Record<string, unknown> {
   const { kind, number, time } = entry
   const heading = { kind, number, time: isoTime(time) }
   switch (entry.kind) {
-    case 'withdrawal':
-      return { ...heading, bank: entry.bank, order: entry.order, count: entry.count, publication: entry.publication }
+    case 'withdrawal': {
+      const { bank, order, count, value, isChange, publication } = entry
+      return { ...heading, bank, order, count, value: value?.toString(), change: isChange, publication }
+    }
     case 'payment': {
       const { digest, vendor, payment, state, authorization, receipt } = entry
       return {
@@ -105,9 +127,22 @@ export function entryToJson(entry: Entry): Record<string, unknown> {
         ...(receipt ? { receipt: statementToJson(receipt) } : {}),
       }
     }
-    case 'return':
-      return { ...heading, digest: entry.digest, payment: returnToJson(entry.payment), refunded: entry.refunded }
+    case 'return': {
+      const change = entry.change?.map(({ value, count }) => ({ value: value.toString(), count }))
+      return {
+        ...heading,
+        digest: entry.digest,
+        payment: returnToJson(entry.payment),
+        refunded: entry.refunded,
+        change,
+      }
+    }
   }
+}
+
+function lotFromJson(value: unknown, code: ErrorCode): Lot {
+  const fields = new FieldReader(value, 'entry: change', code)
+  return { value: fields.amount('value', limits.amount), count: fields.integer('count', 1, Number.MAX_SAFE_INTEGER) }
 }
 
 /** Reads what `entryToJson` returned. Throws the given code. */
@@ -125,7 +160,16 @@ export function entryFromJson(value: unknown, network: Digest, code: ErrorCode):
       const order = fields.hex('order', 16)
       const wanted = fields.integer('count', 1, Number.MAX_SAFE_INTEGER)
       const bank = fields.has('bank') ? fields.text('bank') : undefined
-      return { kind, ...heading, bank, order, count: wanted, publication: count('publication') }
+      return {
+        kind,
+        ...heading,
+        bank,
+        order,
+        count: wanted,
+        ...(fields.has('value') && { value: fields.amount('value', limits.amount) }),
+        ...(fields.boolean('change', false) && { isChange: true }),
+        publication: count('publication'),
+      }
     }
     case 'payment': {
       const vendor = fields.object('vendor')
@@ -149,19 +193,33 @@ export function entryFromJson(value: unknown, network: Digest, code: ErrorCode):
     }
     case 'return': {
       const payment = returnFromJson(fields.raw('payment'), 'entry')
-      return { kind, ...heading, digest: fields.hex('digest', 32), payment, refunded: count('refunded') }
+      const change = fields.has('change') && fields.array('change', 64).map(lot => lotFromJson(lot, code))
+      return {
+        kind,
+        ...heading,
+        digest: fields.hex('digest', 32),
+        payment,
+        refunded: count('refunded'),
+        ...(change && { change }),
+      }
     }
   }
 }
 
 /** Formats an entry for `user history` and `user pay`. */
-export function entryView(entry: Entry): Record<string, unknown> {
+export function entryView(
+  entry: Entry,
+  { members, own }: Pick<WalletHome, 'members' | 'own'>,
+): Record<string, unknown> {
   const { kind, number } = entry
   const heading = { number, kind, time: isoTime(entry.time) }
   switch (entry.kind) {
     case 'withdrawal': {
-      const { order, count, publication } = entry
-      return { ...heading, state: publication === undefined ? 'open' : 'received', tokens: count, order, publication }
+      const { order, count, publication, isChange } = entry
+      const value = entry.value ?? members.find('bank', entry.bank ?? own.bank)?.tokenValue
+      const state = publication === undefined ? 'open' : 'received'
+      const amount = value && BigInt(count) * value
+      return { ...heading, state, tokens: count, value, amount, order, publication, change: isChange }
     }
     case 'payment': {
       const { digest, payment, vendor, state, authorization, receipt } = entry
@@ -187,18 +245,19 @@ export function entryView(entry: Entry): Record<string, unknown> {
       const { digest, payment, refunded } = entry
       const state = refunded === undefined ? 'open' : 'returned'
       const reason = isShortReturn(entry) ? `the bank refunded only ${refunded}` : undefined
-      return { ...heading, state, tokens: payment.tokens.length, payment: digest, refunded, reason }
+      const [amount, change] = [worthOf(payment.tokens), entry.change && true]
+      return { ...heading, state, tokens: payment.tokens.length, amount, payment: digest, refunded, reason, change }
     }
   }
 }
 
 /** Shows an entry with the serials of its tokens, by which `token show` and `token proof` find what became of them. */
-export function historyView(entry: Entry, members: Members): Record<string, unknown> {
-  if (entry.kind === 'withdrawal') return entryView(entry)
+export function historyView(entry: Entry, home: Pick<WalletHome, 'members' | 'own'>): Record<string, unknown> {
+  if (entry.kind === 'withdrawal') return entryView(entry, home)
   const serials = entry.payment.tokens.map(({ group, index }) =>
-    serialText(members, group.bank, group.publication, index),
+    serialText(home.members, group.bank, group.publication, index),
   )
-  return { ...entryView(entry), serials }
+  return { ...entryView(entry, home), serials }
 }
 
 /** The period between two revocations of a bank's keys. An answer from an earlier epoch may be a thief's (U9). */

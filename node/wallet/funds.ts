@@ -1,13 +1,20 @@
-// Gets a wallet the tokens that a payment needs.
-import { MupibError } from '../../proto/errors.ts'
+// Gets a wallet the tokens that a payment needs: makes change at the bank (U13), and tops up from the account if the user
+// allows that. mix.ts decides which tokens.
+import { type ErrorCode, MupibError } from '../../proto/errors.ts'
+import { FieldReader } from '../../proto/field-reader.ts'
 import { limits } from '../../proto/limits.ts'
+import { formatAmount } from '../../proto/money.ts'
+import { denominationsOf } from '../../proto/payment/denominations.ts'
+import { currencyOf } from '../common/party/currency.ts'
 import { toMupibError } from '../common/runtime/errors.ts'
 import { Mutex } from '../common/runtime/mutex.ts'
 import type { RecoveryHooks, WalletContext } from './context.ts'
-import type { Withdrawal } from './entries.ts'
+import { type Entry, isShortReturn, type Withdrawal } from './entries.ts'
+import type { Outcome } from './entry-runner.ts'
+import { type Exchange, exchangeFor, min, mixFor } from './mix.ts'
 import type { Orders } from './orders.ts'
-import { returnToBank } from './returns.ts'
-import { worthOf } from './rules.ts'
+import { finishReturn, returnToBank, signReturn } from './returns.ts'
+import { type OwnToken, worthOf } from './rules.ts'
 
 /** What a payment needs. Amounts in minor units. */
 export interface Need {
@@ -18,11 +25,27 @@ export interface Need {
   readonly topUp: bigint
 }
 
+/** What the bank says now. Amounts in minor units. */
+interface AtBank {
+  /** The values that it issues, smallest first. */
+  readonly values: readonly bigint[]
+  readonly balance: bigint
+}
+
+/** The errors of a payment that other tokens would avoid. */
+const shortages: readonly ErrorCode[] = ['insufficient_tokens', 'no_change', 'too_many']
+
+/** A payment needs at most a top-up and then change. More rounds help only if other payments have taken its tokens. */
+const roundsMax = 2
+
+const isOfChange = (entry: Entry): boolean =>
+  entry.kind === 'return' ? entry.change !== undefined : entry.kind === 'withdrawal' && entry.isChange === true
+
 export class Funds {
   readonly #context: WalletContext
   readonly #orders: Orders
   readonly #recovery: RecoveryHooks
-  /** Payments that lack tokens take turns, so that one withdrawal serves them all. */
+  /** Payments that lack tokens take turns, so that one visit to the bank serves them all. Others do not wait. */
   readonly #refilling = new Mutex()
 
   constructor(context: WalletContext, orders: Orders, recovery: RecoveryHooks) {
@@ -31,61 +54,175 @@ export class Funds {
     this.#recovery = recovery
   }
 
-  /** Calls `begin`, which signs a payment. If that lacks tokens, gets them and calls it again. Throws what either throws. */
+  /**
+   * Calls `begin`, which signs a payment. If that lacks tokens, gets them and calls it again. Throws what `begin` throws,
+   * `no_change`, and what a top-up throws.
+   */
   async pay<T>(need: Need, begin: () => Promise<T>): Promise<T> {
+    const { state } = this.#context
     const attempt = (): Promise<T | MupibError> =>
-      begin().catch(error => (error?.code === 'insufficient_tokens' ? error : Promise.reject(error)))
+      begin().catch(error => (shortages.includes(error?.code) ? error : Promise.reject(error)))
     const first = await attempt()
     if (!(first instanceof MupibError)) return first
-    if (need.topUp === 0n) throw first
     return this.#refilling.run(async () => {
-      await this.#finishOrders()
-      for (let seen = -1; ; ) {
-        const result = await attempt()
-        if (!(result instanceof MupibError)) return result
-        // A second withdrawal helps only if other payments have taken the tokens of the first.
-        if (seen === this.#context.state.pledges) throw result
-        seen = this.#context.state.pledges
-        await this.#topUp(need)
+      let result = await attempt()
+      if (result instanceof MupibError && (await this.#finishEarlier(need))) result = await attempt()
+      for (let rounds = 0; result instanceof MupibError; result = await attempt()) {
+        if (rounds === roundsMax) throw result
+        const { pledges } = state
+        const isPartial = await this.#refill(need, result)
+        rounds = isPartial || state.pledges > pledges ? 0 : rounds + 1
       }
+      return result
     })
   }
 
-  /** Fetches the tokens of orders that a crash has left open. The account may have paid for them already. */
-  async #finishOrders(): Promise<void> {
+  /**
+   * Finishes the change that a crash or a silent bank has left open, and before a top-up all open orders: the account
+   * may have paid for them already. Returns whether there was anything.
+   */
+  async #finishEarlier({ topUp }: Need): Promise<boolean> {
     const { state, home } = this.#context
-    const open = state.openEntries.filter(entry => entry.kind === 'withdrawal' && state.bankOf(entry) === home.own.bank)
-    const stuck = (await this.#recovery.resume(open)).find(({ problem, isRefused }) => problem && !isRefused)
-    if (stuck) throw stuck.problem
+    const isWanted = (entry: Entry): boolean => isOfChange(entry) || (topUp > 0n && entry.kind === 'withdrawal')
+    const open = () => state.openEntries.filter(entry => isWanted(entry) && state.bankOf(entry) === home.own.bank)
+    const returns = await this.#recovery.resume(open().filter(({ kind }) => kind === 'return'))
+    const outcomes = [...returns, ...(await this.#send(open(), false))]
+    const stuck = outcomes.find(({ entry, problem, isRefused }) => problem && (!isRefused || isOfChange(entry)))
+    if (stuck) throw isOfChange(stuck.entry) ? noChange(stuck) : stuck.problem
+    return outcomes.length > 0
   }
 
-  async #topUp({ price, deadlineMs, topUp }: Need): Promise<void> {
-    const { state, home } = this.#context
+  /** Tops up or makes change. Returns whether more change has to follow. Throws the shortage if neither can help. */
+  async #refill(need: Need, shortage: MupibError): Promise<boolean> {
+    const { price, topUp } = need
+    if (shortage.code === 'insufficient_tokens' && topUp === 0n) throw shortage
+    const bank = await this.#askBank().catch(error => {
+      if (shortage.code === 'insufficient_tokens') throw error
+      throw shortage.code === 'too_many' ? shortage : noChange({ problem: toMupibError(error) })
+    })
+    const { values } = bank
+    if (price / values.at(-1)! > limits.paymentTokens) throw shortage
+    const held = this.#spendable(need)
+    if (worthOf(held) < price) {
+      await this.#topUp(need, bank)
+      return false
+    }
+    const exchange = exchangeFor(held, { values, price })
+    if (exchange) await this.#exchange(exchange)
+    return exchange?.isPartial === true
+  }
+
+  #spendable({ deadlineMs }: Pick<Need, 'deadlineMs'>): OwnToken[] {
     const deadline = Date.now() + deadlineMs
-    // Tokens that are too old to pay would expire in a wallet that nobody looks after.
-    await returnToBank(
-      this.#context,
-      this.#recovery,
-      state.tokensIn('free').filter(({ group }) => group.payBy <= deadline),
-    )
-    const lacking = price - worthOf(state.tokensIn('free'))
-    if (lacking <= 0n) return
-    const wanted = topUp - (topUp % home.members.named('bank', home.own.bank).tokenValue)
-    await this.withdraw(wanted > lacking ? wanted : BigInt(lacking)).catch(error => {
-      if (toMupibError(error).code !== 'insufficient_funds' || wanted <= lacking) throw error
-      return this.withdraw(lacking)
-    })
+    return this.#context.state.tokensIn('free').filter(({ group }) => group.payBy > deadline)
   }
 
-  /** Withdraws tokens for an amount. Throws `bad_input`, and like `Wallet.withdraw`. */
-  async withdraw(amount: bigint): Promise<Withdrawal[]> {
-    const { home, runner } = this.#context
+  /** Throws what asking the bank throws, and `malformed`. */
+  async #askBank(): Promise<AtBank> {
+    const { home, parties, news } = this.#context
+    // Learn of revocations first. Otherwise the thief of a revoked key could answer as the bank, and confirm a return.
+    await news.refresh()
+    const account = new FieldReader(await parties.bank(home.own.bank, 'GET', '/account'), 'the account', 'malformed')
     const { tokenValue } = home.members.named('bank', home.own.bank)
-    if (amount <= 0n || amount % tokenValue !== 0n || amount / tokenValue > limits.publicationTokens)
-      throw new MupibError('bad_input', `${amount} cannot be withdrawn in tokens worth ${tokenValue}`)
-    const entry = await this.#orders.begin(Number(amount / tokenValue))
-    const outcome = await runner.run(entry, () => this.#orders.send(entry, true))
-    if (outcome.problem) throw outcome.problem
-    return [outcome.entry]
+    const valueMax = account.has('tokenValueMax') ? account.amount('tokenValueMax', limits.amount) : 0n
+    const balance = account.text('balance')
+    if (!/^-?\d{1,20}$/.test(balance)) account.fail('balance', 'an amount')
+    return {
+      values: valueMax > tokenValue ? denominationsOf(tokenValue, valueMax) : [tokenValue],
+      balance: BigInt(balance),
+    }
   }
+
+  /** Withdraws what the user allows, or what the account has left, but at least what the payment lacks. */
+  async #topUp(need: Need, bank: AtBank): Promise<void> {
+    const { price, topUp } = need
+    const held = new Set(this.#spendable(need))
+    const lacking = price - worthOf([...held])
+    if (topUp === 0n)
+      throw new MupibError(
+        'insufficient_tokens',
+        `the wallet lacks ${this.#shown(lacking)} for a price of ${this.#shown(price)}`,
+        {
+          hint: 'mupib user withdraw --amount N gets more',
+        },
+      )
+    // Tokens that are too old to pay would expire in a wallet that nobody looks after.
+    const late = this.#context.state.tokensIn('free').filter(token => !held.has(token))
+    await returnToBank(this.#context, this.#recovery, late)
+    const now = late.length > 0 ? await this.#askBank() : bank
+    const allowed = min(now.balance, topUp)
+    await this.#withdraw(allowed > lacking ? allowed - (allowed % now.values[0]!) : lacking, now, need)
+  }
+
+  /** Withdraws a mix of tokens. Throws `bad_input`, `insufficient_funds`, `too_many`, and what an order throws. */
+  async withdraw(amount: bigint): Promise<Withdrawal[]> {
+    return this.#withdraw(amount, await this.#askBank(), { price: 0n, deadlineMs: 0, topUp: 0n })
+  }
+
+  async #withdraw(amount: bigint, { values, balance }: AtBank, need: Need): Promise<Withdrawal[]> {
+    const base = this.#shown(values[0]!)
+    if (amount <= 0n || amount % values[0]! !== 0n)
+      throw new MupibError('bad_input', `${this.#shown(amount)} cannot be withdrawn in tokens worth ${base}`, {
+        hint: `a multiple of ${base}, more than 0`,
+        field: 'amount',
+      })
+    // The bank takes each order alone, so it would fill some of them and refuse the others.
+    if (balance < amount)
+      throw new MupibError(
+        'insufficient_funds',
+        `the account holds ${this.#shown(balance)}, not ${this.#shown(amount)}`,
+      )
+    const lots = mixFor(amount, this.#spendable(need), { values, price: need.price })
+    if (lots.some(({ count }) => count > limits.publicationTokens))
+      throw new MupibError(
+        'too_many',
+        `${this.#shown(amount)} takes more than ${limits.publicationTokens} tokens of this bank`,
+        {
+          hint: 'withdraw it in parts',
+        },
+      )
+    const outcomes = await this.#send(await this.#orders.begin(lots), true)
+    const failed = outcomes.find(({ problem }) => problem)
+    if (failed) throw failed.problem
+    return outcomes.map(({ entry }) => entry)
+  }
+
+  /** Sends the orders among these entries all at once. */
+  #send(entries: readonly Entry[], isNew: boolean): Promise<Outcome<Withdrawal>[]> {
+    const orders = entries.filter(entry => entry.kind === 'withdrawal')
+    return Promise.all(orders.map(order => this.#context.runner.run(order, () => this.#orders.send(order, isNew))))
+  }
+
+  /** The return is stored with the orders that follow it, so recovery can finish both. Throws `no_change`. */
+  async #exchange({ returned, lots }: Exchange): Promise<void> {
+    const { home, state, runner } = this.#context
+    const entry = { ...signReturn(home, state.nextNumber(), returned, Date.now()), change: lots }
+    await state.record(entry, { type: 'return', to: entry.digest, tokens: entry.payment.tokens })
+    const outcome = await runner.run(entry, () => finishReturn(this.#context, this.#recovery, entry))
+    if (outcome.problem) throw noChange(outcome)
+    if (outcome.entry.digest !== entry.digest || isShortReturn(outcome.entry))
+      throw new MupibError('no_change', 'the bank has not taken back all tokens that were to be changed', {
+        hint: 'what it has refunded is in the account; mupib user recover checks the other tokens',
+      })
+    const failed = (await this.#send(state.openEntries.filter(isOfChange), false)).find(({ problem }) => problem)
+    if (failed) throw noChange(failed)
+  }
+
+  #shown(amount: bigint): string {
+    return formatAmount(amount, currencyOf(this.#context.home))
+  }
+}
+
+/** Returns the error for change that has failed at this entry, or before anything was begun. */
+function noChange({ entry, problem, isRefused }: Partial<Outcome>): MupibError {
+  const hint = !entry
+    ? 'nothing was begun; try again later'
+    : isRefused
+      ? 'the money of the returned tokens is in the account'
+      : 'no money is lost: the next payment that needs it, or mupib user recover, finishes the change'
+  return new MupibError('no_change', `the wallet needs change for this price, and got none: ${problem!.message}`, {
+    hint,
+    reason: problem!.code,
+    cause: problem,
+  })
 }

@@ -8,6 +8,7 @@ import type { WalletContext } from './context.ts'
 import type { Counterparties } from './counterparties.ts'
 import type { Withdrawal } from './entries.ts'
 import type { WalletHome } from './home.ts'
+import type { Lot } from './mix.ts'
 import { orderName } from './order-names.ts'
 import type { WalletState } from './state.ts'
 import { arrivalOf, checkWithdrawn } from './withdrawn.ts'
@@ -18,7 +19,20 @@ const orderRefusals: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   'blocked',
   'too_large',
   'bad_input',
+  'token_value',
 ])
+
+/** Returns an order that is not stored yet. It names no base value, because banks of earlier versions take none. */
+export function newOrder(
+  { home, state }: Pick<WalletContext, 'home' | 'state'>,
+  bank: string,
+  { value, count }: Lot,
+): Withdrawal {
+  const time = Date.now()
+  const heading = { kind: 'withdrawal', number: state.nextNumber(), time, bank } as const
+  const isBase = value === home.members.named('bank', bank).tokenValue
+  return { ...heading, order: orderName(time, home.seed), count, ...(!isBase && { value }), publication: undefined }
+}
 
 export class Orders {
   readonly #home: WalletHome
@@ -35,14 +49,12 @@ export class Orders {
     this.#news = news
   }
 
-  /** Stores a new order for the wallet's present bank. */
-  async begin(count: number): Promise<Withdrawal> {
-    const { own, seed } = this.#home
-    const time = Date.now()
-    const heading = { kind: 'withdrawal', number: this.#state.nextNumber(), time, bank: own.bank } as const
-    const entry = { ...heading, order: orderName(time, seed), count, publication: undefined }
-    await this.#state.record(entry)
-    return entry
+  /** Stores new orders for the wallet's present bank, in one write. */
+  async begin(lots: readonly Lot[]): Promise<Withdrawal[]> {
+    const [home, state] = [this.#home, this.#state]
+    const entries = lots.map(lot => newOrder({ home, state }, home.own.bank, lot))
+    await state.record(entries)
+    return entries
   }
 
   /**
@@ -51,7 +63,7 @@ export class Orders {
    */
   async send(entry: Withdrawal, isNew = false): Promise<Withdrawal> {
     const [home, state] = [this.#home, this.#state]
-    const { order, count } = entry
+    const { order, count, value } = entry
     const bank = state.bankOf(entry)
     if (!isNew && home.members.hasEnded('bank', bank)) {
       await state.drop(entry)
@@ -63,8 +75,9 @@ export class Orders {
       await this.#news.refresh(isNew ? { role: 'bank', name: bank } : undefined)
       home.members.current('bank', bank, Date.now())
       isUnsent = false
-      const reply = await this.#parties.bank<Record<string, unknown>>(bank, 'POST', '/withdrawals', { order, count })
-      const withdrawn = await this.#news.read(() => checkWithdrawn(reply, home, count, bank))
+      const body = { order, count, ...(value && { value: value.toString() }) }
+      const reply = await this.#parties.bank<Record<string, unknown>>(bank, 'POST', '/withdrawals', body)
+      const withdrawn = await this.#news.read(() => checkWithdrawn(reply, home, count, bank, value))
       const { publication, publishedAt } = withdrawn
       const done = { ...entry, publication }
       await this.#receiving.run(() => {
@@ -79,9 +92,10 @@ export class Orders {
       // `no_account` is final only on the first attempt. A bank that has lost the account may have filled an earlier
       // attempt, and charges for it once the account is opened again.
       const isRefused = orderRefusals.has(code) || (isNew && code === 'no_account')
-      // A thief of the bank's key has listed this order with a wrong count, or has delivered its tokens for another
+      // A thief of the bank's key has listed this order with a wrong count or value, or has delivered its tokens for another
       // order. Recovery opens it again if tokens are missing.
-      const isMisstated = !isNew && (fields.repeated === true || (code === 'conflict' && fields.field === 'count'))
+      const isOther = code === 'conflict' && (fields.field === 'count' || fields.field === 'value')
+      const isMisstated = !isNew && (fields.repeated === true || isOther)
       if (isUnsent || isRefused || isMisstated || fields.refunded === true) await state.drop(entry)
       throw error
     }

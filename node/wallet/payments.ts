@@ -2,6 +2,7 @@
 import { randomBytes } from 'node:crypto'
 import { setTimeout as pause } from 'node:timers/promises'
 import { MupibError } from '../../proto/errors.ts'
+import { formatAmount } from '../../proto/money.ts'
 import { checkReceipt, readAuthorization, statementFromJson } from '../../proto/payment/authorization.ts'
 import { informationDigest, type PaymentInformation } from '../../proto/payment/information.ts'
 import {
@@ -12,14 +13,16 @@ import {
 } from '../../proto/payment/payment.ts'
 import { isoTime } from '../../proto/time.ts'
 import { signPayload } from '../../proto/token.ts'
+import { currencyOf } from '../common/party/currency.ts'
 import type { MemberNews } from '../common/party/members/member-news.ts'
 import { toMupibError } from '../common/runtime/errors.ts'
 import type { WriteOp } from '../common/storage/database.ts'
+import { chooseTokens } from './choice.ts'
 import type { WalletContext } from './context.ts'
 import type { Counterparties, KnownVendor } from './counterparties.ts'
 import type { PaymentEntry } from './entries.ts'
 import type { WalletHome } from './home.ts'
-import { chooseTokens, eventOf, paymentState, type WalletEvent } from './rules.ts'
+import { eventOf, paymentState, type WalletEvent } from './rules.ts'
 import type { WalletState } from './state.ts'
 
 export interface Purchase {
@@ -43,6 +46,10 @@ export interface Call {
 
 const defaultDeadlineMs = 120_000
 
+/** Returns the milliseconds from a payment's signature to its deadline. */
+export const deadlineMsOf = ({ deadlineMs }: Purchase, { genesis }: WalletHome): number =>
+  deadlineMs ?? Math.min(defaultDeadlineMs, genesis.timing.paymentMs)
+
 /** A vendor's answer. Only the statements in it are trusted. */
 export interface VendorReply {
   readonly authorization?: unknown
@@ -62,12 +69,14 @@ export class Payments {
     this.#news = news
   }
 
-  /** Signs a payment, and stores it with its tokens pledged. Throws `usage`, `refused`, `certificate_dead`, `insufficient_tokens`. */
+  /** Signs a payment, and stores it with its tokens pledged. Throws `usage`, `refused`, `certificate_dead`, and like `chooseTokens`. */
   async begin(purchase: Purchase, vendor: Payee, call?: Call): Promise<PaymentEntry> {
     const { auditor, details, time } = this.#agree(purchase, vendor)
     const { network, key, members, own } = this.#home
     const { tokenValue } = members.named('bank', own.bank)
-    const chosen = chooseTokens(this.#state.usable, details.price, tokenValue, details.deadline)
+    const chosen = chooseTokens(this.#state.usable, details.price, tokenValue, details.deadline, amount =>
+      this.#shown(amount),
+    )
     const tokens = chosen.map(({ group, index, signature }) => ({ group, index, signature }))
     const information = informationDigest(network, details)
     const digest = paymentDigest(network, { auditor, time, information, tokens })
@@ -97,6 +106,10 @@ export class Payments {
     return entry
   }
 
+  #shown(amount: bigint): string {
+    return formatAmount(amount, currencyOf(this.#home))
+  }
+
   /** Returns price, auditor and deadline of a purchase. Throws `usage`, `refused`, `certificate_dead`. */
   #agree(
     purchase: Purchase,
@@ -104,13 +117,17 @@ export class Payments {
   ): { readonly auditor: string; readonly details: PaymentInformation; readonly time: number } {
     const { auditor } = this.#home.own
     const { paymentMs } = this.#home.genesis.timing
-    const { item, deadlineMs = Math.min(defaultDeadlineMs, paymentMs) } = purchase
+    const { item } = purchase
+    const deadlineMs = deadlineMsOf(purchase, this.#home)
     const listed = vendor.prices.get(item)
     const price = purchase.price ?? listed
     if (price === undefined)
       throw new MupibError('usage', `${vendor.name} lists no price of "${item}"`, { hint: 'say it with --price' })
     if (listed !== undefined && price !== listed)
-      throw new MupibError('refused', `${vendor.name} sells "${item}" for ${listed}, not for ${price}`)
+      throw new MupibError(
+        'refused',
+        `${vendor.name} sells "${item}" for ${this.#shown(listed)}, not for ${this.#shown(price)}`,
+      )
     if (!vendor.auditors.includes(auditor))
       throw new MupibError('refused', `${vendor.name} does not accept the auditor ${auditor}`, {
         hint: `it accepts: ${vendor.auditors.join(', ')}`,

@@ -7,9 +7,10 @@ import { paymentDigest, returnTo, returnToJson } from '../../proto/payment/payme
 import { type LooseToken, signPayload } from '../../proto/token.ts'
 import { toMupibError } from '../common/runtime/errors.ts'
 import type { RecoveryHooks, WalletContext } from './context.ts'
-import type { ReturnEntry } from './entries.ts'
+import type { ReturnEntry, Withdrawal } from './entries.ts'
 import type { Outcome } from './entry-runner.ts'
 import type { WalletHome } from './home.ts'
+import { newOrder } from './orders.ts'
 import { byAge, type OwnToken } from './rules.ts'
 import { issuerOf } from './state.ts'
 
@@ -116,6 +117,16 @@ export async function finishReturn(
   const done = { ...entry, refunded }
   const { tokens } = payment
   const writeOff = state.store.putWriteOff({ ...epoch, returnedAt: payment.time, tokens })
-  await state.record(done, { type: 'returned', to: digest, tokens, refunded }, writeOff)
+  const orders = refunded === tokens.length ? changeOrders(context, entry, bank) : []
+  await state.record([done, ...orders], { type: 'returned', to: digest, tokens, refunded }, writeOff)
   return done
+}
+
+/**
+ * Returns the orders that follow a return for change (U13). A return from before a restore has none: the original wallet
+ * may have placed them already. Its money stays in the account.
+ */
+function changeOrders(context: WalletContext, { change = [], time }: ReturnEntry, bank: string): Withdrawal[] {
+  if (context.state.freeOrUnchecked(time) === 'unchecked' || bank !== context.home.own.bank) return []
+  return change.map(lot => ({ ...newOrder(context, bank, lot), isChange: true }))
 }

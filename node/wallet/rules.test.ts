@@ -2,9 +2,9 @@ import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { digestOfName } from '../../proto/testing/fixtures.ts'
 import type { LooseToken } from '../../proto/token.ts'
+import { chooseTokens } from './choice.ts'
 import {
   changesOf,
-  chooseTokens,
   eventOf,
   noTotals,
   type OwnToken,

@@ -2,7 +2,7 @@
 // U1 A token is in one state: free, unchecked (after a restore), pledged to a payment, or returning to the bank. Then
 //    it is gone.
 // U2 A payment takes free tokens that add up to exactly its price, none of which the vendor may refuse before the
-//    payment's deadline. Those that expire first go first.
+//    payment's deadline. Large values go first, and of each value those that expire first.
 // U3 Pledged tokens become free again only when the auditor signs `declined` or `not_queued`, and not before the time
 //    in that statement. Nothing that a vendor says frees them.
 // U4 A payment is spent if the auditor approved it or the vendor signed a delivery. Without the vendor's receipt it
@@ -29,10 +29,12 @@
 // U11 An idempotency key has one payment. It gets another only if the auditor has rejected the first, or if the server
 //    says that it will never present the first and the auditor has not seen it.
 // U12 A payment for an HTTP call counts against budgets from the write that stores it until the auditor rejects it.
+// U13 A wallet that cannot pay a price exactly returns tokens, and orders others of the same worth. It stores those orders
+//    in the write that ends the return, and only if the bank has refunded every token. So change is ordered once, and
+//    takes nothing else from the account.
 
 import type { Digest } from '../../proto/crypto/hash.ts'
-import { assert, MupibError } from '../../proto/errors.ts'
-import { limits } from '../../proto/limits.ts'
+import { assert } from '../../proto/errors.ts'
 import { type AnswerName, isGivenUp, type Receipt } from '../../proto/statements.ts'
 import type { LooseToken } from '../../proto/token.ts'
 
@@ -181,79 +183,6 @@ export function totalsAfter(totals: Totals, event: WalletEvent): Totals {
 /** Sorts tokens that expire first to the front, and keeps those issued together adjacent. */
 export function byAge(a: OwnToken, b: OwnToken): number {
   return a.group.payBy - b.group.payBy || a.group.publication - b.group.publication || a.index - b.index
-}
-
-/**
- * Chooses tokens for a payment (U2). `value` is what a token is worth. Throws `bad_input` for a price that is 0 or
- * not a multiple of the value, `too_many`, `insufficient_tokens`.
- */
-export function chooseTokens(
-  tokens: Iterable<OwnToken>,
-  price: bigint,
-  value: bigint,
-  deadline: number,
-): readonly OwnToken[] {
-  if (price <= 0n || price % value !== 0n)
-    throw new MupibError('bad_input', `a price of ${price} cannot be paid with tokens worth ${value}`, {
-      hint: `a multiple of ${value}, more than 0`,
-      field: 'price',
-    })
-  const wanted = price / value
-  if (wanted > limits.paymentTokens)
-    throw new MupibError(
-      'too_many',
-      `${wanted} tokens in one payment where at most ${limits.paymentTokens} are taken`,
-      {
-        hint: 'pay in parts',
-      },
-    )
-  const count = Number(wanted)
-  const held = { free: 0, unchecked: 0, pledged: 0, returning: 0 }
-  let [fit, old] = [0, 0]
-  // Holds the oldest usable tokens so far, sorted. Inserting is cheap, because a wallet's many tokens are mostly in
-  // order.
-  const chosen: OwnToken[] = []
-  for (const token of tokens) {
-    const { state, group } = token
-    held[state.kind] += 1
-    if (state.kind === 'free' && group.payBy <= deadline) old += 1
-    if (state.kind !== 'free' || group.payBy <= deadline || group.value !== value) continue
-    fit += 1
-    let at = chosen.length
-    while (at > 0 && byAge(token, chosen[at - 1]!) < 0) at -= 1
-    if (at >= count) continue
-    chosen.splice(at, 0, token)
-    if (chosen.length > count) chosen.pop()
-  }
-  if (fit < count) throw shortOf(count, fit, { ...held, old })
-  if (new Set(chosen.map(({ group }) => group)).size > limits.blockGroups)
-    throw new MupibError(
-      'too_many',
-      `the oldest ${count} tokens come from more than ${limits.blockGroups} withdrawals`,
-      {
-        hint: 'pay in parts, or give some back first: mupib user return',
-      },
-    )
-  return chosen
-}
-
-function shortOf(
-  count: number,
-  fit: number,
-  { unchecked, pledged, returning, old }: Readonly<Record<'unchecked' | 'pledged' | 'returning' | 'old', number>>,
-): MupibError {
-  const others = [
-    [unchecked, 'of the restored wallet are not checked yet: mupib user recover'],
-    [pledged, 'are in open payments: mupib user recover'],
-    [returning, 'are on their way back to the bank: mupib user recover'],
-    [old, 'are too old to pay: mupib user return --all gets their money back until they expire'],
-  ] as const
-  const [held, why] = others.find(([tokens]) => tokens > 0) ?? []
-  return new MupibError('insufficient_tokens', `${count} tokens are needed and ${fit} are free`, {
-    hint: why ? `${held} tokens ${why}` : 'mupib user withdraw --count N gets more',
-    unchecked,
-    pledged,
-  })
 }
 
 /** What a wallet knows about a payment after an answer. */

@@ -4,7 +4,7 @@
 import { bytesEqual } from '../../proto/bytes.ts'
 import type { Digest } from '../../proto/crypto/hash.ts'
 import { MupibError } from '../../proto/errors.ts'
-import type { LooseToken } from '../../proto/token.ts'
+import type { LooseToken, TokenGroup } from '../../proto/token.ts'
 import type { WriteOp } from '../common/storage/database.ts'
 import { type Entry, isOpenEntry, type KeyEpoch, type PaymentEntry, type Withdrawal } from './entries.ts'
 import type { WalletHome } from './home.ts'
@@ -25,6 +25,10 @@ import type { Restoration, WalletStore } from './store.ts'
 export const issuerOf = ({ members, own }: WalletHome, [first]: readonly LooseToken[]): string =>
   members.bankOf(first!.group.bank)?.name ?? own.bank
 
+/** Returns whether a group's tokens are worth more than their bank's base value. */
+export const isLarge = ({ members }: WalletHome, { bank, value }: TokenGroup): boolean =>
+  value > (members.bankOf(bank)?.tokenValue ?? value)
+
 export class WalletState {
   readonly store: WalletStore
   readonly spending: Spending
@@ -37,6 +41,7 @@ export class WalletState {
   #lastNumber: number
   #lastWrite = Promise.resolve()
   #pledges = 0
+  #hasHeldLarge: boolean
   #hasFailed = false
   #restoration: Restoration | undefined
   #lastAuditor: string | undefined
@@ -52,6 +57,7 @@ export class WalletState {
     this.spending = spending
     this.#home = home
     this.#issuers = new Set([...tokens.values()].map(({ group }) => group.bank))
+    this.#hasHeldLarge = [...tokens.values()].some(({ group }) => isLarge(home, group))
     this.store = store
     this.#tokens = tokens
     this.#open = open
@@ -194,6 +200,11 @@ export class WalletState {
     return found
   }
 
+  /** Whether the wallet has held a token above the base value since it was opened. */
+  get hasHeldLarge(): boolean {
+    return this.#hasHeldLarge
+  }
+
   /** How many payments were begun since the wallet was opened. */
   get pledges(): number {
     return this.#pledges
@@ -247,7 +258,11 @@ export class WalletState {
   #apply(event: WalletEvent): WriteOp[] {
     const changes = changesOf(this.#tokens, event)
     if (event.type === 'pledge') this.#pledges += 1
-    if (event.type === 'receive') for (const { group } of event.tokens) this.#issuers.add(group.bank)
+    if (event.type === 'receive')
+      for (const { group } of event.tokens) {
+        this.#issuers.add(group.bank)
+        this.#hasHeldLarge ||= isLarge(this.#home, group)
+      }
     for (const { name, token, state } of changes) {
       const { group, index, signature } = token
       if (state) this.#tokens.set(name, { group, index, signature, state })

@@ -4,6 +4,7 @@
 import { setMaxListeners } from 'node:events'
 import { bytesOfHex, toHex } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
+import { type Refund, refundsFromJson, refundsPerPage } from '../../proto/payment/refund.ts'
 import type { CallLimits } from '../common/http/client.ts'
 import { MemberNews } from '../common/party/members/member-news.ts'
 import { checkUnexpired } from '../common/party/party-home.ts'
@@ -19,10 +20,11 @@ import { Funds } from './funds.ts'
 import { checkBankServes, type WalletHome } from './home.ts'
 import { CallPayments } from './http/call-payments.ts'
 import { Orders } from './orders.ts'
-import { Payments, type Purchase } from './payments.ts'
+import { deadlineMsOf, Payments, type Purchase } from './payments.ts'
 import type { LeftAtBank } from './recovery/missing-orders.ts'
 import { type Recovered, Recovery } from './recovery/recovery.ts'
 import { returnToBank } from './returns.ts'
+import { worthOf } from './rules.ts'
 import { WalletState } from './state.ts'
 import { type Restoration, WalletStore } from './store.ts'
 
@@ -82,18 +84,18 @@ export class Wallet {
   }
 
   /**
-   * Orders tokens from the bank and receives them. Throws the bank's refusal. After any other failure, an order that
+   * Orders tokens of the base value from the bank and receives them. Throws the bank's refusal. After any other failure, an order that
    * was sent stays open for `recover`.
    */
   async withdraw(count: number): Promise<Withdrawal> {
     checkUnexpired(this.home)
-    const entry = await this.#orders.begin(count)
+    const [entry] = (await this.#orders.begin([{ value: this.tokenValue, count }])) as [Withdrawal]
     const outcome = await this.#context.runner.run(entry, () => this.#orders.send(entry, true))
     if (outcome.problem) throw outcome.problem
     return outcome.entry
   }
 
-  /** Withdraws tokens for an amount in minor units. Throws `bad_input`, and like `withdraw`. */
+  /** Withdraws a mix of tokens for an amount in minor units. Throws `bad_input`, and like `withdraw`. */
   async withdrawAmount(amount: bigint): Promise<Withdrawal[]> {
     this.checkOpen()
     checkUnexpired(this.home)
@@ -101,7 +103,7 @@ export class Wallet {
   }
 
   /**
-   * Pays for an item. The payment's state says how it went. Throws only if nothing was signed, for example
+   * Pays for an item, after making change if it needs that. The payment's state says how it went. Throws only if no payment was signed, for example
    * `store_behind` if the wallet's store is an old copy.
    */
   async pay(purchase: Purchase): Promise<Outcome<PaymentEntry>> {
@@ -112,7 +114,9 @@ export class Wallet {
       this.#recovery.checkStore(),
     ])
     checkBankServes(this.home)
-    const entry = await this.#payments.begin(purchase, vendor)
+    const price = purchase.price ?? vendor.prices.get(purchase.item) ?? 0n
+    const need = { price, deadlineMs: deadlineMsOf(purchase, this.home), topUp: 0n }
+    const entry = await this.#funds.pay(need, () => this.#payments.begin(purchase, vendor))
     const outcome = await this.#context.runner.run(entry, () => this.#payments.askVendor(entry, true))
     // The payment may have failed because the vendor has changed its prices.
     if (outcome.problem) this.#context.parties.forgetOffer(vendor.url)
@@ -180,7 +184,7 @@ export class Wallet {
       bank: this.home.own.bank,
       auditor: this.home.own.auditor,
       tokenValue: this.tokenValue,
-      amount: BigInt(spendable.length) * this.tokenValue,
+      amount: worthOf(spendable),
       tokens: spendable.length,
       /** Too old for payments, but the bank refunds them until they expire. */
       payByPassed: free.filter(({ group }) => group.payBy <= now && group.expiry > now).length,
@@ -201,6 +205,23 @@ export class Wallet {
   /** Returns the account at the bank, according to the bank. */
   account(limits?: CallLimits): Promise<Record<string, unknown>> {
     return this.#context.parties.bank(this.home.own.bank, 'GET', '/account', undefined, limits)
+  }
+
+  /** Returns the newest refunds that vendors have paid into the account, oldest first. Throws what asking the bank throws. */
+  async refunds(limit: number, limits?: CallLimits): Promise<Refund[]> {
+    let newest: Refund[] = []
+    for (let after = 0; ; after = newest.at(-1)!.entry) {
+      const reply = await this.#context.parties.bank(
+        this.home.own.bank,
+        'GET',
+        `/refunds?after=${after}`,
+        undefined,
+        limits,
+      )
+      const page = refundsFromJson(reply).filter(({ entry }) => entry > after)
+      newest = [...newest, ...page].slice(-limit)
+      if (page.length < refundsPerPage) return newest
+    }
   }
 
   /**

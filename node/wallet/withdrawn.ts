@@ -27,12 +27,13 @@ const fail = (why: string, fields = {}): never => {
   throw new MupibError('refused', `the bank's tokens are not taken: ${why}`, fields)
 }
 
-/** Checks a bank's reply to an order of `count` tokens. Throws `malformed`, `bad_proof`, `refused`, `not_admitted`. */
+/** Checks a bank's reply to an order of `count` tokens of a value. Throws `malformed`, `bad_proof`, `refused`, `not_admitted`. */
 export function checkWithdrawn(
   reply: Record<string, unknown>,
   home: WalletHome,
   count: number,
   name = home.own.bank,
+  value = home.members.named('bank', name).tokenValue,
 ): Withdrawn {
   const { tokens: rows, proof } = reply
   if (!Array.isArray(rows) || rows.length !== count) return fail(`not ${count} of them`)
@@ -46,9 +47,8 @@ export function checkWithdrawn(
   })
   const { group } = read[0]!
   const { published, publishedAt } = checkPublication(group, reply, home)
-  const bank = home.members.named('bank', name)
   const { publicKey } = home.members.certificateOf('bank', name, group.bank)
-  if (group.value !== bank.tokenValue) fail(`each is worth ${group.value}, not ${bank.tokenValue}`)
+  if (group.value !== value) fail(`each is worth ${group.value}, not ${value}`)
   if (!bytesEqual(group.holder, home.key.publicKey)) fail('they are of another holder')
   const network = bytesOfHex(home.network)
   const digest = groupDigest(network, group)

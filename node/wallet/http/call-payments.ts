@@ -11,6 +11,7 @@ import { headerBytesMax, payloadOf, readPayload, secretBytes } from '../../../pr
 import { currencyOf } from '../../common/party/currency.ts'
 import { checkUnexpired } from '../../common/party/party-home.ts'
 import { atMost } from '../../common/runtime/timers.ts'
+import type { WriteOp } from '../../common/storage/database.ts'
 import type { RecoveryHooks, WalletContext } from '../context.ts'
 import type { PaymentEntry } from '../entries.ts'
 import type { Outcome } from '../entry-runner.ts'
@@ -46,6 +47,13 @@ export interface SignedCall {
 
 /** How long a user waits for the tokens of overdue calls, in milliseconds. A silent auditor must not block the wallet. */
 const overdueMsMax = 3_000
+
+/**
+ * Many proxies take no longer header than this. A wallet with denominations makes change to stay below it, for prices of
+ * up to `smallPriceMax` base values.
+ */
+const shortHeaderBytes = 7_900
+const smallPriceMax = 1_024n
 
 export class CallPayments {
   readonly #context: WalletContext
@@ -109,30 +117,36 @@ export class CallPayments {
     const url = request ? new URL(request.url).origin : 'unknown'
     const payee = { name, url, publicKey, auditors, prices: new Map() }
     const deadlineMs = Math.min(terms.timeoutSeconds * 1_000, home.genesis.timing.paymentMs)
-    let signed: SignedCall | undefined
-    const rowsFor = (entry: PaymentEntry) => {
-      signed = this.#encode(entry, accepted)
-      if (request?.key === undefined) return []
-      const { key, ...call } = request
-      return [state.store.putKeyedCall(key, { ...call, entry: entry.number, header: signed.header })]
-    }
-    await this.#funds.pay({ price, deadlineMs, topUp: limits.topUp }, () => {
+    const begin = async (bytesMax: number): Promise<SignedCall> => {
+      let signed!: SignedCall
+      const rowsFor = (entry: PaymentEntry): WriteOp[] => {
+        signed = this.#encode(entry, accepted, bytesMax)
+        if (request?.key === undefined) return []
+        const { key, ...call } = request
+        return [state.store.putKeyedCall(key, { ...call, entry: entry.number, header: signed.header })]
+      }
       // Nothing is awaited between this check and the payment's entry, so concurrent calls cannot share what is left.
       this.checkLimits(terms, limits)
-      return this.#payments.begin({ vendor: name, item, price, deadlineMs }, payee, { rowsFor })
-    })
-    this.#overdue.watch()
-    return signed!
+      await this.#payments.begin({ vendor: name, item, price, deadlineMs }, payee, { rowsFor })
+      this.#overdue.watch()
+      return signed
+    }
+    const isSmall = price <= smallPriceMax * home.members.named('bank', home.own.bank).tokenValue
+    const beginShort = () => begin(isSmall && state.hasHeldLarge ? shortHeaderBytes : headerBytesMax)
+    // If the bank gives no larger tokens now, a long header is better than none.
+    return this.#funds
+      .pay({ price, deadlineMs, topUp: limits.topUp }, beginShort)
+      .catch(error => (error?.code === 'too_many' ? begin(headerBytesMax) : Promise.reject(error)))
   }
 
-  /** Throws `too_large` for a header that servers would refuse. */
-  #encode(entry: PaymentEntry, accepted: Requirements): SignedCall {
+  /** Throws `too_many` if the header is longer than `bytesMax`. */
+  #encode(entry: PaymentEntry, accepted: Requirements, bytesMax: number): SignedCall {
     const { payment } = entry
     const certificate = this.#context.home.certificate.der
     const payload = payloadOf({ certificate, payment, secret: randomBytes(secretBytes) })
     const header = encodeHeader({ x402Version, accepted, payload })
-    if (header.length <= headerBytesMax) return { entry, payload, header }
-    throw new MupibError('too_large', `a payment of ${payment.tokens.length} tokens does not fit into a header`, {
+    if (header.length <= bytesMax) return { entry, payload, header }
+    throw new MupibError('too_many', `a payment of ${payment.tokens.length} tokens does not fit into a header`, {
       hint: 'tokens of few withdrawals take less room: mupib user return --all, then withdraw them at once',
     })
   }
@@ -152,6 +166,8 @@ export class CallPayments {
     const heard = await this.#context.runner.runInTurn(entry, async now =>
       now.state === 'declined' ? now : this.#payments.hearVendor(now, reply),
     )
+    // Check the store again. Otherwise the next payment might take used tokens too, and the user would be charged again.
+    if (heard.entry.authorization?.statement.reason === 'invalid_tokens') this.#recovery.forgetStoreCheck()
     return heard.entry
   }
 

@@ -31,6 +31,13 @@ export class OverdueCalls {
   async settle(): Promise<boolean> {
     const overdue = this.#undecided().filter(({ payment }) => payment.details.deadline < Date.now())
     const outcomes = await this.#recovery.resume(overdue)
+    // Tokens that the ledger calls used suggest that the store is an old copy.
+    if (
+      outcomes.some(
+        ({ entry }) => entry.kind === 'payment' && entry.authorization?.statement.reason === 'invalid_tokens',
+      )
+    )
+      this.#recovery.forgetStoreCheck()
     return outcomes.every(({ entry }) => entry.kind !== 'payment' || entry.state !== 'open')
   }
 

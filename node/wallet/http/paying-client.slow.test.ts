@@ -188,7 +188,7 @@ describe('no charge on failure (U10)', () => {
       response.writeHead(request.headers[headerNames.signature] ? 502 : 402, { [headerNames.required]: terms }).end()
     })
     const { pay, inner, wallet } = await open(market)
-    expect((await pay(proxy)).status).toBe(502)
+    expect(await codeOf(pay(proxy))).toBe('unreachable')
     const file = path.join(dir, 'backup.json')
     await backUp(inner, file, undefined)
     expect(JSON.parse(fs.readFileSync(file, 'utf8')).format).toBe('mupib-wallet/2')

@@ -42,6 +42,9 @@ interface Answer {
 /** How often a payment is sent while no answer comes. */
 const attemptsMax = 3
 
+/** A proxy, or a paywall that is stopping, gives these whether or not the payment was taken. */
+const passingStatuses: readonly number[] = [429, 502, 503, 504]
+
 export class PayingClient {
   readonly #wallet: Wallet
   /** Calls with the same idempotency key take turns, so that the second finds the payment of the first. */
@@ -129,6 +132,13 @@ export class PayingClient {
     await state.written()
     const entry = state.entry(call.entry) as PaymentEntry
     const said = saidAbout(entry, response)
+    if (!said && passingStatuses.includes(response.status)) {
+      await discard(response)
+      throw new MupibError(
+        'unreachable',
+        `${request.origin} answers ${response.status}, and says nothing of the payment`,
+      )
+    }
     return { response, said, entry: said?.extra ? await calls.hear(entry, said.extra) : entry }
   }
 

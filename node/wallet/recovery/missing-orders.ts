@@ -16,6 +16,8 @@ import { arrivedOf } from '../withdrawn.ts'
 interface ListedOrder {
   readonly order: string
   readonly count: number
+  /** What each token is worth; absent for the base value. */
+  readonly value?: bigint
   readonly publication: number
   /**
    * The bank has lost its store and filled the order twice, so it lists these tokens under a name that it chose itself.
@@ -42,6 +44,7 @@ function readOrders(reply: unknown): ListedOrder[] {
     return {
       order: fields.hex('order', 16),
       count: fields.integer('count', 1, limits.publicationTokens),
+      ...(fields.has('value') && { value: fields.amount('value', limits.amount) }),
       publication: fields.integer('publication', 0, Number.MAX_SAFE_INTEGER),
       isRecovered: fields.boolean('recovered', false),
     }
@@ -74,14 +77,18 @@ export class MissingOrders {
     const state = this.#state
     const { own, seed } = this.#home
     const { bank } = own
-    const reopen = (order: string, count: number, time: number): Promise<void> =>
-      state.record({ kind: 'withdrawal', number: state.nextNumber(), time, bank, order, count, publication: undefined })
+    const { tokenValue } = this.#home.members.named('bank', bank)
+    const reopen = ({ order, count, value = tokenValue }: ListedOrder, time: number): Promise<void> => {
+      const heading = { kind: 'withdrawal', number: state.nextNumber(), time, bank } as const
+      return state.record({ ...heading, order, count, ...(value !== tokenValue && { value }), publication: undefined })
+    }
     let unordered = 0
-    for await (const { order, count, isRecovered, arrived, wasFilled } of this.#missingAt(bank)) {
+    for await (const missing of this.#missingAt(bank)) {
+      const { order, count, isRecovered, arrived, wasFilled } = missing
       const namedAt = orderedAt(order, seed) ?? 0
       // Only some of the tokens have arrived, because a thief of the bank's key has withheld the rest.
       if (arrived > 0) {
-        if (namedAt > 0 || state.restoration) await reopen(order, count, Date.now())
+        if (namedAt > 0 || state.restoration) await reopen(missing, Date.now())
         else unordered += count - arrived
         continue
       }
@@ -93,7 +100,7 @@ export class MissingOrders {
       if (isNewer && !isReplayed && !wasFilled) await state.treatAsRestored(Date.now())
       const time = isReplayed ? namedAt : state.restoration?.restoredAt
       if (time === undefined) unordered += count
-      else await reopen(order, count, time)
+      else await reopen(missing, time)
     }
     return unordered
   }

@@ -92,11 +92,11 @@ export class Recovery implements RecoveryHooks {
     const outcomes = await this.#openEntries.resume(state.openEntries)
     // An earlier check did not ask the bank about the tokens that have just arrived or become free.
     if (outcomes.length > 0) this.forgetStoreCheck()
-    // Recovering a payment can start a return; finish those too.
-    const newReturns = state.openEntries.filter(
-      ({ kind, number }) => kind === 'return' && !outcomes.some(({ entry }) => entry.number === number),
-    )
-    outcomes.push(...(await this.#openEntries.resume(newReturns)))
+    // Recovering a payment can start a return, and a return for change ends with orders; finish those too.
+    const started = state.openEntries
+      .filter(entry => entry.kind === 'return' || (entry.kind === 'withdrawal' && entry.isChange))
+      .filter(({ number }) => !outcomes.some(({ entry }) => entry.number === number))
+    outcomes.push(...(await this.#openEntries.resume(started)))
     const storeProblem = mayBeOld ? await this.checkStore().then(() => undefined, toMupibError) : undefined
     const problem = await this.checkRestored().then(returns => void outcomes.push(...returns), toMupibError)
     // Unless the store is known to be current, some of these tokens might be spent already.

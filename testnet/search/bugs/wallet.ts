@@ -12,6 +12,15 @@ export const walletBugs: readonly PlantedBug[] = [
     change(orders, 'fields.refunded === true)', '(fields.refunded === true && !BUG))'),
   ),
   bug(
+    'wrong-change',
+    'a wallet orders more change than it has returned, and so takes money from the account unasked',
+    change(
+      'node/wallet/mix.ts',
+      'mixFor(worthOf([...returned]), kept, purpose)',
+      'mixFor(worthOf([...returned]) + (BUG ? values[0]! : 0n), kept, purpose)',
+    ),
+  ),
+  bug(
     'thiefs-refund-believed',
     'a wallet does not ask again about tokens that a thief has ended in the name of the bank',
     change('node/wallet/recovery/write-offs.ts', '=> revoked > 0)', '=> revoked > 0 && !BUG)'),

@@ -43,10 +43,10 @@ export class Market {
   }
 
   /** Starts everything for one test. Alice has this much money in her account, and no tokens. */
-  static async start(prices: Prices = { '/*': 2 }, money = 100): Promise<Market> {
-    const world = await PartyWorld.start()
+  static async start(prices: Prices = { '/*': 2 }, money = 100, denominations = false): Promise<Market> {
+    const world = await (denominations ? PartyWorld.start({ rules: 3 }, { denominations }) : PartyWorld.start())
     onTestFinished(() => world.close())
-    await world.auditor(100)
+    await world.auditor(100, 100_000_000)
     await openAccount(world.bank, world.net, 'vendor', 'shop', 0)
     await openAccount(world.bank, world.net, 'user', 'alice', money)
     const served = await world.till('shop')

@@ -1,0 +1,118 @@
+// How the commands `user …` show a wallet: JSON in minor units, and text in the network's currency.
+import { currencyOf } from '../../node/common/party/currency.ts'
+import { type Entry, entryView, historyView } from '../../node/wallet/entries.ts'
+import type { Outcome } from '../../node/wallet/entry-runner.ts'
+import type { Wallet } from '../../node/wallet/wallet.ts'
+import { type Json, short } from '../../proto/formatting.ts'
+import { formatAmount, parseAmount } from '../../proto/money.ts'
+import type { Refund } from '../../proto/payment/refund.ts'
+import { isoTime } from '../../proto/time.ts'
+import { pairs, table } from '../terminal/output.ts'
+
+/** Formats minor units for people. */
+type Money = (amount: unknown) => string
+
+export interface WalletViews {
+  readonly money: Money
+  /** Reads an amount that the user has typed. Throws `bad_input`. */
+  parse(text: string): bigint
+  /** Formats an entry as JSON, with the problem that stopped it, if any. */
+  outcome(outcome: Outcome): Json
+  /** Formats entries, newest first, and puts the refunds, oldest first, between them by their time. */
+  history(entries: readonly Entry[], refunds: readonly Refund[]): Json[]
+  entryTable(rows: readonly Json[], ifEmpty?: string): string
+  paidText(outcome: Outcome): string
+  balanceText(balance: Json): string
+}
+
+export function viewsOf({ home }: Wallet): WalletViews {
+  const money: Money = amount => formatAmount(String(amount), currencyOf(home))
+  return {
+    money,
+    parse: text => parseAmount(text, currencyOf(home)),
+    outcome: ({ entry, problem, isRefused }) => ({
+      ...entryView(entry, home),
+      ...(isRefused && { state: 'refused' }),
+      ...(problem && { problem: problem.toJSON() }),
+    }),
+    history(entries, refunds) {
+      const left = [...refunds]
+      const refundsAfter = (time: number): Json[] =>
+        left
+          .splice(left.findLastIndex(refund => refund.time < time) + 1)
+          .reverse()
+          .map(refundView)
+      return [...entries.flatMap(entry => [...refundsAfter(entry.time), historyView(entry, home)]), ...refundsAfter(0)]
+    },
+    entryTable: (rows, ifEmpty = 'nothing yet') => entryTable(rows, ifEmpty, money),
+    paidText: outcome => paidText(outcome, money),
+    balanceText: balance => balanceText(balance, money),
+  }
+}
+
+/** A refund goes to the account, so it has no tokens, and no number in the wallet's journal. */
+const refundView = ({ time, payment, vendor, amount, reference }: Refund): Json => ({
+  kind: 'refund',
+  time: isoTime(time),
+  state: 'credited',
+  tokens: 0,
+  amount,
+  payment,
+  vendor,
+  reference: reference || undefined,
+})
+
+function paidText({ entry, problem }: Outcome, money: Money): string {
+  if (entry.kind !== 'payment') return ''
+  const { item, price } = entry.payment.details
+  const what = `${item} for ${money(price)} from ${entry.vendor.name}`
+  const hint = 'mupib user recover asks again'
+  switch (entry.state) {
+    case 'delivered':
+      return `delivered: ${what}`
+    case 'declined':
+      return `rejected: ${what} (${entry.authorization?.statement.reason || 'not queued'}); the tokens are free again`
+    case 'claim':
+      return `paid and no receipt: ${what}; the auditor's authorization is kept as a claim. ${hint}`
+    case 'open':
+      return `not known yet: ${what}${problem ? ` (${problem.message})` : ''}. ${hint}`
+  }
+}
+
+const remarkOf = ({ problem, reason, reference, change }: Json): string =>
+  String((problem as Json | undefined)?.message ?? reason ?? reference ?? (change ? 'change' : ''))
+
+const entryTable = (rows: readonly Json[], ifEmpty: string, money: Money): string =>
+  table(
+    rows,
+    [
+      { head: 'entry', cell: row => String(row.number ?? ''), right: true },
+      { head: 'time', cell: row => String(row.time) },
+      { head: 'kind', cell: row => String(row.kind) },
+      { head: 'state', cell: row => String(row.state) },
+      { head: 'tokens', cell: row => String(row.tokens || ''), right: true },
+      { head: 'amount', cell: ({ price, amount = price }) => (amount === undefined ? '' : money(amount)), right: true },
+      { head: 'vendor', cell: row => String(row.vendor ?? '') },
+      { head: 'item', cell: row => String(row.item ?? '') },
+      { head: 'payment', cell: row => short(String(row.payment ?? '')) },
+      { head: 'remark', cell: remarkOf },
+    ],
+    ifEmpty,
+  )
+
+const balanceText = (balance: Json, money: Money): string =>
+  pairs([
+    ['wallet', balance.name],
+    ['tokens', `${balance.tokens} free, worth ${money(balance.amount)}`],
+    ['pledged', balance.pledged],
+    ['returning', balance.returning],
+    ['unchecked', balance.unchecked],
+    ['too old to pay', balance.payByPassed],
+    [
+      'expired',
+      balance.expired && `${balance.expired} (after an outage, "mupib user return --all" may still bring money)`,
+    ],
+    ['of other banks', balance.ofOtherBanks || undefined],
+    ['open entries', balance.open],
+    ['account', balance.account ? money((balance.account as Json).balance) : undefined],
+  ])

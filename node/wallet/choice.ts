@@ -1,0 +1,104 @@
+// Chooses the tokens for a payment (U2). Each value is a multiple of the smaller ones, so taking the largest first finds
+// an exact sum whenever there is one, and with the fewest tokens.
+import { MupibError } from '../../proto/errors.ts'
+import { limits } from '../../proto/limits.ts'
+import { isDenomination } from '../../proto/payment/denominations.ts'
+import { byAge, type OwnToken, worthOf } from './rules.ts'
+
+/** How many tokens cannot pay, by the reason. */
+type Unfit = Record<'unchecked' | 'pledged' | 'returning' | 'old', number>
+
+/**
+ * Returns tokens that add up to a price. `base` is the bank's smallest value, and `shown` formats amounts for errors.
+ * Throws `bad_input` for a price that is 0 or no multiple of the base, `too_many`, `insufficient_tokens`, `no_change`.
+ */
+export function chooseTokens(
+  tokens: Iterable<OwnToken>,
+  price: bigint,
+  base: bigint,
+  deadline: number,
+  shown: (amount: bigint) => string = String,
+): readonly OwnToken[] {
+  if (price <= 0n || price % base !== 0n)
+    throw new MupibError('bad_input', `a price of ${shown(price)} cannot be paid with tokens worth ${shown(base)}`, {
+      hint: `a multiple of ${shown(base)}, more than 0`,
+      field: 'price',
+    })
+  const { byValue, unfit } = sortOut(tokens, deadline)
+  const values = [...byValue.keys()].filter(value => isDenomination(value, base)).sort((a, b) => Number(b - a))
+  const isBaseOnly = values.every(value => value === base)
+  if (isBaseOnly && price / base > limits.paymentTokens) throw tooMany(price / base)
+  let left = price
+  const counts = values.map(value => {
+    const count = Math.min(Number(left / value), byValue.get(value)!.length)
+    left -= BigInt(count) * value
+    return count
+  })
+  if (left > 0n) {
+    const free = worthOf(values.flatMap(value => byValue.get(value)!))
+    if (free >= price) throw new MupibError('no_change', `the wallet's tokens do not add up to exactly ${shown(price)}`)
+    if (isBaseOnly) throw shortOf(`${price / base} tokens are needed and ${free / base} are free`, unfit)
+    throw shortOf(`the price is ${shown(price)}, and the free tokens are worth ${shown(free)}`, unfit)
+  }
+  const count = counts.reduce((sum, each) => sum + each)
+  if (count > limits.paymentTokens) throw tooMany(count)
+  const chosen = values.flatMap((value, at) => oldestOf(byValue.get(value)!, counts[at]!))
+  if (new Set(chosen.map(({ group }) => group)).size <= limits.blockGroups) return chosen
+  throw new MupibError('too_many', `the oldest ${count} tokens come from more than ${limits.blockGroups} withdrawals`, {
+    hint: 'pay in parts, or give some back first: mupib user return',
+  })
+}
+
+/** Returns the tokens that can pay until the deadline, and counts the others. */
+function sortOut(tokens: Iterable<OwnToken>, deadline: number): { byValue: Map<bigint, OwnToken[]>; unfit: Unfit } {
+  const byValue = new Map<bigint, OwnToken[]>()
+  const unfit = { unchecked: 0, pledged: 0, returning: 0, old: 0 }
+  let alike: OwnToken[] = []
+  for (const token of tokens) {
+    const { state, group } = token
+    if (state.kind !== 'free') unfit[state.kind] += 1
+    else if (group.payBy <= deadline) unfit.old += 1
+    else {
+      // The tokens of a withdrawal stand together, so the list is looked up once for all of them.
+      if (alike.at(-1)?.group !== group) {
+        alike = byValue.get(group.value) ?? []
+        byValue.set(group.value, alike)
+      }
+      alike.push(token)
+    }
+  }
+  return { byValue, unfit }
+}
+
+/** Returns so many of the oldest tokens, sorted. Inserting is cheap, because a wallet's many tokens are mostly in order. */
+function oldestOf(tokens: readonly OwnToken[], count: number): OwnToken[] {
+  const oldest: OwnToken[] = []
+  for (const token of tokens) {
+    let at = oldest.length
+    while (at > 0 && byAge(token, oldest[at - 1]!) < 0) at -= 1
+    if (at >= count) continue
+    oldest.splice(at, 0, token)
+    if (oldest.length > count) oldest.pop()
+  }
+  return oldest
+}
+
+const tooMany = (count: bigint | number): MupibError =>
+  new MupibError('too_many', `${count} tokens in one payment where at most ${limits.paymentTokens} are taken`, {
+    hint: 'pay in parts',
+  })
+
+function shortOf(message: string, { unchecked, pledged, returning, old }: Unfit): MupibError {
+  const others = [
+    [unchecked, 'of the restored wallet are not checked yet: mupib user recover'],
+    [pledged, 'are in open payments: mupib user recover'],
+    [returning, 'are on their way back to the bank: mupib user recover'],
+    [old, 'are too old to pay: mupib user return --all gets their money back until they expire'],
+  ] as const
+  const [held, why] = others.find(([tokens]) => tokens > 0) ?? []
+  return new MupibError('insufficient_tokens', message, {
+    hint: why ? `${held} tokens ${why}` : 'mupib user withdraw --amount N gets more',
+    unchecked,
+    pledged,
+  })
+}

@@ -1,0 +1,83 @@
+import fc from 'fast-check'
+import { expect, it } from 'vitest'
+import { denominationsOf } from '../../proto/payment/denominations.ts'
+import { chooseTokens } from './choice.ts'
+import { exchangeFor, type Lot, mixFor } from './mix.ts'
+import { type OwnToken, worthOf } from './rules.ts'
+
+const values = denominationsOf(1n)
+let publications = 0
+
+const tokensOf = (lots: readonly Lot[]): OwnToken[] =>
+  lots.flatMap(({ value, count }) => {
+    const group = { publication: ++publications, value, payBy: 1 }
+    return Array.from({ length: count }, (_, index) => ({ group, index, state: { kind: 'free' } }) as OwnToken)
+  })
+
+const without = (held: readonly OwnToken[], gone: readonly OwnToken[]) => {
+  const set = new Set(gone)
+  return held.filter(token => !set.has(token))
+}
+
+function exchanged(held: readonly OwnToken[], price: bigint, offered = values): readonly OwnToken[] {
+  const exchange = exchangeFor(held, { values: offered, price })
+  if (!exchange) return held
+  const fresh = tokensOf(exchange.lots)
+  expect(worthOf(fresh)).toBe(worthOf(exchange.returned))
+  const next = [...without(held, exchange.returned), ...fresh]
+  return exchange.isPartial ? exchanged(next, price, offered) : next
+}
+
+it('a withdrawn mix adds up to its amount, and pays every price up to that (U2)', () => {
+  const amounts = fc.bigInt(1n, 3_000_000n)
+  fc.assert(
+    fc.property(amounts, amounts, fc.constantFrom(1n, 5n), (amount, drawn, base) => {
+      const held = tokensOf(mixFor(amount * base, [], { values: denominationsOf(base), price: 0n }))
+      const price = ((drawn % amount) + 1n) * base
+      expect([worthOf(held), worthOf(chooseTokens(held, price, base, 0))]).toEqual([amount * base, price])
+      expect(held.length).toBeLessThan(300)
+    }),
+  )
+})
+
+it('after an exchange, any tokens pay any price up to their worth with the fewest possible (U13)', () => {
+  const lot = fc.record({ value: fc.constantFrom(...values), count: fc.integer({ min: 1, max: 20 }) })
+  fc.assert(
+    fc.property(fc.array(lot, { minLength: 1, maxLength: 5 }), fc.bigInt(0n, 2n ** 20n - 1n), (lots, drawn) => {
+      const held = tokensOf(lots)
+      const price = (drawn % worthOf(held)) + 1n
+      const chosen = chooseTokens(exchanged(held, price), price, 1n, 0)
+      expect([worthOf(chosen), chosen.length]).toEqual([price, price.toString(2).replaceAll('0', '').length])
+    }),
+  )
+})
+
+it('more small tokens than one return holds are exchanged in parts', () => {
+  const held = exchanged(tokensOf([{ value: 1n, count: 9_000 }]), 8_193n)
+  expect(chooseTokens(held, 8_193n, 1n, 0)).toHaveLength(2)
+})
+
+it('a large token is changed into the smaller values that its bank still issues', () => {
+  const held = exchanged(tokensOf([{ value: 64n, count: 1 }]), 3n, [1n])
+  expect([held.length, worthOf(held)]).toEqual([64, 64n])
+})
+
+it.each([5_000n, 20_000n, 1_000_000n])(
+  'with withdrawals of %i, at most one random price in ten needs change',
+  amount => {
+    const prices = fc.sample(fc.noBias(fc.bigInt(1n, 1_000n)), { numRuns: 1_000, seed: 1 })
+    let held: readonly OwnToken[] = []
+    let waits = 0
+    for (const price of prices) {
+      if (worthOf(held) < price) held = [...held, ...tokensOf(mixFor(amount, held, { values, price: 0n }))]
+      try {
+        chooseTokens(held, price, 1n, 0)
+      } catch {
+        waits += 1
+        held = exchanged(held, price)
+      }
+      held = without(held, chooseTokens(held, price, 1n, 0))
+    }
+    expect(waits / prices.length).toBeLessThanOrEqual(0.1)
+  },
+)
