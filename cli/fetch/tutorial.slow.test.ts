@@ -1,0 +1,52 @@
+import { execFile, spawn } from 'node:child_process'
+import { once } from 'node:events'
+import * as fs from 'node:fs'
+import { type AddressInfo, createServer } from 'node:net'
+import * as os from 'node:os'
+import * as path from 'node:path'
+import { fileURLToPath } from 'node:url'
+import { promisify } from 'node:util'
+import { expect, it, onTestFinished } from 'vitest'
+import { until } from '../../node/testing/waiting.ts'
+
+const root = fileURLToPath(new URL('../..', import.meta.url))
+
+async function freePort(): Promise<number> {
+  const server = createServer().listen(0, '127.0.0.1')
+  await once(server, 'listening')
+  const { port } = server.address() as AddressInfo
+  await once(server.close(), 'close')
+  return port
+}
+
+it('the code of the tutorial runs, and prints what the page says', { timeout: 400_000 }, async () => {
+  const page = fs.readFileSync(path.join(root, 'docs/getting-started/paid-api.md'), 'utf8')
+  const blocks = [...page.replaceAll('3000', String(await freePort())).matchAll(/^```(\w+)\n(.*?)^```$/gms)]
+  const cwd = fs.mkdtempSync(path.join(os.tmpdir(), 'mupib-tutorial-'))
+  const shell = async (script: string): Promise<string> => {
+    const direct = script.replaceAll('npx mupib', 'node node_modules/mupib/cli/mupib.js')
+    return (await promisify(execFile)('sh', ['-ec', `exec 2>&1\n${direct}`], { cwd }).catch(failed)).stdout
+  }
+  const failed = error => Promise.reject(new Error(`${error.message}\n${error.stdout}`))
+  onTestFinished(() => shell('npx mupib testnet down || true').then(() => fs.rmSync(cwd, { recursive: true })), 60_000)
+  // A link stands in for the first block. The test of the package installs it.
+  expect(blocks.shift()![2]).toContain('npm pack')
+  fs.mkdirSync(path.join(cwd, 'node_modules'))
+  fs.symlinkSync(root, path.join(cwd, 'node_modules/mupib'))
+
+  let [printed, served] = ['', '']
+  for (const [, language, code] of blocks) {
+    if (language === 'js') fs.writeFileSync(path.join(cwd, /^\/\/ (\S+)/.exec(code)![1]), code)
+    else if (language === 'text') expect(printed).toContain(code)
+    else if (code === 'node server.mjs\n') {
+      const server = spawn(process.execPath, ['server.mjs'], { cwd, stdio: ['ignore', 'pipe', 'inherit'] })
+      onTestFinished(() => void server.kill())
+      server.stdout.on('data', text => (served += text))
+      await until(() => served.includes('listening'), 60_000)
+    } else {
+      printed = await shell(code)
+      if (code === 'node client.mjs\n') expect(await shell(code)).toBe(printed)
+    }
+  }
+  expect(served.match(/^sold for \d+/gm)).toEqual(['sold for 2', 'sold for 1999'])
+})
