@@ -2,33 +2,65 @@
 import * as fs from 'node:fs'
 import * as path from 'node:path'
 import { afterAll, beforeAll, expect, it } from 'vitest'
+import { run as inProcess } from '../../cli/testing/in-process.ts'
 import { addValidator, removeValidator } from '../network/validators.ts'
 import { type StoredNetwork, startStoredNetwork } from './stored-network.ts'
 
 let stored: StoredNetwork
 let originalGenesis: string
-let rounds = 0
+let purchases = 0
+let channelPayments = 0
 
 const run = <T = Record<string, unknown>>(command: string): Promise<T> => stored.mupib.run<T>(command)
 const names = (nodes: unknown): string[] => (nodes as { name: string }[]).map(({ name }) => name)
 
-/** Makes a purchase and a payment in the channel. The purchase has its verdict when this resolves. */
-async function buy(): Promise<void> {
-  expect(await run('user pay --user alice --vendor vendor-1 --item bread --price 5')).toMatchObject({
-    state: 'delivered',
-  })
-  await run('channel pay --user alice --count 1')
-  await run('auditor flush')
-  rounds += 1
+/** Runs a command of the loop in this process, which takes a fraction of the time. */
+async function quickly(command: string): Promise<unknown> {
+  const { exitCode, output, errors } = await inProcess(
+    ...command.split(' '),
+    '--dir',
+    stored.network.files.dir,
+    '--json',
+    '--quiet',
+  )
+  expect(exitCode, `${command}: ${errors}`).toBe(0)
+  return JSON.parse(output)
 }
 
-/** Alice's tokens last for 16 purchases, so she begins one with each change and not more. */
-const whileBuying = (change: () => Promise<unknown>) => Promise.all([change(), buy()])
+/** Withdraws tokens, spends as many, and waits for their verdict. So bank and auditor both need the ledger. */
+async function buy(): Promise<void> {
+  await quickly('user withdraw --user alice --count 5')
+  expect(await quickly('user pay --user alice --vendor vendor-1 --item bread --price 5')).toMatchObject({
+    state: 'delivered',
+  })
+  await quickly('auditor flush')
+  purchases += 1
+}
+
+/** Pays once in the channel, and makes one purchase after the other until the change is over. */
+async function whileBuying(change: () => Promise<unknown>): Promise<void> {
+  let isOver = false
+  const buying = async () => {
+    await quickly('channel pay --user alice --count 1')
+    channelPayments += 1
+    do await buy()
+    while (!isOver)
+  }
+  const changing = async () => {
+    try {
+      await change()
+    } finally {
+      isOver = true
+    }
+  }
+  await Promise.all([buying(), changing()])
+}
 
 beforeAll(async () => {
   stored = await startStoredNetwork('7235c2e')
   const { dir, genesisFile } = stored.network.files
   originalGenesis = fs.readFileSync(genesisFile, 'utf8')
+  await quickly('bank deposit alice 100000')
   const options = { limitMs: 300_000, progress: () => {} }
   await whileBuying(() => run('testnet add-validator w1'))
   await whileBuying(() => run('testnet remove-validator v1'))
@@ -73,13 +105,17 @@ it('lets the authority decide, although it knows none of the validators from gen
 it('starts again, settles the channel that the old validators opened, and has books that hold', async () => {
   await stored.network.stop()
   await run('testnet up --detach')
-  await run('user withdraw --user alice --count 10')
   await buy()
-  expect(await run('channel close --user alice --wait')).toMatchObject({ state: 'settled', paid: String(5 + rounds) })
-  expect(await run('user balance --user alice')).toMatchObject({ tokens: 83 + 10 - 5 * rounds })
+  expect(await run('channel close --user alice --wait')).toMatchObject({
+    state: 'settled',
+    paid: String(5 + channelPayments),
+  })
+  expect(await run('user balance --user alice')).toMatchObject({ tokens: 83 })
   expect(await run('auditor books --reconcile')).toMatchObject({ holds: true })
   expect(await run('bank books')).toMatchObject({ check: { holds: true }, own: { escrow: '0' } })
   // vendor-1 had 7, and gets four fifths of each purchase and all payments of the channel
   const accounts = await run<{ name: string; balance: string }[]>('bank accounts')
-  expect(accounts.find(({ name }) => name === 'vendor-1')!.balance).toBe(String(7 + 4 * rounds + 5 + rounds))
+  expect(accounts.find(({ name }) => name === 'vendor-1')!.balance).toBe(
+    String(7 + 4 * purchases + 5 + channelPayments),
+  )
 }, 300_000)
