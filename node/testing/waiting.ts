@@ -16,7 +16,7 @@ const lateMsMost = 100
 export async function eventually<T>(check: () => T | Promise<T>, limitMs = 1_000, everyMs = 50): Promise<T> {
   for (let leftMs = limitMs; ; ) {
     const since = now()
-    if (vi.isFakeTimers()) vi.advanceTimersByTime(everyMs)
+    if (process.env.VITEST && vi.isFakeTimers()) vi.advanceTimersByTime(everyMs)
     try {
       return await check()
     } catch (error) {
