@@ -1,5 +1,5 @@
 // How long a change of validators delays verdicts: `npx tsx node/validator/handover.bench.ts [rounds]`, by hand. Five nodes
-// run in this process, and a bank submits a record every 50 ms to a validator that stays.
+// run in this process, and a bank submits one record after the other to a validator that stays.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type Change, changeValidators } from '../testing/charters.ts'
 import { TestNetwork } from '../testing/network.ts'
@@ -8,7 +8,6 @@ import { Hand } from '../testing/records.ts'
 import { until } from '../testing/waiting.ts'
 
 const rounds = Number(process.argv[2] ?? 3)
-const pauseMs = 50
 /** How long records are submitted after each change. */
 const watchedMs = 2_000
 
@@ -43,12 +42,16 @@ async function measure(net: TestNetwork): Promise<number[]> {
   for (let warmUp = 0; warmUp < 20; warmUp++) await verdictMs()
   const longest: number[] = []
   for (const change of Object.values(changes)) {
-    const waits: Promise<number>[] = []
-    const timer = setInterval(() => waits.push(verdictMs()), pauseMs)
+    let [isWatching, longestMs] = [true, 0]
+    const watch = async (): Promise<void> => {
+      while (isWatching) longestMs = Math.max(longestMs, await verdictMs())
+    }
+    const watched = watch()
     if (change) await changeValidators(net, change)
     await sleep(watchedMs)
-    clearInterval(timer)
-    longest.push(Math.max(...(await Promise.all(waits))) / net.genesis.timing.timeoutMs)
+    isWatching = false
+    await watched
+    longest.push(longestMs / net.genesis.timing.timeoutMs)
   }
   return longest
 }

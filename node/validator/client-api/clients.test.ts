@@ -95,7 +95,7 @@ it.each<ClientMessage>([
     vi.advanceTimersByTime(networkLimits.requestChargeMs)
     throw new MupibError('not_found', 'in vain')
   }
-  const chain = { answer: toil, mustHave: toil, isDecided: () => false }
+  const chain = { answer: toil, mustHave: toil, finalRecord: () => undefined }
   const ports = { inbox: new FairQueue(5), chain, status: () => ({ height: 1 }), blame: () => {} }
   const clients = new Clients(ports as unknown as ClientsPorts)
   const served: string[] = []

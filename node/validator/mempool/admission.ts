@@ -26,6 +26,7 @@ import {
   heldRecordOperations,
 } from '../replica/chain-store.ts'
 import type { Executor } from '../replica/executor.ts'
+import { checkCharter, giveUpCharters } from './charters.ts'
 import { FairQueue } from './fair-queue.ts'
 import type { Mempool, RecordSequence } from './mempool.ts'
 import type { Held } from './selection.ts'
@@ -133,7 +134,7 @@ export class Admission {
     if (!isProposedOnly) this.#checkBudget(signed.record.signer)
     if (!isChecked && !verifyRecord(signed, signer.key, this.#check))
       throw new MupibError('bad_signature', 'the signature of the record does not hold')
-    if (!isProposedOnly) this.#checkCharter(signed)
+    if (!isProposedOnly) checkCharter(this.#ports, signed)
     const added = mempool.add(signed, signer.sequence.name, isProposedOnly)
     if (added === 'known') return added
     if (added === 'full')
@@ -146,26 +147,6 @@ export class Admission {
     if (!isProposedOnly) this.#admit(mempool.get(digest)!.signed)
     this.#ports.push(...executor.recordArrived(signed))
     return 'held'
-  }
-
-  /** The ledger never refuses a charter (G6), so its client has to learn here what is wrong with it. */
-  #checkCharter(signed: SignedRecord): void {
-    const { executor, chain, now } = this.#ports
-    const fault = executor.final.charterFault(signed, now())
-    if (fault === undefined) return
-    // The seal that is still being written may have accepted this very charter.
-    if (chain.tipHeight()! < executor.tip.block.header.height && executor.final.isSealed)
-      throw new MupibError('rate_limited', 'a charter is being written')
-    throw new MupibError('bad_charter', `the charter is not valid: ${fault}`)
-  }
-
-  /** Gives up charters whose deadline has passed or whose rival has won. True if there were any, to be forgotten. */
-  giveUpCharters(): boolean {
-    const { executor, mempool, push, now } = this.#ports
-    const invalid = mempool.charters().filter(signed => executor.final.charterFault(signed, now()))
-    for (const { digest } of invalid) mempool.giveUpOne(digest)
-    if (invalid.length > 0) push({ type: 'dropped', records: invalid.map(({ digest }) => digest) })
-    return invalid.length > 0
   }
 
   /** A quota of records is given up when their budget is spent. That must waste little beside what was paid for. */
@@ -308,21 +289,20 @@ export class Admission {
       if (!isProposedOnly && mempool.add(signed, sequence.name) === 'added') this.#admit(signed)
       else mempool.add(signed, sequence.name, true)
     }
-    this.giveUpCharters()
     // giving up cuts off what follows, which another key of the member may have signed
     if (this.giveUpSpent()) this.tellAllReady()
   }
 
   /**
-   * Gives up the records of clients that have spent their budget, who will submit them again. True where there were
-   * any, to be forgotten.
+   * Gives up the records of clients that have spent their budget, who will submit them again, and charters that are
+   * no longer valid. True where there were any, to be forgotten.
    */
   giveUpSpent(): boolean {
     const { executor, mempool, push } = this.#ports
     const spent = mempool.clients().filter(client => executor.final.budgetPause(client) > 0)
     const cut = spent.flatMap(client => mempool.giveUp(client))
     if (cut.length > 0) push({ type: 'dropped', records: cut })
-    return spent.length > 0
+    return giveUpCharters(this.#ports) || spent.length > 0
   }
 
   /**

@@ -10,12 +10,12 @@ import type { Finality } from '../../../proto/finality.ts'
 import type { Genesis } from '../../../proto/genesis.ts'
 import { appendToHistory, type History, historyLeaf, historyRoot } from '../../../proto/history.ts'
 import { countedBytes, decodeRecord, type SignedRecord } from '../../../proto/records.ts'
-import { decodeRecordVerdict, type RecordVerdict, recordLeafHash, type Verdict } from '../../../proto/verdict.ts'
+import { decodeRecordVerdict, type RecordVerdict, type Verdict } from '../../../proto/verdict.ts'
 import type { Database, WriteOp } from '../../common/storage/database.ts'
 import { ofStore } from '../../common/storage/errors.ts'
 import { createStateTree, emptyStateRoot, type StateTree, type StateView } from '../../common/storage/state-tree.ts'
 import type { NumberReuse } from '../../ledger/admission.ts'
-import { type BlockLimits, blockLimitsOf, type Executed, executeBlock } from '../../ledger/execute.ts'
+import { type BlockLimits, blockLimitsOf, executeBlock } from '../../ledger/execute.ts'
 import type { Answer } from '../../ledger/leaves.ts'
 import { initialState, signerKey } from '../../ledger/members.ts'
 import { isLastingRow } from '../../ledger/rows.ts'
@@ -29,20 +29,8 @@ import {
   finalBlockOperations,
   type StoredBlock,
 } from './chain-store.ts'
+import { type ExecutedBlock, executedInput, storedBlock } from './executed-block.ts'
 import { certifyCharter, proveSeal } from './seal.ts'
-
-/** A block that was executed and is not final. */
-interface ExecutedBlock {
-  readonly block: Block
-  readonly outcome: Digest
-  readonly records: readonly SignedRecord[]
-  readonly result: Executed
-  readonly view: StateView
-  /** Total length of its records. */
-  readonly bytes: number
-  /** The history of all blocks before it, and what the last of them added. */
-  readonly history: ReturnType<typeof appendToHistory>
-}
 
 /** A record that became final, with its answer and position. */
 export interface FinalRecord {
@@ -71,13 +59,6 @@ export interface Commit {
 }
 
 const unexecutable = (digest: Digest, reason: string): Input => ({ type: 'unexecutable', digest, reason })
-
-const executedInput = ({ block, outcome, result }: ExecutedBlock): Input => ({
-  type: 'executed',
-  digest: block.digest,
-  outcome,
-  ...(result.charter && { isSeal: true }),
-})
 
 /** Returns the state root of genesis, and the operations that store its state. */
 export function genesisState(genesis: Genesis, database: Database): { root: Digest; operations: WriteOp[] } {
@@ -279,7 +260,7 @@ export class Executor {
   /** Proves an executed block by a certificate for itself or, if it is a seal, for the last of its closing blocks. */
   finality(last: FinalBlock, closing: readonly FinalBlock[], certificate: QuorumCertificate): Finality {
     const executed = ({ block }: FinalBlock): ExecutedBlock => this.#executed.get(block.digest)!
-    return proveSeal(executed(last).history, closing.map(executed), certificate)
+    return proveSeal(executed(last), closing.map(executed), certificate)
   }
 
   /** Returns whether an executed block has accepted a charter. */
@@ -315,7 +296,7 @@ export class Executor {
       for (const verdict of Object.keys(verdicts) as Verdict[]) verdicts[verdict] += executed.result.verdicts[verdict]
       assert(!charter, 'a commit ends at its seal')
       if (executed.result.charter) {
-        charter = certifyCharter(stored, executed.records, executed.result.answers)
+        charter = certifyCharter(stored, executed)
         operations.push(...charterOperations(executed.result.charter.epoch, charter))
       }
       view = executed.view
@@ -415,17 +396,5 @@ export class Executor {
   signerKeyAt(block: Block, signer: Digest): Uint8Array | undefined {
     const view = this.#viewOf(block.header.parent)
     return view && signerKey(view, signer)
-  }
-}
-
-function storedBlock({ block, outcome, result, history }: ExecutedBlock, finality: Finality | undefined): StoredBlock {
-  return {
-    block,
-    outcome,
-    verdictRoot: result.verdictRoot,
-    stateRoot: result.stateRoot,
-    historyRoot: toHex(historyRoot(history)),
-    leafHashes: result.answers.map(({ leaf }) => recordLeafHash(leaf)),
-    finality,
   }
 }

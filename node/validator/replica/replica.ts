@@ -273,7 +273,7 @@ export class Replica {
     const refused = new Set(commit.records.filter(({ verdict }) => verdict.refusal).map(({ digest }) => digest))
     const sequences = mempool.remove(held)
     const hasGivenUp = admission.giveUpSpent()
-    if (admission.giveUpCharters() || hasGivenUp) this.#forgetLost()
+    if (hasGivenUp) this.#forgetLost()
     for (const [sequence, sample] of sequences) {
       admission.tellReady(sample)
       if (refused.size > 0) admission.tellAfterRefusals(sequence, sample, refused)
