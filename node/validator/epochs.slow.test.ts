@@ -79,6 +79,18 @@ it('a newcomer waits, follows as a standby, and then takes the place of a valida
   expect(metrics).toContain('mupib_epoch 2')
 })
 
+it('a node that only the peers file names gets no block, and is cut off once the file drops it', async () => {
+  const { net, decide } = await network(1)
+  net.addNode(1)
+  await net.start(0, 1)
+  const isLinked = () => (net.validator(1).status().peers as { connected: boolean }[])[0]!.connected
+  await until(isLinked)
+  await decide(0)
+  net.setAddresses(1, [])
+  await until(() => !isLinked())
+  expect(net.validator(1).status()).toMatchObject({ height: 0, pendingRecords: 0 })
+})
+
 it('a standby does not count toward a quorum', async () => {
   const { net, shows, stop } = await network(2)
   net.addNode(2)

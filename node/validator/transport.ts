@@ -156,7 +156,7 @@ export class Transport implements Peers {
     const [roster, book] = [this.#roster, this.#book]
     if (!book) return
     const fellows = roster.fellows().map(({ name, peerId }) => ({ peerId, multiaddrs: book.addresses(name) }))
-    const before = this.#fellows
+    const [before, strangers] = [this.#fellows, this.#strangers]
     this.#fellows = fellows.map(({ peerId }) => peerId)
     this.#strangers = book
       .nodes()
@@ -164,6 +164,7 @@ export class Transport implements Peers {
     this.#redialer?.setPeers([...fellows, ...this.#strangers])
     // This ends its gossip. It dials again as a guest, and then hears that it is retired.
     for (const peerId of before) if (!this.#fellows.includes(peerId)) this.drop(peerId, 'retired')
+    for (const { peerId } of strangers) if (!this.#roleOf(peerId)) this.drop(peerId, 'no longer in the peers file')
   }
 
   /** The peer id under which it listens. */

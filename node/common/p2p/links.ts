@@ -29,7 +29,7 @@ export interface LinksOptions {
 export interface Links {
   /** Queues a frame, which must not change afterwards. Returns false if there is no link or it was just cut. */
   send(peerId: string, frame: Uint8Array): boolean
-  /** Sends to all linked peers but guests, and returns their number. */
+  /** Sends to all linked validators and standbys, and returns their number. */
   broadcast(frame: Uint8Array): number
   linkedPeers(): string[]
   /** Bytes waiting for a peer. */
@@ -101,7 +101,7 @@ export async function createLinks(options: LinksOptions): Promise<Links> {
     broadcast(frame) {
       let sent = 0
       for (const [peerId, stream] of [...outgoing.entries()])
-        if (host.roleOf(peerId) !== 'guest' && stream.send(frame)) sent += 1
+        if (host.roleOf(peerId) === 'validator' && stream.send(frame)) sent += 1
       return sent
     },
     linkedPeers: () => [...outgoing.entries()].map(([peerId]) => peerId),
