@@ -16,7 +16,8 @@ function digest(text: string): string {
   throw new InvalidArgumentError('64 hex characters, as "mupib charter show" prints them.')
 }
 
-const megabytes = (bytes: number): string => `${(bytes / 1e6).toFixed(1)} MB`
+const sizeText = (bytes: number): string =>
+  bytes < 1e6 ? `${Math.ceil(bytes / 1e3)} kB` : `${(bytes / 1e6).toFixed(1)} MB`
 
 const contentsText = (contents: Contents, ...more: (readonly [string, unknown])[]): string =>
   pairs([
@@ -63,7 +64,7 @@ async function snapshot(output: Output, folder: string, options: { config: strin
   const { snapshotNode } = await operations()
   const progress = (line: string): void => output.progress(line)
   const done = await snapshotNode(options.config, folder, { keepMs: options.keep, progress })
-  output.result(done, () => contentsText(done, ['written', `${megabytes(done.bytes)} in ${folder}`]))
+  output.result(done, () => contentsText(done, ['written', `${sizeText(done.bytes)} in ${folder}`]))
 }
 
 async function restore(output: Output, folder: string, options: { config: string; charter?: string }): Promise<void> {
@@ -83,6 +84,6 @@ async function prune(output: Output, options: { config: string; keep: number }):
   await confirm(output, 'Afterwards only archives, which are nodes that never prune, have the old payments. Prune?')
   const done = await pruneNode(options.config, { keepMs: options.keep, progress: line => output.progress(line) })
   output.result(done, () =>
-    contentsText(done, ['store', `${megabytes(done.bytes)}, from ${megabytes(done.bytesBefore)}`]),
+    contentsText(done, ['store', `${sizeText(done.bytes)}, from ${sizeText(done.bytesBefore)}`]),
   )
 }
