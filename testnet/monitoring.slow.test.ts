@@ -1,0 +1,154 @@
+// The alert rules and the dashboard of docs/operating/monitoring/, on a real Prometheus that scrapes a real network.
+import { spawn, spawnSync } from 'node:child_process'
+import { once } from 'node:events'
+import * as fs from 'node:fs'
+import * as path from 'node:path'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { mupib } from '../cli/testing/programs.ts'
+import { getText } from '../node/common/http/exchange.ts'
+import { eventually } from '../node/testing/waiting.ts'
+import { killUnder, restartActor, stopActor } from './network/control.ts'
+import { editConfig } from './network/folders.ts'
+import { upNetwork } from './network/network.ts'
+import { reservePorts } from './network/port-blocks.ts'
+import { PostgresServer, postgresPrograms } from './postgres/server.ts'
+import { addressOf, addSecondMachine, asStandby } from './postgres/standbys.ts'
+import { openScratch } from './shared/scratch.ts'
+import { failureLimitMs } from './testing/networks.ts'
+
+const shipped = 'docs/operating/monitoring'
+const read = (name: string): string => fs.readFileSync(path.join(shipped, name), 'utf8')
+const alertsIn = (text: string, field: string): string[] => [
+  ...new Set([...text.matchAll(new RegExp(`${field}: (\\w+)`, 'g'))].map(match => match[1]!)),
+]
+const hasPrometheus = spawnSync('promtool', ['--version']).status === 0
+
+function promtool(args: readonly string[], input?: string): void {
+  const { status, stdout, stderr } = spawnSync('promtool', args, { cwd: shipped, input, encoding: 'utf8' })
+  expect(status, stdout + stderr).toBe(0)
+}
+
+test('every alert has a test, and links to a heading that exists', () => {
+  const alerts = alertsIn(read('alerts.yml'), '- alert')
+  expect(alertsIn(read('alerts.test.yml'), 'alertname')).toEqual(alerts)
+  const links = [...read('alerts.yml').matchAll(/runbook_url: (.+)#(.+)/g)]
+  expect(links).toHaveLength(alerts.length)
+  for (const [, page, anchor] of links) {
+    const headings = [...fs.readFileSync(page!, 'utf8').matchAll(/^#+ (.+)$/gm)]
+    const anchors = headings.map(([, heading]) =>
+      heading!
+        .toLowerCase()
+        .replace(/[^\w -]/g, '')
+        .replaceAll(' ', '-'),
+    )
+    expect(anchors, page).toContain(anchor)
+  }
+})
+
+test.skipIf(!hasPrometheus)('promtool accepts the configuration, and the rules pass their tests', () => {
+  promtool(['check', 'config', 'prometheus.yml'])
+  promtool(['test', 'rules', 'alerts.test.yml'])
+})
+
+describe.skipIf(!hasPrometheus || !postgresPrograms())('Prometheus beside a network', () => {
+  let postgres
+  let scratch
+  let network
+  let prometheus
+  let base = ''
+  let addresses: string[] = []
+  const soon = check => eventually(check, failureLimitMs, 250)
+
+  async function ask(route: string, query: Record<string, string | number> = {}) {
+    const reply = await (await fetch(`${base}/api/v1/${route}?${new URLSearchParams(query)}`)).json()
+    expect(reply, JSON.stringify(query)).toMatchObject({ status: 'success' })
+    return reply.data
+  }
+
+  const valuesOf = async (query: string): Promise<number[]> =>
+    (await ask('query', { query })).result.map(({ value }) => Number(value[1]))
+
+  /** Starts Prometheus with the shipped configuration, but quicker. */
+  async function startPrometheus(folder: string): Promise<void> {
+    fs.cpSync(shipped, folder, { recursive: true })
+    fs.writeFileSync(path.join(folder, 'prometheus.yml'), read('prometheus.yml').replaceAll('15s', '2s'))
+    const targets = addresses.map(address => new URL(address).host)
+    fs.writeFileSync(path.join(folder, 'targets.json'), JSON.stringify([{ targets }]))
+    const listen = `127.0.0.1:${(await reservePorts(network.files.dir, 1))[0]}`
+    const flags = ['--config.file=prometheus.yml', '--storage.tsdb.path=data', `--web.listen-address=${listen}`]
+    prometheus = spawn('prometheus', flags, { cwd: folder, stdio: 'ignore' })
+    base = `http://${listen}`
+  }
+
+  beforeAll(async () => {
+    ;[postgres, scratch] = [await PostgresServer.open(), await openScratch('monitoring')]
+    // The budget is small, so that what a purchase spends of it shows for minutes.
+    const options = { validators: 2, vendors: 1, postgres: postgres.url, clientBytesPerDay: 2 ** 24 }
+    network = await upNetwork(path.join(scratch.folder, 'net'), options, () => {})
+    const { files } = network
+    editConfig(files.auditor.configFile, () => ({ limits: { banks: { bank: '1000' } } }))
+    await restartActor(files.auditor)
+    const standby = await addSecondMachine(files, files.bank)
+    await restartActor(standby, asStandby)
+    addresses = [...files.validators, files.bank, standby, files.auditor, ...files.vendors].map(addressOf)
+    await startPrometheus(path.join(scratch.folder, 'prometheus'))
+    for (const command of [
+      'user create alice',
+      'bank open alice',
+      'bank deposit alice 500',
+      'user withdraw --user alice --count 100',
+      'user pay --user alice --vendor vendor-1 --item tea --price 10',
+      'auditor flush',
+    ])
+      expect(await mupib(...command.split(' '), '--dir', files.dir), command).toMatchObject({ exitCode: 0 })
+    await soon(async () => expect(await valuesOf('up')).toEqual(addresses.map(() => 1)))
+  }, 5 * failureLimitMs)
+
+  afterAll(async () => {
+    if (prometheus?.kill()) await once(prometheus, 'exit')
+    await killUnder(scratch.folder)
+    await network?.stop()
+    await scratch.remove()
+    postgres.close()
+  })
+
+  test("every process's metrics pass Prometheus' checker, and show the purchase", async () => {
+    for (const address of addresses) promtool(['check', 'metrics'], await getText('/metrics', address))
+    await soon(async () => {
+      expect(await valuesOf('mupib_auditor_approved_total')).toEqual([1])
+      expect(await valuesOf('mupib_bank_liabilities{to="tokens"}')).toEqual([90])
+      expect(await valuesOf('sort(mupib_owner and on (instance) mupib_info{name="bank"})')).toEqual([0, 1])
+    })
+  })
+
+  test('every query of the dashboard has data', async () => {
+    const queries = JSON.parse(read('dashboard.json')).panels.flatMap(({ targets = [] }) => targets)
+    expect(queries.length).toBeGreaterThan(25)
+    for (const { expr, legendFormat = '' } of queries) {
+      const query = expr.replaceAll('$job', 'mupib').replaceAll('$__rate_interval', '1m')
+      await soon(async () => {
+        const end = Date.now() / 1_000
+        const { result } = await ask('query_range', { query, start: end - 300, end, step: 2 })
+        expect(result.length, query).toBeGreaterThan(0)
+        for (const [, label] of legendFormat.matchAll(/{{(\w+)}}/g))
+          expect(result[0].metric, query).toHaveProperty(label)
+      })
+    }
+  })
+
+  test('the alerts use only metrics that exist, and notice a missing standby and a stopped till', async () => {
+    const known = await ask('label/__name__/values')
+    for (const [name] of read('alerts.yml').matchAll(/\bmupib_\w+/g)) expect(known).toContain(name)
+    const [till] = network.files.vendors
+    await stopActor(till)
+    await soon(async () => {
+      const rules = (await ask('rules')).groups.flatMap(group => group.rules)
+      expect(rules.filter(({ health }) => health !== 'ok')).toEqual([])
+      const about = (name: string) => rules.find(rule => rule.name === name).alerts.map(({ labels }) => labels)
+      expect(about('MupibDown')).toMatchObject([{ instance: new URL(addressOf(till)).host }])
+      expect(about('MupibNoStandby')).toMatchObject([{ name: 'auditor' }])
+      for (const quiet of ['MupibNoOwner', 'MupibAmountsHidden', 'MupibLedgerUnreachable', 'MupibValidatorLinksLost'])
+        expect(about(quiet), quiet).toEqual([])
+    })
+  })
+})
