@@ -170,3 +170,10 @@ describe('revoke refuses what it would have no effect on', () => {
     await expect(revokes(file!)).rejects.toEqual(withCode('bad_certificate'))
   })
 })
+
+it("names a currency in a bank's certificate, and in no other", async () => {
+  const options = { out: join(folder, 'second'), days: 1, currency: { code: 'EUR', decimals: 2 } }
+  await expect(issue({ dir: network.dir }, 'second', { ...options, role: 'vendor' })).rejects.toEqual(withCode('usage'))
+  const { file } = await issue({ dir: network.dir }, 'second', { ...options, role: 'bank' })
+  expect(readCertificateFile(file!).currency).toEqual(options.currency)
+})

@@ -5,8 +5,12 @@ import * as net from 'node:net'
 import * as os from 'node:os'
 import * as path from 'node:path'
 import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
+import { publicKeyIn } from '../../cli/key/encrypted-key.ts'
+import { readCertificateFile } from '../../node/common/party/party-home.ts'
 import { steadyAddress } from '../../node/testing/p2p.ts'
+import { newestRules } from '../../proto/charter/charter.ts'
 import { parseGenesis } from '../../proto/genesis.ts'
+import { parseCurrency } from '../../proto/money.ts'
 import { createNetwork, localTiming } from './create.ts'
 import {
   editConfig,
@@ -17,6 +21,7 @@ import {
   withVendor,
   writeJson,
 } from './folders.ts'
+import { governorKeyFile } from './governors.ts'
 import { upNetwork } from './network.ts'
 import { renewPorts } from './ports.ts'
 import { makeVendor } from './vendors.ts'
@@ -169,5 +174,47 @@ describe('upNetwork', () => {
     expect(fs.readdirSync(home)).toEqual([])
     await fail(path.join(home, 'new'), () => fs.writeFileSync(path.join(home, 'new', 'thesis.txt'), 'mine'))
     expect(filesUnder(home)).toEqual([path.join('new', 'thesis.txt')])
+  })
+})
+
+describe('what a new network starts with', () => {
+  const genesisOf = ({ genesisFile }) => parseGenesis(fs.readFileSync(genesisFile, 'utf8'))
+  const configOf = ({ configFile }) => JSON.parse(fs.readFileSync(configFile, 'utf8'))
+
+  test('the newest rules and governors whose keys are in its folder, or the genesis of a release', async () => {
+    const network = await createNetwork(path.join(home, 'net'), { validators: ['v1', 'v2'], newcomers: ['v2'] })
+    const { governance, validators } = genesisOf(network)
+    expect(governance).toMatchObject({ rules: newestRules, threshold: 2, governors: { length: 3 } })
+    for (const { name, publicKey } of governance!.governors)
+      expect(publicKeyIn(governorKeyFile(network.governorsFolder, name))).toEqual(publicKey)
+    expect([validators.length, configOf(network.validators[1]).name]).toEqual([1, 'v2'])
+    const old = await createNetwork(path.join(home, 'old'), { validators: ['v1'], rules: 1 })
+    expect(genesisOf(old)).not.toHaveProperty('governance')
+  })
+
+  test('denominations, a currency, and a database whose password only the owner can read', async () => {
+    const postgres = 'postgres://mupib:secret@127.0.0.1/mupib'
+    const options = { validators: ['v1'], denominations: true, currency: parseCurrency('EUR'), postgres }
+    const network = await createNetwork(path.join(home, 'net'), options)
+    editConfig(network.bank.configFile, () => ({ runFile: 'run.json' }))
+    expect([network.bank, network.auditor].map(configOf)).toMatchObject([
+      { denominations: true, postgres },
+      { postgres },
+    ])
+    for (const { configFile } of [network.bank, network.auditor]) expect(fs.statSync(configFile).mode & 0o077).toBe(0)
+    expect(readCertificateFile(network.bank.certificateFile).currency).toEqual({ code: 'EUR', decimals: 2 })
+  })
+
+  test('is not changed by the options of a later start', async () => {
+    const { dir } = await createNetwork(path.join(home, 'net'), { validators: ['v1'] })
+    for (const other of [
+      { denominations: true },
+      { currency: parseCurrency('EUR') },
+      { postgres: 'postgres://a:secret@127.0.0.1/b' },
+    ]) {
+      const error = await upNetwork(dir, other, () => {}).catch(thrown => thrown)
+      expect(error).toMatchObject({ code: 'usage' })
+      expect(JSON.stringify(error)).not.toContain('secret')
+    }
   })
 })

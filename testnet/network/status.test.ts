@@ -11,3 +11,9 @@ it.each([
     leader,
   )
 })
+
+it('goes by the validators that most nodes name, in their order, and leaves standbys out', () => {
+  const told = { state: 'voting', view: 2 ** 40 + 1, epoch: 1, validators: ['v3', 'v1'], standbys: ['v2'] }
+  const liar = { ...told, name: 'v2', view: 2 ** 40 + 2, validators: ['v2'] }
+  expect(leaderIn([liar, { ...told, name: 'v1' }, { ...told, name: 'v3' }])).toBe('v1')
+})

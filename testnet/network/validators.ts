@@ -22,6 +22,7 @@ import {
   editConfig,
   type NetworkFiles,
   openNetwork,
+  peersFileBehindRelay,
   withValidators,
   writeJson,
   writeNetworkFile,
@@ -89,6 +90,11 @@ async function withNewNode(network: NetworkFiles, name: string): Promise<Network
       actorConfig('validator', path.relative(folder, network.dir), listening, options, name),
     )
   })
+  // The network must be able to start as soon as its list has the node.
+  if (grown.relay) {
+    writeJson(path.join(network.dir, peersFileBehindRelay(name)), {})
+    editConfig(grown.relay.configFile, () => ({ validators: grown.names.validators }))
+  }
   writeNetworkFile(grown)
   return grown
 }

@@ -254,3 +254,20 @@ test('a partition cuts between groups, mends within them, and leaves those alone
   expect(() => partitionRules(['v1', 'v2'], [['v1'], ['v1']])).toThrow(/twice/)
   expect(() => partitionRules(['v1', 'v2'], [['v7']])).toThrow(/no validator is called v7/)
 })
+
+test('opens links for a newcomer and closes those of a leaver, while the others keep their connections', async () => {
+  const socket = dial()
+  socket.write('a')
+  await read(socket, 1)
+  await relay.join(['v1', 'v2', 'v4'])
+  expect(
+    relay
+      .links()
+      .map(({ from, to }) => from + to)
+      .sort(),
+  ).toEqual(['v1v2', 'v1v4', 'v2v1', 'v2v4', 'v4v1', 'v4v2'])
+  for (const each of [socket, dial('v4', 'v1')]) {
+    each.write('b')
+    expect(String(await read(each, 1))).toBe('b')
+  }
+})
