@@ -251,7 +251,7 @@ export async function renew(
     checkCurrency(role, options.currency)
     const now = Date.now()
     const renewed = await renewCertificate(earlier, {
-      ...(options.currency && { currency: options.currency }),
+      currency: options.currency ?? earlier.currency,
       issuer: home.root,
       issuerKey: home.key,
       notBefore: now - backdatedMs,
