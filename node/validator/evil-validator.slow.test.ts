@@ -20,6 +20,7 @@ import { type Digest, sha256Hex, zeroDigest } from '../../proto/crypto/hash.ts'
 import { decodeFinality, encodeFinality } from '../../proto/finality.ts'
 import { limits } from '../../proto/limits.ts'
 import type { Publication, SignedRecord } from '../../proto/records.ts'
+import { firstViewOf } from '../../proto/views.ts'
 import { encodeConsensusFrame, encodeFetchRequest, type FetchResponse } from '../../proto/wire/validator-messages.ts'
 import { dayMs, keyOf, TestNetwork, tokenValue } from '../testing/network.ts'
 import { EvilValidator } from '../testing/peers.ts'
@@ -155,7 +156,8 @@ describe('frames on a link', () => {
       certificate(forged(net.network, ballot, [3, 1, 0])),
       certificate(forged(net.network, nullifyOf(view), [0, 1, 3])),
       certificate(forged(net.network, { ...ballot, kind: 'finalize' }, [0, 1, 2, 3])),
-      certificate(forged(net.network, { ...ballot, view: Number.MAX_SAFE_INTEGER }, [0, 1, 200])),
+      // a later epoch's messages are dropped unchecked, because its keys are not known
+      certificate(forged(net.network, { ...ballot, view: firstViewOf(1) - 1 }, [0, 1, 200])),
     ]
     // validators do not accept their own votes from others, so the first one goes to v1
     for (const [index, frame] of lies.entries()) await evil.provoke(honest[(index + 1) % 3]!, frame)
