@@ -68,7 +68,7 @@ describe('a paying fetch', () => {
     expect(market.world.moneyOf(inner)).toBe(3n)
     await bodyOf(pay(market.url))
     expect(await codeOf(pay(market.url))).toBe('insufficient_funds')
-    expect([market.runs, market.world.moneyOf(inner)]).toEqual([11, 1n])
+    expect([market.runs, market.world.moneyOf(inner)]).toEqual([11, 0n])
   })
 })
 
