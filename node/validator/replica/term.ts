@@ -129,7 +129,7 @@ export class Term {
     const { home, roster, executor, loop } = this.#ports
     const { machine, answer } = this.injected
     if (!this.#mayAsk(from, request)) throw new MupibError('refused', 'the present epoch does not list this key')
-    if (request.type === 'heldVotes') this.#askedForVotes(request.epoch ?? 0)
+    if (request.type === 'heldVotes') this.#askedForVotes(from, request.epoch ?? 0)
     const response = await serve(request, {
       chain: home.chain,
       epochs: home.epochs,
@@ -153,9 +153,13 @@ export class Term {
     return request.type === 'certificates'
   }
 
-  #askedForVotes(epoch: number): void {
-    // An answer of "none" would let a store that lost votes of that epoch sign there again.
-    if (epoch !== this.epoch.number) throw new MupibError('refused', `this node is not in epoch ${epoch}`)
+  #askedForVotes(from: number, epoch: number): void {
+    if (epoch !== this.epoch.number) {
+      // The asker sends nothing else, so this is the only sign that one of the two is behind.
+      this.#pushFrom(from, { type: 'otherEpoch', peer: this.#ports.roster.toCore(from), epoch })
+      // An answer of "none" would let a store that lost votes of that epoch sign there again.
+      throw new MupibError('refused', `this node is not in epoch ${epoch}`)
+    }
     // The asker has just begun this epoch, so it will no longer refuse this node's own question.
     if (epoch > 0 && this.core.signing === 'asking') this.fetcher.wake()
   }

@@ -15,14 +15,20 @@ const ignore = (): void => {}
 
 /** Starts validator-0 on a ledger's store. Its peers 1, 2, … answer as given. */
 async function start({ home }: TestLedger, ...peers: ((request: FetchRequest) => Promise<FetchResponse>)[]) {
-  const seen = { blamed: [] as string[], events: [] as CoreEvent['type'][], failures: [] as unknown[] }
+  const seen = {
+    blamed: [] as string[],
+    events: [] as CoreEvent['type'][],
+    failures: [] as unknown[],
+    sent: [] as unknown[],
+  }
   const failed = (error: unknown) => void seen.failures.push(error)
   const replica = new Replica({
     ...{ home, genesis, key: keyOf('validator-0'), failed, stopped: failed },
     ...{ wrote: ignore, provable: ignore, committed: ignore, caughtUp: ignore },
     observe: effect => effect.type === 'report' && seen.events.push(effect.event.type),
     peers: {
-      ...{ send: ignore, broadcast: ignore, publish: ignore, announce: ignore },
+      send: (to, message) => void seen.sent.push([to, message]),
+      ...{ broadcast: ignore, publish: ignore, announce: ignore },
       blame: (_, reason) => void seen.blamed.push(reason),
       reachable: () => peers.map((_, at) => at + 1),
       request: async (peer, request) => {
@@ -117,9 +123,12 @@ it('gives a leaving key everything, a retired one only what shows that it is ret
   expect(await granted(later, 'stranger')).toEqual([false, false, false, false])
 })
 
-it('says which votes it holds only to a node in its own epoch', async () => {
-  const { replica } = await start(await (await sealedLedger(0)).ahead.restart())
+it('says which votes it holds only to a node in its own epoch, and sends a straggler the seal', async () => {
+  const { ahead, certificate } = await sealedLedger(0)
+  const { replica, seen } = await start(await ahead.restart())
   const ask = (epoch: number) => replica.answer(1, { type: 'heldVotes', validator: 1, epoch })
   expect(await ask(1)).toEqual({ type: 'heldVotes', held: undefined })
   for (const epoch of [0, 2]) await expect(ask(epoch)).rejects.toMatchObject({ code: 'refused' })
+  await until(() => seen.sent.length > 0)
+  expect(seen.sent).toEqual([[1, { type: 'certificate', certificate }]])
 })
