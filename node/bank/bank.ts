@@ -11,7 +11,6 @@ import type { Digest } from '../../proto/crypto/hash.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Amount } from '../../proto/money.ts'
 import type { GivenBack } from '../../proto/payment/payment.ts'
-import type { Refund, RefundOrder, RefundResult } from '../../proto/payment/refund.ts'
 import { serialText } from '../../proto/payment/serial.ts'
 import { createProof, type VerdictProof } from '../../proto/proof.ts'
 import type { SignedStatement, Transfer } from '../../proto/statements.ts'
@@ -35,7 +34,6 @@ import type { AccountId } from './accounts/accounts.ts'
 import { type AccountWithBalance, Books, type CashBooked } from './accounts/books.ts'
 import { bookCash } from './accounts/cash.ts'
 import { openAccount } from './accounts/opening.ts'
-import { refundPayment, refundsOf } from './accounts/refunds.ts'
 import type { PublicationSummary } from './accounts/statements.ts'
 import { payTransfers, type Transferred, transfersOf, type WhichTransfers } from './accounts/transfers.ts'
 import { Refusals } from './api/refusals.ts'
@@ -421,16 +419,6 @@ export class Bank extends Books {
     recallUpTo?: number,
   ): Promise<{ results: Transferred[] } & SinceStart> {
     return { ...(await payTransfers(this.#context, transfers, by, recallUpTo)), startedAt: this.#startedAt }
-  }
-
-  /** Moves money for a payment from its vendor to its buyer. Throws like `refundPayment`. */
-  refund(order: RefundOrder, vendor: Certificate): Promise<RefundResult> {
-    return refundPayment(this.#context, order, vendor)
-  }
-
-  /** Returns a page of the refunds that a party gave or got, after the entry with a number. */
-  refundsOf(account: AccountId, after: number): Promise<Refund[]> {
-    return refundsOf(this.#context, account, after)
   }
 
   /** Sums up the starts after a time, in milliseconds since 1970. */

@@ -239,13 +239,12 @@ export class Queues {
   #changeOf(user: User, effect: Effect<TakenPayment>, notBefore = 0): Change {
     const { store, home } = this.#context
     switch (effect.type) {
-      case 'keep':
+      case 'keep': {
+        const { payment: taken } = effect.payment
         return {
-          operations: [
-            store.putOpenPayment(user.name, effect.payment),
-            ...formatFor(home, effect.payment.payment.payment.tokens),
-          ],
+          operations: [store.putOpenPayment(user.name, effect.payment), ...formatFor(home, taken.payment.tokens)],
         }
+      }
       case 'drop':
         return { operations: [store.dropOpenPayment(user.name, effect.payment.sequence)] }
       case 'answer':

@@ -1,8 +1,10 @@
-// What a bank's operator can do with the store alone: read accounts and books, and book cash.
+// What a bank can do with its store alone: read accounts and books, and book cash and refunds.
 
+import type { Certificate } from '../../../proto/certificates.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import type { Json } from '../../../proto/formatting.ts'
 import type { Amount } from '../../../proto/money.ts'
+import type { Refund, RefundOrder, RefundResult } from '../../../proto/payment/refund.ts'
 import { MemberRegistry } from '../../common/party/members/member-registry.ts'
 import { openPartyStore } from '../../common/party/party-store.ts'
 import { formerLists } from '../api/compat.ts'
@@ -14,6 +16,7 @@ import { type Account, partyRoles } from './account-tables.ts'
 import type { AccountId } from './accounts.ts'
 import { type BooksReport, reportBooks } from './books-report.ts'
 import { bookCash, type CashOrder } from './cash.ts'
+import { refundPayment, refundsOf } from './refunds.ts'
 import { type StatementRow, statementOf } from './statements.ts'
 
 export interface AccountWithBalance extends Account {
@@ -70,6 +73,16 @@ export class Books {
     checkRecovered(this.#context)
     const bookedBefore = await this.#context.books.run(() => bookCash(this.#context, order))
     return { ...this.account(order.key), bookedBefore }
+  }
+
+  /** Moves money for a payment from its vendor to its buyer. Throws like `refundPayment`. */
+  refund(order: RefundOrder, vendor: Certificate): Promise<RefundResult> {
+    return refundPayment(this.#context, order, vendor)
+  }
+
+  /** Returns a page of the refunds that a party gave or got, after the entry with a number. */
+  refundsOf(account: AccountId, after: number): Promise<Refund[]> {
+    return refundsOf(this.#context, account, after)
   }
 
   /** Returns a page of an account's entries after the one with a number, oldest first. Throws `no_account`. */
