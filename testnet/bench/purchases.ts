@@ -1,6 +1,7 @@
 // Measures purchases through bank, auditor and vendors: the highest rate, and the latency at a quarter of it.
 import { rounded } from '../../cli/terminal/statistics.ts'
 import { MupibError } from '../../proto/errors.ts'
+import { limits } from '../../proto/limits.ts'
 import { type CustomerPlan, closeAll, openCustomers } from '../load/customers.ts'
 import { type Market, openMarket } from '../load/market.ts'
 import { type Customer, shop } from '../load/shop.ts'
@@ -14,42 +15,51 @@ import { type BenchOptions, type BenchRow, latencyRows } from './row.ts'
 
 const users = 32
 const vendors = numbered('vendor', 2)
-const tokensPerPurchase = 5
-/** Tokens that a user orders at a time. Few, and unlike the others', so that every measurement has its share of orders. */
-const purseOf = (user: number): number => 200 + 10 * user
 const deadlineMs = 60_000
 
+/** What every purchase costs, in base values, and whether the bank issues larger tokens. */
+interface Pricing {
+  readonly price: number
+  readonly denominations: boolean
+}
+
+/**
+ * Returns how many base values a user orders at a time. Few, and unlike the others', so that every measurement has its
+ * share of orders. Without denominations, a high price takes so many tokens that a user orders for fewer purchases.
+ */
+const purseOf = (user: number, { price, denominations }: Pricing): number =>
+  denominations ? (40 + 2 * user) * price : Math.max(200 + 10 * user, 3 * price)
+
 /** Yields a user's purchases without end. Their times number the purchases of all users. */
-function* purchases(user: number, tokenValue: bigint): Generator<Purchase> {
-  const price = BigInt(tokensPerPurchase) * tokenValue
+function* purchases(user: number, price: bigint): Generator<Purchase> {
   for (let place = user; ; place += users) {
     const vendor = vendors[place % vendors.length]!
     yield { time: place, user: `user-${user + 1}`, vendor, item: 'product', price, behaviour: 'honest' }
   }
 }
 
-const plansOf = ({ tokenValue, files }: Market): CustomerPlan[] =>
+const plansOf = ({ tokenValue, files }: Market, pricing: Pricing): CustomerPlan[] =>
   Array.from({ length: users }, (_, user) => ({
     name: `user-${user + 1}`,
     // each measurement brings its own
     purchases: [],
     isHonest: true,
     auditors: [files.auditors[user % files.auditors.length]!.name],
-    tokens: purseOf(user),
-    money: BigInt(10_000 * purseOf(user)) * tokenValue,
+    tokens: purseOf(user, pricing),
+    money: BigInt(10_000 * purseOf(user, pricing)) * tokenValue,
   }))
 
 /** Runs purchases for some time after a warm-up, at a rate or as fast as they are answered. Throws `refused` if one fails. */
 async function buyFor(
   opened: readonly Customer[],
-  { network, tokenValue }: { readonly network: RunningNetwork; readonly tokenValue: bigint },
+  { network, price }: { readonly network: RunningNetwork; readonly price: bigint },
   { seconds, warmUp }: Omit<BenchOptions, 'validators'>,
   rate: number | undefined,
   signal: AbortSignal,
 ): Promise<{ readonly delivered: readonly Outcome[]; readonly measured: Measured }> {
   const ending = new AbortController()
   const outcomes: Outcome[] = []
-  const customers = opened.map(({ shopper }, user) => ({ shopper, purchases: purchases(user, tokenValue) }))
+  const customers = opened.map(({ shopper }, user) => ({ shopper, purchases: purchases(user, price) }))
   const start = performance.now()
   const shopping = shop(customers, {
     atOnce: rate === undefined ? 1 : 16,
@@ -72,21 +82,30 @@ async function buyFor(
 
 /** Returns purchases per second, the CPU time of each process for one, and the latency at a quarter of that rate. */
 export function benchPurchases(
-  { seconds, warmUp, validators, auditors = 1 }: BenchOptions,
+  options: BenchOptions & { readonly postgres?: string | undefined },
   progress: Progress,
   signal: AbortSignal,
 ): Promise<BenchRow[]> {
-  return onScratchNetwork({ validators, auditors, vendors }, progress, signal, async network => {
+  const { seconds, warmUp, validators, auditors = 1, price, denominations = true, postgres } = options
+  const pricing = { price: price ?? 5, denominations: price !== undefined && denominations }
+  if (!pricing.denominations && pricing.price > limits.paymentTokens)
+    throw new MupibError('usage', `without denominations, a price is at most ${limits.paymentTokens}`)
+  const wanted = { validators, auditors, vendors, denominations: pricing.denominations, postgres }
+  return onScratchNetwork(wanted, progress, signal, async network => {
     let customers: readonly Customer[] = []
     try {
       const market = openMarket(network.files)
-      const at = { network, tokenValue: market.tokenValue }
+      const at = { network, price: BigInt(pricing.price) * market.tokenValue }
       progress(`${users} users get tokens`)
-      customers = await openCustomers(market, plansOf(market), deadlineMs)
+      customers = await openCustomers(market, plansOf(market, pricing), deadlineMs)
       progress(`buying for ${seconds} s as fast as purchases are answered`)
       const { delivered, measured } = await buyFor(customers, at, { seconds, warmUp }, undefined, signal)
       const rate = delivered.length / measured.seconds
-      const about = `${validators} validators, ${users} users, ${tokensPerPurchase} tokens each, ${rounded(measured.seconds)} s`
+      if (rate === 0)
+        throw new MupibError('refused', 'no purchase ended in time', { hint: 'measure for more --seconds' })
+      const tokens = rounded(sum(delivered.map(({ tokens }) => tokens)) / delivered.length)
+      const each = pricing.denominations ? `a price of ${pricing.price} in ${tokens} tokens` : `${tokens} tokens each`
+      const about = `${validators} validators, ${users} users, ${each}, ${rounded(measured.seconds)} s`
       const cpuMs = (cpu: number): number => rounded((cpu * 1_000) / delivered.length, 2)
       const all = sum(measured.cpu.values())
       progress(`buying for ${seconds} s at a quarter of that rate`)

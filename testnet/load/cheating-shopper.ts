@@ -32,8 +32,8 @@ import type { Purchase } from './trace/trace.ts'
 /** An auditor's authorization, or a vendor's refusal to ask for one. */
 type LastWord = Pick<Authorization, 'answer' | 'block' | 'reason'>
 
-/** A payment with what it buys. */
-export type SignedPurchase = MadePayment & { readonly payment: PresentedPayment }
+/** A payment with what it buys, and the purse that its tokens are from. */
+export type SignedPurchase = MadePayment & { readonly payment: PresentedPayment; readonly purse: Purse }
 
 const unanswered: ReadonlySet<string> = new Set([
   'unreachable',
@@ -45,6 +45,8 @@ const unanswered: ReadonlySet<string> = new Set([
 
 export class CheatingShopper extends Shopper {
   readonly purse: Purse
+  /** Its tokens of twice the base value, with which it makes every second payment. */
+  readonly #doubles: Purse
   /** All tokens that the bank issued to this user and has not refunded. */
   readonly #withdrawn = new Set<LooseToken>()
   readonly #auditors: readonly string[]
@@ -52,6 +54,7 @@ export class CheatingShopper extends Shopper {
   openOrders: OpenOrder[] = []
   readonly #news: MemberNews
   #payments = 0
+  #purchases = 0
 
   static async open(
     home: WalletHome,
@@ -67,6 +70,7 @@ export class CheatingShopper extends Shopper {
     super(home, options)
     this.#news = news
     this.purse = new Purse(home.network, home.key)
+    this.#doubles = new Purse(home.network, home.key)
     this.#auditors = auditors
     const { signal } = this.leaving
     const checks = new CertificateChecks(home.roots)
@@ -96,21 +100,41 @@ export class CheatingShopper extends Shopper {
   }
 
   protected async order(count: number, until: number): Promise<void> {
+    const { tokenValueMax } = await this.#fill({ count }, this.purse, until)
+    const value = 2n * this.baseValue
+    if (!this.options.denominations || BigInt(String(tokenValueMax)) < value || this.#doubles.balance >= count) return
+    await this.#fill({ count: Math.ceil(count / 2), value }, this.#doubles, until)
+  }
+
+  /** Withdraws tokens of one value into a purse, and returns the bank's reply. */
+  async #fill(wanted: Omit<OpenOrder, 'order'>, purse: Purse, until: number): Promise<Record<string, unknown>> {
     const order = randomBytes(16).toString('hex')
-    this.openOrders.push({ order, count })
-    const reply = await this.#askBank<Record<string, unknown>>('/withdrawals', { order, count }, until)
-    const { tokens } = await this.#news.read(() => checkWithdrawn(reply, this.home, count))
+    this.openOrders.push({ order, ...wanted })
+    const reply = await this.#askBank<Record<string, unknown>>('/withdrawals', { order, ...wanted }, until)
+    const { tokens } = await this.#news.read(() =>
+      checkWithdrawn(reply, this.home, wanted.count, this.home.own.bank, wanted.value),
+    )
     this.openOrders = this.openOrders.filter(open => open.order !== order)
     for (const token of tokens) this.#withdrawn.add(token)
-    this.purse.add(tokens)
+    purse.add(tokens)
+    return reply
   }
 
   protected pay(purchase: Purchase, count: number): Promise<Payment> {
-    return this.offer(this.sign(purchase, count))
+    const doubles = Math.ceil(count / 2)
+    if (this.#purchases++ % 2 === 0 || this.#doubles.balance < doubles) return this.offer(this.sign(purchase, count))
+    const price = BigInt(2 * doubles) * this.baseValue
+    const rounded = { ...purchase, item: `item at ${price}`, price }
+    return this.offer(this.sign(rounded, doubles, this.options.deadlineMs, this.#doubles))
   }
 
   /** Signs a payment of so many tokens, to be offered within `deadlineMs`. Throws `insufficient_tokens`. */
-  sign(purchase: Omit<Purchase, 'time' | 'user'>, count: number, deadlineMs = this.options.deadlineMs): SignedPurchase {
+  sign(
+    purchase: Omit<Purchase, 'time' | 'user'>,
+    count: number,
+    deadlineMs = this.options.deadlineMs,
+    purse = this.purse,
+  ): SignedPurchase {
     const { vendor, item, price, behaviour, doubleSpends, forgeries } = purchase
     const { network, key } = this.home
     const time = Date.now()
@@ -118,8 +142,8 @@ export class CheatingShopper extends Shopper {
     const details = { vendor, item, price, nonce, deadline: time + deadlineMs }
     const auditor = this.#auditors[this.#payments++ % this.#auditors.length]!
     const heading = { auditor, time, information: informationDigest(network, details) }
-    const made = this.purse.pay(behaviour, count, heading, behaviour === 'forged' ? forgeries : doubleSpends)
-    return { ...made, payment: { ...made.payment, holder: key.publicKey, details } }
+    const made = purse.pay(behaviour, count, heading, behaviour === 'forged' ? forgeries : doubleSpends)
+    return { ...made, purse, payment: { ...made.payment, holder: key.publicKey, details } }
   }
 
   /** Takes a payment to its vendor, and waits for the last word on it. */
@@ -129,9 +153,10 @@ export class CheatingShopper extends Shopper {
     const body = userPaymentToJson({ certificate: this.home.certificate.der, payment: made.payment })
     const said = await this.#lastWordOn(digest, details.vendor, auditor, body, details.deadline)
     const isDelivered = said?.answer === 'approved'
-    if (said && !isDelivered) this.purse.returnTokens(made)
+    if (said && !isDelivered) made.purse.returnTokens(made)
     return {
       payment: digest,
+      tokens: made.payment.tokens.length,
       result: isDelivered ? 'delivered' : said ? 'declined' : 'unknown',
       reason: isDelivered ? undefined : said?.reason,
       waited: (said?.block ?? 0) !== 0,

@@ -14,8 +14,10 @@ export interface CustomerPlan {
   readonly purchases: Iterable<Purchase>
   /** False for a user that signs payments no wallet would sign. */
   readonly isHonest: boolean
-  /** Tokens to withdraw before the first purchase. */
+  /** Tokens to withdraw before the first purchase. At a bank with denominations, a wallet gets a mix of their worth. */
   readonly tokens: number
+  /** True lets a cheat buy tokens above the base value on top of those, and round its prices up to them. */
+  readonly spendsLarge?: boolean
   /** True withdraws them only with the first purchase, which bears with a bank that is away. */
   readonly startsEmpty?: boolean
   /** Money for further tokens, in minor units. With it the user reorders when a third of its tokens is left. */
@@ -47,10 +49,11 @@ export async function openCustomers(
 ): Promise<Customer[]> {
   const opened: Customer[] = []
   const open = async (plan: CustomerPlan): Promise<Customer> => {
-    const { name, purchases, isHonest, tokens, startsEmpty, money = 0n, auditors, bank } = plan
+    const { name, purchases, isHonest, tokens, spendsLarge = false, startsEmpty, money = 0n, auditors, bank } = plan
     const chosen = { ...(bank !== undefined && { bank }), ...(auditors && { auditor: auditors[0]! }) }
     const home = await openUser(market, name, money + BigInt(tokens) * market.tokenValue, chosen)
-    const options: ShopperOptions = { deadlineMs, ...(money > 0n ? { order: tokens } : {}) }
+    const denominations = market.denominations && (isHonest || spendsLarge)
+    const options: ShopperOptions = { deadlineMs, denominations, ...(money > 0n ? { order: tokens } : {}) }
     const shopper = await (isHonest ? WalletShopper.open(home, options) : CheatingShopper.open(home, options, auditors))
     opened.push({ shopper, purchases })
     if (!startsEmpty) await shopper.withdraw(tokens)

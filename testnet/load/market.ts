@@ -7,11 +7,11 @@ import { createWallet } from '../../cli/wallet/operations.ts'
 import { openAuditorHome } from '../../node/auditor/home.ts'
 import { type AuditorOperations, allBlocks } from '../../node/auditor/operations.ts'
 import { type StatementOfJson, wholeStatement } from '../../node/bank/api/json.ts'
-import { ownService, signedCall } from '../../node/common/http/client.ts'
+import { type CallLimits, ownService, signedCall } from '../../node/common/http/client.ts'
 import { CertificateChecks } from '../../node/common/http/identity.ts'
 import { identityOf } from '../../node/common/party/party-home.ts'
 import { serviceNamed } from '../../node/common/party/services.ts'
-import { statOf } from '../../node/common/runtime/files.ts'
+import { readConfig, statOf } from '../../node/common/runtime/files.ts'
 import { readGenesis } from '../../node/common/runtime/network-files.ts'
 import { openVendorHome, type VendorHome } from '../../node/till/home.ts'
 import { openWalletHome, type WalletHome, type WalletSettings } from '../../node/wallet/home.ts'
@@ -46,8 +46,10 @@ export const blocksAt = (auditor: Operator): Promise<AuditorAnswer<'blocks'>> =>
 
 export interface Market {
   readonly files: NetworkFiles
-  /** Value of a token in minor units. */
+  /** Base value of a token in minor units. */
   readonly tokenValue: bigint
+  /** Whether the first bank is set to issue tokens above that value. */
+  readonly denominations: boolean
   /** Calls each bank as its operator, by name. */
   readonly banks: ReadonlyMap<string, Operator>
   /** Calls the first bank. */
@@ -69,8 +71,8 @@ function withPresentKey({ servicesFile }: NetworkFiles, { certificateFile }: Act
 }
 
 /** Calls a till as its operator. */
-export const tillOperator = ({ servicesFile }: NetworkFiles, { name, folder }: Actor): Operator =>
-  ownService(identityOf(openVendorHome(folder)), serviceNamed(servicesFile, name, 'vendor').base)
+export const tillOperator = ({ servicesFile }: NetworkFiles, { name, folder }: Actor, limits?: CallLimits): Operator =>
+  ownService(identityOf(openVendorHome(folder)), serviceNamed(servicesFile, name, 'vendor').base, limits)
 
 const auditorOperator = ({ servicesFile }: NetworkFiles, { name, folder }: Actor): Operator =>
   ownService(identityOf(openAuditorHome(folder)), serviceNamed(servicesFile, name, 'auditor').base)
@@ -85,6 +87,7 @@ export function openMarket(files: NetworkFiles): Market {
   return {
     files,
     tokenValue: bank.tokenValue,
+    denominations: readConfig(files.bank.configFile).boolean('denominations', false),
     banks,
     bank: banks.get(files.bank.name)!,
     auditors,

@@ -9,6 +9,7 @@ import type { CheatingShopper } from './cheating-shopper.ts'
 import { type CustomerPlan, closeAll, openCustomers } from './customers.ts'
 import { type Market, openUser } from './market.ts'
 import { type PlanOptions, planOfNewUser, plansOf } from './purchase-plans.ts'
+import { type RefundedSale, Refunder } from './refunder.ts'
 import { type Customer, shop } from './shop.ts'
 import type { Outcome, Shopper } from './shopper.ts'
 import { Swindler } from './swindler.ts'
@@ -62,6 +63,7 @@ export class PurchaseLoad {
   readonly #latePlans = new Map<string, CustomerPlan>()
   readonly #shopping: Promise<void>[] = []
   readonly #ending = new AbortController()
+  readonly #refunder: Refunder | undefined
   #thief: Thief | undefined
   #swindler: Swindler | undefined
 
@@ -71,6 +73,7 @@ export class PurchaseLoad {
     const { banks, auditors, tokenValue } = market
     this.#options = { ...options, banks: [...banks.keys()], auditors: [...auditors.keys()], tokenValue }
     this.#random = new SeededRandom(options.seed)
+    this.#refunder = rates.refunds > 0 ? new Refunder(market.files, rates.refunds, options.seed) : undefined
   }
 
   /** Creates the users with their tokens. */
@@ -88,6 +91,10 @@ export class PurchaseLoad {
 
   get honest(): WalletShopper[] {
     return this.shoppers.filter(shopper => shopper instanceof WalletShopper)
+  }
+
+  get refunded(): readonly RefundedSale[] {
+    return this.#refunder?.sales ?? []
   }
 
   /** Begins the purchases. */
@@ -135,6 +142,7 @@ export class PurchaseLoad {
       ending: this.#ending.signal,
       see: async (outcome, shopper) => {
         this.#options.see(seenOf(outcome))
+        if (shopper instanceof WalletShopper) this.#refunder?.see(outcome)
         if (this.#random.fraction() < this.#rates.returns) await shopper.giveBack()
       },
     })
@@ -148,6 +156,7 @@ export class PurchaseLoad {
     this.#ending.abort()
     const answered = Promise.all(this.#shopping).then(async () => {
       await Promise.all([this.#thief?.stop(), ...this.honest.map(shopper => shopper.reclaim())])
+      if (this.#refunder) await this.#refunder.finish()
       return true
     })
     return (await flushingUntil(answered, limitMs, flush)) ?? false
@@ -181,6 +190,6 @@ export class PurchaseLoad {
     await this.#thief?.close()
     await closeAll(this.#customers)
     await this.#swindler?.close()
-    await Promise.allSettled(this.#shopping)
+    await Promise.allSettled([...this.#shopping, this.#refunder?.close()])
   }
 }

@@ -106,6 +106,7 @@ export function plansOf(rates: PurchaseRates, options: PlanOptions, onlyName?: s
         purchases: purchasesOf(name, group, place, about, new SeededRandom(random.word())),
         isHonest,
         tokens: Math.min(orderMax, needed),
+        spendsLarge: !isHonest,
         money: BigInt(100 * needed) * tokenValue,
         // auditors settle at the banks in their order, so tokens come to an auditor of another bank
         bank: banks[(place + 1) % banks.length]!,

@@ -15,6 +15,7 @@ import type { Purchase } from './trace/trace.ts'
 /** The outcome of a purchase. */
 export interface Outcome {
   readonly purchase: Purchase
+  /** In its payment; the price in base values if nothing was signed. */
   readonly tokens: number
   /** Undefined if nothing was signed. */
   readonly payment: Digest | undefined
@@ -40,16 +41,18 @@ export const sinceDueMs = ({
 }): number => lateMs + latencyMs
 
 /** The outcome of a payment. */
-export type Payment = Omit<Outcome, 'purchase' | 'tokens' | 'lateMs'>
+export type Payment = Omit<Outcome, 'purchase' | 'lateMs'>
 
 export interface ShopperOptions {
   /** How many tokens to order when fewer than a third of this many are left. By default the user orders none. */
   readonly order?: number
+  /** True asks the bank for tokens of several values. All counts of tokens here then mean base values. */
+  readonly denominations?: boolean
   /** How long after signing a payment may still be presented. */
   readonly deadlineMs: number
 }
 
-export type OpenOrder = Pick<Withdrawal, 'order' | 'count'>
+export type OpenOrder = Pick<Withdrawal, 'order' | 'count' | 'value'>
 
 /** What became of tokens, by their serials. */
 export interface TokensGone {
@@ -114,11 +117,16 @@ export abstract class Shopper {
     return basename(dirname(this.home.store))
   }
 
+  /** In minor units. */
+  protected get baseValue(): bigint {
+    return this.home.members.named('bank', this.home.own.bank).tokenValue
+  }
+
   /** Orders whose tokens it has not got. The bank may have filled them. */
   abstract readonly openOrders: readonly OpenOrder[]
   /** How many tokens it can spend now. */
   protected abstract readonly free: number
-  /** Withdraws tokens, at most as many as one publication holds. */
+  /** Withdraws tokens, at most as many as one publication holds unless they are a mix. */
   protected abstract order(count: number, until: number): Promise<void>
   protected abstract pay(purchase: Purchase, tokens: number): Promise<Payment>
   /** Returns a token to the bank. Resolves when that is decided or the shopper closes. */
@@ -128,8 +136,8 @@ export abstract class Shopper {
 
   /** Withdraws tokens. Repeats an unanswered order until the given time (ms since 1970): the bank may have filled it. */
   async withdraw(count: number, until = 0): Promise<void> {
-    for (let left = count; left > 0; left -= limits.publicationTokens)
-      await this.order(Math.min(left, limits.publicationTokens), until)
+    const most = this.options.denominations ? count : limits.publicationTokens
+    for (let left = count; left > 0; left -= most) await this.order(Math.min(left, most), until)
   }
 
   /** Makes a purchase and waits for the final answer. `dueAt` is a time of performance.now(). */
@@ -138,7 +146,7 @@ export abstract class Shopper {
     await this.#stock(tokens)
     const lateMs = Math.max(0, performance.now() - dueAt)
     try {
-      return { purchase, tokens, lateMs, ...(await this.pay(purchase, tokens)) }
+      return { purchase, lateMs, ...(await this.pay(purchase, tokens)) }
     } catch (error) {
       return this.leaveOut(purchase, unlessBug(error).code)
     }
@@ -151,7 +159,7 @@ export abstract class Shopper {
   }
 
   #tokensFor(purchase: Purchase): number {
-    return tokensFor(purchase, this.home.members.named('bank', this.home.own.bank).tokenValue)
+    return tokensFor(purchase, this.baseValue)
   }
 
   /** Orders tokens before they run out, and waits for them only if they are needed now. */

@@ -6,6 +6,7 @@ import { atMost } from '../../node/common/runtime/timers.ts'
 import { type Entry, isOpenEntry, type PaymentEntry, type Withdrawal } from '../../node/wallet/entries.ts'
 import { openWalletHome, type WalletHome } from '../../node/wallet/home.ts'
 import type { Recovered } from '../../node/wallet/recovery/recovery.ts'
+import { worthOf } from '../../node/wallet/rules.ts'
 import { Wallet } from '../../node/wallet/wallet.ts'
 import { pause } from '../shared/waiting.ts'
 import { sellAgain } from './market.ts'
@@ -111,16 +112,18 @@ export class WalletShopper extends Shopper {
 
   protected get free(): number {
     const deadline = Date.now() + this.options.deadlineMs
-    let count = 0
+    let worth = 0n
     for (const { state, group } of this.wallet.state.usable)
-      if (state.kind === 'free' && group.payBy > deadline) count += 1
-    return count
+      if (state.kind === 'free' && group.payBy > deadline) worth += group.value
+    return Number(worth / this.baseValue)
   }
 
   protected async order(count: number, until: number): Promise<void> {
     const isAwaited = ({ kind }: Entry): boolean => kind === 'withdrawal' && Date.now() <= until
     try {
-      await this.#withWallet(wallet => wallet.withdraw(count))
+      await this.#withWallet<unknown>(wallet =>
+        this.options.denominations ? wallet.withdrawAmount(BigInt(count) * this.baseValue) : wallet.withdraw(count),
+      )
     } catch (error) {
       if (!this.wallet.state.openEntries.some(isAwaited)) throw error
       unlessBug(error)
@@ -135,13 +138,16 @@ export class WalletShopper extends Shopper {
     const refused = problem && refusalIn(problem)
     const last = refused === undefined ? await this.#lastWordOn(entry) : entry
     const latencyMs = performance.now() - start
-    if (!last) return { payment: entry.digest, result: 'unknown', reason: notInBackup, waited: false, latencyMs }
+    const tokens = entry.payment.tokens.length
+    if (!last)
+      return { payment: entry.digest, tokens, result: 'unknown', reason: notInBackup, waited: false, latencyMs }
     const { state, digest, authorization, payment } = last
     const refusal = isSwindled(last) ? 'swindled' : refused
     if (behaviour === 'replay' && state === 'delivered') await sellAgain(this.home, payment).catch(unlessBug)
     const isDeclined = state === 'declined' || refusal !== undefined
     return {
       payment: digest,
+      tokens,
       result: state === 'delivered' ? state : isDeclined ? 'declined' : 'unknown',
       reason: refusal ?? (isDeclined ? authorization?.statement.reason : state === 'claim' ? noReceipt : undefined),
       waited: (authorization?.statement.block ?? 0) !== 0,
@@ -190,14 +196,27 @@ export class WalletShopper extends Shopper {
     return (await this.#read(wallet => wallet.history())).filter(entry => entry.kind === 'payment')
   }
 
-  /** Returns the serials of all tokens that it has withdrawn. A backup leaves out expired publications. */
-  async withdrawn(): Promise<string[]> {
+  /** Returns all tokens that it has withdrawn. A backup leaves out expired publications. */
+  async withdrawn(): Promise<{ serial: string; value: bigint }[]> {
     const groups = await this.#read(wallet => wallet.state.store.groups())
     const indicesOf = ([first, last]: readonly [number, number]): number[] =>
       Array.from({ length: last - first + 1 }, (_, at) => first + at)
     return groups.flatMap(({ group, ranges }) =>
-      ranges.flatMap(indicesOf).map(index => serialOf(this.wallet.home, { group, index })),
+      ranges
+        .flatMap(indicesOf)
+        .map(index => ({ serial: serialOf(this.wallet.home, { group, index }), value: group.value })),
     )
+  }
+
+  /** Returns what it has given back in order to get change, and what it meant to order for that, in minor units. */
+  async change(): Promise<{ given: bigint; ordered: bigint }> {
+    const sums = { given: 0n, ordered: 0n }
+    for (const entry of await this.#read(wallet => wallet.history(Number.POSITIVE_INFINITY))) {
+      if (entry.kind !== 'return' || !entry.change) continue
+      sums.given += worthOf(entry.payment.tokens)
+      for (const { value, count } of entry.change) sums.ordered += value * BigInt(count)
+    }
+    return sums
   }
 
   async giveBack(): Promise<void> {

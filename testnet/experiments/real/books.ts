@@ -12,6 +12,7 @@ import { WalletShopper } from '../../load/wallet-shopper.ts'
 import { groupBy } from '../../shared/lists.ts'
 import type { EventOf } from '../checkers/inquiry.ts'
 import type { MoneySeen, Seen } from '../history.ts'
+import { changeAccounts, refundAccounts } from './change-and-refunds.ts'
 import type { StoredChain } from './stores.ts'
 
 const answerLimitMs = 15_000
@@ -28,8 +29,7 @@ interface Buyer {
   readonly name: string
   /** In minor units, less refunds. */
   readonly paid: bigint
-  readonly serials: readonly string[]
-  readonly tokenValue: bigint
+  readonly tokens: readonly { readonly serial: string; readonly value: bigint }[]
 }
 
 /** Books as their keepers tell them while they still run. */
@@ -77,11 +77,12 @@ async function filledOrders(
     for (const [name, bank] of banks) {
       const { rows } = await statementAt(bank, holder)
       const expired = issued.filter(row => row.bank === name && row.expired > 0).map(row => row.publication)
-      for (const { order, count } of openOrders) {
+      for (const { order, count, value } of openOrders) {
         const has = (kind: string): boolean => rows.some(row => row.kind === kind && row.reference.endsWith(order))
         if (!has('issue') || has('refund')) continue
         // only the answer to a repeat names the publication
-        const repeat = () => bank<Pick<BankRow, 'publication'>>('POST', '/issue?publish=0', { holder, order, count })
+        const repeat = () =>
+          bank<Pick<BankRow, 'publication'>>('POST', '/issue?publish=0', { holder, order, count, value })
         if (expired.length === 0 || !expired.includes((await repeat()).publication)) filled.add(order)
       }
     }
@@ -103,7 +104,7 @@ async function abandonedTokens(
 
 /** Returns the users whose wallets know all that they have withdrawn, each with all its keys. */
 async function buyersOf(
-  { banks, tokenValue }: Market,
+  { banks }: Market,
   users: readonly WalletShopper[],
   issued: readonly BankRow[],
 ): Promise<Buyer[]> {
@@ -115,8 +116,8 @@ async function buyersOf(
     const asked = wallets.flatMap(({ key }) => [...banks.values()].map(bank => statementAt(bank, key)))
     const rows = (await Promise.all(asked)).flatMap(({ rows }) => rows)
     const forTokens = rows.filter(({ kind }) => ['issue', 'refund', 'recover'].includes(kind))
-    const serials = (await Promise.all(wallets.map(user => user.withdrawn()))).flat()
-    buyers.push({ name, paid: -sumOf(forTokens.map(({ amount }) => amount)), serials, tokenValue })
+    const tokens = (await Promise.all(wallets.map(user => user.withdrawn()))).flat()
+    buyers.push({ name, paid: -sumOf(forTokens.map(({ amount }) => amount)), tokens })
   }
   return buyers
 }
@@ -177,7 +178,7 @@ async function accountsOf(
 /** Asks banks and auditors for their books. Throws where one of them does not answer. */
 export async function readBooks(
   network: Market,
-  { shoppers, honest }: Pick<PurchaseLoad, 'shoppers' | 'honest'>,
+  { shoppers, honest, refunded }: Pick<PurchaseLoad, 'shoppers' | 'honest' | 'refunded'>,
   excused: Excused,
   signal: AbortSignal,
 ): Promise<Omit<BooksSeen, 'height'>> {
@@ -185,6 +186,7 @@ export async function readBooks(
   const accounts = (
     await Promise.all([...network.auditors.keys()].map(name => accountsOf(network, name, excused, signal)))
   ).flat()
+  accounts.push(...(await refundAccounts(network, honest, refunded)), ...(await changeAccounts(honest)))
   const insurance = await Promise.all(
     [...network.auditors].map(async ([name, auditor]) => {
       const { decided } = await auditor<AuditorAnswer<'books'>>('GET', '/books')
@@ -287,9 +289,10 @@ export function countMoney(
     .filter(serial => !gone.isExpired(serial)).length
   const known = [
     ['the banks have paid for the tokens that auditors have had consumed', Math.max(owed, Math.min(paid, due)), paid],
-    ...buyers.map(({ name, paid, serials, tokenValue }) => {
-      const kept = BigInt(serials.filter(serial => isCounted(serial) && !returned.has(serial)).length)
-      return [`${name} has paid for the tokens that it did not give back`, kept * tokenValue, paid] as const
+    ...buyers.map(({ name, paid, tokens }) => {
+      const kept = tokens.filter(({ serial }) => isCounted(serial) && !returned.has(serial))
+      const worth = kept.reduce((total, { value }) => total + value, 0n)
+      return [`${name} has paid for the tokens that it did not give back`, worth, paid] as const
     }),
     ['the banks know their publications', published.length + unasked, listed.length],
     ['the banks list as unpaid what thieves have published', thieves, listed.length - issued.length],

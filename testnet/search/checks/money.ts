@@ -13,6 +13,7 @@ import {
 import type { Checker, Run } from '../../experiments/history.ts'
 import { floodClient } from '../../load/flood-records.ts'
 import { thiefClient } from '../../load/thief.ts'
+import { localTokenValue } from '../../network/create.ts'
 import { harmedIn, isAuditorHarmed } from './stores.ts'
 
 /** I6: what expired unspent is the bank's. */
@@ -79,6 +80,32 @@ const exposureBounded: Checker = run => {
     // an auditor does not wait for the blocks of a thief or a lost store
     const hasWaited = pending > 0 && !harmed.has(signer) && stolen.size === 0
     known.set(`${signer}/${user}`, hasWaited ? [blockSize, blockSize] : [...ofAuditor, blockSize])
+  }
+  inquiry.restsOn(counted(inquiry.checked, 'token block'))
+  return inquiry.finding()
+}
+
+/**
+ * I6: once an auditor knows that a user was charged, it delivers for no token above the base value before the verdict (Q14). It knows γ when
+ * it knows W: see `exposureBounded`.
+ */
+const largeTokensWait: Checker = run => {
+  const inquiry = new Inquiry('I6', 'a user who was charged gets no credit for large tokens')
+  const known = new Map<string, number[]>()
+  const [harmed, stolen] = [harmedIn(run), stolenIn(run)]
+  for (const { user = '', block, signer, number, refusal } of eventsOf(run, 'record')) {
+    // a lost store or a thief may have approved a payment long before its block
+    if (!block || refusal !== undefined || harmed.has(signer) || stolen.size > 0) continue
+    if (signer === thiefClient || signer === floodClient) continue
+    const { largest = '0', pending, gammaAfter } = block
+    const ofAuditor = known.get(`${signer}/${user}`) ?? []
+    const gamma = ofAuditor.at(-2) ?? 0
+    inquiry.checked += gamma > 0 ? 1 : 0
+    if (gamma > 0 && BigInt(largest) > localTokenValue)
+      inquiry.broken(
+        `block ${number} of ${signer} for ${brief(user)} has a token of ${largest} on credit, γ was ${gamma}`,
+      )
+    known.set(`${signer}/${user}`, pending > 0 ? [gammaAfter, gammaAfter] : [...ofAuditor, gammaAfter])
   }
   inquiry.restsOn(counted(inquiry.checked, 'token block'))
   return inquiry.finding()
@@ -285,6 +312,7 @@ const keptInTime: Checker = run => {
 export const moneyCheckers = [
   expiredStay,
   exposureBounded,
+  largeTokensWait,
   waitingDecided,
   honestNeverBlamed,
   thievesUnpaid,
