@@ -11,7 +11,7 @@ import { isSlowRun, once } from './twists.ts'
 export const changesFrom = 90_000_000
 
 /** From asking for a change to the next epoch's first block, besides the messages between validators; in milliseconds. */
-const ceremonyMs = 150
+const ceremonyMs = 60
 
 /** Returns the validators that lie, or may lose what they have synced. */
 const faultyIn = ({ network, faults }: Manifest): string[] => [

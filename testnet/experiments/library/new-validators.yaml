@@ -10,7 +10,7 @@ load:
 phases: { warmUp: 4s, faults: 12s, settle: 4s }
 faults:
   - { at: 1s, changeValidators: { add: v5, remove: v1, rules: 3 } }
-  - { at: 1100ms, for: 2s, kill: { nodes: v3 } }
+  - { at: 1050ms, for: 2s, kill: { nodes: v3 } }
   - { at: 7s, for: 3s, isolate: { nodes: v4 } }
   - { at: 7s, changeValidators: { add: v6, remove: v2 } }
 expect:

@@ -3,7 +3,7 @@
 import { signingMsMax } from '../../../node/auditor/recovery/doubted-approvals.ts'
 import type { FrozenTransfer } from '../../../node/auditor/recovery/frozen-transfers.ts'
 import { openBankHome } from '../../../node/bank/home.ts'
-import { getJson } from '../../../node/common/http/exchange.ts'
+import { readPage } from '../../../node/common/http/client.ts'
 import { codeOf } from '../../../node/common/runtime/faults.ts'
 import { KeyedMutex } from '../../../node/common/runtime/mutex.ts'
 import { atMost } from '../../../node/common/runtime/timers.ts'
@@ -254,11 +254,11 @@ const bytes = (hex: string): Uint8Array => Buffer.from(hex, 'hex')
 /** What a node answers for a record now; undefined if it says nothing in time, which is no word on the record. */
 async function ask(http: string, record: string): Promise<Read | undefined> {
   try {
-    const { proof } = await getJson<ShownRecord>(`/records/${record}`, http, readLimitMs)
+    const { proof } = await readPage<ShownRecord>(http, `/records/${record}`, { limitMs: readLimitMs })
     return { answer: answerDigest(bytes(proof.recordLeaf), proof.transactionLeaves.map(bytes)) }
   } catch (error) {
     if (codeOf(error) === 'pruned') return { answer: undefined, isPruned: true }
-    return codeOf(error) === 'not_found' ? { answer: undefined } : undefined
+    return ['not_found', 'undecided'].includes(codeOf(error)) ? { answer: undefined } : undefined
   }
 }
 

@@ -9,7 +9,7 @@ const upTo = (count: number): number[] => [...Array(count).keys()]
 /** Draws the scenario of a seed with one to three charters. One in six has twins in place of its faulty validators. */
 export function drawChanges(seed: number, wish: Wish = {}): Scenario {
   const random = new Random(seed).fork(10)
-  const isFree = !wish.adversaries && wish.byzantine === undefined && !wish.fault && !wish.isWrong
+  const isFree = !wish.adversaries && wish.byzantine === undefined && !wish.fault && !wish.isWrong && !wish.hasClosingBlocks
   const hasTwins = random.chance(1 / 6) && isFree
   const drawn = drawScenario(seed, hasTwins ? { ...wish, byzantine: 0 } : wish)
   const { validators, timing } = drawn
@@ -22,13 +22,17 @@ export function drawChanges(seed: number, wish: Wish = {}): Scenario {
     proposal: random.pick([0, 0, 0.25]),
     notarize: random.pick([0, 0, 0.25]),
     nullify: 0,
-    finalize: random.pick([0.5, 0.75, 1]),
+    finalize: random.pick(wish.hasClosingBlocks ? [1] : [0.5, 0.75, 1]),
     finalization: random.pick([0, 0.5, 0.9]),
     data: random.pick([0, 0, 0.3]),
   }
-  const trouble = hasTwins ? { isParted: true } : random.pick([{}, { isParted: true }, { sieve }, { sieve }])
+  const troubles = wish.hasClosingBlocks ? [{ sieve }] : [{}, { isParted: true }, { sieve }, { sieve }]
+  const trouble = hasTwins ? { isParted: true } : random.pick(troubles)
+  const isBetrayed = random.chance(0.5) || wish.hasClosingBlocks === true
   return {
     ...base,
+    // the authority has the same budget as the banks, and needs it for the charters
+    ...(base.bankEnds?.bytesPerDay && { bankEnds: { ...base.bankEnds, bytesPerDay: 20_000 } }),
     healMs: base.healMs + 2 * steps.length * timing.timeoutMs,
     faults: [
       ...base.faults.map(fault =>
@@ -44,7 +48,7 @@ export function drawChanges(seed: number, wish: Wish = {}): Scenario {
         ? { ...one, nodes: [...one.nodes, random.between(validators, nodes - 1)] }
         : one,
     ),
-    changes: { newcomers, steps, ...trouble, isBetrayed: random.chance(0.5), isGoverned: random.chance(0.7) },
+    changes: { newcomers, steps, ...trouble, isBetrayed, isGoverned: random.chance(0.7) },
   }
 }
 

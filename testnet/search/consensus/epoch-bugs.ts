@@ -12,7 +12,9 @@ export const epochBugs: readonly (PlantedBug & { readonly wish?: Wish })[] = [
         'executor.isSeal(block.digest) && i < fresh.length - 1',
         'executor.isSeal(block.digest) && i < fresh.length - 1 && !BUG',
       ),
+      change('node/validator/replica/executor.ts', 'assert(!charter,', 'assert(!charter || BUG,'),
     ],
+    wish: { hasClosingBlocks: true },
   },
   {
     name: 'closing-block-with-records',
@@ -21,7 +23,9 @@ export const epochBugs: readonly (PlantedBug & { readonly wish?: Wish })[] = [
       change('consensus/proposal.ts', 'isSealed(core, parent) ? []', 'isSealed(core, parent) && !BUG ? []'),
       change('consensus/tree.ts', 'node.block.records.length > 0)', 'node.block.records.length > 0 && !BUG)'),
       change('node/ledger/charters.ts', 'return records > 0 ?', 'return records > 0 && !BUG ?'),
+      change('node/validator/replica/proposer.ts', 'branch !== executor.final)', 'branch !== executor.final && !BUG)'),
     ],
+    wish: { hasClosingBlocks: true },
   },
   {
     name: 'held-votes-forgotten',
@@ -50,7 +54,7 @@ export const epochBugs: readonly (PlantedBug & { readonly wish?: Wish })[] = [
   if (closing) {`,
       ),
     ],
-    wish: { kind: 'long' },
+    wish: { kind: 'long', hasClosingBlocks: true },
   },
   {
     name: 'seal-not-passed-on',

@@ -143,6 +143,8 @@ export interface Wish {
   readonly isWrong?: boolean | undefined
   /** Every message takes between half a view timeout and three, for good. */
   readonly isSlow?: boolean | undefined
+  /** With changes of validators: no seal gets a finalization of its own, and retired keys turn Byzantine. */
+  readonly hasClosingBlocks?: boolean | undefined
   /** In place of the one that belongs to the seed. */
   readonly kind?: keyof typeof kinds | undefined
 }

@@ -187,11 +187,12 @@ function namesBelow(folder: Folder, prefix = ''): string[] {
   ])
 }
 
-export function readdirSync(given: Place, options?: { recursive?: boolean }): string[] {
+export function readdirSync(given: Place, options?: { recursive?: boolean; withFileTypes?: boolean }): unknown[] {
   const at = simulated(given)
-  if (!at) return real.readdirSync(given, { encoding: 'utf8', ...options })
+  if (!at) return real.readdirSync(given, options as Parameters<typeof real.readdirSync>[1])
   const folder = at.files.folder(at.place, 'scandir')
-  return options?.recursive ? namesBelow(folder) : [...folder.entries.keys()]
+  const names = options?.recursive ? namesBelow(folder) : [...folder.entries.keys()]
+  return options?.withFileTypes ? names.map(name => ({ name, ...statSync(`${at.place}/${name}`) })) : names
 }
 
 export function realpathSync(given: Place): string {
