@@ -170,6 +170,14 @@ describe('11e: a standby', () => {
     expect([committed(lone.log).length, votesIn(lone.log), only(lone.log, 'askHeldVotes')]).toEqual([1, [], []])
   })
 
+  test('asks for a finalization that it has missed, without waiting for an idle block', () => {
+    const lone = new Lone({ self: 4 })
+    const block = child(genesis.block, 1, { records: [record(1)] })
+    lone.propose(block)
+    lone.certificate('notarize', block)
+    expect(only(lone.wait(2 * timeoutMs), 'fetchCertificate')).toMatchObject([{ view: 2 }, { view: 1 }])
+  })
+
   test('asks what ends its view where a validator would time out', () => {
     const lone = new Lone({ self: 4 })
     expect(only(lone.wait(idleMs + timeoutMs - 1), 'fetchCertificate')).toEqual([])

@@ -70,7 +70,7 @@
 //        Until the epoch has a final block, there is work: banks wait for a certificate of the new list.
 //     d. Upon a message of an ended epoch: send its sender the finalization that ended it, at most once in T. Upon one of
 //        a later epoch, or a start on a seal: fetch what ends the current view.
-//     e. A standby follows and signs nothing. It fetches what ends the current view where a validator would time out.
+//     e. A standby follows and signs nothing. Where a validator would time out, it fetches the certificates that it lacks.
 //
 // A step's first effect writes its own votes, proposals and blocks, so they are on disk before any other effect.
 // Votes and certificates are in tally.ts, blocks in tree.ts, proposals in proposal.ts, work and timer in work.ts,

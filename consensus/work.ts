@@ -119,7 +119,11 @@ export function repeatNullify(turn: Turn): void {
 /** Rule 11e. A standby sends nothing by which the others could notice that it is behind. */
 export function fetchIfOverdue(turn: Turn): void {
   const { core } = turn
-  if (core.signing === 'standby' && core.elapsed >= viewDeadline(core)) fetchCertificate(turn, core.view)
+  if (core.signing !== 'standby' || core.elapsed < viewDeadline(core)) return
+  fetchCertificate(turn, core.view)
+  // It may have missed only a finalization. Peers answer with their newest one for any view that they have decided.
+  const undecided = [...core.certified.values()].filter(({ view }) => !core.rounds.get(view)?.nullification)
+  if (undecided.length > 0) fetchCertificate(turn, Math.min(...undecided.map(({ view }) => view)))
 }
 
 /** Arms the timer for the next moment at which something changes by time alone, or disarms it. */
@@ -131,8 +135,7 @@ export function armTimer(turn: Turn): void {
 }
 
 function nextWake({ core, now }: Turn): number | undefined {
-  if (core.signing === 'standby' && core.elapsed < viewDeadline(core)) return now + viewDeadline(core) - core.elapsed
-  if (!maySign(core, core.view)) return undefined
+  if (core.signing !== 'standby' && !maySign(core, core.view)) return undefined
   const round = core.rounds.get(core.view)
   const moments = [round?.own.nullify ? core.repeat?.at : viewDeadline(core)]
   if (core.workSince === undefined) moments.push(unfinishedSince(core), workBegins(core))

@@ -12,23 +12,23 @@ export interface Submitted {
   readonly isApproved: boolean
 }
 
-/** `charters` are by the digest of their record. Blocks must be observed in the order of their heights. */
+/** `charters` are by the digest of their record. */
 export function createEpochs(charters: ReadonlyMap<Digest, Submitted>): Invariant {
-  /** The heights of the seals. */
-  const seals: number[] = []
+  /** The epoch of each final block's children. A node may crash before it is seen to finalize a block. */
+  const after = new Map<Digest, number>()
   return {
     name: 'I15',
     observe(observation) {
       if (observation.type !== 'finalizes') return undefined
       const { node, final, certificate } = observation
-      const { height, view } = final.block.header
-      const epoch = seals.filter(seal => seal < height).length
+      const { height, view, parent } = final.block.header
+      const epoch = after.get(parent) ?? epochOfView(view)
       if (epochOfView(view) !== epoch) return `n${node} has a block of epoch ${epochOfView(view)} in epoch ${epoch}`
       if (certificate && epochOfView(certificate.view) < epoch)
         return `n${node} proves height ${height} by validators that had retired`
       const held = final.block.records.flatMap(record => charters.get(record) ?? [])
+      after.set(final.block.digest, epoch + held.length)
       if (held.length === 0) return undefined
-      seals[epoch] = height
       if (held.length > 1 || held[0]!.epoch !== epoch + 1) return `height ${height} holds a second charter for an epoch`
       return held[0]!.isApproved ? undefined : `height ${height} holds a charter that was not approved`
     },

@@ -40,6 +40,7 @@ test.for([
   ['the writes of one party', /"slowDisk"/],
   ['wallet fails', /"failWallets"/],
   ["a thief has the bank's key", /"stealKey"/],
+  ['validators change', /"changeValidators"/],
   ['a thief answers', /"lies":\["/],
 ] as const)('the range that says "%s" draws it, and the first range does not', ([words, pattern]) => {
   const { from } = themes.system.ranges.find(({ draws }) => draws.includes(words))!

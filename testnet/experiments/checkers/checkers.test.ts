@@ -1,13 +1,28 @@
 // A checker counts only if it can fail: a history in which everything holds, and for each rule what spoils it.
 import { describe, expect, test } from 'vitest'
 import { MupibError } from '../../../proto/errors.ts'
+import { firstViewOf } from '../../../proto/views.ts'
 import { plausibleRun } from '../../testing/experiments.ts'
 import type { InvariantId } from '../file/manifest.ts'
 import type { HistoryEvent, Run, Seen } from '../history.ts'
 import { check } from './index.ts'
 import { sameTrace } from './trace.ts'
 
+/** A charter at height 30 keeps the validators, and v3 has pruned its store. */
+function withEpochAndPruning(run: Run): Run {
+  const { validators } = run
+  const history = run.history.flatMap((event): HistoryEvent[] => {
+    if (event.type === 'store')
+      return [{ ...event, chain: 'cc', ...(event.node === 'v3' && { pruned: 5, content: 'dd' }) }]
+    if (event.type !== 'final' || event.height < 30) return [event]
+    if (event.height > 30) return [{ ...event, view: firstViewOf(1) + event.view }]
+    return event.node === 'v1' ? [event, { at: event.at, type: 'epoch', epoch: 1, height: 30, validators }] : [event]
+  })
+  return { ...run, history }
+}
+
 const good = plausibleRun()
+const changed = withEpochAndPruning(good)
 
 type Of<Type extends Seen['type']> = Extract<HistoryEvent, { readonly type: Type }>
 
@@ -405,9 +420,11 @@ const brokenIn = (run: Run): InvariantId[] =>
 
 describe('the checkers', () => {
   test('find nothing in a good history, and each was put to the test', () => {
-    const findings = check(good)
+    const findings = check(changed)
     expect(findings.map(({ invariant, verdict }) => `${invariant} ${verdict}`)).toEqual(
-      ['I1', 'I2', 'I3', 'I4', 'I5', 'I6', 'I7', 'I8', 'I9', 'I10', 'I11', 'I12', 'L1', 'F1'].map(id => `${id} holds`),
+      ['I1', 'I2', 'I3', 'I4', 'I5', 'I6', 'I7', 'I8', 'I9', 'I10', 'I11', 'I12', 'I15', 'I16', 'L1', 'F1'].map(
+        id => `${id} holds`,
+      ),
     )
     for (const { checked, evidence } of findings) {
       expect(checked).toBeGreaterThan(0)
@@ -417,6 +434,32 @@ describe('the checkers', () => {
 
   test.each(spoiled)('%s reports %s', (invariant, _what, spoil) => {
     expect(brokenIn({ ...good, history: spoil(good.history) })).toContain(invariant)
+  })
+
+  test.each<readonly [InvariantId, string, Spoil]>([
+    ['I15', 'a closing block that stays final', change('final', final40, () => ({ view: 40 }))],
+    ['I15', 'a second charter for an epoch', add(19_000, { type: 'epoch', epoch: 1, height: 999, validators: ['v1'] })],
+    ['I15', 'a refused charter', change('record', isRecord, () => ({ kind: 'charter', refusal: 'bad_signature' }))],
+    [
+      'I16',
+      'a pruned store with other verdicts',
+      change(
+        'store',
+        ({ node }) => node === 'v3',
+        () => ({ chain: 'ff' }),
+      ),
+    ],
+  ])('%s reports %s', (invariant, _what, spoil) => {
+    expect(brokenIn({ ...changed, history: spoil(changed.history) })).toContain(invariant)
+  })
+
+  test('take the word of a node that it has pruned a record', () => {
+    const pruned = change(
+      'read',
+      ({ record }) => record === acknowledged.record,
+      () => ({ answer: undefined, isPruned: true }),
+    )
+    expect(brokenIn({ ...changed, history: pruned(changed.history) })).toEqual([])
   })
 
   test.each(unfair)('%s: %s', (invariants, _what, spoil) => {

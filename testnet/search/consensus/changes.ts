@@ -9,7 +9,8 @@ const upTo = (count: number): number[] => [...Array(count).keys()]
 /** Draws the scenario of a seed with one to three charters. One in six has twins in place of its faulty validators. */
 export function drawChanges(seed: number, wish: Wish = {}): Scenario {
   const random = new Random(seed).fork(10)
-  const isFree = !wish.adversaries && wish.byzantine === undefined && !wish.fault && !wish.isWrong && !wish.hasClosingBlocks
+  const isFree =
+    !wish.adversaries && wish.byzantine === undefined && !wish.fault && !wish.isWrong && !wish.hasClosingBlocks
   const hasTwins = random.chance(1 / 6) && isFree
   const drawn = drawScenario(seed, hasTwins ? { ...wish, byzantine: 0 } : wish)
   const { validators, timing } = drawn

@@ -12,7 +12,11 @@ export const epochBugs: readonly (PlantedBug & { readonly wish?: Wish })[] = [
         'executor.isSeal(block.digest) && i < fresh.length - 1',
         'executor.isSeal(block.digest) && i < fresh.length - 1 && !BUG',
       ),
-      change('node/validator/replica/executor.ts', 'assert(!charter,', 'assert(!charter || BUG,'),
+      change(
+        'node/validator/replica/executor.ts',
+        'if (executed.result.charter) {',
+        'if (executed.result.charter && (stored.finality || !BUG)) {',
+      ),
     ],
     wish: { hasClosingBlocks: true },
   },

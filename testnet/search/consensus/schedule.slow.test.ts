@@ -4,6 +4,7 @@ import { adversaryNames } from '../../../consensus/adversaries/index.ts'
 import { faultsTolerated } from '../../../proto/chain.ts'
 import { type Outcome, play, runSeed, type Search } from '../seeds.ts'
 import { consensusBugs } from './bugs.ts'
+import { drawChanges } from './changes.ts'
 import { faultyLeaders } from './liveness.ts'
 import { drawScenario, type Scenario } from './scenario.ts'
 import { exhaustiveCases, twinsScenario } from './twins.ts'
@@ -42,6 +43,15 @@ describe('no schedule breaks a rule', () => {
     const drawn = drawScenario(1_002_515)
     const scenario = { ...drawn, isLeftAlone: false, timing: { ...drawn.timing, idleMs: 8_000 } }
     expect((await play(1_002_515, scenario)).violations).toEqual([])
+  })
+
+  test('with changes of validators, of each kind', async () => {
+    const seeds = [0, 1_000_000, 2_000_000, 3_000_000].flatMap(kind => seedsFrom(kind + 1, 4))
+    expect(await broken(seeds, { changes: true })).toEqual([])
+  })
+
+  test('in which a node restarts in an ended epoch, or a standby misses a finalization', async () => {
+    expect(await broken([477, 1_000_249, 1_000_451], { changes: true })).toEqual([])
   })
 
   test('with f twins', async () => {
@@ -119,6 +129,12 @@ const found: Readonly<Record<string, readonly [number, string]>> = {
   'rejoins-from-tip': [18, 'I7'],
   'proposed-record-not-taken-up': [2279, 'I9'],
   'straggler-helped-once': [488, 'I9'],
+  'closing-block-committed': [12, 'I15'],
+  'closing-block-with-records': [3, 'I3'],
+  'held-votes-forgotten': [183, 'I7'],
+  'run-before-seal-unserved': [14, 'I9'],
+  'seal-not-passed-on': [3, 'I9'],
+  'own-approval': [10, 'I15'],
 }
 
 describe('planted bugs are found', () => {
@@ -160,6 +176,19 @@ describe('what is drawn', () => {
     for (const scenario of drawn)
       expect(faultyLeaders(scenario).size).toBeLessThanOrEqual(faultsTolerated(scenario.validators))
     expect(new Set(drawn.flatMap(({ byzantine }) => Object.values(byzantine))).size).toBe(adversaryNames.length)
+  })
+
+  test('of changes: lists that tolerate their faulty validators; disjoint ones, rivals, new keys and twins', () => {
+    const changed = seedsFrom(1, 300).map(seed => drawChanges(seed))
+    for (const scenario of changed)
+      for (const list of scenario.changes!.steps.flatMap(({ validators, rival }) => [validators, rival ?? validators]))
+        expect(list.filter(node => faultyLeaders(scenario).has(node)).length).toBeLessThanOrEqual(
+          faultsTolerated(list.length),
+        )
+    const steps = changed.flatMap(({ changes }) => changes!.steps)
+    expect(steps.some(({ validators }) => validators.length === 4 && Math.min(...validators) === 4)).toBe(true)
+    expect([steps.some(({ rival }) => rival), steps.some(({ rekeyed }) => rekeyed.length > 0)]).toEqual([true, true])
+    expect(changed.some(({ twins }) => twins)).toBe(true)
   })
 
   test('of twins: all ways to part five processes in two, in four views, once each; then deeper ones', () => {
