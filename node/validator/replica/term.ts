@@ -143,13 +143,17 @@ export class Term {
     return answer?.(request, response, roster.toCore(from)) ?? response
   }
 
-  /** A retired key gets what shows that it is retired: certificates, and the blocks up to the end of its last epoch. */
+  /** A retired key gets what shows that it is retired: certificates, and the chain up to the end of its last epoch. */
   #mayAsk(peer: number, request: FetchRequest): boolean {
     const { roster, home } = this.#ports
     if (roster.isFellow(peer)) return true
     const last = roster.lastEpochOf(roster.peerIdOf(peer))
     if (last === undefined) return false
-    if (request.type === 'range') return request.fromHeight <= home.epochs.sealOf(last)!.height
+    const { height } = home.epochs.sealOf(last)!
+    if (request.type === 'range') return request.fromHeight <= height
+    // A node that holds the blocks up to the seal asks only for their records.
+    if (request.type === 'records')
+      return request.digests.every(digest => (home.chain.decision(digest)?.height ?? height + 1) <= height)
     return request.type === 'certificates'
   }
 

@@ -104,6 +104,7 @@ it.each([
 
 it('gives a leaving key everything, a retired one only what shows that it is retired, and a stranger nothing', async () => {
   const { ahead } = await sealedLedger(0, [0, 1, 2])
+  const newer = ahead.publication(1)
   const granted = async ({ replica }: { replica: Replica }, key: string) => {
     const peer = replica.roster.numberOf(peerIdOf(keyOf(key).publicKey))
     const requests: FetchRequest[] = [
@@ -111,16 +112,17 @@ it('gives a leaving key everything, a retired one only what shows that it is ret
       { type: 'range', fromHeight: 1, bytes: 1 },
       { type: 'range', fromHeight: 2, bytes: 1 },
       { type: 'records', digests: ahead.home.chain.mustHave(1).block.records },
+      { type: 'records', digests: [newer.digest] },
     ]
     const answers = await Promise.allSettled(requests.map(request => replica.answer(peer, request)))
     return answers.map(({ status }) => status === 'fulfilled')
   }
-  expect(await granted(await start(await ahead.restart()), 'validator-3')).toEqual([true, true, true, true])
-  await ahead.extend([])
+  expect(await granted(await start(await ahead.restart()), 'validator-3')).toEqual([true, true, true, true, true])
+  await ahead.extend([newer])
   await ahead.finalize()
   const later = await start(await ahead.restart())
-  expect(await granted(later, 'validator-3')).toEqual([true, true, false, false])
-  expect(await granted(later, 'stranger')).toEqual([false, false, false, false])
+  expect(await granted(later, 'validator-3')).toEqual([true, true, false, true, false])
+  expect(await granted(later, 'stranger')).toEqual([false, false, false, false, false])
 })
 
 it('says which votes it holds only to a node in its own epoch, and sends a straggler the seal', async () => {
