@@ -37,7 +37,7 @@ export interface Ballot {
   readonly outcome: Digest
 }
 
-/** A validator's signed vote; `signer` is its index in genesis. */
+/** A validator's signed vote; `signer` is its index in the list of the view's epoch. */
 export interface Vote extends Ballot {
   readonly signer: number
   readonly signature: Uint8Array

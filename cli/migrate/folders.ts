@@ -7,6 +7,7 @@ import { statOf, writeAtomic } from '../../node/common/runtime/files.ts'
 import { openVendorHome } from '../../node/till/home.ts'
 import { toHex } from '../../proto/bytes.ts'
 import { type Certificate, certificateToPem, parseCertificate } from '../../proto/certificates.ts'
+import { newestRules } from '../../proto/charter/charter.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { type Json, toJson } from '../../proto/formatting.ts'
 import { createGenesis, type Genesis, genesisToJson } from '../../proto/genesis.ts'
@@ -63,7 +64,16 @@ export function newGenesis(old: OldFolder, survey: Survey, time: number): Genesi
   )
   const settlementMs = Math.max(1, Math.min(old.genesis.timing.settlementMs, ...given.filter(Number.isInteger)))
   const roots = old.genesis.roots.map(({ der }) => der)
-  return createGenesis({ ...old.genesis, time, timing: { ...old.genesis.timing, settlementMs }, roots, members })
+  // The old network had no governors, so the first charter of the new one names them.
+  const governance = { rules: newestRules, governors: [], threshold: 0 }
+  return createGenesis({
+    ...old.genesis,
+    time,
+    timing: { ...old.genesis.timing, settlementMs },
+    roots,
+    members,
+    governance,
+  })
 }
 
 function newConfig({ config, paths, folder }: OldParty): Json {
