@@ -1,4 +1,4 @@
-// Keeps charters that are not valid out of the mempool. The ledger never refuses a charter (G6), so nothing else would tell
+// Keeps charters that are not valid out of the mempool. The ledger never refuses a charter (CH6), so nothing else would tell
 // its client what is wrong, or stop leaders from taking it for work.
 
 import type { Input } from '../../../consensus/types.ts'

@@ -75,7 +75,7 @@ export class Branch {
     return typeof admitted !== 'string' && 'refused' in admitted
   }
 
-  /** Returns why no block proposed now may contain the record, if it is a charter (G6). `now` in milliseconds. */
+  /** Returns why no block proposed now may contain the record, if it is a charter (CH6). `now` in milliseconds. */
   charterFault({ record }: SignedRecord, now: number): string | undefined {
     return record.kind === 'charter'
       ? charterFault(this.view, record, this.#next(now), this.#most.founding!)

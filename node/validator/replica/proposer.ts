@@ -57,7 +57,7 @@ export class Proposer {
     const isHeldUp = unfinalized.length >= limits.unfinalizedBlocks || bytes >= limits.unfinalizedBytes
     const inChain = new Set(unfinalized.flatMap(({ block }) => block.records))
     const { most } = executor
-    // A block with two charters, or with one that is not valid, would be invalid (G6).
+    // A block with two charters, or with one that is not valid, would be invalid (CH6).
     const charter = mempool
       .charters()
       .find(signed => mempool.isReady(signed.digest) && !branch.charterFault(signed, now))
