@@ -39,8 +39,8 @@ it('a currency has its usual decimals unless others are named', () => {
 })
 
 it('amounts are shown in major units only with a currency', () => {
-  const shown = [1999n, '5', 0, -120n, 'none'].map(amount => formatAmount(amount, euro))
-  expect(shown).toEqual(['19.99 EUR', '0.05 EUR', '0.00 EUR', '-1.20 EUR', 'none'])
+  const shown = [1999n, '5', 0, -120n, '-401.2', 'none'].map(amount => formatAmount(amount, euro))
+  expect(shown).toEqual(['19.99 EUR', '0.05 EUR', '0.00 EUR', '-1.20 EUR', '-4.012 EUR', 'none'])
   expect(formatAmount(1999n, parseCurrency('JPY'))).toBe('1999 JPY')
   expect(formatAmount(1999n, undefined)).toBe('1999')
 })

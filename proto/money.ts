@@ -44,13 +44,17 @@ const usualDecimals = (code: string): number =>
 /** Returns the text that `parseCurrency` reads. */
 export const currencyText = ({ code, decimals }: Currency): string => `${code}:${decimals}`
 
-/** Formats minor units for people: `19.99 EUR`, or `1999` without a currency. A text that is no whole number stays as it is. */
+/**
+ * Formats minor units for people: `19.99 EUR`, or `1999` without a currency. Parts of a minor unit, which an auditor's
+ * shares have, become further decimals. A text that is no number stays as it is.
+ */
 export function formatAmount(amount: bigint | number | string, currency: Currency | undefined): string {
-  const [, sign, digits] = /^([+-]?)([0-9]+)$/.exec(String(amount)) ?? []
+  const [, sign, digits, part = ''] = /^([+-]?)([0-9]+)(?:\.([0-9]+))?$/.exec(String(amount)) ?? []
   if (!currency || digits === undefined) return String(amount)
   const padded = digits.padStart(currency.decimals + 1, '0')
   const point = padded.length - currency.decimals
-  return `${sign}${padded.slice(0, point)}${currency.decimals > 0 ? '.' : ''}${padded.slice(point)} ${currency.code}`
+  const fraction = padded.slice(point) + part
+  return `${sign}${padded.slice(0, point)}${fraction && '.'}${fraction} ${currency.code}`
 }
 
 /**

@@ -5,11 +5,14 @@ import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
+import { TestLedger } from '../../node/testing/client.ts'
 import { tokenPage } from '../../node/testing/parties/evidence.ts'
 import { eventually } from '../../node/testing/waiting.ts'
+import { toHex } from '../../proto/bytes.ts'
 import { genesisHash, genesisToJson } from '../../proto/genesis.ts'
 import { answerToJson } from '../../proto/proof.ts'
 import { createAnswer, digestOfName, testGenesis } from '../../proto/testing/fixtures.ts'
+import { firstViewOf } from '../../proto/views.ts'
 import { Browser, chromium, chromiumNote } from '../testing/browser.ts'
 import type { Gathered, Now } from './api.ts'
 import { validatorsOf } from './commands.ts'
@@ -88,6 +91,23 @@ test('calls a validator silent that sends events and no status', async () => {
   const { ask } = await open(await validator('v1', { '/status': undefined }))
   const states = async () => (await ask<Now>('/now')).validators.map(({ state }) => state)
   await eventually(async () => expect(await states()).toEqual(['silent', 'voting', 'voting', 'voting']), 10_000)
+})
+
+test('takes the epoch and its standbys from charters that it has checked, and from no other word', async () => {
+  const ledger = new TestLedger(genesis)
+  ledger.seal({ validators: ['v2', 'v3', 'v4'], standbys: ['v1'] })
+  const shown = (name: string, epoch: number, charters: string[]) => ({
+    '/status': { type: 'status', name, state: 'voting', view: firstViewOf(epoch) },
+    '/charters': { charters },
+  })
+  const charters = ledger.epochs.charters.map(toHex)
+  const liar = await validator('v1', shown('v1', 2, [...charters, '00']))
+  const { ask } = await open(liar, await validator('v2', shown('v2', 1, charters)))
+  await eventually(async () => {
+    const { epoch, validators, others } = await ask<Now>('/now')
+    expect(epoch).toMatchObject({ number: 1, standbys: ['v1'] })
+    expect([validators, others].map(nodes => nodes.map(({ name }) => name))).toEqual([['v2', 'v3', 'v4'], ['v1']])
+  }, 10_000)
 })
 
 test('does not mix the blocks of a network that was made anew with those of the old one', async () => {

@@ -1,6 +1,7 @@
 // `token show` and `token proof`: one token's whole history, and the proof of its use.
 
 import { toJson } from '../../proto/formatting.ts'
+import { type Currency, formatAmount } from '../../proto/money.ts'
 import { table } from '../terminal/output.ts'
 import type { Command } from '../terminal/program.ts'
 import type { ProofOptions } from './proof.ts'
@@ -12,10 +13,14 @@ interface Step {
   readonly detail: string
 }
 
-function stepsOf(token: TokenHistory): Step[] {
+function stepsOf(token: TokenHistory, currency: Currency | undefined): Step[] {
   const { consumed, block, verdict, redemption } = token
   const steps: Step[] = [
-    { what: 'published', when: token.issuedAt, detail: `by ${token.bank}, value ${token.value}, hash ${token.hash}` },
+    {
+      what: 'published',
+      when: token.issuedAt,
+      detail: `by ${token.bank}, value ${formatAmount(token.value, currency)}, hash ${token.hash}`,
+    },
     { what: 'pay by', when: token.payBy, detail: '' },
     { what: 'expires', when: token.expiry, detail: '' },
   ]
@@ -35,8 +40,8 @@ function stepsOf(token: TokenHistory): Step[] {
   ]
 }
 
-function historyText(token: TokenHistory): string {
-  const steps = table(stepsOf(token), [
+function historyText(token: TokenHistory, currency: Currency | undefined): string {
+  const steps = table(stepsOf(token, currency), [
     { head: 'what', cell: step => step.what },
     { head: 'when', cell: step => step.when },
     { head: 'detail', cell: step => step.detail },
@@ -57,7 +62,12 @@ export function addTokenCommands(program: Command): void {
     .examples('mupib token show bank-12-7', 'mupib token show bank-12-7 --http http://127.0.0.1:4080 --json')
     .does(async (output, serial: string, options: { http?: string }) => {
       const { showToken } = await import('./show.ts')
-      output.result(await showToken({ dir: output.dir, ...options }, serial, output.progress), historyText)
+      const { currencyIn } = await import('../../node/common/party/currency.ts')
+      const history = await showToken({ dir: output.dir, ...options }, serial, output.progress)
+      // A validator that is named by its address may be of another network than the folder.
+      output.result(history, () =>
+        historyText(history, options.http === undefined ? currencyIn(output.dir) : undefined),
+      )
     })
   token
     .command('proof <serial>')

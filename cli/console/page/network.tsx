@@ -173,7 +173,10 @@ export function Network({ now, Controls }: { now: Now; Controls: ControlsView | 
           )}
           <ul class="reasons">
             {[...now.validators, ...now.others]
-              .filter(({ name, reason, state }) => chosen.has(name) || reason !== undefined || state !== 'voting')
+              .filter(
+                ({ name, reason, state }) =>
+                  chosen.has(name) || reason !== undefined || !['voting', 'standby'].includes(state),
+              )
               .map(({ name, state, reason }) => (
                 <li key={name}>
                   <strong>{name}</strong> is {state}

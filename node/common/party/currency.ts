@@ -50,10 +50,16 @@ export function currencyByGenesis(file: string): Currency | undefined {
   return note.has('currency') ? parseCurrency(note.text('currency')) : undefined
 }
 
-/** Notes beside the genesis file that the ledger has changed the currency, so that `currencyIn` finds it. */
-export function noteCurrency(home: Knowledge & { readonly dir: string }): void {
+/**
+ * Notes beside the genesis file that the ledger has changed the currency, so that `currencyIn` finds it. Several parties
+ * may share that file, so one that knows fewer membership records than the note's writer leaves it alone.
+ */
+export function noteCurrency(home: Knowledge & { readonly dir: string }, membership: number): void {
   const [now, noted] = [currencyOf(home), currencyIn(home.dir)].map(currency => currency && currencyText(currency))
   if (now === noted) return
-  const note = { network: genesisHash(home.genesis), currency: now }
-  writeAtomic(noteBeside(genesisFileOf(home.dir)), `${JSON.stringify(note, undefined, 2)}\n`)
+  const [file, network] = [noteBeside(genesisFileOf(home.dir)), genesisHash(home.genesis)]
+  const earlier = statOf(file) && readConfig(file)
+  if (earlier?.text('network') === network && earlier.integer('membership', 1, Number.MAX_SAFE_INTEGER) > membership)
+    return
+  writeAtomic(file, `${JSON.stringify({ network, membership, currency: now }, undefined, 2)}\n`)
 }

@@ -159,7 +159,10 @@ export class MemberRegistry {
   #noteCurrency(): void {
     if (this.#dir === undefined || this.#heads.membership.number === 0) return
     try {
-      noteCurrency({ dir: this.#dir, genesis: this.epochs.genesis, members: this.members })
+      noteCurrency(
+        { dir: this.#dir, genesis: this.epochs.genesis, members: this.members },
+        this.#heads.membership.number,
+      )
     } catch {
       // The folder may be read-only. Commands then show and take minor units, which are always right.
     }
