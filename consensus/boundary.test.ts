@@ -145,6 +145,13 @@ describe('11d: peers in other epochs', () => {
     expect([otherEpochOf(lone.core, message), isWanted(lone.core, message, lone.now)]).toEqual([0, false])
   })
 
+  test('a certificate of the next epoch does not count, even if a proposal carries it', () => {
+    const lone = new Lone()
+    const later = certificate('notarize', child(seal, first))
+    const effects = lone.propose(child(genesis.block, 1), later, [certificate('nullify', first + 1)])
+    expect([votesIn(effects), lone.core.view]).toEqual([['notarize 1'], 1])
+  })
+
   test('a straggler gets the finalization of its seal when it asks, and once in T when it sends something', () => {
     const lone = inNextEpoch()
     expect(certificatesFor(lone.core, 7)).toEqual([sealProof])

@@ -77,6 +77,7 @@
 // restarts in restart.ts, timeouts in pace.ts, the end of an epoch in boundary.ts.
 import type { Ballot, Block, Proposal, QuorumCertificate, Vote } from '../proto/chain.ts'
 import { type Digest, zeroDigest } from '../proto/crypto/hash.ts'
+import { epochOfView } from '../proto/views.ts'
 import { meetOtherEpoch } from './boundary.ts'
 import { learnFromView } from './pace.ts'
 import { askToBuild, judge, propose } from './proposal.ts'
@@ -302,6 +303,9 @@ function assist(turn: Turn, peer: number): void {
 function takeCertificate(turn: Turn, certificate: QuorumCertificate): void {
   const { core } = turn
   const { kind, view, digest } = certificate
+  // A proposal may carry a certificate of another epoch, which holds if both have the same keys. A vote in that epoch's
+  // views would be unknown to its core.
+  if (epochOfView(view) !== core.epoch) return
   if (isSplit(core, certificate)) stopAtSplit(turn, certificate)
   if (view <= forgottenView(core) || !storeCertificate(core, certificate)) return
   // A node that has stopped never prunes its journal.
