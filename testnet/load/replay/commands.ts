@@ -1,7 +1,7 @@
 // The commands that replay purchases: `testnet run` with a trace of one's own, `testnet demo` with the one that ships (npm start).
 
 import { fileURLToPath } from 'node:url'
-import { InvalidArgumentError } from 'commander'
+import { InvalidArgumentError, Option } from 'commander'
 import { outputFolder } from '../../../cli/terminal/output-paths.ts'
 import type { Command } from '../../../cli/terminal/program.ts'
 import { interruptible } from '../../../node/common/runtime/interrupt.ts'
@@ -15,12 +15,24 @@ function positive(text: string): number {
   return value
 }
 
+interface RunOptions {
+  readonly speed?: number
+  readonly prices: 'minor' | 'major'
+  readonly proofs?: string
+  readonly outcomes?: string
+}
+
 /** Adds `run` and `demo` to `testnet`. */
 export function addReplayCommands(testnet: Command): void {
   testnet
     .command('run <trace>')
     .description('replay the purchases of a CSV file (time,user,vendor,item,price[,behaviour])')
     .option('--speed <factor>', "so many times as fast as the trace's clock (default: as fast as it goes)", positive)
+    .addOption(
+      new Option('--prices <unit>', 'minor: 1999; major: 19.99, with the decimals of the currency, or else two')
+        .choices(['minor', 'major'])
+        .default('minor'),
+    )
     .option(
       '--proofs <dir>',
       'keep one proof file of each verdict kind there, and the genesis file that checks them',
@@ -29,13 +41,13 @@ export function addReplayCommands(testnet: Command): void {
     .option('--outcomes <file>', 'write what became of each purchase, with γ and W after it, into this CSV file')
     .addHelpText(
       'after',
-      '\nUses the running network of --dir, or one that is started for it and stopped again.\n\nExample:\n  mupib testnet run my.csv --proofs ./proofs',
+      '\nUses the running network of --dir, or one that is started for it and stopped again.\n\nExamples:\n  mupib testnet run my.csv --proofs ./proofs\n  mupib testnet run sales.csv --prices major',
     )
-    .does(async (output, trace: string, options: { speed?: number; proofs?: string; outcomes?: string }) => {
-      const { proofs, speed, outcomes } = options
+    .does(async (output, trace: string, options: RunOptions) => {
+      const { proofs, speed, outcomes, prices } = options
       const { checkOutputs } = await import('./outputs.ts')
       checkOutputs(trace, output.dir, options)
-      const chosen = { speed, proofsDir: proofs, outcomesFile: outcomes, dir: output.dir }
+      const chosen = { speed, prices, proofsDir: proofs, outcomesFile: outcomes, dir: output.dir }
       const { replayFile } = await import('./replay-command.ts')
       await interruptible(signal => replayFile(trace, chosen, output, signal))
     })

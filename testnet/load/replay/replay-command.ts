@@ -1,8 +1,10 @@
 // Replays purchases on a running network, or on one of its own that is gone afterwards.
 
 import type { Output } from '../../../cli/terminal/output.ts'
+import { currencyIn } from '../../../node/common/party/currency.ts'
 import { unlessAborted } from '../../../node/common/runtime/interrupt.ts'
 import { MupibError } from '../../../proto/errors.ts'
+import type { Currency } from '../../../proto/money.ts'
 import { openNetworkConsole } from '../../console/open.ts'
 import { localTokenValue, trustingOf } from '../../network/create.ts'
 import { type NetworkFiles, networkExists, openNetwork } from '../../network/folders.ts'
@@ -10,6 +12,7 @@ import { onScratchNetwork } from '../../network/network.ts'
 import { listProcesses, processesOf } from '../../network/process-table.ts'
 import { addVendors } from '../../network/vendors.ts'
 import { openMarket } from '../market.ts'
+import { basePriceMax } from '../trace/prices.ts'
 import { readTrace } from '../trace/trace.ts'
 import { type RunTraceOptions, runTrace } from './run-trace.ts'
 import { type ReplaySummary, summaryText } from './summary.ts'
@@ -28,8 +31,8 @@ function runningNetwork(dir: string): NetworkFiles | undefined {
   return network
 }
 
-function finish(summary: ReplaySummary, output: Output): void {
-  output.result(summary, summaryText)
+function finish(summary: ReplaySummary, output: Output, currency: Currency | undefined): void {
+  output.result(summary, () => summaryText(summary, currency))
   const failed = summary.proofs.find(proof => !proof.holds)
   if (failed)
     throw new MupibError('bad_proof', `the proof of ${failed.serial} (${failed.verdict}) does not hold offline`, {
@@ -47,16 +50,30 @@ function finish(summary: ReplaySummary, output: Output): void {
  */
 export async function replayFile(
   file: string,
-  { dir, ...options }: RunTraceOptions & { readonly dir?: string },
+  {
+    dir,
+    prices = 'minor',
+    ...options
+  }: RunTraceOptions & { readonly dir?: string; readonly prices?: 'minor' | 'major' },
   output: Output,
   signal: AbortSignal,
 ): Promise<void> {
   const progress = (line: string): void => output.progress(line)
   const running = dir === undefined ? undefined : runningNetwork(dir)
-  const tokenValue = running ? openMarket(running).tokenValue : localTokenValue
-  const purchases = readTrace(file, { tokenValue, note: text => progress(`${file}: ${text}`) })
+  const { tokenValue, denominations } = running
+    ? openMarket(running)
+    : { tokenValue: localTokenValue, denominations: true }
+  const currency = running && currencyIn(running.dir)
+  const purchases = readTrace(file, {
+    tokenValue,
+    denominations,
+    prices,
+    currency,
+    note: text => progress(`${file}: ${text}`),
+  })
   const vendors = [...new Set(purchases.map(({ vendor }) => vendor))]
   const trustingVendors = trustingOf(vendors)
+  const needsDenominations = prices === 'major' || purchases.some(({ price }) => price > basePriceMax(tokenValue))
   const replayOn = async (network: NetworkFiles): Promise<ReplaySummary> => {
     const grown = await addVendors(network, vendors, trustingVendors, progress)
     const { url, close } = await openNetworkConsole(grown)
@@ -69,6 +86,11 @@ export async function replayFile(
   }
   const summary = running
     ? await replayOn(running)
-    : await onScratchNetwork({ vendors, trustingVendors }, progress, signal, ({ files }) => replayOn(files))
-  finish(summary, output)
+    : await onScratchNetwork(
+        { vendors, trustingVendors, denominations: needsDenominations },
+        progress,
+        signal,
+        ({ files }) => replayOn(files),
+      )
+  finish(summary, output, currency)
 }

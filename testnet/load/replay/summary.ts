@@ -5,6 +5,7 @@ import { trustLegend } from '../../../cli/auditor/trust-commands.ts'
 import type { EvidenceItem } from '../../../cli/evidence/evidence.ts'
 import { pairs, table } from '../../../cli/terminal/output.ts'
 import { percentile, rounded } from '../../../cli/terminal/statistics.ts'
+import { type Currency, formatAmount } from '../../../proto/money.ts'
 import type { Verdict } from '../../../proto/verdict.ts'
 import { type Environment, environmentText } from '../../shared/environment.ts'
 import { groupBy } from '../../shared/lists.ts'
@@ -191,15 +192,16 @@ function countRows(name: string, counts: Readonly<Record<string, number>>): (rea
   return [[name, all], ...reasons.map(([reason, count]) => ['', `  ${count} × ${reason}`] as const)]
 }
 
-function booksText({ holds, decided, checks }: BooksSummary): string {
+function booksText({ holds, decided, checks }: BooksSummary, currency: Currency | undefined): string {
+  const money = (amount: string): string => formatAmount(amount, currency)
   const { paid, margin, received, covered, risk, grossLoss } = decided
   const failed = checks.filter(check => !check.holds).map(({ check }) => check)
   return pairs([
-    ['paid to vendors', paid],
-    ["auditor's margin", margin],
-    ['received from the bank', received],
-    ['losses covered', covered],
-    ['risk: loss, or gain below 0', `${risk} (gross loss ${grossLoss})`],
+    ['paid to vendors', money(paid)],
+    ["auditor's margin", money(margin)],
+    ['received from the bank', money(received)],
+    ['losses covered', money(covered)],
+    ['risk: loss, or gain below 0', `${money(risk)} (gross loss ${money(grossLoss)})`],
     ['books', holds ? `balance to the unit, ${checks.length} checks hold` : `DO NOT BALANCE: ${failed.join('; ')}`],
   ])
 }
@@ -218,7 +220,7 @@ function findingsText(findings: readonly EvidenceItem[]): string {
 }
 
 /** The summary for people. */
-export function summaryText(summary: ReplaySummary): string {
+export function summaryText(summary: ReplaySummary, currency?: Currency): string {
   const { delivered, latency, waiting, ledger, verdicts } = summary
   const users = table(summary.users, [
     { head: 'user', cell: row => row.user },
@@ -249,7 +251,7 @@ export function summaryText(summary: ReplaySummary): string {
     'Evidence and money, since the network began:',
     findingsText(summary.findings),
     '',
-    booksText(summary.books),
+    booksText(summary.books, currency),
     '',
     pairs([
       ['purchases', summary.purchases],
