@@ -96,7 +96,9 @@ export function withChanges(seed: number, plain: Manifest): Manifest {
   const byzantine = hasTwin ? { [random.pick(foundersOf(plain))]: 'twin' } : plain.network.byzantine
   const isPruned = plain.network.tokenLife !== undefined && !isSlowRun(plain)
   const rules = isPruned || random.chance(0.75) ? undefined : ruleVersions.first
-  const manifest = { ...plain, network: { ...plain.network, byzantine, rules } }
+  const money = new Random(seed).fork(111)
+  const load = { ...plain.load, denominations: money.chance(0.8), refunds: money.pick([0, 0.1, 0.3, 0.3]) }
+  const manifest = { ...plain, network: { ...plain.network, byzantine, rules }, load }
   const changes = drawChanges(random, manifest).map((change, at) =>
     at === 0 && rules !== undefined ? { ...change, rules: newestRules } : change,
   )

@@ -148,6 +148,9 @@ describe('every rule holds in spite of faults', () => {
     // these need another network, and have a test below or in planted-bugs.slow.test.ts
     const elsewhere = [
       'join',
+      'changeValidators',
+      'prune',
+      'restore',
       'remove',
       'restoreWallets',
       'changeBank',
@@ -186,6 +189,29 @@ describe('every rule holds in spite of faults', () => {
     expect(broken(seen)).toEqual([])
     expect(seen.history).toContainEqual(expect.objectContaining({ user: 'auditor-2-user-1', outcome: 'delivered' }))
     expect(seen.history).toContainEqual(expect.objectContaining({ kind: 'tokenBlock', signer: 'auditor-2' }))
+  })
+
+  it('also when all validators are replaced at once, and the rules upgraded', async () => {
+    const [remove, add] = [
+      ['v1', 'v2', 'v3', 'v4'],
+      ['v5', 'v6', 'v7', 'v8'],
+    ]
+    const seen = await run({ network: { rules: 1 }, faults: [{ changeValidators: { add, remove, rules: 3 } }] })
+    expect(broken(seen)).toEqual([])
+    expect(seen.history.filter(({ type }) => type === 'epoch').at(-1)).toMatchObject({ epoch: 2, validators: add })
+    expect(seen.history.findLast(({ type }) => type === 'payment')).toMatchObject({ outcome: 'delivered' })
+  })
+
+  it('also when one validator is pruned, and another restored from it', async () => {
+    const seen = await run({
+      network: { tokenLife: '2s' },
+      load: { users: 2, rate: 3, deadline: '1s', stock: '1s', probes: 1 },
+      phases: { warmUp: '6s', faults: '1s', settle: '200ms' },
+      faults: [{ prune: { nodes: 'v1', keep: '500ms' } }, { at: '500ms', restore: { nodes: 'v2', from: 'v1' } }],
+    })
+    expect(broken(seen)).toEqual([])
+    expect(check(seen).find(({ invariant }) => invariant === 'I16')).toMatchObject({ verdict: 'holds', checked: 2 })
+    expect(seen.history.some(event => event.type === 'read' && event.isPruned)).toBe(true)
   })
 
   it('also when a bank with channels is revoked, and cannot start again', async () => {

@@ -91,8 +91,8 @@ expect: {verdicts: {01: 3, 11: 4}}
       'keys that are like none',
       'network: {peers: 4, x: 1}',
       [
-        '1:11 network.peers: is no key that is known here (one of validators, banks, auditors, timeout, delay, jitter, kilobytesPerSecond, processors, tokenLife, paymentTime, bytesPerDay, byzantine)',
-        '1:21 network.x: is no key that is known here (one of validators, banks, auditors, timeout, delay, jitter, kilobytesPerSecond, processors, tokenLife, paymentTime, bytesPerDay, byzantine)',
+        '1:11 network.peers: is no key that is known here (one of validators, banks, auditors, rules, timeout, delay, jitter, kilobytesPerSecond, processors, tokenLife, paymentTime, bytesPerDay, byzantine)',
+        '1:21 network.x: is no key that is known here (one of validators, banks, auditors, rules, timeout, delay, jitter, kilobytesPerSecond, processors, tokenLife, paymentTime, bytesPerDay, byzantine)',
       ],
     ],
     [
@@ -399,11 +399,15 @@ test('an experiment written as a file reads as the same experiment', () => {
     admit: '{member: auditor}',
     stealKey: '{member: auditor, tricks: [again]}',
     join: '{member: auditor-2}',
+    changeValidators: '{add: v5, remove: v1}',
+    prune: '{nodes: v2, keep: 1500ms}',
+    restore: '{nodes: v2, from: v3}',
     lostCalls: '{nodes: bank, rate: 0.1}',
     slowCalls: '{nodes: [auditor, vendor-1], by: 2s}',
     slowDisk: '{nodes: bank, by: 400ms}',
   }
-  const every = (name: string): string => (['join', 'clockJump'].includes(name) ? '' : 'every: 2500ms, ')
+  const every = (name: string): string =>
+    ['join', 'clockJump', 'changeValidators'].includes(name) ? '' : 'every: 2500ms, '
   const faults = actionNames.map(name => `  - {at: 1s, for: 2s, ${every(name)}${name}: ${parts[name] ?? nodes}}`)
   const manifest = parseManifest(
     `${head}about: |\n  Two\n  lines.\nnetwork: {banks: 2, auditors: 2, byzantine: {v4: silent}}\nexpect: {verdicts: {00: 1, 01: 2}, recoversIn: 4s}\nfaults:\n${faults.join('\n')}\n`,
