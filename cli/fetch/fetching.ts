@@ -43,6 +43,7 @@ export async function runFetch(output: Output, url: string, flags: FetchFlags): 
   const init = await requestOf(flags)
   let response: Response | undefined
   const call = async (wallet: Wallet): Promise<void> => {
+    await wallet.learnCurrency()
     if (flags.dryRun) return showPrice(output, wallet, await RepeatableRequest.of(url, init), flags)
     const limits = { ...readLimits(wallet, limitsOf(flags)), allowsPlainHttp: flags.allowPlainHttp === true }
     const fetched = await new PayingClient(wallet).fetch(limits, url, init)

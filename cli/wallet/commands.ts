@@ -161,6 +161,7 @@ function addPay(user: Command): void {
     )
     .does((output, options: PayOptions) =>
       withWallet(output, options, async (wallet, views) => {
+        if (/[a-z]/i.test(options.price ?? '')) await wallet.learnCurrency()
         const purchase: Purchase = {
           vendor: options.vendor,
           item: options.item,

@@ -6,6 +6,7 @@ import { bytesOfHex, toHex } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { type Refund, refundsFromJson, refundsPerPage } from '../../proto/payment/refund.ts'
 import type { CallLimits } from '../common/http/client.ts'
+import { currencyOf } from '../common/party/currency.ts'
 import { MemberNews } from '../common/party/members/member-news.ts'
 import { checkUnexpired } from '../common/party/party-home.ts'
 import { toMupibError } from '../common/runtime/errors.ts'
@@ -200,6 +201,11 @@ export class Wallet {
       open: this.state.openEntries.length,
       totals: this.state.totals,
     }
+  }
+
+  /** Asks for news if the wallet knows no currency, because its bank may have named one since. Never throws. */
+  async learnCurrency(): Promise<void> {
+    if (currencyOf(this.home) === undefined) await this.#context.news.refresh()
   }
 
   /** Returns the account at the bank, according to the bank. */

@@ -20,7 +20,7 @@ const purses = new WeakMap<Wallet, Purse>()
 export async function openWallet(dir: string, { user }: { readonly user?: string } = {}): Promise<Wallet> {
   if (typeof dir !== 'string') throw new MupibError('usage', 'openWallet needs the folder of a wallet')
   const purse = await Purse.open({ home: openWalletHome(dir, user) })
-  await purse.calls.settleOverdue()
+  await Promise.all([purse.calls.settleOverdue(), purse.learnCurrency()])
   return publicWallet(purse)
 }
 
