@@ -25,13 +25,14 @@ const benches: Readonly<Record<string, Bench>> = {
   locks: async (_options, ...run) => (await import('./locks.ts')).benchLocks(...run),
   channel: async (...run) => (await import('./channel.ts')).benchChannel(...run),
   claims: async (...run) => (await import('./claims.ts')).benchClaims(...run),
+  postgres: async (...run) => (await import('../postgres/bench.ts')).benchPostgres(...run),
   crypto: async ({ seconds }) => (await import('./crypto.ts')).benchCrypto(Math.min(seconds, 5)),
 }
 
 export const benchNames: readonly string[] = Object.keys(benches)
 
 /** Run only by name: they take gigabytes of disk, a program that few have, or a picture of their own. */
-export const onRequest: readonly string[] = ['history', 'cometbft', 'engines']
+export const onRequest: readonly string[] = ['history', 'cometbft', 'engines', 'postgres']
 
 /** These kill a validator, and wait for verdicts of the others. */
 const withOneDead: readonly string[] = ['sync', 'sync-live', 'degraded']

@@ -1,0 +1,31 @@
+// The fault `takeover` of experiments: a bank or an auditor is killed or paused, and a standby serves in its place.
+import type { Field } from '../experiments/real/field.ts'
+import { stopActor } from '../network/control.ts'
+import { startProcess } from '../network/start-process.ts'
+import { addSecondMachine, asStandby, untilOwner } from './standbys.ts'
+
+/** A bound for failure only, in milliseconds. */
+const limitMs = 60_000
+
+/**
+ * Resolves when the standby serves. The function that it returns brings the first machine back as a standby, and then
+ * stops the second, so that the run's checks find the store where it was.
+ */
+export async function beginTakeover(field: Field, name: string, by: 'kill' | 'pause'): Promise<() => Promise<void>> {
+  const second = await addSecondMachine(field.files, field.actor(name))
+  await startProcess(second, limitMs, undefined, asStandby)
+  await field[by](name)
+  await untilOwner(second, limitMs)
+  return async () => {
+    try {
+      field.launchAs(name, asStandby)
+      // a paused owner is continued, and finds that it is fenced
+      await field.resume(name)
+      await field.restart(name)
+    } finally {
+      field.launchAs(name, undefined)
+      await stopActor(second)
+    }
+    await untilOwner(field.actor(name), limitMs)
+  }
+}
