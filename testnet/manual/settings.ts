@@ -27,6 +27,11 @@ const key: Setting = ['key', 'path of the [key file](#key-file)', 'required']
 const store: Setting = ['store', "path of the store's folder", 'required']
 const peers: Setting = ['peers', "path of the validators' [addresses](#addresses)", 'required']
 const runFile: Setting = ['runFile', 'path of the file by which commands find the running process', is('run.json')]
+const tls: readonly Setting[] = [
+  ['http.tls', 'serves [with TLS](../operating/production.md#tls)', means('plain HTTP')],
+  ['http.tls.cert', 'path of the certificate with its chain, in PEM', 'required'],
+  ['http.tls.key', 'path of its key, in PEM', 'required'],
+]
 
 const validator: Section = {
   title: 'Validator',
@@ -35,11 +40,14 @@ const validator: Section = {
   settings: [
     genesis,
     key,
+    ['nextKey', 'path of a second key, with which it signs once a charter lists that', means('none')],
+    ['name', 'its name, needed until genesis or a charter in its store lists its key', means('the listed name')],
     store,
     peers,
     ['listen', 'multiaddrs for other validators and for clients, such as `["/ip4/0.0.0.0/tcp/4001"]`', 'required'],
     ['http.host', 'address for status, metrics and look-ups', 'required'],
     ['http.port', 'port for those; 0 takes a free one', 'required'],
+    ...tls,
     runFile,
     ['logLevel', '`debug`, `info`, `warn`, `error` or `silent`', is('info')],
   ],
@@ -65,7 +73,19 @@ const service: Section = {
   settings: [
     ['http.host', 'address to listen on', is('127.0.0.1')],
     ['http.port', 'port to listen on; 0 takes a free one', is(0)],
+    ...tls,
     runFile,
+  ],
+}
+
+const member: Section = {
+  title: 'Bank and auditor',
+  intro: '',
+  files: ['bank', 'auditor'],
+  settings: [
+    peers,
+    ['postgres', 'URL of the [PostgreSQL](../operating/postgres.md) that holds the store', means('the store is local')],
+    ['leaseMs', 'how long a standby waits for a silent owner', is(4_000)],
   ],
 }
 
@@ -74,7 +94,7 @@ const bank: Section = {
   intro: '',
   files: ['bank'],
   settings: [
-    peers,
+    ['denominations', 'issues tokens of the base value times a power of two, under rules 3 or later', is(false)],
     ['lifetime.payByMs', 'how long users can pay with a new token', is(30 * dayMs)],
     [
       'lifetime.settlementMs',
@@ -95,7 +115,6 @@ const auditor: Section = {
   intro: "A user's trust terms are fixed at the first payment, so changes to `trust` apply to new users.",
   files: ['auditor'],
   settings: [
-    peers,
     ['bank', "the bank that has the auditor's account", means('the first in genesis')],
     ['trust.w0', `W0, the block size of a new user: 1 to ${limits.blockTokens - limits.paymentTokens}`, is(100)],
     ['trust.model', 'how invalid tokens lower trust: `neutral`, `optimistic` or `pessimistic`', is('neutral')],
@@ -128,7 +147,14 @@ const till: Section = {
     ['bank', "the bank that has the vendor's account", 'required'],
     ['auditors', 'names of the auditors that the till accepts', means('those in genesis')],
     ['checkTokens', "verifies the bank's signature on each token before asking an auditor", is(true)],
-    ['prices', 'amounts by item, such as `{"tea": "7"}`; other items sell at the price that the user names', is({})],
+    ['prices', 'amounts by item, such as `{"tea": "7", "shirt": "19.99EUR"}`', is({})],
+    [
+      'refuseUnlisted',
+      'refuses other items; otherwise the buyer names their price. Routes of a paywall are not affected',
+      is(false),
+    ],
+    ['responses.keepSeconds', 'how long a paywall keeps a response for repeats of its request', is(86_400)],
+    ['responses.storeBytes', 'how many bytes of such responses it keeps; the oldest go first', is(268_435_456)],
     ['trustFloor', 'the least W that a user must have at the auditor', means('the till does not ask')],
     ['channels', 'terms for [channels](../design/channels.md)', means('the till accepts none')],
     ['channels.unit', 'the least amount of one payment', 'required'],
@@ -168,7 +194,7 @@ const genesisFile: Section = {
   title: 'Genesis',
   intro:
     '`genesis.json` founds a network. Its hash names the network in every signature, so any change makes it another ' +
-    'network. Every key is required; the defaults are what `testnet up` and `testnet generate` write.',
+    'network. Every key but `governance` is required; the defaults are what `testnet up` and `testnet generate` write.',
   files: ['genesis.json'],
   settings: [
     ['format', "version of the file's format", is(1)],
@@ -199,7 +225,15 @@ const genesisFile: Section = {
     ['members[].certificate.fingerprint', 'SHA-256 of the certificate', generated],
     ['members[].certificate.notBefore', 'start of its validity', generated],
     ['members[].certificate.notAfter', 'end of its validity', generated],
-    ['members[].tokenValue', 'the amount that one token is worth; for banks only', generated],
+    ['members[].tokenValue', 'the amount that the smallest token is worth; for banks only', generated],
+    ['governance.rules', 'version of the rules until the first charter; 1 without `governance`', generated],
+    [
+      'governance.governors[].name',
+      'who approves the first charter; if nobody, the authority and a quorum of validators do',
+      generated,
+    ],
+    ['governance.governors[].publicKey', "that governor's key", generated],
+    ['governance.threshold', 'how many governors must sign', generated],
   ],
 }
 
@@ -208,14 +242,16 @@ const addresses: Section = {
   intro: `Running processes notice changes to both files.
 
 - \`peers.json\` has the multiaddrs of each validator: \`{"v1": ["/dns/a.example.org/tcp/4001"]}\`.
-- \`services.json\` has the URL of each bank, auditor and till, without a path: \`{"bank": "http://b.example.org:4081"}\`.`,
+- \`services.json\` has the URL of each bank, auditor and till, without a path: \`{"bank": "http://b.example.org:4081"}\`.
+  A service with a standby has a list of URLs.`,
   files: [],
   settings: [],
 }
 
 const keyFile: Section = {
   title: 'Key file',
-  intro: '`key.json` is refused if other users can read it.',
+  intro:
+    '`key.json` is refused if other users can read it. `mupib key encrypt` protects the seed of the authority or a governor with a passphrase.',
   files: ['key.json'],
   settings: [
     ['algorithm', 'always `ed25519`', 'required'],
@@ -230,7 +266,7 @@ const memberFile: Section = {
   files: ['member.json'],
   settings: [
     ['name', "the member's name", 'required'],
-    ['role', '`validator`, `bank` or `auditor`', 'required'],
+    ['role', '`validator`, `bank`, `auditor` or `governor`; a governor has no `host` and no `tokenValue`', 'required'],
     ['host', 'where others reach it, as `HOST:PORT`', 'required'],
     ['tokenValue', 'the amount that one token of a bank is worth; `"0"` for others', 'required'],
     ['publicKey', 'its key', 'required'],
@@ -256,6 +292,7 @@ export const sections: readonly Section[] = [
   validator,
   party,
   service,
+  member,
   bank,
   auditor,
   till,
@@ -270,6 +307,8 @@ export const sections: readonly Section[] = [
 
 export const environment: readonly Setting[] = [
   ['MUPIB_DEBUG', 'if set, errors come with their stack and causes', means('off')],
+  ['MUPIB_POSTGRES', 'takes the place of the setting `postgres`', means('none')],
+  ['NODE_EXTRA_CA_CERTS', 'PEM file of a private CA to trust', means('none')],
   ['TMPDIR', 'folder for temporary networks, and for the rows of a large `books --reconcile`', means('`/tmp`')],
   ['HOME', 'what `~/` in a path stands for', means("the user's home")],
   ['XDG_CACHE_HOME', 'where an installed package keeps its build for simulations, in `mupib/`', means('`~/.cache`')],
