@@ -1,3 +1,4 @@
+// A ledger for tests that runs the real rules without consensus, and signs its certificates itself.
 import { bytesEqual, toHex } from '../../proto/bytes.ts'
 import {
   createBlock,
@@ -177,7 +178,13 @@ export class TestLedger {
     const draft = new MapDraft(this.#draft)
     const height = this.#height + 1
     const limits = signed?.record.kind === 'charter' ? blockLimitsOf(this.genesis) : undefined
-    const executed = executeBlock(draft, { height, time: this.#time }, this.#time - gapMs, signed ? [signed] : [], limits)
+    const executed = executeBlock(
+      draft,
+      { height, time: this.#time },
+      this.#time - gapMs,
+      signed ? [signed] : [],
+      limits,
+    )
     if ('invalid' in executed) throw new Error(`the test ledger cannot decide ${signed?.digest}: ${executed.invalid}`)
     const { present } = this.epochs
     const header = {

@@ -1,3 +1,4 @@
+// The console's views of users and vendors.
 import { formatAmount } from '../../../proto/money.ts'
 import type { Gathered, Now } from '../api.ts'
 import { Chart, type Point } from './chart.tsx'
