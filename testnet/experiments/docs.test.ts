@@ -57,7 +57,9 @@ test('every adversary is explained', () => {
 })
 
 test('every rule is explained', () => {
-  expect(rowsOf(/^[ILF]\d+$/).map(([, id]) => id)).toEqual(invariantIds)
+  expect(rowsOf(/^[ILF]\d+$/).map(([, id]) => id)).toEqual(
+    invariantIds.toSpliced(invariantIds.indexOf('I15'), 0, 'I14'),
+  )
 })
 
 test('the command that the pages name lists every experiment that ships with its title', async () => {

@@ -5,8 +5,8 @@ export const engineNames = ['simulated', 'real'] as const
 export type EngineName = (typeof engineNames)[number]
 
 const unsupported: Readonly<Record<EngineName, readonly ActionName[]>> = {
-  // no memory and no descriptors of its own
-  simulated: ['littleHeap', 'noDescriptors'],
+  // no memory and no descriptors of its own, and no PostgreSQL
+  simulated: ['littleHeap', 'noDescriptors', 'takeover'],
   // a process is not to be stopped between two of its own statements, and the relay stands between validators only
   real: ['killAtBoundary', 'lostCalls', 'slowCalls'],
 }

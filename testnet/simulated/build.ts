@@ -43,6 +43,7 @@ const forOurs: Readonly<Record<string, string>> = {
   'proto/crypto/sodium.ts': 'sodium.ts',
   'testnet/experiments/real/disks.ts': 'disks.ts',
   'testnet/experiments/real/faults/machine.ts': 'fault-machine.ts',
+  'testnet/experiments/real/faults/takeovers.ts': 'takeovers.ts',
   'testnet/experiments/real/store-files.ts': 'store-files.ts',
   'testnet/experiments/simulated-engine.ts': 'no-simulation.ts',
   'testnet/network/folder-lock.ts': 'folder-lock.ts',

@@ -159,7 +159,7 @@ describe('every rule holds in spite of faults', () => {
       'emptyAccounts',
       'failWallets',
     ]
-    const notGiven = ['littleHeap', 'noDescriptors']
+    const notGiven = ['littleHeap', 'noDescriptors', 'takeover']
     expect([...given, ...elsewhere, ...notGiven].toSorted()).toEqual([...actionNames].toSorted())
   })
 

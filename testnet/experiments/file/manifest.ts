@@ -38,6 +38,7 @@ const validator = z.string().regex(/^(v\d+|leader)$/, 'a validator, such as v1, 
 const targets = z.union([target.transform(name => [name]), z.array(target).min(1)])
 const validators = z.union([validator.transform(name => [name]), z.array(validator).min(1)])
 
+const member = z.string().regex(/^(bank(-2)?|auditor(-\d+)?)$/, 'a bank or an auditor')
 const numberedValidator = z.string().regex(/^v\d+$/, 'a validator, such as v5')
 const namedValidators = z.union([numberedValidator.transform(name => [name]), z.array(numberedValidator)])
 const rules = z.number().int().min(1).max(newestRules)
@@ -117,6 +118,11 @@ const actions = {
   pause: z.strictObject({ nodes: targets }),
   /** Ended gracefully and started again: one after the other, or all at once. */
   restart: z.strictObject({ nodes: targets, rolling: z.boolean().default(false) }),
+  /** A standby serves in the place of a bank or an auditor, until the fault ends. */
+  takeover: z.strictObject({
+    nodes: z.union([member.transform(name => [name]), z.array(member).min(1)]),
+    by: z.enum(['kill', 'pause']).default('kill'),
+  }),
   slowCpu: z.strictObject({ nodes: targets, share: share.default(0.2) }),
   littleHeap: z.strictObject({ nodes: targets, megabytes: z.number().int().min(16) }),
   noDescriptors: z.strictObject({ nodes: targets, limit: z.number().int().min(16) }),

@@ -399,6 +399,7 @@ test('an experiment written as a file reads as the same experiment', () => {
     admit: '{member: auditor}',
     stealKey: '{member: auditor, tricks: [again]}',
     join: '{member: auditor-2}',
+    takeover: '{nodes: bank, by: pause}',
     changeValidators: '{add: v5, remove: v1}',
     prune: '{nodes: v2, keep: 1500ms}',
     restore: '{nodes: v2, from: v3}',

@@ -35,6 +35,7 @@ import { Disks, disksMissing } from './disks.ts'
 import { isOfLinks, runFaults, targetsOf } from './faults/index.ts'
 import { LinkBook } from './faults/link-book.ts'
 import { takeSnapshot } from './faults/stores.ts'
+import { openPostgres } from './faults/takeovers.ts'
 import { startStandbys } from './faults/validators.ts'
 import { Field } from './field.ts'
 import { bringBack, finishCertifying, finishStoreChecks } from './healing.ts'
@@ -80,12 +81,15 @@ async function openNetwork(
     })
   const dir = path.join(scratch, 'network')
   cleanups.push(async () => keepLogs(dir, path.join(folder, 'logs')))
+  const postgres = await openPostgres(manifest)
+  if (postgres) cleanups.push(() => postgres.close())
   const vendors = numbered('vendor', manifest.load.vendors)
   const options = {
     validators,
     banks,
     auditors,
     denominations: manifest.load.denominations,
+    postgres: postgres?.url,
     paymentMs: paymentTime,
     clientBytesPerDay: bytesPerDay,
     newcomers: [...newcomersOf(manifest), ...addedIn(manifest)],
@@ -203,7 +207,8 @@ async function open(manifest: Manifest, options: RealOptions, cleanups: Cleanup[
     snapshots: new Map(),
     lost: new Set(),
   }
-  field.inspect = name => readPromises(run, name)
+  // a store that a standby has taken over cannot be read meanwhile
+  if (!manifest.faults.some(({ action }) => action === 'takeover')) field.inspect = name => readPromises(run, name)
   return run
 }
 

@@ -3,6 +3,8 @@
 import { setMaxListeners } from 'node:events'
 import * as fs from 'node:fs'
 import * as path from 'node:path'
+import { introduceValidators } from '../../../network/address-books.ts'
+import { keepPorts } from '../../../network/ports.ts'
 import { getJson } from '../../../node/common/http/exchange.ts'
 import { toMupibError } from '../../../node/common/runtime/errors.ts'
 import { readJson } from '../../../node/common/runtime/files.ts'
@@ -251,11 +253,13 @@ export class Field {
     })
   }
 
-  /** Starts a node for the first time, once a charter has made it a standby. Throws what it refuses with. */
+  /** Starts a node for the first time, once a charter has made it a standby, and tells everybody its address. Throws what it refuses with. */
   async standBy(name: string): Promise<void> {
     this.#newcomers.delete(name)
     const refusal = await this.start(name)
     if (refusal) throw refusal
+    keepPorts(this.actor(name), readRunFile(this.actor(name).runFile)!)
+    introduceValidators(this.files)
   }
 
   /** Stops a process and starts it again. No other fault starts it during `meanwhile`, which may change its files. */

@@ -11,6 +11,7 @@ import * as links from './links.ts'
 import * as moves from './moves.ts'
 import * as processes from './processes.ts'
 import * as stores from './stores.ts'
+import { takeover } from './takeovers.ts'
 import * as thefts from './thefts.ts'
 import { changeValidators, prune, restore } from './validators.ts'
 import * as wallets from './wallets.ts'
@@ -29,6 +30,7 @@ const begins: { readonly [Name in ActionName]: Begin<Name> } = {
   changeValidators,
   prune,
   restore,
+  takeover,
 }
 
 /** Begins a fault, with the names of processes for what its `nodes` say. Throws `Skipped` if it cannot be given here. */

@@ -4,7 +4,7 @@ import { pruneNode, restoreNode, snapshotNode } from '../../../../node/validator
 import { againMs, unlessBug } from '../../../load/shopper.ts'
 import { charterNetwork, type WantedEpoch } from '../../../network/ceremony.ts'
 import { pause } from '../../../shared/waiting.ts'
-import { addedIn, changesOf, foundersOf, listAfter } from '../../file/validators.ts'
+import { addedIn, type Change, changesOf, foundersOf, listAfter } from '../../file/validators.ts'
 import { type Begin, type FaultContext, named, nothingToEnd } from './fault.ts'
 import { decide, insist, patienceMs } from './operators.ts'
 
@@ -31,7 +31,7 @@ export const changeValidators: Begin<'changeValidators'> = async (context, chang
   const { manifest, field, lost } = context
   const { add, remove, rules } = change
   const all = changesOf(manifest)
-  const changes = all.slice(0, all.indexOf(change) + 1)
+  const changes = all.slice(0, all.indexOf(change as Change) + 1)
   const validators = changes.reduce(listAfter, foundersOf(manifest))
   const standbys = addedIn(manifest).filter(name => !changes.some(one => one.add.includes(name)))
   decide(context, 'validators', 'change', async () => {
