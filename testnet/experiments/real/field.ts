@@ -3,8 +3,6 @@
 import { setMaxListeners } from 'node:events'
 import * as fs from 'node:fs'
 import * as path from 'node:path'
-import { introduceValidators } from '../../../network/address-books.ts'
-import { keepPorts } from '../../../network/ports.ts'
 import { getJson } from '../../../node/common/http/exchange.ts'
 import { toMupibError } from '../../../node/common/runtime/errors.ts'
 import { readJson } from '../../../node/common/runtime/files.ts'
@@ -12,6 +10,7 @@ import { KeyedMutex } from '../../../node/common/runtime/mutex.ts'
 import { readRunFile } from '../../../node/common/runtime/run-file.ts'
 import { type ErrorCode, MupibError } from '../../../proto/errors.ts'
 import { tillName } from '../../load/channels/parties.ts'
+import { introduceValidators } from '../../network/address-books.ts'
 import {
   type Ending,
   killActor,
@@ -24,6 +23,7 @@ import {
 import { type Actor, actorNamed, type NetworkFiles } from '../../network/folders.ts'
 import { errorInLog, lastLogLines } from '../../network/logs.ts'
 import { type RunningNetwork, startServices } from '../../network/network.ts'
+import { keepPorts } from '../../network/ports.ts'
 import { processesOf } from '../../network/process-table.ts'
 import { endText, type Launch, type StartedProcess } from '../../network/start-process.ts'
 import { runProgram } from '../../shared/run-program.ts'
