@@ -61,6 +61,9 @@ it.for([
   ['one is silent and the other refuses', ['silent', 'not_found'], { code: 'not_found' }],
   ['one of four denies it', ['not_found', 'answers', 'answers', 'answers'], { name: 'honest' }],
   ['two of four deny it', ['not_found', 'not_found', 'silent', 'answers'], { code: 'not_found' }],
+  ['only the last has not pruned it', ['pruned', 'pruned', 'pruned', 'answers'], { name: 'honest' }],
+  ['one denies what the others have pruned', ['pruned', 'pruned', 'pruned', 'not_found'], { code: 'pruned' }],
+  ['one of four calls the unknown pruned', ['pruned', 'not_found', 'not_found', 'silent'], { code: 'not_found' }],
   ['one sends a text', ['text', 'answers'], { name: 'honest' }],
   [
     'the only one claims a bug',

@@ -97,23 +97,27 @@ const patienceMs = 1_000
 
 /**
  * Asks one validator after another, until `ask` has read and checked an answer. Throws the last refusal once more than
- * a third have refused or none is left, or else `unreachable`.
+ * a third have refused or none is left, or else `unreachable`. `pruned` counts as no refusal, since any of the others
+ * may be an archive, and is thrown once none is left.
  */
 export async function askValidator<T>(asked: Asked, ask: (http: string, limits: CallLimits) => Promise<T>): Promise<T> {
   const addresses = addressesOf(asked)
   const refusals = new Map<string, unknown>()
+  let pruned: unknown
   const asks = addresses.map(http => async (signal: AbortSignal) => {
     try {
       return { answer: await ask(http, { signal }) }
     } catch (error) {
-      if (!passingCodes.includes(toMupibError(error).code)) refusals.set(http, error)
+      const { code } = toMupibError(error)
+      if (code === 'pruned') pruned = error
+      else if (!passingCodes.includes(code)) refusals.set(http, error)
       // an answer as well, so that nobody waits for one that is silent
       if (3 * refusals.size > addresses.length) return { refusal: error }
       throw error
     }
   })
   const first = await firstAnswer(asks, patienceMs, new AbortController().signal).catch((failed: AggregateError) => {
-    throw [...refusals.values()].at(-1) ?? failed.errors.at(-1)
+    throw pruned ?? [...refusals.values()].at(-1) ?? failed.errors.at(-1)
   })
   if ('refusal' in first) throw first.refusal
   return first.answer
