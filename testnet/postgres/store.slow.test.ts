@@ -231,6 +231,15 @@ describe.skipIf(!postgresPrograms())('a store in PostgreSQL', () => {
     expect(await visit(on('standby'))).toEqual(['1=1', '2=1'])
   })
 
+  test('a recovery succeeds at the first attempt, also if nobody has noticed the set-back before', async () => {
+    const on = newParty()
+    await visit(on('a'), [[put(1, 1)]])
+    const setBack = await backUp()
+    await visit(on('a'), [[put(2, 1)]])
+    await setBack()
+    expect(await visit(on('a'), [], { recover: true })).toEqual(['1=1', '2=1'])
+  })
+
   test('a cache also shows that if another owner has gone on from the old state', async () => {
     const on = newParty()
     await visit(on('a'), [[put(1, 1)]])
@@ -240,6 +249,33 @@ describe.skipIf(!postgresPrograms())('a store in PostgreSQL', () => {
     await visit(on('b'), [[put(3, 1)], [put(4, 1)]])
     await failing(ownStore(on('a')), 'store_behind')
     expect(await visit(on('a'), [], { recover: true })).toEqual(['1=1', '3=1', '4=1'])
+    expect(fs.existsSync(`${on('a').store}.aside`)).toBe(true)
+  })
+
+  test('an owner that notices a set-back late stops the standby that has taken over, until that recovers', async () => {
+    const [on, line] = [newParty(), await openLine()]
+    const former = await own(on('a', line.url))
+    const setBack = await backUp()
+    await former.write([put(1, 1)])
+    line.isCut = true
+    await setBack()
+    const owner = await own(on('b'))
+    line.isCut = false
+    await failing(former.failed, 'store_behind')
+    await failing(owner.write([put(2, 1)]), 'store_behind')
+    await Promise.all([former.close(), owner.close()])
+    await visit(on('b'), [[put(3, 1)]], { recover: true })
+    expect(await visit(on('a'))).toEqual(['3=1'])
+  })
+
+  test('a recovery also counts for other machines if its own cache did not show the set-back', async () => {
+    const on = newParty()
+    await visit(on('a'), [[put(1, 1)]])
+    const setBack = await backUp()
+    await visit(on('a'), [[put(2, 1)]])
+    await setBack()
+    await visit(on('b'), [[put(3, 1)]], { recover: true })
+    expect(await visit(on('a'))).toEqual(['1=1', '3=1'])
     expect(fs.existsSync(`${on('a').store}.aside`)).toBe(true)
   })
 
@@ -266,6 +302,15 @@ describe.skipIf(!postgresPrograms())('a store in PostgreSQL', () => {
     await store.write([{ type: 'delete', key: key(1) }], { sync: true }).finally(() => store.close())
     await importStore(on('a'))
     expect(await visit(on('b'))).toEqual(['2=1'])
+  })
+
+  test('a command that was paused commits nothing once the store has moved out', async () => {
+    const on = newParty()
+    vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] })
+    onTestFinished(() => vi.useRealTimers())
+    const paused = await own(on('a'), { isCommand: true })
+    await exportStore(on('b'))
+    await failing(paused.write([put(1, 1)]), 'not_owner')
   })
 
   test('a wrong password is refused at once, and not shown', async () => {

@@ -92,8 +92,8 @@ export class Follower {
     if (head?.state === 'behind' || (position && !head)) throw setBack(this.tables)
     if (!head) return undefined
     const standing = position && standingOf(position, head)
-    // The mark stops a standby whose cache is too old to show it.
-    if (standing === 'ahead') await this.tables.mark(head, 'behind')
+    // The mark stops a standby whose cache is too old to show it. It changes the head, which a recovery must know.
+    if (standing === 'ahead' && (await this.tables.mark(head, 'behind'))) await this.look()
     if (standing === 'ahead' || standing === 'diverged') throw setBack(this.tables)
     await this.catchUp(head)
     return head

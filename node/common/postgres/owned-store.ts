@@ -184,18 +184,19 @@ export class OwnedStore implements Database {
     if (!isWritten) await this.#commit([])
   }
 
-  /** Throws `not_owner` or `store_behind` unless the database has this term and batch. */
+  /** Throws `not_owner` or `store_behind` unless the store is open and has this term and batch. */
   async #checkIsAt(expected: Head): Promise<void> {
     const found = await this.#patiently(() => this.#tables.head())
-    if (!found || found.id !== expected.id) throw setBack(this.#tables)
+    if (!found || found.id !== expected.id || found.state === 'behind') throw setBack(this.#tables)
+    if (found.state === 'exported') throw new MupibError('not_owner', 'the store was moved out of PostgreSQL')
     if (lastTerm(found).id === lastTerm(expected).id && found.batch === expected.batch) return
     const standing = standingOf(this.#head, found)
     if (standing === 'follows' || standing === 'obsolete')
       throw new MupibError('not_owner', `${found.owner?.name ?? 'another process'} has taken the store over`, {
         hint: 'start this process again with --standby',
       })
-    // The mark keeps a standby from serving the old state.
-    if (standing === 'ahead') await this.#patiently(() => this.#tables.mark(found, 'behind'))
+    // The mark keeps a standby from serving the old state, and stops one that has already begun to.
+    await this.#patiently(() => this.#tables.mark(found, 'behind'))
     throw setBack(this.#tables)
   }
 

@@ -24,16 +24,14 @@ export async function ownStore(home: StoreHome, options: OwnOptions = {}): Promi
   try {
     for (;;) {
       await follower.outwait({ isCommand })
-      let isRecovery = false
       try {
         await follower.follow()
       } catch (error) {
         if (!recover || (error as MupibError).code !== 'store_behind') throw error
         await chooseNewerCopy(follower)
-        isRecovery = true
       }
       if (!follower.head && !createIfMissing) throw noStore(follower, home)
-      const store = await follower.claim({ isCommand, isRecovery })
+      const store = await follower.claim({ isCommand, isRecovery: recover })
       if (store) return store
     }
   } catch (error) {

@@ -47,7 +47,8 @@ const headColumns = 'id, terms, batch, purged, owner, beat, state'
 // One statement, so that an owner that is paused holds no lock.
 const writeBatch = `
   WITH head AS (
-    UPDATE mupib_stores SET batch = $4, beat = beat + 1 WHERE id = $1 AND term = $2 AND batch = $3 RETURNING id, batch
+    UPDATE mupib_stores SET batch = $4, beat = beat + 1
+    WHERE id = $1 AND term = $2 AND batch = $3 AND state = 'open' RETURNING id, batch
   ), written AS (
     INSERT INTO mupib_rows SELECT id, key, value, batch FROM head, unnest($5::bytea[], $6::bytea[]) AS row (key, value)
     ON CONFLICT (store, key) DO UPDATE SET value = excluded.value, batch = excluded.batch
@@ -126,7 +127,7 @@ export class Tables {
 
   /**
    * Writes the batch after that of `head` and renews the lease; without rows, only renews it. No key may come twice.
-   * Returns false, and changes nothing, unless the database has the same term and batch as `head`.
+   * Returns false, and changes nothing, unless the store is open and has the same term and batch as `head`.
    */
   async write(head: Head, rows: readonly Row[]): Promise<boolean> {
     const next = head.batch + Math.sign(rows.length)
@@ -140,7 +141,7 @@ export class Tables {
     await this.connection.query(text, [head.id, lastTerm(head).id])
   }
 
-  /** Changes the state, unless another term has begun. Returns whether it did. */
+  /** Changes the state, which fences the owner, unless another term has begun. Returns whether it did. */
   async mark(head: Head, state: Head['state']): Promise<boolean> {
     const text = 'UPDATE mupib_stores SET state = $3, beat = beat + 1 WHERE id = $1 AND term = $2 RETURNING id'
     return (await this.connection.query(text, [head.id, lastTerm(head).id, state])).length > 0
