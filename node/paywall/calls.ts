@@ -159,6 +159,8 @@ export class Calls {
     if (outcome.kind !== 'paid') return outcome
     // The buyer has paid for one run, which is kept for its repeat.
     if (ask.hasLeft?.()) return { kind: 'pending' }
+    // The item does not cover headers, so a repeat could ask with them for more than it has paid.
+    if (call.payment.details.price < ask.price) return outcome
     await this.#claim(call, { stage: 'run' })
     const response = (await atMost(paidRunMs, handler()))?.response
     if (response) await this.store.putResponse(call.digest, response, true)

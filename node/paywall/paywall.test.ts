@@ -164,6 +164,30 @@ describe('a paywall', () => {
     for (const path of ['/v1/a', '/v1/b']) expect(summaryOf(await shop.pay(url + path))).toBe('200 paid')
   })
 
+  it('takes the most specific route below a mount path too', async () => {
+    const url = await shop.listen(routed(express().use('/v1', paywall(till, { '/*': 1, '/premium': 5 }))))
+    expect((await (await fetch(`${url}/v1/premium`)).json()).error.price).toBe('5')
+  })
+
+  it.each(['*', 'http:///shop/a'])('does not run a handler for the target %s', async path => {
+    const url = await serve({ '/': 1, '/a': 1 }, hello)
+    expect((await new Promise(resolve => get(url, { path }, resolve))).resume().statusCode).toBe(400)
+  })
+
+  it('does not spend a run that was paid first on a repeat with a higher price (PW1)', async () => {
+    let socket
+    const price = request => {
+      socket = request.socket
+      return Number(request.headers['x-size'] ?? 1)
+    }
+    const url = await serve({ '/a': { price, settleFirst: true } }, hello)
+    const { send } = await shop.prepare(`${url}/a`)
+    till.once('sale', () => socket.destroy())
+    await expect(send()).rejects.toThrow('fetch failed')
+    expect(summaryOf(await send(undefined, { headers: { 'x-size': '9' } }))).toBe('410 paid')
+    expect(await (await send()).text()).toBe('hello')
+  })
+
   it('shows a browser a page, in which the URL stays text', async () => {
     const url = await serve({ '/a': 2 }, hello)
     const { port } = new URL(url)

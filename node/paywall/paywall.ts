@@ -115,8 +115,8 @@ class Wall {
 
   /** Throws `ambiguous_path`. Below a mount path, a route may be written with or without it. */
   routeOf({ request: { method = 'GET', url = '/', originalUrl = url } }: Exchange): Route | undefined {
-    const find = (target: string): Route | undefined => this.#routes.find(method, splitTarget(target).path)
-    return find(originalUrl) ?? (url === originalUrl ? undefined : find(url))
+    const targets = url === originalUrl ? [url] : [originalUrl, url]
+    return this.#routes.find(method, ...targets.map(target => splitTarget(target).path))
   }
 
   /** Returns the response to send, or undefined if the handler's own is on its way. */

@@ -34,10 +34,17 @@ it.each([
   '/free/..;/api',
   '//shop/api/a',
   'api',
+  '*',
+  'http:///shop/api/a',
+  '/..;/base/api',
+  '/files/a.pdf;b/c',
 ])('%s is refused', target => {
   const outcome = Promise.resolve().then(() => find(target))
   return expect(outcome.catch(({ code }) => code)).resolves.toBe('ambiguous_path')
 })
+
+it('refuses an empty segment that a server may take for a parameter', () =>
+  expect(() => find('/users//ask', 'POST')).toThrow('ambiguous'))
 
 it('takes the most specific route, and HEAD for GET', () => {
   expect(find('/api/Premium/')).toBe('GET /api/premium')
@@ -48,7 +55,7 @@ it('takes the most specific route, and HEAD for GET', () => {
 })
 
 it('lets other paths and methods pass', () => {
-  for (const target of ['/', '/apis', '/free?/api', '/free;a', '//free', '/files/apdf', '/100%25', '*'])
+  for (const target of ['/', '/apis', '/free?/api', '/free;a', '//free', '/files/apdf', '/100%25'])
     expect(find(target)).toBeUndefined()
   expect(find('/api/a', 'POST')).toBeUndefined()
 })

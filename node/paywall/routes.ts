@@ -9,7 +9,7 @@ const ambiguous = (why: string): MupibError =>
 
 /** Splits a request's target into path and query. A proxy's client may have put a scheme and a host before them. */
 export function splitTarget(target: string): { readonly path: string; readonly query: string } {
-  const [, path = '', query = ''] = /^(?:[a-z][a-z0-9+.-]*:\/\/[^/?#\\]*)?([^?]*)(.*)$/is.exec(target)!
+  const [, path = '', query = ''] = /^(?:[a-z][a-z0-9+.-]*:\/\/[^/?#\\]+)?([^?]*)(.*)$/is.exec(target)!
   return { path: path === '' ? '/' : path, query }
 }
 
@@ -25,6 +25,8 @@ function plainSegment(segment: string): string {
   if (/[/\\\p{Cc}]/u.test(text) || segment.includes('#'))
     throw ambiguous('it has an encoded slash, a backslash, a # or a control character')
   if (/%[0-9a-f]{2}/i.test(text)) throw ambiguous('it is percent-encoded twice')
+  // Java's servers would climb with it, even out of the folder in an upstream's address.
+  if (text.startsWith('..;')) throw ambiguous('it has two dots before a semicolon')
   return text.normalize('NFC').toUpperCase().toLowerCase()
 }
 
@@ -58,6 +60,11 @@ function readingsOf(path: string): string[] {
   if (path.startsWith('//')) spellings.push(written.slice(written.findIndex(segment => segment !== '') + 1))
   // Java's servers drop what follows a semicolon in each segment.
   if (path.includes(';')) spellings.push(...spellings.map(all => all.map(segment => segment.split(';')[0]!)))
+  // Other servers drop all that follows the first semicolon.
+  if (path.includes(';')) spellings.push(path.split(';')[0]!.split('/').slice(1).map(plainSegment))
+  // Fastify takes the gap in `/users//ask` for the value of a parameter.
+  if (path.includes('//'))
+    spellings.push(written.map((segment, at) => segment || (at < written.length - 1 ? '\0' : '')))
   const readings = spellings.flatMap(all => [withoutDots(withoutEmpty(all)), withoutDots(all), all])
   return [...new Set(readings.map(segments => `/${withoutEmpty(segments).join('/')}`))]
 }
@@ -103,14 +110,17 @@ export class Routes<T> {
     this.#routes = entries.map(([name, value]) => routeOf(name, value)).sort((a, b) => b.rank - a.rank)
   }
 
-  /** Returns the value of the most specific route that matches; undefined if none does. Throws `ambiguous_path`. */
-  find(method: string, path: string): T | undefined {
+  /** Returns the value of the most specific route that one of the paths matches, or undefined. Throws `ambiguous_path`. */
+  find(method: string, ...paths: readonly string[]): T | undefined {
     // Servers answer HEAD with the handler for GET.
     const methods = [undefined, method, method === 'HEAD' ? 'GET' : method]
     const routes = this.#routes.filter(route => methods.includes(route.method))
-    if (routes.length === 0 || path === '*') return undefined
-    const [normal, ...others] = readingsOf(path).map(reading => routes.find(route => route.path.test(reading)))
-    if (others.some(other => other && other !== normal)) throw ambiguous('some servers would take it for another one')
-    return normal?.value
+    if (routes.length === 0) return undefined
+    const matched = paths.map(path => {
+      const [normal, ...others] = readingsOf(path).map(reading => routes.find(route => route.path.test(reading)))
+      if (others.some(other => other && other !== normal)) throw ambiguous('some servers would take it for another one')
+      return normal
+    })
+    return routes.find(route => matched.includes(route))?.value
   }
 }
