@@ -10,7 +10,7 @@ import { type Digest, digestOf, zeroDigest } from './crypto/hash.ts'
 import { type SignatureCheck, type SigningKey, sign, signatureBytes, verify } from './crypto/keys.ts'
 import { MupibError } from './errors.ts'
 import { limits } from './limits.ts'
-import { PackedPayments, skipPayment } from './packed-payments.ts'
+import { PackedPayments, skipPayment } from './payment/packed-payments.ts'
 import { signatureLength, signTogether, verifyRecordSignature } from './record-signature.ts'
 import { groupBytes, type Payment, readGroup, type TokenGroup, writeGroup } from './token.ts'
 

@@ -3,7 +3,7 @@
 import { describe, expect, it, vi } from 'vitest'
 import { zeroDigest } from '../../proto/crypto/hash.ts'
 import { limits } from '../../proto/limits.ts'
-import { PackedPayments } from '../../proto/packed-payments.ts'
+import { PackedPayments } from '../../proto/payment/packed-payments.ts'
 import { type Publication, type RecordKind, type SignedRecord, shareSignature } from '../../proto/records.ts'
 import type { Refusal } from '../../proto/verdict.ts'
 import {

@@ -6,7 +6,7 @@ import { type Digest, sha256Hex } from '../../proto/crypto/hash.ts'
 import { publicKeyFault } from '../../proto/crypto/public-key.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { limits } from '../../proto/limits.ts'
-import type { PackedPayments } from '../../proto/packed-payments.ts'
+import type { PackedPayments } from '../../proto/payment/packed-payments.ts'
 import {
   hasPayments,
   isName,

@@ -3,7 +3,7 @@ import { bytesOfHex, copyWords, putLatin1, toHex, wordsOf } from '../../proto/by
 import { type Digest, domainPrefix } from '../../proto/crypto/hash.ts'
 import { sha256Each } from '../../proto/crypto/hash-lanes.ts'
 import { limits } from '../../proto/limits.ts'
-import type { PackedPayments } from '../../proto/packed-payments.ts'
+import type { PackedPayments } from '../../proto/payment/packed-payments.ts'
 import { packedPayments, type Return, type SignedRecord, type TokenBlock } from '../../proto/records.ts'
 import { groupDigest, type TokenGroup, TokenHasher } from '../../proto/token.ts'
 import { type FirstUse, type Reason, reasons, type Use, type Verdict } from '../../proto/verdict.ts'

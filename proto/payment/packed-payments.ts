@@ -1,10 +1,10 @@
 // The payments of a token block or return where they stand in its bytes. Validators look at each of thousands of
 // tokens several times. Objects for them would take more time than hashing them, and the collector would copy them as
 // long as their record waits.
-import { copyWords, type Reader, toHex, wordsOf } from './bytes.ts'
-import { signatureBytes } from './crypto/keys.ts'
-import { MupibError } from './errors.ts'
-import type { Payment, Token } from './token.ts'
+import { copyWords, type Reader, toHex, wordsOf } from '../bytes.ts'
+import { signatureBytes } from '../crypto/keys.ts'
+import { MupibError } from '../errors.ts'
+import type { Payment, Token } from '../token.ts'
 
 // time (8) ‖ information (32) ‖ holder's signature (64) ‖ number of tokens (4), then the tokens
 const signatureAt = 8 + 32
