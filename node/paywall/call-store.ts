@@ -20,6 +20,8 @@ export interface Claim {
   readonly secret: Digest
   /** `paying`: the payment is presented first, and the handler has not begun. `run`: it has begun. */
   readonly stage: 'paying' | 'run'
+  /** Whether the payment had less than half of the route's timeout left. If it expires, that is the buyer's doing (PW5). */
+  readonly isHasty?: boolean
   /** Why the payment will never be presented, if that is known. */
   readonly failure?: string
 }

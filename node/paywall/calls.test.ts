@@ -1,4 +1,6 @@
+import { once } from 'node:events'
 import { text } from 'node:stream/consumers'
+import express from 'express'
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest'
 import { encodeHeader, headerNames } from '../../proto/x402/headers.ts'
 import { withResolvers } from '../common/runtime/with-resolvers.ts'
@@ -144,6 +146,46 @@ describe('a paid call', () => {
     expect(summaryOf(hasty)).toBe('504 not_charged deadline_passed')
     kiosk.work = async () => 500
     expect(summaryOf(await shop.pay(`${kiosk.url}/a`))).toBe('500 paid')
+  })
+
+  it.each([
+    ['till', 10_000, '500 paid'],
+    ['auditor', 10_000, '500 paid'],
+    ['till', 30_000, '500 not_charged handler_failed'],
+    ['auditor', 30_000, '500 not_charged handler_failed'],
+  ])('that reaches the %s after a deadline of %i ms is followed by %s (PW5)', async (party, leftMs, summary) => {
+    const kiosk = await seller()
+    kiosk.work = async () => {
+      if (party === 'till') vi.setSystemTime(Date.now() + leftMs + 1)
+      else shop.auditor.script = () => 'not_queued'
+      return 200
+    }
+    expect((await shop.pay(`${kiosk.url}/a`, {}, { deadline: Date.now() + leftMs })).ok).toBe(false)
+    vi.useRealTimers()
+    shop.auditor.script = () => 'approved'
+    kiosk.work = async () => 500
+    expect(summaryOf(await shop.pay(`${kiosk.url}/a`))).toBe(summary)
+  })
+
+  it.each([
+    ['/a', '402 not_charged interrupted', []],
+    ['/first', '200 paid', ['asked']],
+  ])('to %s whose buyer leaves while its claim is written is followed by %s', async (path, summary, expected) => {
+    const { till } = await seller()
+    const [bodies, requests] = [[], []]
+    const wall = paywall(till, { '/a': 1, '/first': { price: 1, settleFirst: true } })
+    const app = express().use(wall, express.text(), ({ body }, response) => response.json(bodies.push(body)))
+    const url = await shop.listen((request, response) => requests.push(request) && app(request, response))
+    const { send } = await shop.prepare(url + path, { method: 'POST', body: 'asked' })
+    const { store } = sellerOf(till).calls
+    const putClaim = store.putClaim.bind(store)
+    store.putClaim = async (digest, claim, deadline) => {
+      const { socket } = requests[1]
+      if (claim.stage === 'run' && !socket.destroyed) await once(socket.destroy(), 'close')
+      await putClaim(digest, claim, deadline)
+    }
+    await expect(send()).rejects.toThrow('fetch failed')
+    expect([summaryOf(await send()), bodies]).toEqual([summary, expected])
   })
 
   it('is stored and presented although its buyer has left', async () => {

@@ -26,7 +26,7 @@ export interface Ask {
   readonly price: bigint
   readonly timeoutSeconds: number
   readonly settlesFirst: boolean
-  /** Whether the request's connection has closed. A handler could then no longer read its body. */
+  /** Whether the request is closed or answered already. A handler could then no longer read its body, or respond. */
   readonly hasLeft?: () => boolean
 }
 
@@ -80,9 +80,11 @@ export class Calls {
   constructor(till: CallSupport) {
     this.#till = till
     this.store = new CallStore(till)
-    till.sales.onSettled(({ given, authorization }) => {
+    till.sales.onSettled(({ digest, state, given, authorization }) => {
+      if (state !== 'refused') return
       const { answer, reason } = authorization?.statement ?? {}
-      if (answer === 'declined' && reason !== 'deadline_passed') this.#distrust(toHex(given.payment.holder))
+      const isBadPayment = answer === 'declined' && reason !== 'deadline_passed'
+      if (isBadPayment || this.store.claim(digest)?.isHasty) this.#distrust(toHex(given.payment.holder))
     })
   }
 
@@ -135,15 +137,13 @@ export class Calls {
       await this.#claim(call, { stage: 'paying' })
       return this.#payThenRun(call, ask, handler)
     }
-    await this.#claim(call, { stage: 'run' })
-    const leftMs = call.payment.details.deadline - Date.now()
-    const produced = await atMost(Math.max(0, leftMs), handler())
+    const { details, tokens } = call.payment
+    const expiresAt = Math.min(details.deadline, ...tokens.map(({ group }) => group.payBy))
+    await this.#claim(call, { stage: 'run', isHasty: expiresAt - Date.now() < ask.timeoutSeconds * 500 })
+    if (ask.hasLeft?.()) return this.#giveUp(call, 'interrupted')
+    const produced = await atMost(Math.max(0, details.deadline - Date.now()), handler())
     this.#checkRunning()
-    if (!produced) {
-      // A buyer who sets short deadlines would have the handler work for nothing, like one who is declined.
-      if (leftMs < ask.timeoutSeconds * 500) this.#distrust(call.user)
-      return this.#giveUp(call, 'deadline_passed')
-    }
+    if (!produced) return this.#giveUp(call, 'deadline_passed')
     const { status, response, isAwaited } = produced
     if (status >= 400) return this.#giveUp(call, 'handler_failed')
     if (response) await this.store.putResponse(call.digest, response, false)
@@ -162,6 +162,11 @@ export class Calls {
     // The item does not cover headers, so a repeat could ask with them for more than it has paid.
     if (call.payment.details.price < ask.price) return outcome
     await this.#claim(call, { stage: 'run' })
+    // The buyer may also leave during that write.
+    if (ask.hasLeft?.()) {
+      await this.#claim(call, { stage: 'paying' })
+      return { kind: 'pending' }
+    }
     const response = (await atMost(paidRunMs, handler()))?.response
     if (response) await this.store.putResponse(call.digest, response, true)
     return { ...outcome, response }
@@ -194,6 +199,9 @@ export class Calls {
   }
 
   async #giveUp(call: Call, reason: string): Promise<Outcome> {
+    // A buyer who sets short deadlines would have the handler work for nothing, like one who is declined.
+    const hasExpired = reason === 'deadline_passed' || reason === 'pay_by_passed'
+    if (hasExpired && this.store.claim(call.digest)?.isHasty) this.#distrust(call.user)
     await this.#claim(call, { stage: 'run', failure: reason })
     return { kind: 'not_charged', reason }
   }

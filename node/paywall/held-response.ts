@@ -44,6 +44,8 @@ export class HeldResponse {
   readonly #unwanted = new AbortController()
   #mode: 'holding' | 'passing' | 'dropping' = 'holding'
   #chunks: Buffer[] = []
+  /** Callbacks of a held stream. A handler that writes its next chunk from one would otherwise fill the memory. */
+  readonly #callbacks: (() => void)[] = []
   #bytes = 0
   #status: number | undefined
   #hasEnded = false
@@ -148,8 +150,10 @@ export class HeldResponse {
     const { chunk, callback } = readWrite(given)
     this.#keep(chunk)
     this.#beginBody()
-    if (callback) setImmediate(callback)
-    return !this.#isStream || this.#mode === 'dropping'
+    const hasRoom = !this.#isStream || this.#mode === 'dropping'
+    if (callback && hasRoom) setImmediate(callback)
+    else if (callback) this.#callbacks.push(callback)
+    return hasRoom
   }
 
   #end(given: readonly unknown[]): ServerResponse {
@@ -178,6 +182,7 @@ export class HeldResponse {
     const body = this.#chunks.length === 1 ? this.#chunks[0]! : Buffer.concat(this.#chunks)
     this.#chunks = []
     this.#mode = 'passing'
+    for (const callback of this.#callbacks.splice(0)) setImmediate(callback)
     clearTimeout(this.#timer)
     Reflect.deleteProperty(this.#response, 'headersSent')
     Reflect.deleteProperty(this.#response, 'writableEnded')

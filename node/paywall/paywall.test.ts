@@ -188,6 +188,31 @@ describe('a paywall', () => {
     expect(await (await send()).text()).toBe('hello')
   })
 
+  it('keeps a run that was paid first if a timeout of the application has answered meanwhile', async () => {
+    let last
+    const wall = paywall(till, { '/a': { price: 1, settleFirst: true } })
+    const url = await shop.listen((request, response) => {
+      last = response
+      wall(request, response, () => response.setHeader('x-own', 'set').end('hello'))
+    })
+    const { send } = await shop.prepare(`${url}/a`)
+    till.once('sale', () => last.writeHead(503).end())
+    expect((await send()).status).toBe(503)
+    expect(await (await send()).text()).toBe('hello')
+  })
+
+  it('makes a stream that waits for its writes wait until it is paid', async () => {
+    let written = 0
+    const handler = async (_, response) => {
+      for (; written < 100; written++) await new Promise(resolve => response.write('ten bytes.', resolve))
+      response.end()
+    }
+    const url = await serve({ '/a': 1 }, handler, { responseBytesMax: 20 })
+    const writtenAtSale = new Promise(resolve => till.once('sale', () => resolve(written)))
+    expect(await (await shop.pay(`${url}/a`)).text()).toHaveLength(1_000)
+    expect(await writtenAtSale).toBe(2)
+  })
+
   it('shows a browser a page, in which the URL stays text', async () => {
     const url = await serve({ '/a': 2 }, hello)
     const { port } = new URL(url)

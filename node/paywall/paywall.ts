@@ -138,7 +138,7 @@ class Wall {
     return this.#afterHandler(exchange, exchange.held, demand, call, outcome)
   }
 
-  async #demandOf({ given, request }: Exchange, route: Route): Promise<Demand> {
+  async #demandOf({ given, request, response }: Exchange, route: Route): Promise<Demand> {
     const { method = 'GET', headers, socket } = request
     const body = await peekBody(request, this.#requestBytesMax)
     let { price } = route
@@ -153,7 +153,7 @@ class Wall {
     const { path, query } = splitTarget(request.originalUrl ?? request.url ?? '/')
     const isTls = 'encrypted' in socket || headers['x-forwarded-proto'] === 'https'
     const url = `${isTls ? 'https' : 'http'}://${headers.host ?? headers[':authority'] ?? ''}${path}${query}`
-    const hasLeft = (): boolean => socket.destroyed
+    const hasLeft = (): boolean => socket.destroyed || response.headersSent
     const isBrowser = headers.accept?.includes('text/html') ?? false
     return { ...route, price, item: itemOf({ method, url, path, body }), method, url, isBrowser, hasLeft }
   }

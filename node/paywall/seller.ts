@@ -5,6 +5,7 @@ import { formatAmount, parseAmount } from '../../proto/money.ts'
 import { certificateToText } from '../../proto/payment/certificate-text.ts'
 import { denominationsOf } from '../../proto/payment/denominations.ts'
 import {
+  type FailureReason,
   networkId,
   type PaymentResponse,
   type Requirements,
@@ -35,7 +36,7 @@ const failureReasons = {
   declined: 'payment_declined',
   refused: 'payment_refused',
   not_charged: 'not_charged',
-} as const
+} as const satisfies Record<string, FailureReason>
 
 export class Seller {
   readonly home: TillHome

@@ -63,6 +63,7 @@ function theirMiddleware({ paymentMiddleware, x402ResourceServer }, of = till) {
     'POST /ask': { accepts },
     '/fails': { accepts },
     '/text': { accepts },
+    '/either': { accepts: [upfront, accepts] },
     '/first': { accepts: upfront },
   }
   return paymentMiddleware(routes, new x402ResourceServer(facilitator(of)).register(of.network, serverScheme(of)))
@@ -110,6 +111,15 @@ describe.each(['express', 'hono'])('@x402/%s with our facilitator and scheme', k
   it.each(['/text', '/first'])('says that it cannot repeat %s', async path => {
     const { send } = await shop.prepare(url + path)
     expect([summaryOf(await send()), summaryOf(await send()), runs]).toEqual(['200 paid', '402 response_gone', 1])
+  })
+
+  it('runs a payment once on a route that offers both flows', async () => {
+    const { send, header } = await shop.prepare(`${url}/either`)
+    const content = JSON.parse(atob(header))
+    content.accepted.extra.paymentFlow = undefined
+    const headers = { [headerNames.signature]: btoa(JSON.stringify(content)) }
+    expect(summaryOf(await send(undefined, { headers }))).toBe('200 paid')
+    expect([summaryOf(await send()), runs]).toEqual(['402 response_gone', 1])
   })
 
   it('does not charge for a failure', async () => {

@@ -89,9 +89,17 @@ function producedOf({ transportContext }: HookContext): Produced {
     : { status: 200, isAwaited: () => true }
 }
 
-/** Returns the result of a call. Their middleware would send an empty 200 for a success, so a lost response is a failure. */
-function resultOf(seller: Seller, { call, isAdmitted }: Serving, outcome: Outcome): SettleResult {
-  const isGone = outcome.kind === 'paid' && !isAdmitted && !outcome.response
+/**
+ * Returns the result of a call. A repeat that cannot get the stored response is a failure: after a success, their
+ * middleware would send an empty 200 or, if it settles first, run the handler again.
+ */
+function resultOf(
+  seller: Seller,
+  { call, isAdmitted }: Serving,
+  outcome: Outcome,
+  settlesFirst: boolean,
+): SettleResult {
+  const isGone = outcome.kind === 'paid' && !isAdmitted && (settlesFirst || !outcome.response)
   const result = seller.paymentResponseOf(call, outcome, isGone)
   return isGone ? { ...result, success: false, errorReason: 'response_gone' } : result
 }
@@ -126,8 +134,9 @@ function hooksOf(seller: Seller): ServerScheme['schemeHooks'] {
     }),
     onBeforeSettle: aborting(async context => {
       const serving = servings.get(context.paymentPayload) ?? (await begin(seller, context))
-      serving.produce(context.phase === 'before-handler' ? { status: 200 } : producedOf(context))
-      return { skip: true as const, result: resultOf(seller, serving, await serving.outcome) }
+      const settlesFirst = context.phase === 'before-handler'
+      serving.produce(settlesFirst ? { status: 200 } : producedOf(context))
+      return { skip: true as const, result: resultOf(seller, serving, await serving.outcome, settlesFirst) }
     }),
     async onVerifiedPaymentCanceled({ paymentPayload }) {
       const serving = servings.get(paymentPayload)
