@@ -110,7 +110,7 @@ describe('mupib', () => {
       return execFileSync('bash', ['-c', script], { encoding: 'utf8' }).trim().split(' ')
     }
     expect(complete('mupib', 'au')).toEqual(['auditor', 'authority'])
-    expect(complete('mupib', 'node', 're')).toEqual(['rejoin'])
+    expect(complete('mupib', 'node', 're')).toEqual(['ready', 'rejoin', 'restore'])
     expect(complete('mupib', 'node', 'start', '--conf')).toEqual(['--config'])
     expect(complete('mupib', '--dir', '/tmp', 'node', 'che')).toEqual(['check'])
     expect(complete('mupib', 'node', 'start', '--config', '/et')).toEqual(['/etc'])

@@ -33,7 +33,7 @@ export const groups: readonly Group[] = [
   },
   {
     name: 'node',
-    description: 'a validator: run it, look at it, check its store',
+    description: 'a validator: run it, look at it, check, copy or prune its store',
     add: async program => (await import('./node/commands.ts')).addNodeCommands(program),
   },
   {

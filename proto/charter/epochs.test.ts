@@ -109,7 +109,9 @@ it('puts charters into a proof only once the validators have changed, and genesi
   epochs.add(certifiedNext({ validators: others }))
   const after = fileOf()
   expect([before, after].map(file => JSON.parse(file).format)).toEqual(['mupib-proof/1', 'mupib-proof/2'])
-  expect(verifyProof(parseProof(before), genesis)).toMatchObject({ epoch: 1 })
+  // The result names the epoch whose keys were checked, which is a later one only for a verifier with its charter.
+  expect(verifyProof(parseProof(before), genesis)).toMatchObject({ epoch: 0 })
+  expect(verifyProof(parseProof(before), new Epochs(genesis, epochs.charters.slice(0, 1)))).toMatchObject({ epoch: 1 })
   expect(verifyProof(parseProof(after), genesis)).toMatchObject({ epoch: 2, validators: ['a', 'b', 'c'] })
   const { charters: _, ...bare } = parseProof(after)
   expect(() => verifyProof(bare, genesis)).toThrow(bad('lacks valid signatures'))

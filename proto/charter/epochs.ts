@@ -25,7 +25,7 @@ export function encodeCertifiedCharter(record: Uint8Array, answer: RecordAnswer)
 }
 
 /** Reads the form of a certified charter; `Epochs.add` says whether it holds. Throws `bad_proof`. */
-export function decodeCertifiedCharter(bytes: Uint8Array): {
+function decodeCertifiedCharter(bytes: Uint8Array): {
   signed: SignedRecord<CharterRecord>
   answer: RecordAnswer
 } {

@@ -7,7 +7,7 @@ import { isoTime } from '../time.ts'
 import { type PresentedPayment, presentedToJson } from './payment.ts'
 
 /** Longest reference of a refund, in bytes. */
-export const refundReferenceBytesMax = 128
+const refundReferenceBytesMax = 128
 
 /** Refunds in one page of `GET /refunds`. */
 export const refundsPerPage = 256

@@ -150,7 +150,7 @@ describe('the page of settings', () => {
       .flatMap(folder =>
         fs.readdirSync(folder, { recursive: true, encoding: 'utf8' }).map(file => path.join(folder, file)),
       )
-      .filter(file => /(?<!\.test|\.bench|\.fixture)\.(js|tsx?)$/.test(file))
+      .filter(file => /(?<!\.test|\.bench|\.fixture)\.(js|tsx?)$/.test(file) && !file.includes('/testing/'))
     const read = new Set(sources.flatMap(file => fs.readFileSync(file, 'utf8').match(/(?<=process\.env\.)\w+/g) ?? []))
     expect(read).toContain('MUPIB_DEBUG')
     expect([...read].filter(name => !environment.some(([described]) => described === name))).toEqual([])

@@ -29,8 +29,8 @@ const peers: Setting = ['peers', "path of the validators' [addresses](#addresses
 const runFile: Setting = ['runFile', 'path of the file by which commands find the running process', is('run.json')]
 const tls: readonly Setting[] = [
   ['http.tls', 'serves [with TLS](../operating/production.md#tls)', means('plain HTTP')],
-  ['http.tls.cert', 'path of the certificate with its chain, in PEM', 'required'],
-  ['http.tls.key', 'path of its key, in PEM', 'required'],
+  ['http.tls.cert', 'path of the certificate with its chain, in PEM', means('required with `http.tls`')],
+  ['http.tls.key', 'path of its key, in PEM', means('required with `http.tls`')],
 ]
 
 const validator: Section = {
@@ -310,6 +310,7 @@ export const environment: readonly Setting[] = [
   ['MUPIB_POSTGRES', 'takes the place of the setting `postgres`', means('none')],
   ['NODE_EXTRA_CA_CERTS', 'PEM file of a private CA to trust', means('none')],
   ['TMPDIR', 'folder for temporary networks, and for the rows of a large `books --reconcile`', means('`/tmp`')],
+  ['PATH', 'where experiments and benchmarks look for PostgreSQL before `/usr/lib/postgresql`', means('none')],
   ['HOME', 'what `~/` in a path stands for', means("the user's home")],
   ['XDG_CACHE_HOME', 'where an installed package keeps its build for simulations, in `mupib/`', means('`~/.cache`')],
   ['NODE_OPTIONS', "Node's own options, such as `--max-old-space-size`", means('none')],

@@ -114,9 +114,13 @@ export async function benchPostgres(
   const server = await PostgresServer.open()
   try {
     const network = { validators: options.validators, vendors: 1, postgres: server.url }
-    const takeovers = await onScratchNetwork(network, progress, signal, ({ files }) =>
-      timeTakeovers(files, progress, signal).finally(() => killUnder(files.dir)),
-    )
+    const takeovers = await onScratchNetwork(network, progress, signal, async ({ files }) => {
+      try {
+        return await timeTakeovers(files, progress, signal)
+      } finally {
+        await killUnder(files.dir)
+      }
+    })
     progress(`loading ${loaded.rows} rows`)
     const loading = await inScratch('cache', folder => timeLoading(server.url, folder, signal))
     return [await compareRates(server.url, options, progress, signal), ...takeovers, loading]

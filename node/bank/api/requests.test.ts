@@ -140,6 +140,7 @@ describe('who may ask what', () => {
         "/channels",
         "/channels/{channel}",
         "/channels/{channel}/close",
+        "/charters",
         "/debits",
         "/deposits",
         "/dismissals/{certificate}",

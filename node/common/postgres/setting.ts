@@ -12,7 +12,7 @@ export interface PostgresSetting {
 export const postgresVariable = 'MUPIB_POSTGRES'
 
 /** Returns the URL unchanged. Throws `bad_config` without quoting it. */
-export function checkedUrl(url: string, where: string): string {
+function checkedUrl(url: string, where: string): string {
   // With a stray "/", "?" or "#" in the password, a part of it would pass for the host, and be shown.
   if (/^postgres(ql)?:\/\/([^/?#]*@)?[^@]*$/.test(url) && URL.canParse(url)) return url
   throw new MupibError('bad_config', `${where} must be a URL such as postgres://USER:PASSWORD@HOST:5432/DATABASE`, {

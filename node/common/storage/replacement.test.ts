@@ -1,26 +1,30 @@
 // A store is replaced as a whole or not at all, wherever the process ends.
-import * as fs from 'node:fs'
+import fs from 'node:fs'
+import { syncBuiltinESMExports } from 'node:module'
 import { join } from 'node:path'
-import { expect, test, vi } from 'vitest'
+import { expect, test } from 'vitest'
 import { withTempFolder } from '../../testing/storage/temp-folder.ts'
 import type { Database } from './database.ts'
 import { blockKey } from './keys.ts'
 import { checkStore, openLevelDatabase } from './level-database.ts'
 import { finishReplacement, replaceStore } from './replacement.ts'
 
-/** Called before every change of a name on disk. */
-const disk = vi.hoisted(() => ({ beforeChange: (): void => {} }))
-
-vi.mock('node:fs', async original => {
-  const real = await original<typeof fs>()
-  const watched =
-    <Given extends unknown[]>(change: (...given: Given) => void) =>
-    (...given: Given): void => {
-      disk.beforeChange()
+/** Calls `look` before every change of a name on disk, also in modules that an earlier test file has loaded. */
+async function beforeEachChange(look, work) {
+  const real = { renameSync: fs.renameSync, rmSync: fs.rmSync }
+  for (const [name, change] of Object.entries(real))
+    fs[name] = (...given) => {
+      look()
       change(...given)
     }
-  return { ...real, renameSync: watched(real.renameSync), rmSync: watched(real.rmSync) }
-})
+  syncBuiltinESMExports()
+  try {
+    await work()
+  } finally {
+    Object.assign(fs, real)
+    syncBuiltinESMExports()
+  }
+}
 
 const genesisHash = new Uint8Array(32)
 
@@ -59,13 +63,12 @@ test('a crash before any step leaves the old store or the new one, and never goe
       crashes.push(join(folder, `crash-${crashes.length}`))
       fs.cpSync(store, crashes.at(-1)!, { recursive: true })
     }
-    disk.beforeChange = crashHere
-    await replaceStore(store, genesisHash, async next => {
-      crashHere()
-      await fill(next, 2)
-    }).finally(() => {
-      disk.beforeChange = () => {}
-    })
+    await beforeEachChange(crashHere, () =>
+      replaceStore(store, genesisHash, async next => {
+        crashHere()
+        await fill(next, 2)
+      }),
+    )
     const found: string[] = []
     for (const crashed of [...crashes, store]) {
       await finishReplacement(crashed, genesisHash)

@@ -68,7 +68,7 @@ export function changesIn(manifest: Manifest): Flaw[] {
 }
 
 /** Returns the nodes that keep less than the whole ledger in the end. */
-export const prunedIn = ({ faults }: Manifest): string[] =>
+const prunedIn = ({ faults }: Manifest): string[] =>
   faults.flatMap(fault => (fault.action === 'prune' || fault.action === 'restore' ? fault.nodes : []))
 
 /** A run reads the whole chain from an honest node that stays to the end. */

@@ -82,7 +82,7 @@ async function openNetwork(
   const dir = path.join(scratch, 'network')
   cleanups.push(async () => keepLogs(dir, path.join(folder, 'logs')))
   const postgres = await openPostgres(manifest)
-  if (postgres) cleanups.push(() => postgres.close())
+  if (postgres) cleanups.push(async () => postgres.close())
   const vendors = numbered('vendor', manifest.load.vendors)
   const options = {
     validators,

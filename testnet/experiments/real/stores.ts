@@ -148,7 +148,7 @@ function detailsOf(
   const delivered = (pending ? transactions.slice(0, -1) : transactions).flatMap(({ tokens }) => tokens)
   const values = delivered.map(({ group }) => record.groups[group]!.value)
   const block = {
-    largest: String(values.reduce((most, value) => (value > most ? value : most), 0n)),
+    largest: String(values.toSorted((a, b) => Number(b - a))[0] ?? 0n),
     tokens: transactions.reduce((sum, { tokens }) => sum + tokens.length, 0),
     pending: pending ? transactions.at(-1)!.tokens.length : 0,
     altered,

@@ -4,7 +4,7 @@ import type { Manifest } from '../../file/manifest.ts'
 import { type Begin, named } from './fault.ts'
 
 /** Starts a server for the run's stores, if a fault needs one. */
-export async function openPostgres({ faults }: Manifest): Promise<{ url: string; close(): Promise<void> } | undefined> {
+export async function openPostgres({ faults }: Manifest): Promise<{ url: string; close(): void } | undefined> {
   if (!faults.some(({ action }) => action === 'takeover')) return undefined
   const { PostgresServer } = await import('../../../postgres/server.ts')
   return PostgresServer.open()

@@ -1,9 +1,9 @@
 // testnet/experiments/real/faults/machine.ts of the simulated build.
-import { Skipped } from '../../experiments/real/faults/fault.ts'
-import { processTable } from '../machine.ts'
-import { currentRandom } from '../scheduler.ts'
+import { Skipped } from '../../../experiments/real/faults/fault.ts'
+import { processTable } from '../../machine.ts'
+import { currentRandom } from '../../scheduler.ts'
 
-export { disturbPackets } from './net.ts'
+export { disturbPackets } from '../net.ts'
 
 /** Packets that may overtake writes before one is the last: a process that keeps the order of both has few of them. */
 const overtakingMax = 3
