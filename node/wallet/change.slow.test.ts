@@ -6,6 +6,7 @@ import { backUp, restoreWallet } from '../../cli/wallet/operations.ts'
 import { headerNames } from '../../proto/x402/headers.ts'
 import { createMemoryDatabase } from '../common/storage/memory-database.ts'
 import { dyingAt, kept } from '../testing/parties/stores.ts'
+import { eventually } from '../testing/waiting.ts'
 import { publicWallet } from './http/open-wallet.ts'
 import { Market, skipTime } from './http/testing/market.ts'
 import { newOrder } from './orders.ts'
@@ -79,6 +80,26 @@ it('change that fails says why, and leaves the money in the wallet or in the acc
   expect([holdings(market, wallet), wallet.state.openEntries]).toEqual([[2n, 6n], []])
 })
 
+it.each([false, true])(
+  'a wallet in use returns the stock that no price has needed before it expires (bank away at first: %s) (U14)',
+  async isAway => {
+    const dayMs = 86_400_000
+    const market = await start(200)
+    const wallet = await market.world.openWallet(market.folder)
+    await wallet.withdraw(10)
+    skipTime(20 * dayMs)
+    for (const _ of [1, 2, 3]) await withdrawOne(wallet, 16n)
+    const pay = async () => expect(await buy(wallet, 16n)).toBe('delivered')
+    await pay()
+    expect(holdings(market, wallet)).toEqual([42n, 142n])
+    skipTime(11 * dayMs)
+    await (isAway ? market.world.restartBank(pay) : pay())
+    skipTime(dayMs)
+    await pay()
+    await eventually(() => expect([holdings(market, wallet), wallet.state.openEntries]).toEqual([[0n, 152n], []]))
+  },
+)
+
 it('a restored wallet finds the large tokens that were withdrawn after its backup', async () => {
   const market = await start(1_000)
   const { dir } = market.world.net
@@ -95,16 +116,23 @@ it('a restored wallet finds the large tokens that were withdrawn after its backu
   expect(holdings(market, restored)).toEqual([300n, 700n])
 })
 
-it('the header of a paid call stays short, also from a wallet of old tokens', async () => {
+it('the header of a paid call stays short, also from a wallet of old tokens', async ({ annotate }) => {
   const market = await start(2_000_000)
   const inner = await market.world.openWallet(market.folder)
   market.handler = ({ headers }, response) => void response.end(String(headers[headerNames.signature]!.length))
   const pay = publicWallet(inner).fetch({ maxPrice: 1_000_000, topUp: 1_000 })
-  const bytesFor = async (price: number) => Number(await (await pay(`${market.url}/${price}`)).text())
-  await inner.withdraw(600)
+  const bytesFor = async (price: number): Promise<number> => {
+    const bytes = Number(await (await pay(`${market.url}/${price}`)).text())
+    await annotate(`a price of ${price} takes a header of ${bytes} bytes`)
+    return bytes
+  }
+  await inner.withdraw(736)
+  expect(await bytesFor(40)).toBeLessThan(8_000)
+  // A wallet that has held no large token yet makes change only if the header would not fit at all.
+  expect(await bytesFor(96)).toBeLessThan(16_000)
   for (const price of [511, 89, 1_000]) expect(await bytesFor(price)).toBeLessThan(8_000)
   expect(await bytesFor(983_039)).toBeLessThan(16_000)
-  expect(market.charged).toEqual([511, 89, 1_000, 983_039])
+  expect(market.charged).toEqual([40, 96, 511, 89, 1_000, 983_039])
 })
 
 it('the commands withdraw an amount, and list a refund above the payment that it is for', async () => {

@@ -11,6 +11,7 @@ import { Mutex } from '../common/runtime/mutex.ts'
 import type { RecoveryHooks, WalletContext } from './context.ts'
 import { type Entry, isShortReturn, type Withdrawal } from './entries.ts'
 import type { Outcome } from './entry-runner.ts'
+import { LateTokens } from './late-tokens.ts'
 import { type Exchange, exchangeFor, min, mixFor } from './mix.ts'
 import type { Orders } from './orders.ts'
 import { finishReturn, returnToBank, signReturn } from './returns.ts'
@@ -45,6 +46,7 @@ export class Funds {
   readonly #context: WalletContext
   readonly #orders: Orders
   readonly #recovery: RecoveryHooks
+  readonly #late: LateTokens
   /** Payments that lack tokens take turns, so that one visit to the bank serves them all. Others do not wait. */
   readonly #refilling = new Mutex()
 
@@ -52,6 +54,7 @@ export class Funds {
     this.#context = context
     this.#orders = orders
     this.#recovery = recovery
+    this.#late = new LateTokens(context, recovery)
   }
 
   /**
@@ -60,6 +63,7 @@ export class Funds {
    */
   async pay<T>(need: Need, begin: () => Promise<T>): Promise<T> {
     const { state } = this.#context
+    if (state.hasHeldLarge) await this.#late.returnIfDue()
     const attempt = (): Promise<T | MupibError> =>
       begin().catch(error => (shortages.includes(error?.code) ? error : Promise.reject(error)))
     const first = await attempt()

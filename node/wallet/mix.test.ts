@@ -62,9 +62,9 @@ it('a large token is changed into the smaller values that its bank still issues'
   expect([held.length, worthOf(held)]).toEqual([64, 64n])
 })
 
-it.each([5_000n, 20_000n, 1_000_000n])(
+it.for([5_000n, 20_000n, 1_000_000n])(
   'with withdrawals of %i, at most one random price in ten needs change',
-  amount => {
+  async (amount, { annotate }) => {
     const prices = fc.sample(fc.noBias(fc.bigInt(1n, 1_000n)), { numRuns: 1_000, seed: 1 })
     let held: readonly OwnToken[] = []
     let waits = 0
@@ -78,6 +78,7 @@ it.each([5_000n, 20_000n, 1_000_000n])(
       }
       held = without(held, chooseTokens(held, price, 1n, 0))
     }
+    await annotate(`${waits} of ${prices.length} payments wait for change`)
     expect(waits / prices.length).toBeLessThanOrEqual(0.1)
   },
 )

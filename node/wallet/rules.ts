@@ -32,6 +32,7 @@
 // U13 A wallet that cannot pay a price exactly returns tokens, and orders others of the same worth. It stores those orders
 //    in the write that ends the return, and only if the bank has refunded every token. So change is ordered once, and
 //    takes nothing else from the account.
+// U14 Before a payment, a wallet with denominations returns the tokens that are past their pay-by date.
 
 import type { Digest } from '../../proto/crypto/hash.ts'
 import { assert } from '../../proto/errors.ts'
