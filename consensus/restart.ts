@@ -53,6 +53,7 @@ export function createCore(config: CoreConfig, restored: Restored): Core {
     firstSigned: Number.POSITIVE_INFINITY,
     suspendedView: undefined,
     rejoin,
+    asksPeers: restored.asksPeers === true && config.validators === 1 && !isStandby(config),
     answered: new Set(),
     ownAtStart: ownRecordOf(restored, tipView),
     pending: new Set(),
@@ -188,11 +189,12 @@ function isUnknownToJournal(core: Core, held: HeldVotes): boolean {
   return !isProposalKnown || !held.votes.every(isKnown)
 }
 
-/** Rules 8b and 8d: returns true when this node becomes entitled to sign. */
+/** Rules 8b, 8d and 11f: returns true when this node becomes entitled to sign. */
 export function mayStartSigning(turn: Turn): boolean {
   const { core } = turn
   if (core.signing !== 'asking' && core.signing !== 'suspended') return false
   if (core.answered.size < core.quorum - 1) return false
+  if (core.config.validators === 1 && (core.asksPeers || core.finalizedView > finalView(core))) return false
   if (core.signing === 'suspended' && core.suspendedView !== undefined) {
     if (!core.rejoin || finalView(core) <= core.suspendedView) return false
     // Not from the tip's view on: while this node catches up, much later views are decided.

@@ -44,7 +44,7 @@
 //     c. While far behind, forget views more than the vote window below the newest finalization. Of their blocks, keep
 //        those up to the last that this node has executed or voted for; the others come with the catch-up.
 //  8. Upon a start: restore the journal and follow at once, but sign nothing
-//     a. until q−1 others have reported which votes of this key they hold in its newest view (if n = 1, sign at once);
+//     a. until q−1 others have reported which votes of this key they hold in its newest view (if n = 1, see 11f);
 //     b. then sign, and resend stored votes of undecided views instead of signing new ones.
 //     c. If others hold a vote that the journal lacks, this node is suspended, which it records,
 //     d. until an operator allows it to rejoin and a later view is final. It then signs only in later views, and records
@@ -71,6 +71,8 @@
 //     d. Upon a message of an ended epoch: send its sender the finalization that ended it, at most once in T. Upon one of
 //        a later epoch, or a start on a seal: fetch what ends the current view.
 //     e. A standby follows and signs nothing. Where a validator would time out, it fetches the certificates that it lacks.
+//     f. If n = 1, no other validator can tell a store that it is old, and the epoch may have ended long ago. So the shell
+//        first asks the other nodes, if there are any. Sign only once every known finalization is committed.
 //
 // A step's first effect writes its own votes, proposals and blocks, so they are on disk before any other effect.
 // Votes and certificates are in tally.ts, blocks in tree.ts, proposals in proposal.ts, work and timer in work.ts,
@@ -196,6 +198,9 @@ function absorb(turn: Turn, input: Input): void {
       break
     case 'otherEpoch':
       meetOtherEpoch(turn, input.peer, input.epoch)
+      break
+    case 'peersAsked':
+      turn.core.asksPeers = false
       break
     case 'heldVotes':
       takeHeldVotes(turn, input.from, input.held)

@@ -160,6 +160,8 @@ export interface Core {
   /** Newest view for which others hold own votes that the journal lacks. */
   suspendedView: number | undefined
   readonly rejoin: boolean
+  /** This node is the only validator, and waits for the input `peersAsked` (rule 11f). */
+  asksPeers: boolean
   /**
    * Validators that have reported which votes of this key they hold, and what the journal held of them at the start.
    */

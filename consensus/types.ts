@@ -83,6 +83,8 @@ export type Input =
   | { readonly type: 'linkUp'; readonly peer: number }
   /** A peer sent a message of another epoch. The shell has neither verified it nor passed it on. */
   | { readonly type: 'otherEpoch'; readonly peer: number; readonly epoch: number }
+  /** The other nodes have sent their newest certificates, or have had enough time for it (rule 11f). */
+  | { readonly type: 'peersAsked' }
   /** One validator's answer to `askHeldVotes`; undefined if it holds none. */
   | { readonly type: 'heldVotes'; readonly from: number; readonly held: HeldVotes | undefined }
   /**
@@ -122,6 +124,8 @@ export interface Restored {
   readonly journal: readonly JournalEntry[]
   /** An operator allows a store that lost votes to sign again. */
   readonly rejoin: boolean
+  /** If this node is the only validator, it signs nothing before the input `peersAsked` (rule 11f). */
+  readonly asksPeers?: boolean
 }
 
 /** Proof that a validator signed two things of which it may sign only one (rule 9). */

@@ -1,4 +1,5 @@
 // Running validators across changes of their list.
+import { rmSync } from 'node:fs'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { verifyAnswer } from '../../proto/answer.ts'
 import { newestRules } from '../../proto/charter/charter.ts'
@@ -12,8 +13,8 @@ import { eventually, until } from '../testing/waiting.ts'
 import { ConsensusLoop } from './replica/consensus-loop.ts'
 import { Transport } from './transport.ts'
 
-async function network(validators = 4) {
-  const net = await TestNetwork.create({ validators })
+async function network(validators = 4, timing = {}) {
+  const net = await TestNetwork.create({ validators, timing })
   const blamed = vi.spyOn(Transport.prototype, 'blame')
   onTestFinished(async () => {
     const blames = [...blamed.mock.calls]
@@ -138,6 +139,28 @@ it('all validators change their keys at once, one of them while it is down', asy
   await agree([3, 1, 2], 1)
   await net.start(0)
   await shows([0], { state: 'voting', epoch: 1 })
+})
+
+it('a node that has lost its store replays the epochs in which it was the only validator, and signs nothing there', async () => {
+  const { net, decide, shows, agree, stop } = await network(1, { idleMs: 1_000 })
+  net.addNode(1)
+  await net.start(0, 1)
+  await decide(0)
+  await changeValidators(net, { standbys: ['v1'] })
+  await agree([0, 1], 1)
+  await changeValidators(net, { validators: ['v1'], standbys: ['v0'] })
+  await agree([1, 0], 2)
+
+  await stop(0)
+  rmSync(net.storeOf(0), { recursive: true })
+  await net.start(0)
+  await shows([0], { state: 'standby', epoch: 2 })
+  await agree([1, 0], 2)
+
+  // The only validator does not depend on its standby.
+  await stop(0, 1)
+  await net.start(1)
+  await shows([1], { state: 'voting' })
 })
 
 it('goes on after every validator has stopped between the seal and the next core', async () => {

@@ -33,6 +33,7 @@ import { createRedialer, type Redialer } from '../common/p2p/redial.ts'
 import { createRequests, type Requests } from '../common/p2p/requests.ts'
 import { createSessionServer, type Session, type SessionHandlers, type SessionServer } from '../common/p2p/sessions.ts'
 import { codeOf, isDamage, isOfTheMoment, isSendersFault } from '../common/runtime/faults.ts'
+import { readPeers } from '../common/runtime/network-files.ts'
 import type { Level } from './monitoring/events.ts'
 import type { Peers, Replica } from './replica/replica.ts'
 import type { Roster } from './roster.ts'
@@ -204,6 +205,11 @@ export class Transport implements Peers {
     return this.#numbers(this.#requests?.reachablePeers() ?? []).filter(
       peer => roster.isFellow(peer) || roster.lastEpochOf(roster.peerIdOf(peer)) === undefined,
     )
+  }
+
+  names(): readonly string[] {
+    if (!this.#book) return [...readPeers(this.#options.peersFile).keys()]
+    return [...this.#roster.fellows(), ...this.#strangers].map(({ name }) => name)
   }
 
   #numbers(peerIds: readonly string[]): number[] {

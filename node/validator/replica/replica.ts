@@ -35,6 +35,8 @@ export interface Peers {
   request(peer: number, request: FetchRequest, patience: Patience): Promise<FetchResponse>
   /** Returns the validators that can be asked now. */
   reachable(): readonly number[]
+  /** Returns the names of the nodes that this one tries to reach. Its own may be among them. */
+  names?(): readonly string[]
   /** A validator sent something false. */
   blame(peer: number, reason: string): void
 }
@@ -100,7 +102,7 @@ export class Replica {
       publish: (topic, bytes) => peers.publish(topic, bytes),
       announce: (digests, to) => peers.announce(digests, to),
     })
-    this.#term = this.#createTerm(home.restored)
+    this.#term = this.#createTerm({ ...home.restored, asksPeers: this.#otherNodes > 0 })
     if (this.#hasFinalBlock) this.roster.endHandover()
   }
 
@@ -111,6 +113,10 @@ export class Replica {
 
   get injected(): InjectedMachine {
     return this.#term.injected
+  }
+
+  get #otherNodes(): number {
+    return new Set(this.#options.peers.names?.().filter(name => name !== this.roster.name)).size
   }
 
   #createLoop(): ConsensusLoop {
@@ -197,6 +203,7 @@ export class Replica {
   /** Call this when the network is up and others can be reached. */
   connected(): void {
     if (this.#options.home.restored.rejoin) this.#loop.write([useUpRejoin()])
+    this.#term.askPeers(this.#otherNodes)
     this.announcements.pending()
   }
 
@@ -223,8 +230,12 @@ export class Replica {
     this.#term.end()
     home.epochs.add(charter!)
     roster.beginHandover()
-    this.#term = this.#createTerm(restoredAfter(this.core, { block: tip.block, outcome: tip.outcome }))
+    const restored = restoredAfter(this.core, { block: tip.block, outcome: tip.outcome })
+    // A node that has signed nothing in the ended epoch may be replaying history.
+    const asksPeers = !Number.isFinite(this.core.firstSigned) && this.#otherNodes > 0
+    this.#term = this.#createTerm({ ...restored, asksPeers })
     rosterChanged?.()
+    this.#term.askPeers(this.#otherNodes)
     this.#forgetLost()
     // To the new core every link is new. It sends each peer the seal's certificate.
     const links = peers.reachable().map((peer): Input => ({ type: 'linkUp', peer: roster.toCore(peer) }))

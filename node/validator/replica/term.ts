@@ -25,6 +25,9 @@ import type { Executor } from './executor.ts'
 import type { InjectedMachine, InjectedMachineFor } from './fault-injection.ts'
 import { SignatureVerifier } from './signatures.ts'
 
+/** How long the only validator waits for the other nodes (rule 11f). A standby that is down must not halt the ledger. */
+const askPeersMs = 5_000
+
 /** What outlasts a term. */
 export interface TermPorts
   extends FetcherPorts,
@@ -84,6 +87,19 @@ export class Term {
     const seals = Array.from({ length: this.epoch.number }, (_, ended) => epochs.sealOf(ended)!.finality.certificate)
     const first = { block: home.genesis.block, outcome: home.genesis.outcome }
     return { network, seals, validators: this.epoch.keys.length, self, timing: genesis.timing, signer, genesis: first }
+  }
+
+  /** Rule 11f: lets the only validator sign once this many other nodes have answered, or their time is up. */
+  askPeers(count: number): void {
+    if (!this.core.asksPeers) return
+    const done = (): void => {
+      if (!this.#hasEnded) this.#ports.loop.push({ type: 'peersAsked' })
+    }
+    setTimeout(done, count > 0 ? askPeersMs : 0).unref()
+    const answered = new Set<number>()
+    this.missing.askPeers(peer => {
+      if (answered.add(peer).size >= count) done()
+    })
   }
 
   /** Ends the fetches. Answers that are still on their way reach no core. */

@@ -246,11 +246,21 @@ export class MissingData {
   }
 
   fetchCertificate(view: number): void {
-    const { core, machine, signatures } = this.#ports
+    this.#pursueCertificates(`certificate/${view}`, view, () => isCertificateMissing(this.#ports.core, view))
+  }
+
+  /** Rule 11f: asks every peer whether the chain goes on beyond this store, and reports each that has answered. */
+  askPeers(answered: (peer: number) => void): void {
+    const { core } = this.#ports
+    this.#pursueCertificates('newest-certificates', core.view, () => core.asksPeers, answered)
+  }
+
+  #pursueCertificates(name: string, view: number, wanted: () => boolean, answered?: (peer: number) => void): void {
+    const { machine, signatures } = this.#ports
     this.#ports.fetcher.pursue(
-      `certificate/${view}`,
+      name,
       undefined,
-      () => isCertificateMissing(core, view),
+      wanted,
       () => ({ type: 'certificates', view }),
       (peer, response): Attempt => {
         if (response.type !== 'certificates') return 'next'
@@ -262,6 +272,7 @@ export class MissingData {
           return 'next'
         }
         for (const certificate of certificates) this.#ports.pushFrom(peer, { type: 'certificate', certificate })
+        answered?.(peer)
         // The answer may not be what the core lacks; `wanted` ends the fetch.
         return 'next'
       },
