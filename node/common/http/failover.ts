@@ -6,12 +6,23 @@ import { exchange, type HttpReply, type HttpRequest } from './exchange.ts'
 
 /** A paused owner takes requests and never answers, so callers that wait look for another one this often. */
 const lookEveryMs = 1_000
+/** While all addresses are silent, the caller's own line may be slow, so its wait for each doubles up to this. */
+const probeMsMax = 4_000
 
-async function isHealthy(origin: string): Promise<boolean> {
+/** How likely an address is the owner's. Silence ranks above a refusal, because the owner may be far away or overloaded. */
+const ranks = { refusing: 0, silent: 1, rateLimited: 2, healthy: 3 } as const
+
+async function rankOf(origin: string, limitMs: number): Promise<number> {
   const url = new URL('/health', origin)
   const request = { method: 'GET', url, headers: {}, body: new Uint8Array(), signal: undefined }
-  const reply = await exchange({ ...request, limitMs: lookEveryMs, replyBytesMax: 4_096 }).catch(() => undefined)
-  return reply?.status === 200
+  try {
+    const { status } = await exchange({ ...request, limitMs, replyBytesMax: 4_096 })
+    if (status === 200) return ranks.healthy
+    // Anybody can use up the owner's share for unsigned requests. A standby limits nobody.
+    return status === 429 ? ranks.rateLimited : ranks.refusing
+  } catch (error) {
+    return (error as MupibError).code === 'timeout' ? ranks.silent : ranks.refusing
+  }
 }
 
 /** The addresses of one service, shared by all its callers in this process. */
@@ -23,19 +34,24 @@ class Addresses {
   readonly #open = new Set<AbortController>()
   #timer: NodeJS.Timeout | undefined
   #looking: Promise<void> | undefined
+  #probeMs: number = lookEveryMs
 
   constructor(origins: readonly string[]) {
     this.origins = origins
     this.current = origins[0]!
   }
 
-  /** Moves to another address if that is the owner's and the current one is not. Ends the requests to the old one. */
+  /** Moves to another address if that ranks above the current one. Ends the requests to the old one. */
   #look(): Promise<void> {
     this.#looking ??= (async () => {
       const others = this.origins.filter(origin => origin !== this.current)
-      const owner = others[(await Promise.all(others.map(isHealthy))).indexOf(true)]
-      if (owner !== undefined && !(await isHealthy(this.current))) {
-        this.current = owner
+      const ofOthers = await Promise.all(others.map(origin => rankOf(origin, this.#probeMs)))
+      const best = Math.max(ranks.refusing, ...ofOthers)
+      const ofCurrent = best === ranks.refusing ? best : await rankOf(this.current, this.#probeMs)
+      const areSilent = best === ranks.silent && ofCurrent === ranks.silent
+      this.#probeMs = areSilent ? Math.min(2 * this.#probeMs, probeMsMax) : lookEveryMs
+      if (best > ofCurrent) {
+        this.current = others[ofOthers.indexOf(best)]!
         for (const request of this.#open) request.abort()
       }
       this.#looking = undefined
