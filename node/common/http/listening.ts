@@ -80,7 +80,7 @@ export async function listenAsService(
 ): Promise<Listening> {
   warnIfUnencrypted(address, log)
   if (!address.tls) return { http: await listenAt(server, address) }
-  const { front, close } = createTlsFront(server.server, address.tls)
+  const { front, close } = createTlsFront(server.server, address.tls, log)
   server.addHook('onClose', close)
   const http = await listenAt(server, { host: '127.0.0.1', port: 0 })
   const https = await bind('https', front, address, where => once(front.listen(where), 'listening'))

@@ -18,8 +18,17 @@ export interface ServerLog {
   warn(fields: { readonly event: string }, message: string): void
 }
 
+/** The contents of the files. */
+interface TlsPair {
+  readonly cert: string
+  readonly key: string
+}
+
+/** A standby listens anew when it takes over, and a failed renewal must not end it then. */
+const lastUsable = new WeakMap<TlsFiles, TlsPair>()
+
 /** Returns the contents of the files, as Node's servers take them. Throws `bad_config` or `permission`. */
-export function readTls(files: TlsFiles): { readonly cert: string; readonly key: string } {
+export function readTls(files: TlsFiles): TlsPair {
   const pair = { cert: readTextFile(files.cert, 'the TLS certificate'), key: readTextFile(files.key, 'the TLS key') }
   try {
     // Node takes an empty file for a missing option, and would then fail every handshake.
@@ -32,7 +41,23 @@ export function readTls(files: TlsFiles): { readonly cert: string; readonly key:
       cause,
     })
   }
+  lastUsable.set(files, pair)
   return pair
+}
+
+const warnNotReloaded = (log: ServerLog, error: unknown): void =>
+  log.warn({ event: 'tls_not_reloaded' }, `the old certificate stays in use: ${(error as Error).message}`)
+
+/** Throws like `readTls`, unless the files were usable earlier in this process. */
+function readTlsOrLast(files: TlsFiles, log: ServerLog): TlsPair {
+  try {
+    return readTls(files)
+  } catch (error) {
+    const last = lastUsable.get(files)
+    if (!last) throw error
+    warnNotReloaded(log, error)
+    return last
+  }
 }
 
 /**
@@ -45,7 +70,7 @@ export function reloadOnHangUp(server: Server, files: TlsFiles, log: ServerLog):
       server.setSecureContext(readTls(files))
       log.info({ event: 'tls_reloaded' }, `read ${files.cert} again`)
     } catch (error) {
-      log.warn({ event: 'tls_not_reloaded' }, `the old certificate stays in use: ${(error as Error).message}`)
+      warnNotReloaded(log, error)
     }
   }
   process.on('SIGHUP', reload)
@@ -56,10 +81,18 @@ const handshakeLimitMs = 10_000
 
 /**
  * Creates a TLS server that hands each connection to `plain` after its handshake, so that all limits of `plain` apply.
- * When too many handshakes are unfinished, it ends the oldest. Throws like `readTls`.
+ * When too many handshakes are unfinished, it ends the oldest. Throws like `readTlsOrLast`.
  */
-export function createTlsFront(plain: HttpServer, files: TlsFiles): { readonly front: Server; close(): Promise<void> } {
-  const front = createServer({ ...readTls(files), handshakeTimeout: handshakeLimitMs, ALPNProtocols: ['http/1.1'] })
+export function createTlsFront(
+  plain: HttpServer,
+  files: TlsFiles,
+  log: ServerLog,
+): { readonly front: Server; close(): Promise<void> } {
+  const front = createServer({
+    ...readTlsOrLast(files, log),
+    handshakeTimeout: handshakeLimitMs,
+    ALPNProtocols: ['http/1.1'],
+  })
   const most = Math.ceil(connectionsMax() / 4)
   const open = new Set<Socket>()
   const handshaking = new Map<string, Socket>()
