@@ -3,6 +3,7 @@ import type { FastifyInstance } from 'fastify'
 import { Counter, Gauge, Histogram, Registry } from 'prom-client'
 import { measureProgram } from '../http/program-metrics.ts'
 import type { LedgerClient } from '../ledger-client/types.ts'
+import { systemCodeOf } from '../runtime/errors.ts'
 import { folderBytes } from '../runtime/files.ts'
 import { visibleMetrics } from './metrics-access.ts'
 import type { ServiceHome } from './party-home.ts'
@@ -17,7 +18,10 @@ export function addMetrics(
   const registry = new Registry()
   const visible = visibleMetrics(registry, home)
   const registers = [registry]
-  measureProgram(registry, { name, role, state, storeBytes: () => folderBytes(store) })
+  // A cache of PostgreSQL may be deleted at any time.
+  const storeBytes = (): Promise<number> =>
+    folderBytes(store).catch(error => (systemCodeOf(error) === 'ENOENT' ? 0 : Promise.reject(error)))
+  measureProgram(registry, { name, role, state, storeBytes })
   new Gauge({
     name: 'mupib_certificate_expiry_timestamp_seconds',
     help: 'When the own certificate runs out, in seconds since 1970',
