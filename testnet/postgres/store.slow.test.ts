@@ -68,7 +68,7 @@ describe.skipIf(!postgresPrograms())('a store in PostgreSQL', () => {
     const url = new URL(server.url)
     const port = Number(url.port)
     const sockets = new Set()
-    const line = { isCut: false, losesAnswerTo: undefined, lost: 0, url: '' }
+    const line = { isCut: false, cutsAt: undefined, losesAnswerTo: undefined, lost: 0, url: '' }
     const relay = net.createServer(near => {
       const far = net.connect(port, '127.0.0.1')
       let isLosing = false
@@ -77,7 +77,7 @@ describe.skipIf(!postgresPrograms())('a store in PostgreSQL', () => {
         socket.on('error', () => {}).on('close', () => [near, far].map(each => each.destroy()))
       }
       near.on('data', data => {
-        if (line.isCut) return near.destroy()
+        if (line.isCut || (line.cutsAt && data.includes(line.cutsAt))) return near.destroy()
         if (line.losesAnswerTo && data.includes(line.losesAnswerTo)) [isLosing, line.losesAnswerTo] = [true, undefined]
         far.write(data)
       })
@@ -159,7 +159,11 @@ describe.skipIf(!postgresPrograms())('a store in PostgreSQL', () => {
     const service = Fastify()
     onTestFinished(() => service.close())
     const [asked, decided] = [withResolvers(), withResolvers()]
-    service.get('/payment', async () => (asked.resolve(), await decided.promise, { presented: false }))
+    service.get('/payment', async () => {
+      asked.resolve()
+      await decided.promise
+      return { presented: false }
+    })
     service.get('/status', async () => ({ state: 'running' }))
     answerOnlyAsOwner(service, 'bank', former)
     const origin = await service.listen({ host: '127.0.0.1', port: 0 })
@@ -302,6 +306,32 @@ describe.skipIf(!postgresPrograms())('a store in PostgreSQL', () => {
     await store.write([{ type: 'delete', key: key(1) }], { sync: true }).finally(() => store.close())
     await importStore(on('a'))
     expect(await visit(on('b'))).toEqual(['2=1'])
+  })
+
+  test('only the machine that began an export can finish it', async () => {
+    const [on, line] = [newParty(), await openLine()]
+    await visit(on('a'), [[put(1, 1)]])
+    await visit(on('b'))
+    line.losesAnswerTo = 'exported'
+    await failing(exportStore(on('a', line.url)), 'unreachable')
+    for (const machine of ['b', 'empty']) await failing(exportStore(on(machine)), 'conflict')
+    await exportStore(on('a'))
+    const store = await openPartyStore({ ...on('a'), postgres: undefined })
+    expect(await contents(store).finally(() => store.close())).toEqual(['1=1'])
+  })
+
+  test('an export after an import that was cut off keeps the newer rows', async () => {
+    const [on, line] = [newParty(), await openLine()]
+    const local = () => openPartyStore({ ...on('a'), postgres: undefined })
+    await visit(on('a'), [[put(1, 1)]])
+    await exportStore(on('a'))
+    const before = await local()
+    await before.write([put(1, 2)], { sync: true }).finally(() => before.close())
+    line.cutsAt = 'COMMIT'
+    await failing(importStore(on('a', line.url)), 'unreachable')
+    await exportStore(on('a'))
+    const after = await local()
+    expect(await contents(after).finally(() => after.close())).toEqual(['1=2'])
   })
 
   test('a command that was paused commits nothing once the store has moved out', async () => {

@@ -7,15 +7,17 @@ import { type Database, type WriteOp, wholeRange } from '../storage/database.ts'
 import { formatKey, newestFormat, newestFormatOperation } from '../storage/format.ts'
 import { metaKey, prefixes } from '../storage/keys.ts'
 import { openLevelDatabase } from '../storage/level-database.ts'
-import type { Position, Term } from './history.ts'
+import { lastTerm, type Position, type Term } from './history.ts'
 import type { Row } from './tables.ts'
 
 /** Marks a store as a cache. Holds its terms as JSON, or nothing while it is being loaded. */
 const termsKey = metaKey('postgres-terms')
 const batchKey = metaKey('postgres-batch')
+/** Holds the id of the term in which an export into this cache began. */
+const exportKey = metaKey('postgres-export')
 
 /** Rows that describe one local store, and so are not copied. */
-const localKeys = [termsKey, batchKey, metaKey('genesis'), metaKey('value-log')]
+const localKeys = [termsKey, batchKey, exportKey, metaKey('genesis'), metaKey('value-log')]
 const isLocal = (key: Uint8Array): boolean =>
   key[0] === prefixes.batchMarker || (key[0] === prefixes.meta && localKeys.some(local => bytesEqual(local, key)))
 
@@ -124,12 +126,21 @@ export class Cache {
     this.#database = await openLevelDatabase(this.location, { genesisHash: this.#genesisHash, isCache: true })
   }
 
+  /** Notes that the store is about to move from PostgreSQL into this cache. */
+  beginExport(from: Position): Promise<void> {
+    return this.#write([], [put(exportKey, lastTerm(from).id)])
+  }
+
+  hasBegunExport(from: Position): boolean {
+    return read<string>(this.#database, exportKey) === lastTerm(from).id
+  }
+
   /** Makes a store of its own out of the cache, and closes it. */
   async promote(): Promise<void> {
     await this.close()
     // Opened anew to be synced: the opening writes out what the log holds, and the batch is synced as in any store.
     const store = await openLevelDatabase(this.location, { genesisHash: this.#genesisHash, createIfMissing: false })
-    const removals = [termsKey, batchKey].map((key): WriteOp => ({ type: 'delete', key }))
+    const removals = [termsKey, batchKey, exportKey].map((key): WriteOp => ({ type: 'delete', key }))
     await store.write(removals, { sync: true }).finally(() => store.close())
   }
 

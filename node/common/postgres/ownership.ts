@@ -83,7 +83,7 @@ export const importStore = (home: StoreHome): Promise<void> =>
 
 /**
  * Moves a stopped party's store out of PostgreSQL. Its rows stay there, marked so that nobody serves them. May be
- * repeated after a failure. Throws like `ownStore`.
+ * repeated after a failure. Throws `conflict` if the store has moved into another folder, and like `ownStore`.
  */
 export const exportStore = (home: StoreHome): Promise<void> =>
   withFollower(home, async follower => {
@@ -91,11 +91,19 @@ export const exportStore = (home: StoreHome): Promise<void> =>
     if (follower.head?.state !== 'exported') {
       const head = await follower.follow()
       if (!head) throw noStore(follower, home)
+      await cache.beginExport(head)
       if (!follower.isVacant || !(await tables.mark(head, 'exported')))
         throw new MupibError('not_owner', `another process has just taken the store of ${home.name}`, {
           hint: 'stop its standby first',
         })
     } else if (await cache.isOriginal()) return
-    await follower.catchUp((await follower.look())!)
+    const exported = (await follower.look())!
+    // After an import that was cut off, the cache is newer than the rows that the last export has left behind.
+    if (isCacheAhead(follower)) return cache.promote()
+    if (!cache.hasBegunExport(exported))
+      throw new MupibError('conflict', `the store of ${home.name} was already exported into another folder`, {
+        hint: 'run it there; if that store is lost, see "Moving a store out" in docs/operating/postgres.md',
+      })
+    await follower.catchUp(exported)
     await cache.promote()
   })
