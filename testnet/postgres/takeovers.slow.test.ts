@@ -73,12 +73,13 @@ describe.skipIf(!postgresPrograms())('bank and auditor on PostgreSQL', () => {
     },
     async (owner, standby) => {
       await pauseActor(owner)
+      const logged = fs.statSync(owner.logFile).size
       await untilOwner(standby, failureLimitMs)
       await purchasesGoOn()
       await resumeActor(owner)
       expect(await isOwner(owner)).toBe(false)
       await soon(() => expect(processesOf(owner)).toEqual([]))
-      expect(fs.readFileSync(owner.logFile, 'utf8').trim().split('\n').at(-1)).toContain('"not_owner"')
+      expect(String(fs.readFileSync(owner.logFile).subarray(logged))).toContain('"not_owner"')
     },
     async (owner, standby) => {
       await killActor(standby)
