@@ -31,6 +31,7 @@ export interface MemberStart {
   readonly log: PartyLog
   readonly signal: AbortSignal
   readonly database?: Database
+  readonly mayDial?: () => boolean
 }
 
 type Progress = Pick<Output, 'progress'>
@@ -47,9 +48,12 @@ export async function serveMember(
     const store = await becomeOwner(home, output, options, processLog)
     if (home.postgres && !store) return undefined
     const party = await untilDismissed(home, signal => {
+      if (!store) return open({ log, signal })
       const lost = new AbortController()
-      store?.failed.catch(error => lost.abort(error))
-      return open(store ? { log, signal: AbortSignal.any([signal, lost.signal]), database: store } : { log, signal })
+      store.failed.catch(error => lost.abort(error))
+      // A validator keeps one connection for each key, so a former owner that dialled would cut the new one off.
+      const mayDial = (): boolean => store.holdsLease
+      return open({ log, signal: AbortSignal.any([signal, lost.signal]), database: store, mayDial })
     }).catch(error => abandon(store?.failure ?? error, store))
     addHealthRoute(party.server)
     const measure = (registry: Registry): void => {

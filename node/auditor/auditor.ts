@@ -45,6 +45,8 @@ export interface AuditorOptions {
   readonly reachMs?: number
   /** Aborts a start that is waiting for the validators. */
   readonly signal?: AbortSignal
+  /** While this returns false, no connection to a validator is opened. */
+  readonly mayDial?: () => boolean
 }
 
 /** How long a graceful stop waits for the verdicts on what it flushed, and for the banks. */
@@ -102,7 +104,7 @@ export class Auditor {
     let auditor: Auditor | undefined
     try {
       const members = await MemberRegistry.open(home, opened)
-      client = await connectMember(home, log, options.signal)
+      client = await connectMember(home, log, options.signal, options.mayDial)
       await (reachMs === undefined ? client.ready() : reachLedger(client, reachMs))
       auditor = new Auditor(await openParts(context, client, members, recover))
       await auditor.#resume(recover, without)

@@ -87,6 +87,8 @@ export interface BankOptions {
   readonly log?: PartyLog
   /** Aborts a start that is waiting for the validators. */
   readonly signal?: AbortSignal
+  /** While this returns false, no connection to a validator is opened. */
+  readonly mayDial?: () => boolean
   /** Used instead of the home's store. */
   readonly database?: Database
 }
@@ -177,7 +179,7 @@ export class Bank extends Books {
     let follower: MemberFollower | undefined
     let bank: Bank | undefined
     try {
-      client = await connectMember(home, log, options.signal)
+      client = await connectMember(home, log, options.signal, options.mayDial)
       if (isForCommand) await reachLedger(client, commandReachMs)
       follower = await MemberFollower.open(client, members, context, recover ? blocksAfterLoss : 0)
       const sequences = await context.records.sequences()

@@ -1,9 +1,11 @@
 // Bank and auditor as real processes on a real PostgreSQL, each with a standby, under purchases.
 import * as fs from 'node:fs'
 import * as path from 'node:path'
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { mupib } from '../../cli/testing/programs.ts'
 import { getJson, getText } from '../../node/common/http/exchange.ts'
+import { networkLimits } from '../../node/common/p2p/limits.ts'
+import { Connection } from '../../node/common/postgres/connection.ts'
 import { eventually } from '../../node/testing/waiting.ts'
 import { shopDuring } from '../load/crash/crash-payments.ts'
 import { openMarket } from '../load/market.ts'
@@ -142,6 +144,25 @@ describe.skipIf(!postgresPrograms())('bank and auditor on PostgreSQL', () => {
     await stopActor(standby)
     expect((await accounts()).errors).toContain('"not_owner"')
     expect(await isOwner(owner)).toBe(true)
+  })
+
+  test.for([0, 1])('a former owner that cannot reach PostgreSQL leaves the validators alone (pair %i)', async at => {
+    const [first, second] = pairs[at]
+    const admin = new Connection({ url: server.url, leaseMs: 0 })
+    onTestFinished(() => admin.close())
+    const login = first.name
+    await admin.query(`CREATE ROLE ${login} LOGIN SUPERUSER PASSWORD '${server.password}'`)
+    await stopActor(second)
+    editConfig(first.configFile, () => ({ postgres: server.url.replace('//mupib', `//${login}`) }))
+    await restartActor(first)
+    editConfig(first.configFile, () => ({ postgres: server.url }))
+    await restartActor(second, asStandby)
+    await admin.query(`ALTER ROLE ${login} NOLOGIN`)
+    await admin.query('SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = $1', [login])
+    await untilOwner(second, failureLimitMs)
+    const logged = fs.statSync(second.logFile).size
+    await pause(3 * networkLimits.redialCapMs)
+    expect(String(fs.readFileSync(second.logFile).subarray(logged))).not.toContain('validator_down')
   })
 
   test('the store moves out and in again with its books', async () => {

@@ -41,6 +41,8 @@ export interface ConnectOptions {
   readonly fingerprint?: Digest
   /** Returns whether another certificate is the client's too. Its sequences go on across renewals and new keys. */
   readonly isOwn?: (fingerprint: Digest) => boolean
+  /** While this returns false, the client opens no connection. */
+  readonly mayDial?: (() => boolean) | undefined
   readonly log?: (event: ClientEvent) => void
 }
 
@@ -374,6 +376,7 @@ export async function connectLedger(options: ConnectOptions): Promise<LedgerClie
   const host = await createHost({
     privateKey: seed,
     listen: [],
+    mayDial: options.mayDial,
     networkTag: networkTagOf(epochs.network),
     isAdmitted: peerId => (client?.roster.admits(peerId) ? 'validator' : undefined),
     ...(log === undefined ? {} : { log }),

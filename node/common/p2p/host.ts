@@ -40,6 +40,8 @@ export interface HostOptions {
   networkTag: string
   /** Returns a peer's role, asked anew each time; undefined if it may not connect. */
   isAdmitted: (peerId: string) => PeerRole | undefined
+  /** While this returns false, every dial fails. Open connections stay. */
+  mayDial?: (() => boolean) | undefined
   log?: (event: NetworkEvent) => void
   /** Monotonic milliseconds, for the penalties. */
   now?: () => number
@@ -168,7 +170,7 @@ function createNode(
     // it would open a stream to every peer every ten seconds; yamux pings and `guardSocket` find dead peers as well
     connectionMonitor: { enabled: false },
     connectionGater: {
-      denyDialPeer: isRefused,
+      denyDialPeer: peerId => options.mayDial?.() === false || isRefused(peerId),
       // nobody else sees a connection before libp2p reads from it
       denyInboundConnection(connection) {
         guardSocket(connection)

@@ -11,10 +11,15 @@ import type { PartyLog } from './party-log.ts'
  * Connects a bank or an auditor to the validators, as the member that has all its certificates. The signal closes the
  * client. Throws like `connectLedger`.
  */
-export async function connectMember(home: ActorHome, log: PartyLog, signal?: AbortSignal): Promise<LedgerClient> {
+export async function connectMember(
+  home: ActorHome,
+  log: PartyLog,
+  signal?: AbortSignal,
+  mayDial?: () => boolean,
+): Promise<LedgerClient> {
   const { genesis, epochs, seed, peersFile, fingerprint, members, name } = home
   const isOwn = (signer: Digest): boolean => members.ofCertificate(signer)?.name === name
-  const client = await connectLedger({ genesis, epochs, seed, peersFile, fingerprint, isOwn, log })
+  const client = await connectLedger({ genesis, epochs, seed, peersFile, fingerprint, isOwn, log, mayDial })
   if (signal?.aborted) return abandon(signal.reason, client)
   signal?.addEventListener('abort', () => void client.close().catch(() => {}))
   return client

@@ -8,7 +8,7 @@ import { FieldReader } from '../../../../proto/field-reader.ts'
 import { certificatesFor, type Member } from '../../../../proto/payment/members.ts'
 import type { Membership, Revocation } from '../../../../proto/records.ts'
 import { decodeRecordAnswer } from '../../../../proto/wire/client-messages.ts'
-import { exchange } from '../../http/exchange.ts'
+import { exchangeWithOwner } from '../../http/failover.ts'
 import type { Service } from '../../http/server.ts'
 import type { LedgerClient } from '../../ledger-client/types.ts'
 import { parseBounded } from '../../runtime/bounded-json.ts'
@@ -27,7 +27,14 @@ const replyLimits = { limitMs: 10_000, replyBytesMax: 1024 * 1024 } as const
 async function ask(home: ActorHome, { name, role }: Member, signal: AbortSignal): Promise<Membership | Revocation> {
   const { base } = serviceNamed(home.servicesFile, name, role)
   const url = new URL(`/dismissals/${home.fingerprint}`, base)
-  const { body } = await exchange({ method: 'GET', url, headers: {}, body: new Uint8Array(), signal, ...replyLimits })
+  const { body } = await exchangeWithOwner({
+    method: 'GET',
+    url,
+    headers: {},
+    body: new Uint8Array(),
+    signal,
+    ...replyLimits,
+  })
   const told = new FieldReader(parseBounded(body, 16), `the reply of ${name}`, 'malformed')
   const [record, answer] = [fromHex(told.text('record')), decodeRecordAnswer(fromHex(told.text('answer')))]
   // The member may have missed charters since it was cut off. Only its ledger client adds to its own.
