@@ -3,10 +3,12 @@ import { once } from 'node:events'
 import { createServer, type RequestListener } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { type TestContext, test } from 'vitest'
-import { exchangeWithOwner, ownerAmong } from './failover.ts'
+import { exchangeWithOwner, ownerAmong, standbyHeader } from './failover.ts'
 
 const machines = {
   standby: (_, reply) => reply.writeHead(503).end('standby'),
+  'standby that shows its status': ({ url }, reply) =>
+    reply.writeHead(url === '/health' ? 503 : 200, { [standbyHeader]: 'yes' }).end('standby'),
   paused: () => {},
   owner: (_, reply) => reply.end('owner'),
   'distant owner': (_, reply) => setTimeout(() => reply.end('owner'), 1_200),
@@ -25,6 +27,7 @@ async function listen(machine: Machine, onTestFinished: TestContext['onTestFinis
 
 test.concurrent.for<[Machine, Machine, string]>([
   ['standby', 'owner', 'owner'],
+  ['standby that shows its status', 'owner', 'owner'],
   ['paused', 'owner', 'owner'],
   ['standby', 'distant owner', 'owner'],
   ['paused', 'distant owner', 'owner'],

@@ -83,7 +83,7 @@ class Addresses {
       const outcome = await this.#attempt({ ...request, limitMs: endsAt - performance.now() }).catch(
         (error: Error) => error,
       )
-      if (!(outcome instanceof Error) && outcome.status !== 503) return outcome
+      if (!(outcome instanceof Error) && outcome.status !== 503 && !(standbyHeader in outcome.headers)) return outcome
       if (this.current === asked && !request.signal?.aborted) await this.#look()
       if (this.current !== asked && !request.signal?.aborted && performance.now() < endsAt) continue
       if (!(outcome instanceof Error)) return outcome
