@@ -13,6 +13,7 @@ import type { ConsoleServer } from '../../cli/console/server.ts'
 import { Browser, chromium, chromiumNote } from '../../cli/testing/browser.ts'
 import { readRunFile } from '../../node/common/runtime/run-file.ts'
 import { eventually } from '../../node/testing/waiting.ts'
+import { parseCurrency } from '../../proto/money.ts'
 import { parseManifest } from '../experiments/file/parse.ts'
 import { killActor, restartActor } from '../network/control.ts'
 import { actorNamed } from '../network/folders.ts'
@@ -61,7 +62,11 @@ describe.skipIf(!chromium)(`the console in Chromium${chromiumNote}`, () => {
 
   beforeAll(async () => {
     scratch = await openScratch('console')
-    network = await upNetwork(path.join(scratch.folder, 'net'), { relay: true }, () => {})
+    network = await upNetwork(
+      path.join(scratch.folder, 'net'),
+      { relay: true, currency: parseCurrency('EUR') },
+      () => {},
+    )
     server = await openNetworkConsole(network.files)
     browser = await Browser.open()
   })
@@ -174,6 +179,7 @@ describe.skipIf(!chromium)(`the console in Chromium${chromiumNote}`, () => {
     fs.writeFileSync(trace, `time,user,vendor,item,price,behaviour\n${purchases.join('\n')}\n`)
     expect(await runProgram(['testnet', 'run', trace, '--dir', network.files.dir])).toMatchObject({ exitCode: 0 })
     await browser.until(`document.querySelectorAll('a[href^="/payments/"]').length === 2`)
+    expect(await browser.read('document.body.innerText')).toMatch(/cup of tea\s+0\.03 EUR/)
     await browser.read(
       `[...document.querySelectorAll('tr')].find(row => row.innerText.includes('cup of tea')).querySelector('a[href^="/payments/"]').click()`,
     )
@@ -252,6 +258,18 @@ describe.skipIf(!chromium)(`the console in Chromium${chromiumNote}`, () => {
         error: { code: 'bad_input' },
       })
   })
+
+  test('shows the epoch and its standbys, and verifies an earlier token after a change of validators', async () => {
+    await browser.goto(server.url)
+    await browser.until(`document.body.innerText.includes('Epoch 0, rules 3, standbys: none')`)
+    for (const line of ['add-validator v5 --standby', 'remove-validator v4'])
+      expect(await runProgram(['testnet', ...line.split(' '), '--dir', network.files.dir])).toMatchObject({
+        exitCode: 0,
+      })
+    await browser.until(`document.body.innerText.includes('Epoch 2, rules 3, standbys: v5')`)
+    await browser.goto(`${new URL(server.url).origin}/tokens/bank-1-0`)
+    await browser.until(`document.body.innerText.includes('verified in this browser')`)
+  }, 120_000)
 
   test('asked nobody beyond loopback, and complained of nothing', () => {
     expect(browser.requests.filter(url => !url.startsWith('http://127.0.0.1:'))).toEqual([])
