@@ -67,7 +67,9 @@ describe('with the key of the bank', () => {
   }
 
   const confirmReturns = (refunded: number) =>
-    vi.spyOn(world.bank, 'returnTokens').mockResolvedValue({ tokens: [], refunded, balance: 0n } as unknown as Returned)
+    vi
+      .spyOn(world.bank, 'returnTokens')
+      .mockResolvedValue({ tokens: [], refunded, amount: BigInt(refunded), balance: 0n } as unknown as Returned)
 
   const callUsed = (count: number) =>
     vi

@@ -2,6 +2,7 @@ import { once } from 'node:events'
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
 import { silentService } from '../../../../cli/testing/in-process.ts'
 import { toHex } from '../../../../proto/bytes.ts'
+import { Epochs } from '../../../../proto/charter/epochs.ts'
 import { type Digest, zeroDigest } from '../../../../proto/crypto/hash.ts'
 import { signRecord } from '../../../../proto/records.ts'
 import { digestOfName, keyOf, testGenesis } from '../../../../proto/testing/fixtures.ts'
@@ -106,7 +107,7 @@ it.for([
   [3, 0],
 ] as const)('with %i of four validators, asks %i at a time', async ([connected, calls]) => {
   const exchange = vi.spyOn(exchanging, 'exchange')
-  await serve({ ...auditorHome(), genesis: await testGenesis(4) }, connected)
+  await serve({ ...auditorHome(), epochs: new Epochs(await testGenesis(4)) }, connected)
   vi.advanceTimersByTime(60_000)
   expect(exchange).toHaveBeenCalledTimes(calls)
 })
