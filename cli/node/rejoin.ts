@@ -31,7 +31,7 @@ export async function rejoinNode(
 ): Promise<{ name: string; rejoin: true }> {
   const config = readValidatorConfig(configFile)
   const genesis = readGenesis(config.genesis)
-  const keys = readOwnKeys(config)
+  const keys = readOwnKeys(config, genesis)
   const network = bytesOfHex(genesisHash(genesis))
   await finishReplacement(config.store, network)
   const database = await openLevelDatabase(config.store, { genesisHash: network, createIfMissing: false })

@@ -1,7 +1,10 @@
 // A validator's local settings: paths, addresses, log level. Whatever must be equal at all nodes is in genesis
 // instead.
 import * as path from 'node:path'
+import { bytesEqual } from '../../proto/bytes.ts'
+import { MupibError } from '../../proto/errors.ts'
 import { FieldReader } from '../../proto/field-reader.ts'
+import type { Genesis } from '../../proto/genesis.ts'
 import { isName } from '../../proto/records.ts'
 import { type HttpAddress, readTlsSetting } from '../common/http/listening.ts'
 import {
@@ -22,7 +25,7 @@ export interface ValidatorConfig {
   readonly key: string
   /** A second key, which the node uses from the epoch on whose charter lists it. */
   readonly nextKey: string | undefined
-  /** Needed by a node whose key is neither in genesis nor in a charter that its store holds. */
+  /** Needed by a node whose key is not in genesis. */
   readonly name: string | undefined
   readonly store: string
   /** File with the validators' addresses: {"NAME": ["/ip4/…/tcp/…"]}. Watched, because addresses may change. */
@@ -84,8 +87,19 @@ export function readValidatorConfig(file: string): ValidatorConfig {
   }
 }
 
-/** Reads the keys that a config names. Throws like `readIdentity`. */
-export function readOwnKeys({ key, nextKey, name }: ValidatorConfig): OwnKeys & { readonly all: readonly Identity[] } {
+/**
+ * Reads the keys that a config names. Throws like `readIdentity`, and `bad_config` for a nameless node that genesis does
+ * not list. Call it before opening the store, or a wrong genesis would leave a store of another network behind.
+ */
+export function readOwnKeys(
+  { key, nextKey, name }: ValidatorConfig,
+  genesis: Genesis,
+): OwnKeys & { readonly all: readonly Identity[] } {
   const all = [key, ...(nextKey === undefined ? [] : [nextKey])].map(file => readIdentity(file))
+  const isFounder = genesis.validators.some(({ publicKey }) => bytesEqual(publicKey, all[0]!.key.publicKey))
+  if (!isFounder && name === undefined)
+    throw new MupibError('bad_config', `the key in ${key} is no validator's of this genesis`, {
+      hint: 'check that config and genesis belong together; a node whose key comes by charter needs "name" in its config',
+    })
   return { key: all[0]!.key, nextKey: all[1]?.key, name, all }
 }

@@ -8,7 +8,7 @@ import type { Epoch } from '../../proto/charter/approval.ts'
 import type { Epochs } from '../../proto/charter/epochs.ts'
 import type { SigningKey } from '../../proto/crypto/keys.ts'
 import { peerIdOf } from '../../proto/crypto/peer-id.ts'
-import { MupibError } from '../../proto/errors.ts'
+import { assert } from '../../proto/errors.ts'
 import type { GenesisValidator } from '../../proto/genesis.ts'
 
 /** A node's own keys. It uses whichever an epoch lists. */
@@ -43,17 +43,13 @@ export class Roster {
   #epoch: Epoch
   #isHandover = false
 
-  /** Throws `bad_config` if no known epoch lists one of the keys and no name is given. */
   constructor(epochs: Epochs, own: OwnKeys) {
     this.#epochs = epochs
     this.#own = own
     this.#epoch = epochs.at(0)!
     this.#list(this.#epoch)
     this.beginHandover()
-    if (this.#listings.length === 0 && own.name === undefined)
-      throw new MupibError('bad_config', "this key is no validator's of this genesis, nor of a charter in the store", {
-        hint: 'check that config and genesis belong together; a node that joins later needs "name" in its config',
-      })
+    assert(this.#listings.length > 0 || own.name !== undefined, 'a node is listed or named')
   }
 
   /** Moves on to the newest known epoch, if there is a later one. */

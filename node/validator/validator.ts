@@ -56,7 +56,7 @@ export async function startValidator(configFile: string, injectedFor?: InjectedM
   const config = readValidatorConfig(configFile)
   const genesis = readGenesis(config.genesis)
   checkGenesisCertificates(genesis)
-  const keys = readOwnKeys(config)
+  const keys = readOwnKeys(config, genesis)
   const home = await openHome(config.store, genesis)
   let validator: Validator | undefined
   try {

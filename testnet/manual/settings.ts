@@ -41,7 +41,7 @@ const validator: Section = {
     genesis,
     key,
     ['nextKey', 'path of a second key, with which it signs once a charter lists that', means('none')],
-    ['name', 'its name, needed until genesis or a charter in its store lists its key', means('the listed name')],
+    ['name', 'its name, needed if genesis does not list its key', means('the listed name')],
     store,
     peers,
     ['listen', 'multiaddrs for other validators and for clients, such as `["/ip4/0.0.0.0/tcp/4001"]`', 'required'],

@@ -147,7 +147,7 @@ it('gives a validator a new key', async () => {
   expect(await submit('rekey.json')).toMatchObject({ epoch: 3, validators: [{ name: 'v2', publicKey }] })
   tellAddress('v2', address)
   fs.renameSync(at('net/v2/next/key.json'), at('net/v2/key.json'))
-  await start('v2', { nextKey: undefined })
+  await start('v2', { nextKey: undefined, name: 'v2' })
   await reaches('v2', { state: 'voting', epoch: 3, publicKeys: [publicKey] })
 })
 
