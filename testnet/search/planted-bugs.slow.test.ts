@@ -108,7 +108,12 @@ test.for<Case>([
   {
     bug: 'sale-waits-for-removed-auditor',
     finding: /vendor-1 has open sales/,
-    faults: [{ remove: { member: 'auditor-2' } }],
+    // Without its verdicts, the auditor is sure to have a waiting sale when it is removed.
+    faults: [
+      { lostCalls: { nodes: 'auditor-2', peers: ['v1'], rate: 1 } },
+      { at: '1s', remove: { member: 'auditor-2' } },
+    ],
+    faultsLast: '3s',
     network: { auditors: 2, delay: '100ms' },
     load: { rate: 10, blockSize: 1 },
   },
