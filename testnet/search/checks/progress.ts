@@ -109,6 +109,19 @@ const decidedSoon: Checker = run => {
 const answerMs = 500
 
 /**
+ * Returns when a client may first have its answer if an epoch ended between the record's decision and `answeredAt`; otherwise
+ * 0. A client that has heard of the charter believes only the new validators, and asks them after pauses that double.
+ */
+function provedAnewAt(run: Run, record: string, answeredAt: number): number {
+  const seal = [...eventsOf(run, 'epoch')].findLast(({ at }) => at <= answeredAt)
+  if (!seal) return 0
+  const finals = honestFinals(run)
+  if (!finals.some(({ height, records }) => height <= seal.height && records.includes(record))) return 0
+  const resumedAt = Math.max(seal.at, ...finals.filter(({ height }) => height === seal.height + 1).map(({ at }) => at))
+  return resumedAt + Math.min(2 * (resumedAt - seal.at), clientSettings.retryCapMs)
+}
+
+/**
  * I9: no validator can hold an answer back. Once all honest ones have decided a record, its client knows. A probe has only half of the validators,
  * so after a restart it may have to dial its only honest one again.
  */
@@ -127,7 +140,7 @@ const answeredSoon: Checker = run => {
     if (times.length < honestOf(run).length) continue
     inquiry.checked += 1
     const dialled = restarts.flatMap(restart => (restart.at < at ? [restart.at + run.redialCapMs] : []))
-    const waited = Math.round(at - Math.max(askedAt, ...times, ...dialled))
+    const waited = Math.round(at - Math.max(askedAt, ...times, ...dialled, provedAnewAt(run, record, at)))
     if (waited > answerMs) inquiry.broken(`the answer to record ${brief(record)} took ${waited} ms more`)
   }
   inquiry.restsOn(counted(inquiry.checked, 'answer'))
