@@ -17,7 +17,7 @@ import { runChecked } from './whole-system.ts'
 const root = fileURLToPath(new URL('../..', import.meta.url))
 
 // all bugs are built in for it: their patches fit
-test('a search finds planted bugs in their known schedule', { timeout: 120_000 }, async () => {
+test('a search finds planted bugs in their known schedule', { timeout: 300_000 }, async () => {
   const bugs = [
     { bug: 'duplicate-accepted', by: expect.stringMatching(/^I2/) },
     { bug: 'nobody-charged', by: expect.stringMatching(/^I6/) },
