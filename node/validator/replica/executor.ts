@@ -268,6 +268,13 @@ export class Executor {
     return this.#executed.get(digest)?.result.charter !== undefined
   }
 
+  /** Returns whether the record is a charter that only a proposal has brought, and that no executed block accepts. */
+  isDoubtfulCharter(digest: Digest): boolean {
+    const held = this.#options.mempool.get(digest)
+    if (!held?.isProposedOnly || held.signed.record.kind !== 'charter') return false
+    return ![...this.#executed.values()].some(({ block }) => block.records.includes(digest))
+  }
+
   /**
    * Makes executed blocks final, parents first; the proof is for the last. The state changes at once; `operations`
    * make it durable.

@@ -146,7 +146,7 @@ export class Term {
     const { machine, answer } = this.injected
     if (!this.#mayAsk(from, request)) throw new MupibError('refused', 'the present epoch does not list this key')
     if (request.type === 'heldVotes') this.#askedForVotes(from, request.epoch ?? 0)
-    const response = await serve(request, {
+    const response = await serve(this.#withoutDoubtful(request), {
       chain: home.chain,
       epochs: home.epochs,
       recordBytes: digest => executor.recordBytes(digest),
@@ -171,6 +171,16 @@ export class Term {
     if (request.type === 'records')
       return request.digests.every(digest => (home.chain.decision(digest)?.height ?? height + 1) <= height)
     return request.type === 'certificates'
+  }
+
+  /**
+   * A program from before charters blames whoever sends it one (CH6). While such programs may be peers, a leader could
+   * otherwise cut them off from honest validators by proposing a charter that is not valid.
+   */
+  #withoutDoubtful(request: FetchRequest): FetchRequest {
+    const { genesis, executor } = this.#ports
+    if (request.type !== 'records' || this.epoch.number > 0 || genesis.governance) return request
+    return { ...request, digests: request.digests.filter(digest => !executor.isDoubtfulCharter(digest)) }
   }
 
   #askedForVotes(from: number, epoch: number): void {

@@ -1,9 +1,11 @@
 // Block sync, and who may ask for what, where an epoch ends.
 import { expect, it, onTestFinished } from 'vitest'
 import type { CoreEvent } from '../../../consensus/types.ts'
-import { encodeBlock, type QuorumCertificate } from '../../../proto/chain.ts'
+import { createBlock, encodeBlock, type QuorumCertificate } from '../../../proto/chain.ts'
+import { charterRecord } from '../../../proto/charter/draft.ts'
 import { peerIdOf } from '../../../proto/crypto/peer-id.ts'
 import { decodeFinality, encodeFinality } from '../../../proto/finality.ts'
+import type { CharterRecord, SignedRecord } from '../../../proto/records.ts'
 import { keyOf, testGenesis } from '../../../proto/testing/fixtures.ts'
 import type { FetchRequest, FetchResponse } from '../../../proto/wire/validator-messages.ts'
 import { TestLedger } from '../../testing/ledger.ts'
@@ -133,4 +135,20 @@ it('says which votes it holds only to a node in its own epoch, and sends a strag
   for (const epoch of [0, 2]) await expect(ask(epoch)).rejects.toMatchObject({ code: 'refused' })
   await until(() => seen.sent.length > 0)
   expect(seen.sent).toEqual([[1, { type: 'certificate', certificate }]])
+})
+
+it('CH6: passes on a proposed charter only if it is valid, because a program from before charters would blame the sender', async () => {
+  const ledger = await TestLedger.open(genesis)
+  const { replica } = await start(ledger)
+  const { block: parent, outcome: parentOutcome } = ledger.executor.tip
+  const servedAfterProposal = async ({ digest, bytes }: SignedRecord, view: number) => {
+    const header = { ...parent.header, height: 1, view, time: genesis.time + 1, parent: parent.digest, parentOutcome }
+    replica.executor.execute(createBlock(header, [digest]))
+    expect(replica.admission.takeProposed(bytes)).toBe(true)
+    return replica.answer(1, { type: 'records', digests: [digest] })
+  }
+  const approved = ledger.charter() as SignedRecord<CharterRecord>
+  const unapproved = charterRecord({ ...approved.record, signatures: [] }, approved.record.signer, keyOf('authority'))
+  expect(await servedAfterProposal(unapproved, 1)).toEqual({ type: 'records', records: [] })
+  expect(await servedAfterProposal(approved, 2)).toEqual({ type: 'records', records: [approved.bytes] })
 })
