@@ -1,5 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import { parseCertificate } from '../../../../proto/certificates.ts'
+import { newestRules } from '../../../../proto/charter/charter.ts'
 import { type Digest, zeroDigest } from '../../../../proto/crypto/hash.ts'
 import { Members } from '../../../../proto/payment/members.ts'
 import { type LedgerRecord, type Membership, type Revocation, signRecord } from '../../../../proto/records.ts'
@@ -93,6 +94,14 @@ it('reports how far it has come after a long absence', async () => {
   expect(log.mock.calls.flat()).toEqual(
     [12_000, 24_000].map(height => ({ kind: 'catching_up', height, target: 30_000 })),
   )
+})
+
+it('CH9: stops its owner at a charter whose rules this program lacks, also at the next start', async () => {
+  const { close } = await open()
+  await net.changeValidators({ rules: newestRules + 1 }, true)
+  await eventually(() => expect(errors.splice(0)).toMatchObject([{ code: 'upgrade_needed' }]))
+  await close()
+  await expect(open()).rejects.toMatchObject({ code: 'upgrade_needed' })
 })
 
 describe('revocations', () => {

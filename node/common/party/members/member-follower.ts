@@ -1,6 +1,7 @@
 // Lets banks and auditors learn about members and revocations from the ledger, continuing after a restart (P12). It also
-// stores the charters that their client learns.
+// stores the charters that their client learns, and stops them at one whose rules this program lacks (CH9).
 
+import { requireRules } from '../../../../proto/charter/charter.ts'
 import type { Digest } from '../../../../proto/crypto/hash.ts'
 import type { Role } from '../../../../proto/records.ts'
 import type { LedgerClient } from '../../ledger-client/types.ts'
@@ -41,20 +42,29 @@ export class MemberFollower {
    * Resolves once everything is known up to the height that f+1 validators have reached, and as many blocks `more`,
    * however long that takes. The owner's certificate must be among that: nobody could check what it signs otherwise.
    * Close this before the client and the book. A later failure stops the owner, which must not go on
-   * serving without hearing of revocations. Rejects with `stopped` if the client closes, and with the store's errors.
+   * serving without hearing of revocations. Rejects with `stopped` if the client closes, with `upgrade_needed`, and with
+   * the store's errors.
    */
   static async open(client: LedgerClient, book: MemberRegistry, owner: Owner, more = 0): Promise<MemberFollower> {
     const follower = new MemberFollower(client, book, owner)
-    client.onEpoch(() => follower.#keepCharters())
+    client.onEpoch(() => follower.#beginEpoch())
     const height = await client.height()
     await book.keepCharters()
+    requireRules(book.epochs.present.rules)
     await follower.#catchUp(height + more)
     return follower
   }
 
-  /** A party that forgot a charter would believe retired keys again after its restart, so a failure stops the owner. */
-  #keepCharters(): void {
-    if (!this.#closing.signal.aborted) this.#book.keepCharters().catch(error => this.#owner.stopOn(error))
+  #beginEpoch(): void {
+    if (this.#closing.signal.aborted) return
+    // A party that forgot a charter would believe retired keys again after its restart, so a failure stops the owner.
+    this.#book.keepCharters().catch(error => this.#owner.stopOn(error))
+    try {
+      // Under rules that this program lacks, the owner could misread a verdict and move the wrong amount.
+      requireRules(this.#book.epochs.present.rules)
+    } catch (error) {
+      this.#owner.stopOn(error)
+    }
   }
 
   /** Starts to follow, and resolves once a height is reached. */
