@@ -36,7 +36,7 @@ export function approve({ charter, epochs }: Draft, key: SigningKey): CharterSig
 }
 
 /** Throws unless the running node could vote under the charter with these keys. */
-function checkReady(status: ValidatorStatus, charter: Charter, keys: readonly SigningKey[]): void {
+export function checkReady(status: ValidatorStatus, { charter, epochs }: Draft, keys: readonly SigningKey[]): void {
   const { name, epoch, newestRules, publicKeys } = status
   if (!(Number(newestRules) >= charter.rules))
     throw new MupibError('upgrade_needed', `the program that ${name} runs does not know rules ${charter.rules}`, {
@@ -54,6 +54,12 @@ function checkReady(status: ValidatorStatus, charter: Charter, keys: readonly Si
     throw new MupibError('too_early', `${name} has not caught up: it is at height ${status.height} in epoch ${epoch}`, {
       hint: 'watch it with "mupib node status", and repeat this',
     })
+  // A thief can keep a validator suspended until its key is replaced, and that charter needs this signature.
+  const hasNewKey = keys.some(({ publicKey }) => !epochs.present.keys.some(key => bytesEqual(key, publicKey)))
+  if (status.state === 'halted' || (status.state === 'suspended' && !hasNewKey))
+    throw new MupibError('too_early', `${name} is ${status.state}, so it could not vote under the charter`, {
+      hint: '"mupib node status" says why; repeat this once it votes',
+    })
   if (!keys.every(({ publicKey }) => Array.isArray(publicKeys) && publicKeys.includes(toHex(publicKey))))
     throw new MupibError('too_early', `${name} runs without the key that the charter names`, {
       hint: 'restart it, so that it reads "nextKey" of its config',
@@ -64,7 +70,8 @@ function checkReady(status: ValidatorStatus, charter: Charter, keys: readonly Si
  * Signs with those keys of a running node that the charter needs. Throws `wrong_role`, `unreachable`, `too_early`,
  * `too_late`, `upgrade_needed`.
  */
-export async function signReady({ charter, epochs }: Draft, configFile: string): Promise<CharterSignature[]> {
+export async function signReady(draft: Draft, configFile: string): Promise<CharterSignature[]> {
+  const { charter, epochs } = draft
   checkDeadline(charter)
   const { key, nextKey } = readValidatorConfig(configFile)
   const validators = requirementsOf(charter, epochs.present).filter(each => !approves(each))
@@ -77,6 +84,6 @@ export async function signReady({ charter, epochs }: Draft, configFile: string):
   const status = await askValidator({ dir: '.', config: configFile }, (http, limits) =>
     readStatus(http, { ...limits, limitMs: silentMs }),
   )
-  checkReady(status, charter, keys)
+  checkReady(status, draft, keys)
   return keys.map(each => signCharter(charter, each))
 }
