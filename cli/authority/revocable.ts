@@ -97,8 +97,8 @@ export const oneOfEachKey = (certificates: readonly Certificate[]): Certificate[
 ]
 
 const validatorError = (name: string, ofNamesake?: string): MupibError =>
-  new MupibError('wrong_role', `${name} is a validator: genesis names its key, and no record can revoke that`, {
+  new MupibError('wrong_role', `${name} is a validator: only a charter can replace its key or remove it`, {
     hint: ofNamesake
       ? `if you mean the user of that name, revoke ${ofNamesake}`
-      : 'stop it for good; the others go on without it (docs/operators.md, "A validator\'s key is stolen")',
+      : 'see "A validator\'s key is stolen" in docs/operating/charters.md',
   })
