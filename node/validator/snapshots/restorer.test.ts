@@ -1,20 +1,25 @@
 // Snapshots that somebody has changed, and whose checksums fit all the same: the restorer trusts only genesis.
 import { beforeAll, expect, test } from 'vitest'
+import { concatBytes, Writer } from '../../../proto/bytes.ts'
+import { signVote } from '../../../proto/chain.ts'
 import { ruleVersions } from '../../../proto/charter/charter.ts'
 import { MupibError } from '../../../proto/errors.ts'
+import { encodeFinality, type Finality } from '../../../proto/finality.ts'
 import type { Genesis } from '../../../proto/genesis.ts'
+import { historyPath } from '../../../proto/history.ts'
 import { keyOf, testGenesis } from '../../../proto/testing/fixtures.ts'
 import { OfflineLedger } from '../../../testnet/bench/load/offline-ledger.ts'
-import { answerKey, prefixes, recordKey } from '../../common/storage/keys.ts'
+import { answerKey, blockKey, prefixes, recordKey } from '../../common/storage/keys.ts'
 import { createMemoryDatabase } from '../../common/storage/memory-database.ts'
 import { type Horizon, horizonAt } from '../../ledger/pruning.ts'
 import { statePrefixes } from '../../ledger/rows.ts'
-import { decodeAnswer, encodeAnswer, encodeHorizon, horizonKey } from '../replica/chain-rows.ts'
+import { decodeAnswer, encodeAnswer, encodeHorizon, encodeStored, horizonKey } from '../replica/chain-rows.ts'
 import { Restorer } from './restorer.ts'
 import { type Row, snapshotRows } from './rows.ts'
 import { decideHistory, Signers, validatorKeys } from './testing/history.ts'
 
 let genesis: Genesis
+let ledger: OfflineLedger
 let history: Awaited<ReturnType<typeof decideHistory>>
 let horizon: Horizon
 /** A pruned snapshot of epoch 1, and a whole one from before its charter, under rules 1. */
@@ -24,7 +29,7 @@ let unchartered: Row[]
 beforeAll(async () => {
   genesis = await testGenesis()
   const database = createMemoryDatabase()
-  const ledger = await OfflineLedger.open(database, genesis, validatorKeys)
+  ledger = await OfflineLedger.open(database, genesis, validatorKeys)
   const snapshot = async (until?: Horizon): Promise<Row[]> => {
     const all: Row[] = []
     for await (const row of snapshotRows(database, ledger.executor.tip, until, () => {})) all.push(row)
@@ -114,4 +119,42 @@ test('I16: a horizon excuses nothing that the ledger may still read', async () =
 
 test('a charter does not vouch for a chain that ends before its seal', async () => {
   expect(await refusalOf([rows[0]!, ...unchartered])).toMatch('not those of the state')
+})
+
+test('a true proof is refused if it leaves the validator no step for the blocks before', async () => {
+  const { chain, epochs } = ledger
+  const { tip } = ledger.executor
+  const seal = epochs.sealOf(0)!
+  for (const _ of [1, 2]) await ledger.decide([])
+  /** Proves a block through so many of the next ones, by the validators of its own epoch. */
+  const proof = (from: number, count: number): Finality => {
+    const later = Array.from({ length: count }, (_, i) => chain.mustHave(from + i + 1))
+    const steps = later.map(({ block: { header, digest }, verdictRoot, stateRoot }) => {
+      const { height } = header
+      return { height, digest, verdictRoot, stateRoot, path: historyPath(height - 1, height, chain.completedAt) }
+    })
+    const { block, outcome } = later.at(-1)!
+    const view = chain.mustHave(from).block.header.view + count
+    const ballot = { kind: 'finalize', view, digest: block.digest, outcome } as const
+    const signatures = [0, 1, 2].map(signer => ({
+      signer,
+      signature: signVote(epochs.network, ballot, signer, validatorKeys[signer]!).signature,
+    }))
+    return { steps, certificate: { ...ballot, signatures } }
+  }
+  const withTip = (count: number): Row[] => {
+    const { height } = tip.block.header
+    const key = blockKey(height)
+    return rows.with(indexOf(key), [key, encodeStored({ ...tip, finality: proof(height, count) })])
+  }
+  const withCharter = (count: number): Row[] => {
+    const [key, charter] = rows[0]!
+    const ending = (finality: Finality): Uint8Array => new Writer(1024).bytes(encodeFinality(finality)).finish()
+    const unproved = charter.subarray(0, -ending(seal.finality).length)
+    return rows.with(0, [key, concatBytes(unproved, ending(proof(seal.height, count)))])
+  }
+  for (const changed of [withTip, withCharter]) {
+    expect(await refusalOf(changed(1))).toBeUndefined()
+    expect(await refusalOf(changed(2))).toMatch('too many steps')
+  }
 })

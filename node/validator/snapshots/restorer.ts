@@ -2,8 +2,10 @@
 // and computes the rest of the store itself. Its memory grows by some 45 bytes for each row of the state tree.
 import { bytesEqual, bytesOfHex, concatBytes, Writer } from '../../../proto/bytes.ts'
 import { Epochs } from '../../../proto/charter/epochs.ts'
+import type { Finality } from '../../../proto/finality.ts'
 import type { Genesis } from '../../../proto/genesis.ts'
 import { appendToHistory, emptyHistory, historyLeaf } from '../../../proto/history.ts'
+import { limits } from '../../../proto/limits.ts'
 import { decodeRecord, verifyRecord } from '../../../proto/records.ts'
 import type { RecordVerdict } from '../../../proto/verdict.ts'
 import { createSignatureCheck } from '../../common/runtime/checked-signatures.ts'
@@ -64,6 +66,7 @@ export class Restorer {
     const epochs = new Epochs(genesis)
     for (let row = await this.#next(prefixes.charter); row; row = await this.#next(prefixes.charter)) {
       if (!epochs.add(row[1])) damaged('the charters', 'one of them comes twice')
+      checkSpareStep(epochs.sealOf(epochs.present.number - 1)!.finality, `charter ${epochs.present.number}`)
       await this.#batches.add(...charterOperations(epochs.present.number, row[1]))
     }
     const pruned = await this.#next(horizonKey[0]!)
@@ -72,6 +75,7 @@ export class Restorer {
     const [, newest] = (await this.#next(prefixes.block)) ?? damaged('the newest block', 'it is missing')
     const tip = decodeStored(newest)
     checkFinal(tip, epochs)
+    checkSpareStep(tip.finality!, 'the newest block')
     checkRoots(tip)
     return { epochs, horizon, tip }
   }
@@ -199,6 +203,14 @@ export class Restorer {
       history = extended
     }
   }
+}
+
+/**
+ * A validator adds one step to a stored proof to prove the blocks before it. Without room for that step, no client could
+ * read its answers, and no node could catch up from it. Honest validators store no such proof.
+ */
+function checkSpareStep({ steps }: Finality, what: string): void {
+  if (steps.length >= limits.finalitySteps) damaged(what, 'its proof has too many steps')
 }
 
 const u64 = (value: number): Uint8Array => new Writer(8).u64(value).finish()
