@@ -68,9 +68,11 @@ async function snapshot(output: Output, folder: string, options: { config: strin
 }
 
 async function restore(output: Output, folder: string, options: { config: string; charter?: string }): Promise<void> {
-  const { restoreNode } = await operations()
+  const [{ restoreNode }, { confirm }] = await Promise.all([operations(), import('./confirm.ts')])
+  const beforePruning = (): Promise<void> =>
+    confirm(output, 'The snapshot is pruned, so this node will lose its old payments and be no archive. Restore?')
   const progress = (line: string): void => output.progress(line)
-  const done = await restoreNode(options.config, folder, { charter: options.charter, progress })
+  const done = await restoreNode(options.config, folder, { charter: options.charter, beforePruning, progress })
   if (options.charter === undefined)
     progress('Without --charter, nothing shows that this charter is the newest: compare it with "mupib charter show".')
   const next = done.keptVotes

@@ -218,6 +218,23 @@ describe('a restore', () => {
   )
 
   test(
+    'asks before a pruned snapshot replaces an archive, and changes nothing without consent',
+    inWorld(async ({ archive, snapshot, node }) => {
+      await snapshotNode(archive.config, snapshot, keep)
+      const refusing = { beforePruning: () => Promise.reject(new Error('no consent')) }
+      await expect(restoreNode(archive.config, snapshot, refusing)).rejects.toThrow('no consent')
+      expect(await check(archive)).toMatchObject({ pruned: 0, prunedUntil: null })
+
+      // A store that has no block yet, or is pruned already, is no archive.
+      const other = node('other')
+      await other.open(() => {})
+      for (const _ of [1, 2]) await restoreNode(other.config, snapshot, refusing)
+      await snapshotNode(archive.config, `${snapshot}-whole`)
+      await restoreNode(archive.config, `${snapshot}-whole`, refusing)
+    }),
+  )
+
+  test(
     'takes no store back, and none to another chain',
     inWorld(async world => {
       const { archive, snapshot } = world

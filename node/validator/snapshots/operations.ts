@@ -138,15 +138,22 @@ export async function pruneNode(
   return { store, ...contentsOf(head), bytesBefore, bytes: await folderBytes(store) }
 }
 
+interface RestoreOptions {
+  /** The digest of the network's newest charter. Without it, retired keys can forge a snapshot. */
+  readonly charter?: Digest | undefined
+  /** Called if a pruned snapshot is about to replace an archive. If it rejects, nothing changes. */
+  readonly beforePruning?: () => Promise<void>
+  readonly progress?: Progress
+}
+
 /**
  * Builds the store from a snapshot. A store that is there gives its votes, pending records and evidence to the new one.
  * If it throws, nothing has changed: `bad_snapshot`, `wrong_network`, `conflict`, and what opening the store throws.
- * @param charter the digest of the network's newest charter. Without it, retired keys can forge a snapshot.
  */
 export async function restoreNode(
   configFile: string,
   folder: string,
-  { charter, progress }: { readonly charter?: Digest | undefined; readonly progress?: Progress } = {},
+  { charter, beforePruning, progress }: RestoreOptions = {},
 ): Promise<Contents & { store: string; keptVotes: boolean }> {
   const { store, genesis, network } = readNode(configFile)
   const snapshot = new SnapshotFolder(folder, network)
@@ -156,6 +163,7 @@ export async function restoreNode(
     if (charter !== undefined) checkNewest(head, charter)
     const before = old && new ChainStore(old)
     if (before) checkNotBehind(head, before)
+    if (head.horizon && before?.tipHeight() && !before.horizon) await beforePruning?.()
     await ofSnapshot(snapshot, () => restorer.rest(head, seldom(progress)))
     if (before) checkContinues(new ChainStore(next), before)
     if (old) await copyOwnRows(old, next)
