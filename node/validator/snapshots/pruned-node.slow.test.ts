@@ -71,7 +71,14 @@ test('pruned and restored validators vote with an archive, and send whoever asks
   await eventually(() => expect(net.validator(0).status().state).toBe('voting'), 20_000)
   await net.stopValidator(1)
   expect(await reasonsOf('bob', live.tokens.slice(0, 2))).toEqual(['duplicate', 'valid'])
-  for (const index of [0, 2, 3]) await net.stopValidator(index)
+
+  // An empty store catches up from the archive, although the other two peers answer that they have pruned the blocks.
+  const height = net.validator(3).status().height as number
+  rmSync(net.storeOf(1), { recursive: true })
+  await net.start(1)
+  await eventually(() => expect(net.validator(1).status().height).toBeGreaterThanOrEqual(height), 20_000)
+  for (const index of [0, 1, 2, 3]) await net.stopValidator(index)
+  expect(await checkNode(config(1), () => {})).toMatchObject({ holds: true, pruned: 0 })
   for (const index of [0, 2, 3])
     expect(await checkNode(config(index), () => {})).toMatchObject({ holds: true, epoch: 1 })
 })
