@@ -63,6 +63,7 @@ it.for([
   ['two of four deny it', ['not_found', 'not_found', 'silent', 'answers'], { code: 'not_found' }],
   ['only the last has not pruned it', ['pruned', 'pruned', 'pruned', 'answers'], { name: 'honest' }],
   ['one denies what the others have pruned', ['pruned', 'pruned', 'pruned', 'not_found'], { code: 'pruned' }],
+  ['the only one has pruned it', ['pruned'], { code: 'pruned', hint: expect.stringContaining('archive') }],
   ['one of four calls the unknown pruned', ['pruned', 'not_found', 'not_found', 'silent'], { code: 'not_found' }],
   ['one sends a text', ['text', 'answers'], { name: 'honest' }],
   [

@@ -95,6 +95,8 @@ export function networkStatus(dir: string): Promise<ValidatorStatus[]> {
 /** How long a validator may be silent before the next one is asked as well, in milliseconds. */
 const patienceMs = 1_000
 
+const archiveHint = 'ask an archive, which is a validator or standby that never prunes: name it with --http'
+
 /**
  * Asks one validator after another, until `ask` has read and checked an answer. Throws the last refusal once more than
  * a third have refused or none is left, or else `unreachable`. `pruned` counts as no refusal, since any of the others
@@ -108,8 +110,8 @@ export async function askValidator<T>(asked: Asked, ask: (http: string, limits: 
     try {
       return { answer: await ask(http, { signal }) }
     } catch (error) {
-      const { code } = toMupibError(error)
-      if (code === 'pruned') pruned = error
+      const { code, message } = toMupibError(error)
+      if (code === 'pruned') pruned = new MupibError(code, message, { hint: archiveHint, cause: error })
       else if (!passingCodes.includes(code)) refusals.set(http, error)
       // an answer as well, so that nobody waits for one that is silent
       if (3 * refusals.size > addresses.length) return { refusal: error }
