@@ -1,5 +1,6 @@
 // Which payments must wait for their verdict, however little is at risk (Q14). W and the limit in money bound what one
-// queue can cost the auditor in one block. The cases here would let a user cost more than that.
+// queue can cost the auditor in one block. The cases here would let a user cost more than that. Some of these payments
+// also get less room in their bank's limit (Q12).
 import type { PresentedPayment } from '../../../proto/payment/payment.ts'
 import { isLarge, type KnownBanks } from './token-value.ts'
 
@@ -29,4 +30,13 @@ export function mustWait({ tokens }: PresentedPayment, debtor: Debtor, banks: Kn
       // token in each block, and cost nearly the whole limit every time.
       BigInt(debtor.gamma) * members.bankOf(certificate)!.tokenValue >= debtor.limit,
   )
+}
+
+/**
+ * Returns the part of a bank's limit that a payment may not take, in minor units. A thief of a revoked or expired key can
+ * sign a token of any value, and nobody is charged for it. One such token after another could otherwise keep the limit full.
+ */
+export function keptForOthers({ tokens }: PresentedPayment, limit: bigint, banks: KnownBanks, now: number): bigint {
+  const mayBeForged = tokens.some(token => !banks.members.isValid(token.group.bank, now) && isLarge(banks, token))
+  return mayBeForged ? limit / 2n : 0n
 }

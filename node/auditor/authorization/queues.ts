@@ -17,7 +17,7 @@ import type { Settlements } from '../settlement/settlements.ts'
 import type { StoredOpenPayment, TakenPayment } from '../store.ts'
 import type { TrustTracker } from '../trust/trust-tracker.ts'
 import type { AuthorizationParts, Authorizations } from './authorizations.ts'
-import { type Debtor, mustWait } from './credit.ts'
+import { type Debtor, keptForOthers, mustWait } from './credit.ts'
 import { type BankExposure, noWorth } from './exposure.ts'
 import { type Effect, type OpenPayment, type PaymentFacts, step, type UserEvent } from './rules.ts'
 import { formatFor, withValues } from './token-value.ts'
@@ -193,7 +193,8 @@ export class Queues {
     const { banks } = this.#parts
     const { worth } = user.state
     const { state, effects } = step(user.state, event, {
-      roomFor: bank => banks.roomFor(bank, worth),
+      roomFor: (bank, { payment }) =>
+        banks.roomFor(bank, worth) - keptForOthers(payment, banks.of(bank).limit, this.#context.home, Date.now()),
       mustWait: ({ payment }) => mustWait(payment, this.#debtor(user), this.#context.home, Date.now()),
       hasShare: () => this.#context.shares.has(user.name),
     })

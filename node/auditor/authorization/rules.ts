@@ -166,8 +166,8 @@ export interface Step<P> {
 
 /** What depends on more than this queue. Asked at each step, since it can change while a payment is held. */
 export interface Credit<P> {
-  /** Returns the most that the user's queue and block may be worth in tokens of a bank (Q12). */
-  roomFor(bank: string): bigint
+  /** Returns the most that the user's queue and block, with this payment, may be worth in tokens of a bank (Q12). */
+  roomFor(bank: string, payment: P): bigint
   /** Returns whether a payment may not be approved before its verdict (Q14). */
   mustWait(payment: P): boolean
   /** Returns whether more of the user's payments may go to the ledger (Q15). */
@@ -237,7 +237,7 @@ const isAwaiting = <P>({ block, awaitsTrust }: UserState<P>): boolean => block !
 
 function present<P>(state: UserState<P>, event: NewPayment<P>, credit: Credit<P>): Step<P> {
   const { digest, facts, payment, now } = event
-  const reason = refusalOf(state, facts, now, credit)
+  const reason = refusalOf(state, event, now, credit)
   if (reason) return { state, effects: [decline(event, reason)] }
   const open: OpenPayment<P> = { sequence: state.nextSequence, digest, facts, payment }
   const numbered = { ...state, nextSequence: state.nextSequence + 1 }
@@ -273,14 +273,14 @@ function trustRefusal<P>({ blockSize, refusal }: UserState<P>): RefusalReason | 
 
 function refusalOf<P>(
   state: UserState<P>,
-  facts: PaymentFacts,
+  { facts, payment }: Pick<OpenPayment<P>, 'facts' | 'payment'>,
   now: number,
   credit: Credit<P>,
 ): RefusalReason | undefined {
   const reason = timeRefusal(facts, now) ?? trustRefusal(state)
   if (reason) return reason
   for (const [bank, amount] of facts.worth)
-    if ((state.worth.get(bank) ?? 0n) + amount > credit.roomFor(bank)) return 'bank_limit'
+    if ((state.worth.get(bank) ?? 0n) + amount > credit.roomFor(bank, payment)) return 'bank_limit'
   return undefined
 }
 
@@ -419,7 +419,7 @@ function drain<P>(state: UserState<P>, now: number, credit: Credit<P>): Step<P> 
   while (current.held.length > 0) {
     const [first, ...rest] = current.held
     const open = first!
-    const reason = refusalOf(current, open.facts, now, credit) ?? (credit.hasShare() ? undefined : 'daily_share')
+    const reason = refusalOf(current, open, now, credit) ?? (credit.hasShare() ? undefined : 'daily_share')
     if (reason) {
       effects.push(...rejection(open, reason))
       current = { ...current, held: rest }

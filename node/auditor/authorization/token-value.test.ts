@@ -83,6 +83,31 @@ describe('tokens of several values', () => {
     expect(bankRiskJson(auditor)).toMatchObject([{ atRisk: 10n }])
     world.net.ledger.release()
   })
+
+  it("leave half of a bank's limit to others if a revoked key has signed their value", async () => {
+    const auditor = await open({ limits: { banks: { bank: '1030' } } })
+    const [thief, accomplice, honest] = [await world.user(1), await world.user(1), await world.user(10)]
+    const { network, members } = auditor.home
+    const buyForged = (user: TestUser, value: bigint) => {
+      const group = { ...user.tokens[0]!.group, value, publication: 1_000 }
+      const signature = signToken(groupDigest(bytesOfHex(network), group), 0, keyOf('bank'))
+      return buy(auditor, user, [{ group, index: 0, signature }])
+    }
+    await eventually(() => expect(bankRiskJson(auditor)).toMatchObject([{ atRisk: 0n }]))
+    const { bank } = honest.tokens[0]!.group
+    const heading = { network, signer: bank, number: 1, previous: bank }
+    members.apply({ kind: 'revocation', ...heading, certificate: bank, reason: 'stolen' })
+    world.net.ledger.isHolding = true
+    const bought = [
+      await buyForged(thief, 1_024n),
+      await buyForged(thief, 512n),
+      await buyForged(accomplice, 512n),
+      await buy(auditor, honest, honest.tokens),
+    ]
+    world.net.ledger.release()
+    expect(bought.map(({ said }) => said)).toEqual(['declined bank_limit', 'pending', 'declined bank_limit', 'pending'])
+    for (const { digest } of bought) await auditor.authorization(digest)
+  })
 })
 
 describe('Q14: a user who spends the same tokens again and again', () => {
