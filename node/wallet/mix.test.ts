@@ -62,7 +62,7 @@ it('a large token is changed into the smaller values that its bank still issues'
   expect([held.length, worthOf(held)]).toEqual([64, 64n])
 })
 
-it.for([5_000n, 20_000n, 1_000_000n])(
+it.for([1_000n, 4_000n, 5_000n, 10_000n, 20_000n, 1_000_000n])(
   'with withdrawals of %i, at most one random price in ten needs change',
   async (amount, { annotate }) => {
     const prices = fc.sample(fc.noBias(fc.bigInt(1n, 1_000n)), { numRuns: 1_000, seed: 1 })

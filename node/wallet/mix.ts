@@ -24,7 +24,7 @@ export interface Purpose {
 /** The most tokens of a value that are kept in stock. A payment of a random price takes one in every two. */
 const stockMax = 16n
 /** The stock of a value holds at most one part in so many of the money. Otherwise a large price would take many tokens. */
-const stockShare = 8n
+const stockShare = 4n
 /** How often a mix can pay the price at hand, at most. Half of the money is left for other prices. */
 const repeatsMax = 64n
 
