@@ -34,6 +34,7 @@ it('refunds a sale on credit in parts, each once and never beyond its price, and
   await expect(till.refund(payment, { amount: 4 })).rejects.toMatchObject({ code: 'not_refundable' })
   await expect(till.refund(payment, { amount: 0 })).rejects.toMatchObject({ code: 'bad_input' })
   await expect(till.refund('0'.repeat(64))).rejects.toMatchObject({ code: 'not_found' })
+  await expect(till.refund(payment.slice(0, 12))).rejects.toMatchObject({ hint: expect.stringContaining('--json') })
   const states = (await Promise.all([till.refund(payment), till.refund(payment)])).map(({ state }) => state)
   expect([states, world.moneyOf(alice)]).toEqual([['refunded', 'repeated'], 5n])
   expect(evidenceToJson(kiosk.till.sale(payment))).toMatchObject({

@@ -248,7 +248,9 @@ export const isDigest = (text: string): boolean => /^[0-9a-f]{64}$/.test(text)
 /** Checks a digest that somebody typed. Throws `bad_input`. */
 export function checkDigest(text: string): Digest {
   if (isDigest(text)) return text
-  throw new MupibError('bad_input', 'a payment is named by 64 hex characters')
+  throw new MupibError('bad_input', 'a payment is named by 64 hex characters', {
+    hint: 'tables shorten it; --json prints it whole',
+  })
 }
 
 const hasher = new TokenHasher()
