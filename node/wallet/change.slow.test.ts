@@ -37,6 +37,16 @@ it('a wallet pays its whole balance in odd prices, and makes change on the way (
   expect(holdings(market, wallet)).toEqual([0n, 950n])
 })
 
+it('a wallet that lacks a high price names the tokens that are not free, instead of asking for a withdrawal', async () => {
+  const market = await start(3_000)
+  const wallet = await market.world.openWallet(market.folder)
+  await withdrawOne(wallet, 2_048n)
+  await wallet.state.treatAsRestored(Date.now())
+  const hint = expect.stringContaining('mupib user recover')
+  const error = { code: 'insufficient_tokens', hint, fields: { unchecked: 1 } }
+  await expect(buy(wallet, 1_999n)).rejects.toMatchObject(error)
+})
+
 // The writes: the return, its end with the orders, the tokens of two orders, the payment.
 it.each([1, 2, 3, 4].flatMap(write => [[write, false] as const, [write, true] as const]))(
   'a wallet that dies at write %i of its change (on disk: %s) gets that change once',

@@ -88,6 +88,10 @@ const tooMany = (count: bigint | number): MupibError =>
     hint: 'pay in parts',
   })
 
+/** Returns `insufficient_tokens`, with a hint that names the tokens which cannot pay until the deadline. */
+export const shortageOf = (message: string, tokens: Iterable<OwnToken>, deadline: number): MupibError =>
+  shortOf(message, sortOut(tokens, deadline).unfit)
+
 function shortOf(message: string, { unchecked, pledged, returning, old }: Unfit): MupibError {
   const others = [
     [unchecked, 'of the restored wallet are not checked yet: mupib user recover'],

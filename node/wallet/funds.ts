@@ -8,6 +8,7 @@ import { denominationsOf } from '../../proto/payment/denominations.ts'
 import { currencyOf } from '../common/party/currency.ts'
 import { toMupibError } from '../common/runtime/errors.ts'
 import { Mutex } from '../common/runtime/mutex.ts'
+import { shortageOf } from './choice.ts'
 import type { RecoveryHooks, WalletContext } from './context.ts'
 import { type Entry, isShortReturn, type Withdrawal } from './entries.ts'
 import type { Outcome } from './entry-runner.ts'
@@ -143,12 +144,10 @@ export class Funds {
     const held = new Set(this.#spendable(need))
     const lacking = price - worthOf([...held])
     if (topUp === 0n)
-      throw new MupibError(
-        'insufficient_tokens',
+      throw shortageOf(
         `the wallet lacks ${this.#shown(lacking)} for a price of ${this.#shown(price)}`,
-        {
-          hint: 'mupib user withdraw --amount N gets more',
-        },
+        this.#context.state.usable,
+        Date.now() + need.deadlineMs,
       )
     // Tokens that are too old to pay would expire in a wallet that nobody looks after.
     const late = this.#context.state.tokensIn('free').filter(token => !held.has(token))
