@@ -2,6 +2,7 @@ import { once } from 'node:events'
 import { text } from 'node:stream/consumers'
 import express from 'express'
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest'
+import { MupibError } from '../../proto/errors.ts'
 import { encodeHeader, headerNames } from '../../proto/x402/headers.ts'
 import { withResolvers } from '../common/runtime/with-resolvers.ts'
 import { createMemoryDatabase } from '../common/storage/memory-database.ts'
@@ -96,6 +97,45 @@ describe('a paid call', () => {
     expect([summaryOf(repeat), kiosk.runs]).toEqual([summary, runs])
     expect(isPresented(repeat)).toBe(summary === '200 paid')
     if (repeat.ok) expect(await repeat.text()).toBe('run 1')
+  })
+
+  // The writes of a call that settles first: claim, sale, the auditor's answer, the claim of its run, response.
+  it.each([
+    [1, true, '200 paid', 1],
+    [2, true, '200 paid', 1],
+    [3, false, '200 paid', 1],
+    [4, false, '200 paid', 1],
+    [4, true, '410 paid', 0],
+    [5, false, '410 paid', 1],
+    [5, true, '200 paid', 1],
+  ])(
+    'that settles first, and whose seller dies at write %i (stored: %s), ends as %s (PW2)',
+    async (write, reaches, summary, runs) => {
+      const kiosk = await seller()
+      kiosk.dieAt(write, reaches)
+      const { send } = await shop.prepare(`${kiosk.url}/first`)
+      const lost = send()
+      await kiosk.served.till.failed.catch(() => {})
+      await kiosk.start()
+      expect((await lost).status).toBe(503)
+      expect([summaryOf(await send()), kiosk.runs, kiosk.served.till.status().sales]).toEqual([summary, runs, 1])
+    },
+  )
+
+  it.each([
+    ['/a', 3],
+    ['/first', 4],
+  ])('to %s asks for a repeat if write %i fails, because it may be charged', async (path, write) => {
+    const kiosk = await seller()
+    kiosk.dieAt(write, path === '/a')
+    const dying = kiosk.store.write
+    kiosk.store.write = (...given) =>
+      dying(...given).catch(() => Promise.reject(new MupibError('disk_full', '/secret')))
+    const { send } = await shop.prepare(kiosk.url + path)
+    const failed = await send()
+    expect([failed.status, await failed.text()]).toEqual([503, expect.not.stringContaining('/secret')])
+    await kiosk.start()
+    expect([await (await send()).text(), kiosk.runs]).toEqual(['run 1', 1])
   })
 
   it('is not presented if its response was stored and its deadline passes before the repeat (PW3)', async () => {

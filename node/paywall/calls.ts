@@ -9,11 +9,13 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import { toHex } from '../../proto/bytes.ts'
 import { type Digest, sha256Hex } from '../../proto/crypto/hash.ts'
+import { MupibError } from '../../proto/errors.ts'
 import { paymentDigest } from '../../proto/payment/payment.ts'
 import type { CallPayment } from '../../proto/x402/payload.ts'
 import { isOutcomeUnknown, toMupibError } from '../common/runtime/errors.ts'
 import { createLru } from '../common/runtime/lru.ts'
 import { stoppedError } from '../common/runtime/mutex.ts'
+import { passingCodes } from '../common/runtime/parts.ts'
 import { atMost } from '../common/runtime/timers.ts'
 import { withResolvers } from '../common/runtime/with-resolvers.ts'
 import type { SaleAnswer } from '../till/json.ts'
@@ -45,6 +47,8 @@ export interface Call extends CallPayment {
   readonly user: string
 }
 
+type Warn = (message: string, cause: unknown) => void
+
 /** Runs the application's handler. Never rejects. */
 export type Handler = () => Promise<Produced>
 
@@ -72,13 +76,15 @@ export function reasonOf(error: unknown): string {
 export class Calls {
   readonly store: CallStore
   readonly #till: CallSupport
+  readonly #warn: Warn
   /** Payments that a request is working on. Each promise resolves when it is done. */
   readonly #busy = new Map<Digest, Promise<true>>()
   /** Until when buyers have to settle first, by the monotonic clock. */
   readonly #distrusted = createLru<string, number>(100_000)
 
-  constructor(till: CallSupport) {
+  constructor(till: CallSupport, warn: Warn) {
     this.#till = till
+    this.#warn = warn
     this.store = new CallStore(till)
     till.sales.onSettled(({ digest, state, given, authorization }) => {
       if (state !== 'refused') return
@@ -94,10 +100,21 @@ export class Calls {
   }
 
   /**
-   * Serves a request that brings a payment, and runs `handler` if no request has done so for this payment. Throws if the
-   * till has stopped or could not decide; the buyer should then send the same payment again.
+   * Serves a request that brings a payment, and runs `handler` if no request has done so for this payment. Throws one of
+   * `passingCodes` if the till has stopped or could not decide; the buyer should then send the same payment again.
    */
-  async serve(call: Call, ask: Ask, handler: Handler): Promise<Outcome> {
+  serve(call: Call, ask: Ask, handler: Handler): Promise<Outcome> {
+    return this.#serve(call, ask, handler).catch(error => {
+      if (error instanceof MupibError && passingCodes.includes(error.code)) throw error
+      // The payment may be charged all the same, so a buyer who took this for a final failure would pay twice.
+      this.#warn('a paid call has failed in the till', error)
+      throw new MupibError('stopped', 'the seller has failed; its log says why', {
+        hint: 'send the same request with the same payment again',
+      })
+    })
+  }
+
+  async #serve(call: Call, ask: Ask, handler: Handler): Promise<Outcome> {
     if (call.payment.details.item !== ask.item) return { kind: 'refused', reason: 'wrong_item' }
     const giveUpAt = performance.now() + pendingMs
     for (let other = this.#busy.get(call.digest); other; other = this.#busy.get(call.digest))
@@ -117,7 +134,7 @@ export class Calls {
     }
   }
 
-  /** Returns why the till would not take a payment (PW1), or undefined. Stores nothing. Throws like `serve`. */
+  /** Returns why the till would not take a payment (PW1), or undefined. Stores nothing. Throws if it cannot decide. */
   async refusalOf(call: Call, { item, price }: Pick<Ask, 'item' | 'price'>): Promise<string | undefined> {
     if (call.payment.details.item !== item) return 'wrong_item'
     if (call.payment.details.price !== price) return 'wrong_price'
@@ -125,7 +142,7 @@ export class Calls {
     return this.#till.sales.checkCall(call.digest, call).then(() => undefined, reasonOf)
   }
 
-  /** Presents a payment that `refusalOf` has passed, without a handler. Throws like `serve`. */
+  /** Presents a payment that `refusalOf` has passed, without a handler. Throws if the result is unknown. */
   async settle(call: Call): Promise<Outcome> {
     return (await this.#present(call)) ?? this.#verdict(call, undefined)
   }

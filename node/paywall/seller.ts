@@ -51,7 +51,7 @@ export class Seller {
 
   constructor(till: CallSupport, warn: Seller['warn']) {
     this.home = till.home
-    this.calls = new Calls(till)
+    this.calls = new Calls(till, warn)
     this.warn = warn
     const { name, certificate, own, genesis } = till.home
     this.vendorTerms = { vendor: name, certificate: certificateToText(certificate), auditors: own.auditors }

@@ -7,8 +7,12 @@ import express from 'express'
 import { Hono } from 'hono'
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
 import { asset, headerNames } from '../../proto/x402/headers.ts'
+import { withResolvers } from '../common/runtime/with-resolvers.ts'
+import { createMemoryDatabase } from '../common/storage/memory-database.ts'
+import { kept } from '../testing/parties/stores.ts'
 import { clientScheme, publicWallet } from '../wallet/http/open-wallet.ts'
 import { paywall } from './paywall.ts'
+import { sellerOf } from './seller.ts'
 import { paymentOf, Shop, summaryOf } from './testing/shop.ts'
 import type { Till } from './types.ts'
 import { facilitator, serverScheme } from './x402.ts'
@@ -128,6 +132,31 @@ describe.each(['express', 'hono'])('@x402/%s with our facilitator and scheme', k
     const repeat = await send()
     expect([summaryOf(repeat), runs]).toEqual(['402 not_charged handler_failed', 1])
     expect(shop.auditor.presented.has(paymentOf(repeat).transaction)).toBe(false)
+  })
+
+  it('calls a payment pending if its till stops after presenting it, so that the buyer does not pay again', async () => {
+    const database = createMemoryDatabase()
+    const first = await shop.till(`stopping-${kind}`, {}, kept(database))
+    let app = servers[kind](first.till)
+    const url = await shop.listen((request, response) => app(request, response))
+    const { send, header } = await shop.prepare(`${url}/ask`, post('why'))
+    const presented = withResolvers()
+    shop.auditor.script = digest => {
+      presented.resolve(digest)
+      return 'pending'
+    }
+    const lost = send()
+    const digest = await presented.promise
+    await first.served.stop()
+    for (const response of [await lost, await send()]) expect(summaryOf(response)).toBe('402 settlement_pending')
+    shop.auditor.rule(digest, 'approved')
+    const second = await shop.till(`stopping-${kind}`, {}, kept(database))
+    app = servers[kind](second.till)
+    // The test's vendor has a new certificate at each start, and their middleware takes only its present terms.
+    const content = JSON.parse(atob(header))
+    content.accepted.extra.certificate = sellerOf(second.till).vendorTerms.certificate
+    const headers = { [headerNames.signature]: btoa(JSON.stringify(content)) }
+    expect(await (await send(undefined, { headers })).json()).toEqual({ question: 'why', run: 1 })
   })
 
   it('withholds the response to a declined payment', async () => {

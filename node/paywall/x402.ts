@@ -66,10 +66,12 @@ interface Serving {
 async function begin(seller: Seller, { paymentPayload, requirements }: HookContext): Promise<Serving> {
   const { call, ask } = readCall(seller, paymentPayload, requirements)
   const [admitted, produced] = [withResolvers<true>(), withResolvers<Produced>()]
-  const outcome = seller.calls.serve(call, ask, () => {
+  const handler = (): Promise<Produced> => {
     admitted.resolve(true)
     return produced.promise
-  })
+  }
+  // Their middleware would turn an error into a final refusal, although the till may charge at its next start.
+  const outcome = seller.calls.serve(call, ask, handler).catch((): Outcome => ({ kind: 'pending' }))
   const isAdmitted = await Promise.race([admitted.promise, outcome.then(() => false)])
   return { call, outcome, isAdmitted, produce: produced.resolve }
 }
