@@ -11,7 +11,7 @@ import { text } from 'node:stream/consumers'
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
 import { run } from '../cli/testing/in-process.ts'
 import { openTill, openWallet, type Wallet } from '../index.ts'
-import { until } from '../node/testing/waiting.ts'
+import { eventually, until } from '../node/testing/waiting.ts'
 import { parseCurrency } from '../proto/money.ts'
 import { encodeHeader, headerNames, readPaymentResponse } from '../proto/x402/headers.ts'
 import { clientScheme } from '../x402.ts'
@@ -22,9 +22,10 @@ import { programFile } from './network/process-table.ts'
 const folder = fs.mkdtempSync(join(tmpdir(), 'vendor-'))
 const dir = join(folder, 'net')
 const seen: { url: string; payment: string }[] = []
+let isHanging = false
 const upstream = createServer(({ url, headers }, response) => {
   seen.push({ url, payment: headers['mupib-payment'] })
-  if (url !== '/api/hangs') response.end(`answer ${seen.length}`)
+  if (url !== '/api/hangs' && !isHanging) response.end(`answer ${seen.length}`)
 })
 let network: RunningNetwork
 let wallet: Wallet
@@ -153,6 +154,29 @@ it('runs nothing twice and charges for nothing unfinished if the paywall is kill
     error: { code: 'not_found' },
   })
 }, 120_000)
+
+it('a wallet pays once for its key if the paywall is killed in the handler, and gets the first tokens back', async () => {
+  const first = await paywall('0', '--timeout', '10')
+  const call = () => wallet.fetch({ maxPrice: 2 })(`${first.url}/api/keyed`, { idempotencyKey: 'killed' })
+  const before = seen.length
+  isHanging = true
+  const lost = call().catch(error => error.code)
+  await until(() => seen.length > before, 60_000)
+  await first.stop('SIGKILL')
+  isHanging = false
+  expect(await lost).toBe('unreachable')
+  const second = await paywall(new URL(first.url).port)
+  const answer = await (await call()).text()
+  await second.stop('SIGKILL')
+  await paywall(new URL(first.url).port)
+  expect([await (await call()).text(), seen.length]).toEqual([answer, before + 2])
+  const [interrupted, paid] = seen.slice(before).map(({ payment }) => payment)
+  const expected = [
+    { payment: paid, state: 'delivered' },
+    { payment: interrupted, state: 'declined' },
+  ]
+  await eventually(async () => expect(await wallet.payments(2)).toMatchObject(expected), 60_000)
+}, 180_000)
 
 it('listens with TLS, and goes on after SIGHUP', async () => {
   const [cert, key] = [join(folder, 'cert.pem'), join(folder, 'key.pem')]
