@@ -1,6 +1,7 @@
 // Metrics of banks, auditors and tills, in addition to those of every program.
 import type { FastifyInstance } from 'fastify'
 import { Counter, Gauge, Histogram, Registry } from 'prom-client'
+import { standbyHeader } from '../http/failover.ts'
 import { measureProgram } from '../http/program-metrics.ts'
 import type { LedgerClient } from '../ledger-client/types.ts'
 import { systemCodeOf } from '../runtime/errors.ts'
@@ -43,6 +44,8 @@ export function addMetrics(
   })
   for (const status of ['2xx', '4xx', '5xx']) responses.inc({ status }, 0)
   server.addHook('onResponse', async (request, reply) => {
+    // A standby turns callers and load balancers away all day, which must not raise the alert on failed requests.
+    if (reply.statusCode === 503 && reply.hasHeader(standbyHeader)) return
     const { method, routeOptions } = request
     const route = routeOptions.url ?? 'none'
     responses.inc({ status: `${Math.floor(reply.statusCode / 100)}xx` })
