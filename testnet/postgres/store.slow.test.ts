@@ -130,6 +130,27 @@ describe.skipIf(!postgresPrograms())('a store in PostgreSQL', () => {
     expect(await visit(on('old'))).toEqual(expected)
   })
 
+  test.for(['get', 'has', 'iterate'])('an owner gives the store up when %s finds its cache damaged', async method => {
+    const on = newParty()
+    const owner = await own(on('a'))
+    const value = Buffer.from('a row that the disk damages')
+    await owner.write([{ type: 'put', key: key(1), value }])
+    await owner.compact()
+    for (const name of fs.readdirSync(on('a').store).filter(name => name.endsWith('.ldb'))) {
+      const file = path.join(on('a').store, name)
+      const at = fs.readFileSync(file).indexOf(value)
+      const handle = fs.openSync(file, 'r+')
+      if (at >= 0) fs.writeSync(handle, 'A', at)
+      fs.closeSync(handle)
+    }
+    const read = async () => (method === 'iterate' ? contents(owner) : owner[method](key(1)))
+    await failing(read(), 'store_corrupt')
+    expect(owner.holdsLease).toBe(false)
+    await failing(owner.failed, 'store_corrupt')
+    await owner.close()
+    expect(await visit(on('a'))).toEqual([`1=${value[0]}`])
+  })
+
   test('a cache that has missed a forgotten deletion is loaded anew', async () => {
     const on = newParty()
     await visit(on('old'), [[put(1, 1), put(2, 1)]])

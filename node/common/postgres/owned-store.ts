@@ -88,7 +88,7 @@ export class OwnedStore implements Database {
     return this.#outage
   }
 
-  /** Rejects with `not_owner` after a takeover, with `store_behind`, or with the failure of a write. */
+  /** Rejects with `not_owner` after a takeover, with `store_behind`, `store_corrupt`, or the failure of a write. */
   get failed(): Promise<never> {
     return this.#failed.promise
   }
@@ -103,15 +103,40 @@ export class OwnedStore implements Database {
   }
 
   get(key: Uint8Array): Uint8Array | undefined {
-    return this.#cache.database.get(key)
+    return this.#read(() => this.#cache.database.get(key))
   }
 
   has(key: Uint8Array): boolean {
-    return this.#cache.database.has(key)
+    return this.#read(() => this.#cache.database.has(key))
   }
 
-  iterate(options: IterateOptions): AsyncIterable<[Uint8Array, Uint8Array]> {
-    return this.#cache.database.iterate(options)
+  async *iterate(options: IterateOptions): AsyncIterable<[Uint8Array, Uint8Array]> {
+    try {
+      yield* this.#cache.database.iterate(options)
+    } catch (error) {
+      this.#failIfDamaged(error)
+      throw error
+    }
+  }
+
+  #read<T>(read: () => T): T {
+    try {
+      return read()
+    } catch (error) {
+      this.#failIfDamaged(error)
+      throw error
+    }
+  }
+
+  /** An owner that kept its lease with a damaged cache would fail requests while a sound standby waits. */
+  #failIfDamaged(error: unknown): void {
+    if (error instanceof MupibError && error.code === 'store_corrupt') this.#fail(error)
+  }
+
+  #fail(error: MupibError): void {
+    this.#failure ??= error
+    clearInterval(this.#renewals)
+    this.#failed.reject(this.#failure)
   }
 
   compact(range?: KeyRange): Promise<void> {
@@ -137,9 +162,7 @@ export class OwnedStore implements Database {
       try {
         if (!this.#failure) await this.#writeBatch(rowsOf(joined))
       } catch (error) {
-        this.#failure = toMupibError(error)
-        clearInterval(this.#renewals)
-        this.#failed.reject(this.#failure)
+        this.#fail(toMupibError(error))
       }
       for (const { resolve, reject } of joined) {
         if (this.#failure) reject(this.#failure)
