@@ -1,5 +1,6 @@
 // `node start`: runs a validator as a separate process.
 import { setFlagsFromString } from 'node:v8'
+import { outliveHangUp } from '../../node/common/http/tls.ts'
 import { readGenesis } from '../../node/common/runtime/network-files.ts'
 import { removeRunFile, writeRunFile } from '../../node/common/runtime/run-file.ts'
 import { shutDown } from '../../node/common/runtime/shut-down.ts'
@@ -35,7 +36,8 @@ export async function startNode(
   progress: (line: string) => void,
   injectedFor?: InjectedMachineFor,
 ): Promise<void> {
-  const { runFile, genesis } = readValidatorConfig(configFile)
+  const { runFile, genesis, http } = readValidatorConfig(configFile)
+  outliveHangUp(http.tls)
   // read first, so that errors in them appear before the network's libraries are loaded
   readGenesis(genesis)
   const { startValidator } = await import('../../node/validator/validator.ts')

@@ -4,6 +4,7 @@
 import Fastify, { type FastifyInstance } from 'fastify'
 import type { Registry } from 'prom-client'
 import { listen, requestError, runService, type Service } from '../../node/common/http/server.ts'
+import { outliveHangUp } from '../../node/common/http/tls.ts'
 import { blocksAfterLoss } from '../../node/common/party/members/member-follower.ts'
 import { checkUnexpired, type ServiceHome } from '../../node/common/party/party-home.ts'
 import type { PartyLog } from '../../node/common/party/party-log.ts'
@@ -33,6 +34,7 @@ export async function serveParty(
   output: Pick<Output, 'progress'>,
   open: (log: PartyLog, processLog: Log) => Promise<OpenParty | undefined>,
 ): Promise<void> {
+  outliveHangUp(home.http.tls)
   await runOnce(home.runFile, async () => {
     await checkPort(home)
     checkUnexpired(home)

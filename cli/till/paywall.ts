@@ -5,7 +5,7 @@ import { createServer, type RequestListener } from 'node:http'
 import { createServer as createTlsServer } from 'node:https'
 import type { AddressInfo } from 'node:net'
 import { warnIfUnencrypted } from '../../node/common/http/listening.ts'
-import { readTls, reloadOnHangUp, type ServerLog, type TlsFiles } from '../../node/common/http/tls.ts'
+import { outliveHangUp, readTls, reloadOnHangUp, type ServerLog, type TlsFiles } from '../../node/common/http/tls.ts'
 import { connectionsMax } from '../../node/common/runtime/connections-max.ts'
 import { toMupibError } from '../../node/common/runtime/errors.ts'
 import { atMost } from '../../node/common/runtime/timers.ts'
@@ -86,6 +86,7 @@ async function listen(
 /** Runs until SIGINT or SIGTERM, and prints each sale. Throws why it could not start or continue. */
 export async function servePaywall(output: Output, options: ProxyOptions): Promise<void> {
   const [upstream, prices, tls] = [upstreamOf(options.upstream), pricesOf(options), tlsOf(options)]
+  outliveHangUp(tls)
   const warn = (message: string, cause?: unknown): void =>
     output.progress(`warning: ${message}${cause instanceof Error ? `: ${cause.message}` : ''}`)
   const till = await openTill(output.dir, { ...(options.vendor ? { vendor: options.vendor } : {}), onWarning: warn })

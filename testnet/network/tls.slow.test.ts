@@ -11,9 +11,10 @@ import { eventually } from '../../node/testing/waiting.ts'
 import { openMarket, openUser } from '../load/market.ts'
 import { openScratch } from '../shared/scratch.ts'
 import { failureLimitMs } from '../testing/networks.ts'
-import { restartActor } from './control.ts'
+import { pauseActor, restartActor, resumeActor } from './control.ts'
 import { editConfig } from './folders.ts'
 import { upNetwork } from './network.ts'
+import { processesOf } from './process-table.ts'
 
 let scratch
 let network
@@ -88,6 +89,22 @@ test('the limits on requests also hold under TLS', async () => {
   socket.write('POST /accounts HTTP/1.1\r\nHost: bank\r\nTransfer-Encoding: chunked\r\n\r\n')
   expect(String((await once(socket, 'data'))[0])).toMatch(/^HTTP\/1.1 411/)
   socket.destroy()
+})
+
+test('SIGHUP does not end a service that still waits for the validators', async () => {
+  const { bank, validators } = network.files
+  await pauseActor(validators[0])
+  const logged = logOf(bank).length
+  const restarted = restartActor(bank)
+  restarted.catch(() => {})
+  try {
+    await eventually(() => expect(logOf(bank).slice(logged)).toContain('asking the ledger'), failureLimitMs)
+    process.kill(processesOf(bank)[0].pid, 'SIGHUP')
+  } finally {
+    await resumeActor(validators[0])
+  }
+  await restarted
+  expect(await subjectAt(bank)).toBe('first')
 })
 
 test('every service reloads its certificate on SIGHUP, and keeps it if the new files are unusable', async () => {

@@ -77,6 +77,14 @@ export function reloadOnHangUp(server: Server, files: TlsFiles, log: ServerLog):
   server.once('close', () => process.off('SIGHUP', reload))
 }
 
+/**
+ * Keeps SIGHUP from ending a process with TLS while it does not listen: during its start, or a takeover. systemd would
+ * take that for a good end, and not restart it. The server reads the renewed files when it begins to listen.
+ */
+export function outliveHangUp(files: TlsFiles | undefined): void {
+  if (files) process.on('SIGHUP', () => {})
+}
+
 const handshakeLimitMs = 10_000
 
 /**

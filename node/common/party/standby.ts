@@ -86,8 +86,6 @@ export async function standBy(
   log: ServerLog,
   onReady: (url: string) => void,
 ): Promise<OwnedStore | undefined> {
-  // During a takeover no server listens. SIGHUP would then end the process, and systemd would not restart it.
-  if (home.http.tls) process.on('SIGHUP', () => {})
   const follower = await Follower.open(home)
   const standby = new Standby(follower, log)
   const stopping = new AbortController()
