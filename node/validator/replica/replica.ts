@@ -204,6 +204,7 @@ export class Replica {
   connected(): void {
     if (this.#options.home.restored.rejoin) this.#loop.write([useUpRejoin()])
     this.#term.askPeers(this.#otherNodes)
+    this.#term.missing.askWhetherHandedOver()
     this.announcements.pending()
   }
 
@@ -236,6 +237,7 @@ export class Replica {
     this.#term = this.#createTerm({ ...restored, asksPeers })
     rosterChanged?.()
     this.#term.askPeers(this.#otherNodes)
+    this.#term.missing.askWhetherHandedOver()
     this.#forgetLost()
     // To the new core every link is new. It sends each peer the seal's certificate.
     const links = peers.reachable().map((peer): Input => ({ type: 'linkUp', peer: roster.toCore(peer) }))

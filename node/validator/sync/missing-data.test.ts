@@ -13,6 +13,7 @@ import { Epochs } from '../../../proto/charter/epochs.ts'
 import { zeroDigest } from '../../../proto/crypto/hash.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import { certify, digestOfName, keyOf, testGenesis } from '../../../proto/testing/fixtures.ts'
+import { firstViewOf } from '../../../proto/views.ts'
 import type { FetchResponse } from '../../../proto/wire/validator-messages.ts'
 import { codeOf } from '../../common/runtime/faults.ts'
 import { workFor } from '../../testing/p2p.ts'
@@ -55,6 +56,17 @@ it('gives the records that a validator announces a quarter of the time, also if 
   })
   // 150 ms of work, of which a burst of 50 is free
   expect(askedAt[1]! - askedAt[0]!).toBeGreaterThan(390)
+})
+
+it("asks for the epoch's first finalization for as long as it connects under its former key", () => {
+  const pursue = vi.fn<Fetcher['pursue']>()
+  const rekeyed = { key: keyOf('new'), networkKey: keyOf('former') }
+  const ports = { roster: rekeyed, core: { epoch: 2 }, fetcher: { pursue } }
+  new MissingData(ports as unknown as MissingDataPorts).askWhetherHandedOver()
+  const [, , isWanted, request] = pursue.mock.calls[0]!
+  expect([isWanted(), request(0)]).toEqual([true, { type: 'certificates', view: firstViewOf(2) }])
+  rekeyed.networkKey = rekeyed.key
+  expect(isWanted()).toBe(false)
 })
 
 it.each([

@@ -17,7 +17,7 @@ import type { Digest } from '../../../proto/crypto/hash.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import type { Genesis } from '../../../proto/genesis.ts'
 import { limits } from '../../../proto/limits.ts'
-import { epochOfView } from '../../../proto/views.ts'
+import { epochOfView, firstViewOf } from '../../../proto/views.ts'
 import type { HeldVotesBytes } from '../../../proto/wire/validator-messages.ts'
 import { networkLimits } from '../../common/p2p/limits.ts'
 import { TimeShares } from '../../common/p2p/time-shares.ts'
@@ -253,6 +253,15 @@ export class MissingData {
   askPeers(answered: (peer: number) => void): void {
     const { core } = this.#ports
     this.#pursueCertificates('newest-certificates', core.view, () => core.asksPeers, answered)
+  }
+
+  /**
+   * Asks for the epoch's first finalization while this node connects under its former key. Peers that have one send that key
+   * nothing unasked, so a node that missed it would never change to its new key.
+   */
+  askWhetherHandedOver(): void {
+    const { core, roster } = this.#ports
+    this.#pursueCertificates('handover', firstViewOf(core.epoch), () => roster.networkKey !== roster.key)
   }
 
   #pursueCertificates(name: string, view: number, wanted: () => boolean, answered?: (peer: number) => void): void {

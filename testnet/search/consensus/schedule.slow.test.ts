@@ -50,8 +50,8 @@ describe('no schedule breaks a rule', () => {
     expect(await broken(seeds, { changes: true })).toEqual([])
   })
 
-  test('in which a node restarts in an ended epoch, or a standby misses a finalization', async () => {
-    expect(await broken([477, 1_000_249, 1_000_451], { changes: true })).toEqual([])
+  test('in which a node restarts in an ended epoch, or a standby or a re-keyed validator misses a finalization', async () => {
+    expect(await broken([477, 4319, 1_000_249, 1_000_451], { changes: true })).toEqual([])
   })
 
   test('with f twins', async () => {
