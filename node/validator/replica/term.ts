@@ -144,8 +144,9 @@ export class Term {
   async answer(from: number, request: FetchRequest): Promise<FetchResponse> {
     const { home, roster, executor, loop } = this.#ports
     const { machine, answer } = this.injected
-    if (!this.#mayAsk(from, request)) throw new MupibError('refused', 'the present epoch does not list this key')
+    // This comes first, because a key that was retired while its node was down may have missed every other sign of that.
     if (request.type === 'heldVotes') this.#askedForVotes(from, request.epoch ?? 0)
+    if (!this.#mayAsk(from, request)) throw new MupibError('refused', 'the present epoch does not list this key')
     const response = await serve(this.#withoutDoubtful(request), {
       chain: home.chain,
       epochs: home.epochs,
@@ -184,14 +185,16 @@ export class Term {
   }
 
   #askedForVotes(from: number, epoch: number): void {
+    const { roster } = this.#ports
+    if (roster.lastEpochOf(roster.peerIdOf(from)) === undefined) return
     if (epoch !== this.epoch.number) {
       // The asker sends nothing else, so this is the only sign that one of the two is behind.
-      this.#pushFrom(from, { type: 'otherEpoch', peer: this.#ports.roster.toCore(from), epoch })
+      this.#pushFrom(from, { type: 'otherEpoch', peer: roster.toCore(from), epoch })
       // An answer of "none" would let a store that lost votes of that epoch sign there again.
       throw new MupibError('refused', `this node is not in epoch ${epoch}`)
     }
     // The asker has just begun this epoch, so it will no longer refuse this node's own question.
-    if (epoch > 0 && this.core.signing === 'asking') this.fetcher.wake()
+    if (epoch > 0 && this.core.signing === 'asking' && roster.isFellow(from)) this.fetcher.wake()
   }
 
   #blockOf(digest: Digest): Block | undefined {
