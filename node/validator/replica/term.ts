@@ -11,6 +11,7 @@ import { requireRules } from '../../../proto/charter/charter.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import type { Genesis } from '../../../proto/genesis.ts'
+import { epochOfView } from '../../../proto/views.ts'
 import type { FetchRequest, FetchResponse } from '../../../proto/wire/validator-messages.ts'
 import type { Home } from '../home.ts'
 import type { Admission } from '../mempool/admission.ts'
@@ -147,6 +148,7 @@ export class Term {
     // This comes first, because a key that was retired while its node was down may have missed every other sign of that.
     if (request.type === 'heldVotes') this.#askedForVotes(from, request.epoch ?? 0)
     if (!this.#mayAsk(from, request)) throw new MupibError('refused', 'the present epoch does not list this key')
+    if (request.type === 'certificates') this.#askedForCertificates(from, epochOfView(request.view))
     const response = await serve(this.#withoutDoubtful(request), {
       chain: home.chain,
       epochs: home.epochs,
@@ -195,6 +197,12 @@ export class Term {
     }
     // The asker has just begun this epoch, so it will no longer refuse this node's own question.
     if (epoch > 0 && this.core.signing === 'asking' && roster.isFellow(from)) this.fetcher.wake()
+  }
+
+  /** A standby that has missed the seal may be the next epoch's only validator. The others then send nothing but this question. */
+  #askedForCertificates(from: number, epoch: number): void {
+    if (epoch <= this.epoch.number) return
+    this.#pushFrom(from, { type: 'otherEpoch', peer: this.#ports.roster.toCore(from), epoch })
   }
 
   #blockOf(digest: Digest): Block | undefined {

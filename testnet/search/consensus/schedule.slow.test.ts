@@ -51,7 +51,7 @@ describe('no schedule breaks a rule', () => {
   })
 
   test('in which a node restarts in an ended epoch, or a standby or a re-keyed validator misses a finalization', async () => {
-    expect(await broken([477, 4319, 1_000_249, 1_000_451, 3_000_839], { changes: true })).toEqual([])
+    expect(await broken([477, 4319, 1_000_249, 1_000_451, 3_000_839, 3_004_849], { changes: true })).toEqual([])
   })
 
   test('with f twins', async () => {
