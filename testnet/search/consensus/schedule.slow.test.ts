@@ -129,12 +129,12 @@ const found: Readonly<Record<string, readonly [number, string]>> = {
   'rejoins-from-tip': [18, 'I7'],
   'proposed-record-not-taken-up': [2279, 'I9'],
   'straggler-helped-once': [488, 'I9'],
-  'closing-block-committed': [23, 'I1'],
+  'closing-block-committed': [7, 'I15'],
   'closing-block-with-records': [3, 'I3'],
-  'held-votes-forgotten': [539, 'I7'],
+  'held-votes-forgotten': [108, 'I7'],
   'run-before-seal-unserved': [14, 'I9'],
   'seal-not-passed-on': [3, 'I9'],
-  'own-approval': [10, 'I15'],
+  'own-approval': [8, 'I15'],
 }
 
 describe('planted bugs are found', () => {
