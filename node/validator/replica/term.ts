@@ -145,7 +145,7 @@ export class Term {
   async answer(from: number, request: FetchRequest): Promise<FetchResponse> {
     const { home, roster, executor, loop } = this.#ports
     const { machine, answer } = this.injected
-    // This comes first, because a key that was retired while its node was down may have missed every other sign of that.
+    // A node whose key was retired while it was down still needs the seal, so it gets that before it is refused.
     if (request.type === 'heldVotes') this.#askedForVotes(from, request.epoch ?? 0)
     if (!this.#mayAsk(from, request)) throw new MupibError('refused', 'the present epoch does not list this key')
     if (request.type === 'certificates') this.#askedForCertificates(from, epochOfView(request.view))
@@ -177,8 +177,8 @@ export class Term {
   }
 
   /**
-   * A program from before charters blames whoever sends it one (CH6). While such programs may be peers, a leader could
-   * otherwise cut them off from honest validators by proposing a charter that is not valid.
+   * Leaves out proposed charters that no executed block accepts, while programs from before charters may be peers. Those
+   * blame whoever sends them a charter (CH6), so a leader could use an invalid one to cut them off from honest validators.
    */
   #withoutDoubtful(request: FetchRequest): FetchRequest {
     const { genesis, executor } = this.#ports
@@ -199,7 +199,10 @@ export class Term {
     if (epoch > 0 && this.core.signing === 'asking' && roster.isFellow(from)) this.fetcher.wake()
   }
 
-  /** A standby that has missed the seal may be the next epoch's only validator. The others then send nothing but this question. */
+  /**
+   * A question about a later epoch shows that this node has missed a seal. If it is that epoch's only validator, the
+   * others send it nothing else, and the ledger would wait for it.
+   */
   #askedForCertificates(from: number, epoch: number): void {
     if (epoch <= this.epoch.number) return
     this.#pushFrom(from, { type: 'otherEpoch', peer: this.#ports.roster.toCore(from), epoch })
