@@ -17,9 +17,9 @@ import { readSetting, type Setting } from './file/settings.ts'
 import { inFolder, workFolders } from './folder.ts'
 import { type Experiment, findExperiment, portableText, shippedExperiments } from './library.ts'
 import type { Measures, RunResult } from './measures.ts'
-import type { PartResult, Wanted } from './real/endurance.ts'
 import { compared, readRecorded } from './replay.ts'
 import type { ExperimentReport } from './report.ts'
+import type { PartResult, Wanted } from './runner/endurance.ts'
 import { seedsReport } from './seeds.ts'
 import { readSweep, type Sweep, sweepReport, sweepTrials, valueFolder } from './series/sweep.ts'
 import { allText, listed, listText, replayText, reportText, seedsText, sweepText } from './summary.ts'
@@ -243,7 +243,7 @@ function addEndurance(group: Command): void {
         throw new MupibError('usage', 'say which faults, and how many', { hint: 'such as --kills 50' })
       if (wanted.networkMinutes > 0 && wanted.validators === 1)
         throw new MupibError('usage', 'one validator has no links to others', { hint: 'use --validators 4' })
-      const { endure } = await import('./real/endurance.ts')
+      const { endure } = await import('./runner/endurance.ts')
       await interruptible(async signal => {
         for await (const result of endure(wanted, line => output.progress(line), signal)) {
           output.item(result, partText)

@@ -17,7 +17,7 @@ import type { Trial } from './trial.ts'
 
 const engines: Readonly<Record<EngineName, () => Promise<Engine>>> = {
   simulated: async () => (await import('./simulated-engine.ts')).simulatedEngine,
-  real: async () => (await import('./real/engine.ts')).realEngine,
+  real: async () => (await import('./runner/engine.ts')).realEngine,
 }
 
 interface RunTrialOptions extends Omit<EngineOptions, 'seed'> {

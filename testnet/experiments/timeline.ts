@@ -2,7 +2,7 @@
 import type { ChartMark } from '../shared/chart.ts'
 import type { Fault, Manifest } from './file/manifest.ts'
 import { misbehaviourOf } from './file/misbehaviour.ts'
-import { stretchesOf } from './real/schedule.ts'
+import { stretchesOf } from './runner/schedule.ts'
 
 export const plannedMs = ({ phases }: Manifest): number => phases.warmUp + phases.faults + phases.settle
 

@@ -1,5 +1,5 @@
 // The fault `takeover` of experiments: a bank or an auditor is killed or paused, and a standby serves in its place.
-import type { Field } from '../experiments/real/field.ts'
+import type { Field } from '../experiments/runner/field.ts'
 import { stopActor } from '../network/control.ts'
 import { startProcess } from '../network/start-process.ts'
 import { addSecondMachine, asStandby, untilOwner } from './standbys.ts'

@@ -13,7 +13,7 @@ import {
   type Trick,
   thiefLies,
 } from '../experiments/file/manifest.ts'
-import { stretchesOf } from '../experiments/real/schedule.ts'
+import { stretchesOf } from '../experiments/runner/schedule.ts'
 
 /** What some seeds add to a schedule. Each draws from its own stream of numbers, and leaves out what earlier ones rule out. */
 const twists = [

@@ -3,7 +3,7 @@
 import { toJson } from '../../proto/formatting.ts'
 import type { EngineOptions, EngineRun } from '../experiments/engine.ts'
 import type { Manifest } from '../experiments/file/manifest.ts'
-import { realEngine } from '../experiments/real/engine.ts'
+import { realEngine } from '../experiments/runner/engine.ts'
 import { worldFiles } from './files.ts'
 import { processTable } from './machine.ts'
 import { freeSignals } from './replaced/abort-signal.ts'

@@ -1,5 +1,5 @@
-// testnet/experiments/real/disks.ts of the simulated build: every store is on a disk that can lose its power, run full, stall or fail.
-import type { Field } from '../../experiments/real/field.ts'
+// testnet/experiments/runner/disks.ts of the simulated build: every store is on a disk that can lose its power, run full, stall or fail.
+import type { Field } from '../../experiments/runner/field.ts'
 import { pause } from '../../shared/waiting.ts'
 import { currentScheduler } from '../scheduler.ts'
 import { type DiskFault, type StoredDatabase, storeIn } from './level-database.ts'

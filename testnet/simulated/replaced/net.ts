@@ -4,7 +4,7 @@
 import { EventEmitter } from 'node:events'
 import * as real from 'node:net'
 import { addAbortSignal, Duplex } from 'node:stream'
-import type { PacketFault } from '../../experiments/real/faults/machine.ts'
+import type { PacketFault } from '../../experiments/runner/faults/machine.ts'
 import { chargePacket } from '../costs.ts'
 import { systemError } from '../files.ts'
 import { currentLife, currentScheduler, type Life, perWorld, type ScheduledEvent } from '../scheduler.ts'

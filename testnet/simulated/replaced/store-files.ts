@@ -1,5 +1,5 @@
-// testnet/experiments/real/store-files.ts of the simulated build: damage to stores that are no files.
-import type { Damage, FileType } from '../../experiments/real/store-files.ts'
+// testnet/experiments/runner/store-files.ts of the simulated build: damage to stores that are no files.
+import type { Damage, FileType } from '../../experiments/runner/store-files.ts'
 import type { SeededRandom } from '../../shared/random.ts'
 import { storeIn } from './level-database.ts'
 

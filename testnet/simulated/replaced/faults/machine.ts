@@ -1,5 +1,5 @@
-// testnet/experiments/real/faults/machine.ts of the simulated build.
-import { Skipped } from '../../../experiments/real/faults/fault.ts'
+// testnet/experiments/runner/faults/machine.ts of the simulated build.
+import { Skipped } from '../../../experiments/runner/faults/fault.ts'
 import { processTable } from '../../machine.ts'
 import { currentRandom } from '../../scheduler.ts'
 

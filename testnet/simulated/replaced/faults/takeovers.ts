@@ -1,5 +1,5 @@
-// testnet/experiments/real/faults/takeovers.ts of the simulated build.
-import { Skipped } from '../../../experiments/real/faults/fault.ts'
+// testnet/experiments/runner/faults/takeovers.ts of the simulated build.
+import { Skipped } from '../../../experiments/runner/faults/fault.ts'
 
 export const openPostgres = async (): Promise<undefined> => undefined
 
