@@ -12,10 +12,10 @@ import { Stall } from '../node/testing/stall.ts'
 import { until } from '../node/testing/waiting.ts'
 import { handledLoss } from '../node/till/recovery/lost-transfers.ts'
 import { backupText } from '../node/wallet/recovery/backup.ts'
-import type { Wallet } from '../node/wallet/wallet.ts'
+import type { WalletCore } from '../node/wallet/wallet.ts'
 
 let world: PartyWorld
-let wallet: Wallet
+let wallet: WalletCore
 beforeEach(async () => {
   world = await PartyWorld.start({ timing: { driftMs: 1, idleMs: 100, paymentMs: 1 } })
   wallet = await world.wallet('alice', 10)

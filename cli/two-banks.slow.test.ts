@@ -16,7 +16,7 @@ import { keepCopy, restoreCopy, userKey, writeHome } from '../node/testing/parti
 import { PartyWorld, writePartyHome } from '../node/testing/parties/party-world.ts'
 import { eventually } from '../node/testing/waiting.ts'
 import { beginReturns } from '../node/wallet/returns.ts'
-import type { Wallet } from '../node/wallet/wallet.ts'
+import type { WalletCore } from '../node/wallet/wallet.ts'
 import { toHex } from '../proto/bytes.ts'
 import { certificateToPem } from '../proto/certificates.ts'
 import { MupibError } from '../proto/errors.ts'
@@ -43,7 +43,7 @@ const item = (price: bigint) => ({ vendor: 'kiosk', item: 'newspaper', price })
 const money = (bank: Bank, name: string): bigint =>
   bank.account(toHex((name === 'auditor' ? keyOf(name) : userKey(name)).publicKey)).balance
 
-async function moved(wallet: Wallet, bank: string): Promise<Wallet> {
+async function moved(wallet: WalletCore, bank: string): Promise<WalletCore> {
   await wallet.close()
   return world.wallet('alice', 0, { bank })
 }
@@ -67,7 +67,7 @@ const impostorOf = ({ home }: Bank) =>
   createServer({ identity: identityOf(home), checks: new CertificateChecks(home.roots) })
 
 /** Returns a wallet whose four tokens are in a payment that nobody answers. */
-async function withOpenPayment(): Promise<Wallet> {
+async function withOpenPayment(): Promise<WalletCore> {
   const auditor = await world.scriptedAuditor()
   const till = await world.till('kiosk')
   const wallet = await world.wallet('alice')
@@ -206,7 +206,7 @@ describe('a wallet that names another bank (U8)', () => {
 })
 
 describe('a restored wallet', () => {
-  async function restored(wallet: Wallet): Promise<Wallet> {
+  async function restored(wallet: WalletCore): Promise<WalletCore> {
     const [file, folder] = [path.join(world.net.dir, 'alice.json'), path.join(world.net.dir, 'restored')]
     await backUp(wallet, file, undefined)
     await wallet.close()

@@ -122,3 +122,6 @@ export class MupibError extends Error {
 export function assert(condition: unknown, message: string): asserts condition {
   if (!condition) throw new MupibError('bug', `invariant broken: ${message}`)
 }
+
+/** Failures that say nothing about what was sent: the same may be accepted later. */
+export const transientCodes: readonly ErrorCode[] = ['unreachable', 'timeout', 'stopped', 'rate_limited']

@@ -11,7 +11,7 @@ import { readLimits } from '../../node/wallet/http/open-wallet.ts'
 import { type Fetched, PayingClient } from '../../node/wallet/http/paying-client.ts'
 import type { PaidRequestInit, SpendingLimits } from '../../node/wallet/http/public-types.ts'
 import { RepeatableRequest } from '../../node/wallet/http/repeatable-request.ts'
-import type { Wallet } from '../../node/wallet/wallet.ts'
+import type { WalletCore } from '../../node/wallet/wallet.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { printable } from '../../proto/formatting.ts'
 import { type Currency, formatAmount } from '../../proto/money.ts'
@@ -42,7 +42,7 @@ export async function runFetch(output: Output, url: string, flags: FetchFlags): 
     throw new MupibError('usage', 'say with --max-price what the call may cost', { hint: '--dry-run shows its price' })
   const init = await requestOf(flags)
   let response: Response | undefined
-  const call = async (wallet: Wallet): Promise<void> => {
+  const call = async (wallet: WalletCore): Promise<void> => {
     await wallet.learnCurrency()
     if (flags.dryRun) return showPrice(output, wallet, await RepeatableRequest.of(url, init), flags)
     const limits = { ...readLimits(wallet, limitsOf(flags)), allowsPlainHttp: flags.allowPlainHttp === true }
@@ -90,7 +90,12 @@ function limitsOf({ maxPrice, budget, topUp }: FetchFlags): SpendingLimits {
 }
 
 /** Shows what a call would cost. Throws afterwards if that is beyond the limits, as the call itself would. */
-async function showPrice(output: Output, wallet: Wallet, request: RepeatableRequest, flags: FetchFlags): Promise<void> {
+async function showPrice(
+  output: Output,
+  wallet: WalletCore,
+  request: RepeatableRequest,
+  flags: FetchFlags,
+): Promise<void> {
   const limits = readLimits(wallet, limitsOf(flags))
   const { response, accepted } = await new PayingClient(wallet).ask(request)
   const { status } = response

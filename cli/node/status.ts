@@ -5,10 +5,9 @@ import { type CallLimits, readPage, replyBytes, silentMs } from '../../node/comm
 import { toMupibError } from '../../node/common/runtime/errors.ts'
 import { statOf } from '../../node/common/runtime/files.ts'
 import { firstAnswer } from '../../node/common/runtime/first-answer.ts'
-import { passingCodes } from '../../node/common/runtime/parts.ts'
 import { type RunInfo, readRunFile } from '../../node/common/runtime/run-file.ts'
 import { readValidatorConfig } from '../../node/validator/config.ts'
-import { MupibError } from '../../proto/errors.ts'
+import { MupibError, transientCodes } from '../../proto/errors.ts'
 import { quoted } from '../terminal/advice.ts'
 
 interface ValidatorFolder {
@@ -112,7 +111,7 @@ export async function askValidator<T>(asked: Asked, ask: (http: string, limits: 
     } catch (error) {
       const { code, message } = toMupibError(error)
       if (code === 'pruned') pruned = new MupibError(code, message, { hint: archiveHint, cause: error })
-      else if (!passingCodes.includes(code)) refusals.set(http, error)
+      else if (!transientCodes.includes(code)) refusals.set(http, error)
       // an answer as well, so that nobody waits for one that is silent
       if (3 * refusals.size > addresses.length) return { refusal: error }
       throw error

@@ -7,7 +7,7 @@ import type { Outcome } from '../../node/wallet/entry-runner.ts'
 import type { WalletSettings } from '../../node/wallet/home.ts'
 import type { Purchase } from '../../node/wallet/payments.ts'
 import type { LeftAtBank } from '../../node/wallet/recovery/missing-orders.ts'
-import type { Wallet } from '../../node/wallet/wallet.ts'
+import type { WalletCore } from '../../node/wallet/wallet.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { printableLine } from '../../proto/formatting.ts'
 import { limits } from '../../proto/limits.ts'
@@ -31,7 +31,7 @@ const chosen = (command: Command): Command =>
 const withWallet = async (
   output: Output,
   { user }: UserOptions,
-  work: (wallet: Wallet, views: WalletViews) => Promise<void>,
+  work: (wallet: WalletCore, views: WalletViews) => Promise<void>,
 ): Promise<void> =>
   (await operationsModule()).withWallet(
     output.dir,
@@ -58,7 +58,7 @@ const withWallet = async (
  * Returns a bank whose key was revoked and that `recover` has to ask again. Never throws, because the command's work is
  * done and must not seem to have failed.
  */
-const robbedBankOf = (wallet: Wallet): Promise<string | undefined> =>
+const robbedBankOf = (wallet: WalletCore): Promise<string | undefined> =>
   import('../../node/wallet/recovery/write-offs.ts')
     .then(({ bankToAskAgain }) => bankToAskAgain(wallet))
     .catch(() => undefined)
@@ -131,7 +131,7 @@ function addWithdraw(user: Command): void {
     })
 }
 
-async function withdrawAmount(output: Output, wallet: Wallet, views: WalletViews, amount: bigint): Promise<void> {
+async function withdrawAmount(output: Output, wallet: WalletCore, views: WalletViews, amount: bigint): Promise<void> {
   output.progress(`ordering tokens for ${views.money(amount)}; they come once their publications are final`)
   const entries = await wallet.withdrawAmount(amount)
   const tokens = entries.reduce((sum, { count }) => sum + count, 0)
@@ -180,7 +180,7 @@ function addPay(user: Command): void {
 const holdsMoney = (open: Entry): boolean => open.kind !== 'payment' || open.state === 'open'
 
 /** Says where money is left in a wallet that has returned all that it could; empty if none is. */
-async function moneyLeftIn(wallet: Wallet): Promise<string> {
+async function moneyLeftIn(wallet: WalletCore): Promise<string> {
   const { state } = wallet
   if (state.openEntries.some(holdsMoney) || state.tokensIn('unchecked').length > 0)
     return '\nmoney is left in what is open or unchecked: mupib user recover'
@@ -188,7 +188,7 @@ async function moneyLeftIn(wallet: Wallet): Promise<string> {
   return moneyAtFormerBank(wallet)
 }
 
-function moneyAtFormerBank({ state }: Wallet): string {
+function moneyAtFormerBank({ state }: WalletCore): string {
   const other = state.formerBankWithMoney()
   return other ? `\nmoney is left in tokens of ${other}: name that bank in config.json, and repeat this` : ''
 }

@@ -21,7 +21,7 @@ import {
 } from '../../node/wallet/home.ts'
 import { backupText, decryptBackup, fillStore, readBackup } from '../../node/wallet/recovery/backup.ts'
 import { WalletStore } from '../../node/wallet/store.ts'
-import { Wallet } from '../../node/wallet/wallet.ts'
+import { WalletCore } from '../../node/wallet/wallet.ts'
 import { bytesOfHex, toHex } from '../../proto/bytes.ts'
 import { checkIssuer, parseCertificate } from '../../proto/certificates.ts'
 import { randomSeed } from '../../proto/crypto/keys.ts'
@@ -45,12 +45,16 @@ const patienceMs = 300_000
 const quietAttempts = 40
 
 /** Opens a wallet once earlier commands on it are done. Throws `store_locked` if one takes too long. */
-async function openInTurn(dir: string, user: string | undefined, progress?: (text: string) => void): Promise<Wallet> {
+async function openInTurn(
+  dir: string,
+  user: string | undefined,
+  progress?: (text: string) => void,
+): Promise<WalletCore> {
   const home = openWalletHome(dir, user)
   const until = performance.now() + patienceMs
   for (let attempt = 1; ; attempt++) {
     try {
-      return await Wallet.open({ home })
+      return await WalletCore.open({ home })
     } catch (error) {
       if (toMupibError(error).code !== 'store_locked' || performance.now() > until) throw error
       if (attempt === quietAttempts) progress?.(`waiting for another program to close the wallet of ${home.name}`)
@@ -63,7 +67,7 @@ async function openInTurn(dir: string, user: string | undefined, progress?: (tex
 export async function withWallet(
   dir: string,
   user: string | undefined,
-  work: (wallet: Wallet) => Promise<void>,
+  work: (wallet: WalletCore) => Promise<void>,
   progress?: (text: string) => void,
 ): Promise<void> {
   const wallet = await openInTurn(dir, user, progress)
@@ -159,7 +163,7 @@ async function membersOf(dir: string, genesisFile: string): Promise<Members> {
 
 /** Writes a backup that only its owner can read. Throws `bad_input` if the file exists, or the passphrase is not text. */
 export async function backUp(
-  wallet: Wallet,
+  wallet: WalletCore,
   file: string,
   passphraseFile: string | undefined,
 ): Promise<Record<string, unknown>> {

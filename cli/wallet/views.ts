@@ -2,7 +2,7 @@
 import { currencyOf } from '../../node/common/party/currency.ts'
 import { type Entry, entryView, historyView } from '../../node/wallet/entries.ts'
 import type { Outcome } from '../../node/wallet/entry-runner.ts'
-import type { Wallet } from '../../node/wallet/wallet.ts'
+import type { WalletCore } from '../../node/wallet/wallet.ts'
 import { type Json, short } from '../../proto/formatting.ts'
 import { formatAmount, parseAmount } from '../../proto/money.ts'
 import type { Refund } from '../../proto/payment/refund.ts'
@@ -25,7 +25,7 @@ export interface WalletViews {
   balanceText(balance: Json): string
 }
 
-export function viewsOf({ home }: Wallet): WalletViews {
+export function viewsOf({ home }: WalletCore): WalletViews {
   const money: Money = amount => formatAmount(String(amount), currencyOf(home))
   return {
     money,

@@ -9,13 +9,12 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import { toHex } from '../../proto/bytes.ts'
 import { type Digest, sha256Hex } from '../../proto/crypto/hash.ts'
-import { MupibError } from '../../proto/errors.ts'
+import { MupibError, transientCodes } from '../../proto/errors.ts'
 import { paymentDigest } from '../../proto/payment/payment.ts'
 import type { CallPayment } from '../../proto/x402/payload.ts'
 import { isOutcomeUnknown, toMupibError } from '../common/runtime/errors.ts'
 import { createLru } from '../common/runtime/lru.ts'
 import { stoppedError } from '../common/runtime/mutex.ts'
-import { passingCodes } from '../common/runtime/parts.ts'
 import { atMost } from '../common/runtime/timers.ts'
 import { withResolvers } from '../common/runtime/with-resolvers.ts'
 import type { SaleAnswer } from '../till/json.ts'
@@ -86,7 +85,7 @@ export class Calls {
     this.#till = till
     this.#warn = warn
     this.store = new CallStore(till)
-    till.sales.onSettled(({ digest, state, given, authorization }) => {
+    till.sales.onDecided(({ digest, state, given, authorization }) => {
       if (state !== 'refused') return
       const { answer, reason } = authorization?.statement ?? {}
       const isBadPayment = answer === 'declined' && reason !== 'deadline_passed'
@@ -101,11 +100,11 @@ export class Calls {
 
   /**
    * Serves a request that brings a payment, and runs `handler` if no request has done so for this payment. Throws one of
-   * `passingCodes` if the till has stopped or could not decide; the buyer should then send the same payment again.
+   * `transientCodes` if the till has stopped or could not decide; the buyer should then send the same payment again.
    */
   serve(call: Call, ask: Ask, handler: Handler): Promise<Outcome> {
     return this.#serve(call, ask, handler).catch(error => {
-      if (error instanceof MupibError && passingCodes.includes(error.code)) throw error
+      if (error instanceof MupibError && transientCodes.includes(error.code)) throw error
       // The payment may be charged all the same, so a buyer who took this for a final failure would pay twice.
       this.#warn('a paid call has failed in the till', error)
       throw new MupibError('stopped', 'the seller has failed; its log says why', {

@@ -18,7 +18,7 @@ import { tokenValueMaxOf } from '../till/bank.ts'
 import { openVendorHome } from '../till/home.ts'
 import { saleToJson } from '../till/json.ts'
 import type { Sale as StoredSale } from '../till/store.ts'
-import type { Till as InnerTill } from '../till/till.ts'
+import type { TillCore } from '../till/till.ts'
 import { openVendorService, unlistedWarning } from '../till/vendor.ts'
 import { Seller, sellerKey } from './seller.ts'
 import type { Refund, RefundOptions, Till, TillEvents, TillOptions } from './types.ts'
@@ -76,7 +76,7 @@ interface PublicOptions extends TillOptions {
  * Returns a till as applications see it. Call it once for each till.
  * @internal
  */
-export async function publicTill(till: InnerTill, options: PublicOptions = {}): Promise<Till> {
+export async function publicTill(till: TillCore, options: PublicOptions = {}): Promise<Till> {
   const { onWarning = warnOnConsole, close = () => till.close(), delivered = [] } = options
   const { home, signal, sales } = till.forCalls
   const seller = new Seller(till.forCalls, onWarning)
@@ -92,7 +92,7 @@ export async function publicTill(till: InnerTill, options: PublicOptions = {}): 
     )
   }
   for (const payment of delivered) announce(till.sale(payment))
-  sales.onSettled(announce)
+  sales.onDecided(announce)
 
   const askBank = async (): Promise<void> => {
     seller.tokenValueMax = await tokenValueMaxOf(home, signal).catch(() => seller.tokenValueMax)
@@ -116,7 +116,7 @@ export async function publicTill(till: InnerTill, options: PublicOptions = {}): 
   return Object.defineProperty(Object.assign(events, members), sellerKey, { value: seller })
 }
 
-async function refund(till: InnerTill, payment: string, asked: RefundOptions = {}): Promise<Refund> {
+async function refund(till: TillCore, payment: string, asked: RefundOptions = {}): Promise<Refund> {
   const wanted = asked.amount === undefined ? undefined : parseAmount(String(asked.amount), currencyOf(till.home))
   const result = await till.refund(checkDigest(payment), { amount: wanted, reference: asked.reference })
   const { state, reference, amount, refunded } = result

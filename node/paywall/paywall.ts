@@ -1,12 +1,11 @@
 // `paywall`: middleware that asks for a payment before a handler runs. calls.ts has the rules; this file is their HTTP.
 
 import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from 'node:http'
-import { MupibError } from '../../proto/errors.ts'
+import { MupibError, transientCodes } from '../../proto/errors.ts'
 import { headerNames, readPaymentSignature } from '../../proto/x402/headers.ts'
 import { itemOf } from '../../proto/x402/item.ts'
 import { readPayload } from '../../proto/x402/payload.ts'
 import { toMupibError } from '../common/runtime/errors.ts'
-import { passingCodes } from '../common/runtime/parts.ts'
 import { type Demand, errorAnswer, outcomeAnswer, outcomeHeader, paidHeaders, unpaidAnswer } from './answers.ts'
 import type { StoredResponse } from './call-store.ts'
 import { type Call, type Outcome, reasonOf } from './calls.ts'
@@ -196,7 +195,7 @@ class Wall {
     const { code } = failure
     const isOurs = error instanceof MupibError
     if (isOurs && code === 'too_large') return errorAnswer(413, failure, { connection: 'close' })
-    if (isOurs && passingCodes.includes(code)) return errorAnswer(code === 'rate_limited' ? 429 : 503, failure)
+    if (isOurs && transientCodes.includes(code)) return errorAnswer(code === 'rate_limited' ? 429 : 503, failure)
     const isBadPrice = isOurs && code === 'bad_input'
     if (isBadPrice) this.#seller.warn(failure.message)
     else this.#seller.warn('a request with a price has failed', error)

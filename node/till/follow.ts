@@ -1,10 +1,10 @@
 // Follows the sales of a running till for its operator, also across the till's restarts.
 
 import { setTimeout as pause } from 'node:timers/promises'
+import { transientCodes } from '../../proto/errors.ts'
 import { ownService } from '../common/http/client.ts'
 import { identityOf, runningService } from '../common/party/party-home.ts'
 import { toMupibError } from '../common/runtime/errors.ts'
-import { passingCodes } from '../common/runtime/parts.ts'
 import { openVendorHome, salesPageMax, vendorFolder } from './home.ts'
 import type { SaleRow } from './json.ts'
 import { isOpen } from './rules.ts'
@@ -65,7 +65,7 @@ export async function followSales({ dir, name, earlier, take, progress, signal }
     wasRunning = running !== undefined
     if (running)
       await look(running.http).catch(error => {
-        if (!passingCodes.includes(toMupibError(error).code)) throw error
+        if (!transientCodes.includes(toMupibError(error).code)) throw error
       })
     await pause(pollMs)
   }

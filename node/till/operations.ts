@@ -71,7 +71,7 @@ export async function saleOf(dir: string, name: string | undefined, payment: str
   })
 }
 
-/** Refunds a sale. A till that does not run is opened for that. Throws `bad_input`, and like `Till.refund`. */
+/** Refunds a sale. A till that does not run is opened for that. Throws `bad_input`, and like `TillCore.refund`. */
 export async function refundSale(
   dir: string,
   name: string | undefined,
@@ -82,7 +82,7 @@ export async function refundSale(
   const running = runningService(dir, 'vendor', vendorFolder(name))
   const home = openVendorHome(dir, name)
   if (running) return ownService(identityOf(home), running.http)('POST', `/sales/${digest}/refunds`, request)
-  const till = await (await import('./till.ts')).Till.open({ home })
+  const till = await (await import('./till.ts')).TillCore.open({ home })
   try {
     return refundResultToJson(await till.refund(digest, request))
   } finally {

@@ -4,13 +4,13 @@ import { serviceNamed } from '../common/party/services.ts'
 import { publicTill } from '../paywall/open-till.ts'
 import { openAccount } from '../testing/parties/bank.ts'
 import { PartyWorld, type ServedTill } from '../testing/parties/party-world.ts'
-import type { Wallet } from '../wallet/wallet.ts'
+import type { WalletCore } from '../wallet/wallet.ts'
 import { evidenceToJson } from './json.ts'
 import { refundSale } from './operations.ts'
 
 let world: PartyWorld
 let kiosk: ServedTill
-let alice: Wallet
+let alice: WalletCore
 beforeAll(async () => {
   world = await PartyWorld.start()
   await world.auditor(100)

@@ -79,7 +79,7 @@ export class Sales {
   readonly #context: TakeContext
   /** For HTTP calls, whose prices the paywall checks. */
   readonly #callContext: TakeContext
-  readonly #onSettled = new Set<(sale: Sale) => void>()
+  readonly #onDecided = new Set<(sale: Sale) => void>()
   readonly #open = new Map<Digest, OpenSale>()
   /** Payments that are being checked. If the same payment arrives twice at once, it becomes one sale. */
   readonly #taking = new SingleFlight<Digest, Sale>()
@@ -133,8 +133,8 @@ export class Sales {
   }
 
   /** Calls the listener for each sale that is delivered or refused from now on, once that is stored. It must not throw. */
-  onSettled(listener: (sale: Sale) => void): void {
-    this.#onSettled.add(listener)
+  onDecided(listener: (sale: Sale) => void): void {
+    this.#onDecided.add(listener)
   }
 
   /**
@@ -305,7 +305,7 @@ export class Sales {
       const { item, price } = details
       if (state === 'delivered') this.#unpaid.forgive(toHex(holder), tokens)
       this.#log({ kind: state, payment: sale.digest, item, price, reason })
-      for (const listener of this.#onSettled) listener(sale)
+      for (const listener of this.#onDecided) listener(sale)
     }
     for (const wake of [...open.listeners]) wake()
   }

@@ -18,7 +18,7 @@ import { addChannelRoutes } from './channels/routes.ts'
 import { salesPageMax } from './home.ts'
 import { evidenceToJson, saleToJson } from './json.ts'
 import { answer, offer, saleFields } from './schemas.ts'
-import type { Till } from './till.ts'
+import type { TillCore } from './till.ts'
 
 /** What a vendor sells, and with whom it works: `GET /offer`. */
 export interface Offer {
@@ -32,7 +32,7 @@ export interface Offer {
   readonly channels?: ChannelOffer
 }
 
-const offerOf = ({ home }: Till, channels: VendorChannels | undefined): Offer => ({
+const offerOf = ({ home }: TillCore, channels: VendorChannels | undefined): Offer => ({
   name: home.name,
   certificate: certificateToText(home.certificate),
   bank: home.own.bank,
@@ -42,7 +42,7 @@ const offerOf = ({ home }: Till, channels: VendorChannels | undefined): Offer =>
 })
 
 /** Creates the routes of a vendor, including those for channels if it accepts them. */
-export function createVendorServer(till: Till, options: ServerOptions, channels?: VendorChannels): FastifyInstance {
+export function createVendorServer(till: TillCore, options: ServerOptions, channels?: VendorChannels): FastifyInstance {
   const server = createServer(options)
   addOpenApiRoute(server, `vendor ${till.home.name}`)
   server.get(
@@ -64,7 +64,7 @@ export function createVendorServer(till: Till, options: ServerOptions, channels?
 
 const ofPayment = object({ digest: hex(32) })
 
-function addPaymentRoutes(server: FastifyInstance, till: Till, channels: VendorChannels | undefined): void {
+function addPaymentRoutes(server: FastifyInstance, till: TillCore, channels: VendorChannels | undefined): void {
   server.post<{ Querystring: { wait?: string } }>(
     '/payments',
     {
@@ -110,7 +110,7 @@ function addPaymentRoutes(server: FastifyInstance, till: Till, channels: VendorC
 }
 
 /** Adds the routes with which the operator reads the sales. */
-function addSalesRoutes(server: FastifyInstance, till: Till): void {
+function addSalesRoutes(server: FastifyInstance, till: TillCore): void {
   server.get<{ Querystring: { limit?: string; before?: string } }>(
     '/sales',
     {
@@ -149,7 +149,7 @@ function addSalesRoutes(server: FastifyInstance, till: Till): void {
   )
 }
 
-function addRefundRoute(server: FastifyInstance, till: Till): void {
+function addRefundRoute(server: FastifyInstance, till: TillCore): void {
   const description = route('has the bank give money of a sale back; without an amount, all that is left', report, {
     params: ofPayment,
     body: object({}, { amount, reference: text }),

@@ -32,10 +32,10 @@ export interface TillOptions {
 
 /** The parts of a till with which a paywall checks a payment first, and presents it later. */
 export interface CallSupport extends Pick<TillContext, 'home' | 'store' | 'failStop' | 'signal'> {
-  readonly sales: Pick<Sales, 'checkCall' | 'takeCall' | 'find' | 'saleStatus' | 'onSettled'>
+  readonly sales: Pick<Sales, 'checkCall' | 'takeCall' | 'find' | 'saleStatus' | 'onDecided'>
 }
 
-export class Till {
+export class TillCore {
   readonly home: TillHome
   readonly store: VendorStore
   readonly #failStop = new FailStop()
@@ -68,13 +68,13 @@ export class Till {
   }
 
   /** Opens the store and resumes every open sale. Throws what opening a store throws, and `not_admitted`. */
-  static async open(options: TillOptions): Promise<Till> {
+  static async open(options: TillOptions): Promise<TillCore> {
     const { home } = options
     const database =
       options.database ?? (await openLevelDatabase(home.store, { genesisHash: bytesOfHex(home.network) }))
     const store = new VendorStore(database, home.network)
     let news: MemberNews | undefined
-    let till: Till | undefined
+    let till: TillCore | undefined
     try {
       const { bank, auditors } = home.own
       const losses = {
@@ -87,7 +87,7 @@ export class Till {
         if (till) till.#failStop.stop(error)
       }
       news = await MemberNews.open({ home, database, bank, auditors, losses, stopOn, ...log })
-      till = new Till(options, store, news, await store.lastNumber())
+      till = new TillCore(options, store, news, await store.lastNumber())
       await options.first?.()
       await till.#sales.resume()
       news.follow()

@@ -10,7 +10,7 @@ import { statOf } from '../common/runtime/files.ts'
 import { abandon, shutDown } from '../common/runtime/shut-down.ts'
 import type { VendorChannels, VendorChannelsOptions } from './channels/channels.ts'
 import type { VendorHome } from './home.ts'
-import type { Till, TillOptions } from './till.ts'
+import type { TillCore, TillOptions } from './till.ts'
 
 type Options = Pick<VendorChannelsOptions, 'log' | 'step'> & Pick<TillOptions, 'database'>
 
@@ -18,7 +18,7 @@ type Options = Pick<VendorChannelsOptions, 'log' | 'step'> & Pick<TillOptions, '
 export async function openVendorService(
   home: VendorHome,
   options: Options,
-): Promise<Service & { readonly till: Till }> {
+): Promise<Service & { readonly till: TillCore }> {
   const { createVendorServer } = await import('./service.ts')
   const { till, channels } = await openVendor(home, options)
   const checks = new CertificateChecks(home.roots, home.members)
@@ -46,12 +46,12 @@ export function unlistedWarning({ name, own }: VendorHome): string | undefined {
  * what opening either throws.
  */
 export async function openVendor(home: VendorHome, options: Options) {
-  const { Till } = await import('./till.ts')
+  const { TillCore } = await import('./till.ts')
   let channels: VendorChannels | undefined
   const first = async (): Promise<void> => {
     channels = await openChannels(home, options)
   }
-  const till = await Till.open({ home, ...options, first }).catch(error => abandon(error, channels))
+  const till = await TillCore.open({ home, ...options, first }).catch(error => abandon(error, channels))
   return { till, channels }
 }
 

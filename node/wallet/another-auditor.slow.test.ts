@@ -20,9 +20,9 @@ import { Stall } from '../testing/stall.ts'
 import { eventually } from '../testing/waiting.ts'
 import { Auditors } from '../till/auditors.ts'
 import type { Sale } from '../till/store.ts'
-import type { Till } from '../till/till.ts'
+import type { TillCore } from '../till/till.ts'
 import { WalletStore } from './store.ts'
-import type { Wallet } from './wallet.ts'
+import type { WalletCore } from './wallet.ts'
 
 let world: PartyWorld
 afterEach(async () => {
@@ -51,20 +51,20 @@ async function endFirstAuditor(): Promise<void> {
 }
 
 /** Has an auditor send its queues, and returns the ledger's verdicts on the user's tokens in its first block. */
-async function verdictsAt(auditor: Auditor, { home }: Wallet): Promise<string[]> {
+async function verdictsAt(auditor: Auditor, { home }: WalletCore): Promise<string[]> {
   await auditor.flush()
   const block = auditor.blockAnswer(toHex(home.key.publicKey), 1)
   return block ? transactionsOf(block).flatMap(({ tokens }) => tokens.map(({ verdict }) => verdict)) : []
 }
 
-async function payAndClose(wallet: Wallet, till: Till): Promise<Sale> {
+async function payAndClose(wallet: WalletCore, till: TillCore): Promise<Sale> {
   const { entry } = await wallet.pay(newspaper(1n))
   await wallet.close()
   return till.sale(entry.digest)
 }
 
 /** Has a vendor present a sale to an auditor that its payment does not name. */
-function misdirect({ given, presentation }: Sale, { home }: Till, auditor: Auditor) {
+function misdirect({ given, presentation }: Sale, { home }: TillCore, auditor: Auditor) {
   const misled = signStatement({ ...presentation.statement, auditor: auditor.home.name }, home.key)
   return auditor.intake.present({ ...given, presentation: misled }, home.certificate)
 }
@@ -135,7 +135,7 @@ it.each([
   const file = path.join(world.net.dir, 'alice.json')
   await backUp(wallet, file, undefined)
   expect((await wallet.pay(newspaper(1n))).entry.state).toBe('delivered')
-  const restore = async (lost: Wallet, from: string): Promise<Wallet> => {
+  const restore = async (lost: WalletCore, from: string): Promise<WalletCore> => {
     await lost.close()
     await fs.rm(lost.home.dir, { recursive: true })
     await restoreWallet(from, lost.home.dir, world.net.dir, undefined)
@@ -218,7 +218,7 @@ it('after a restore, frees no tokens of a payment whose auditor has ended, but g
   await endFirstAuditor()
   world.address('bank', bank)
   const { dir } = wallet.home
-  const restore = async (from: string): Promise<Wallet> => {
+  const restore = async (from: string): Promise<WalletCore> => {
     await fs.rm(dir, { recursive: true })
     await restoreWallet(from, dir, world.net.dir, undefined)
     return atSecond()

@@ -10,16 +10,16 @@ import { eventually } from '../testing/waiting.ts'
 import { publicWallet } from './http/open-wallet.ts'
 import { Market, skipTime } from './http/testing/market.ts'
 import { newOrder } from './orders.ts'
-import type { Wallet } from './wallet.ts'
+import type { WalletCore } from './wallet.ts'
 
 const prices = { '/*': request => request.url.slice(1) }
 const start = (money: number) => Market.start(prices, money, true)
-const buy = async (wallet: Wallet, price: bigint) =>
+const buy = async (wallet: WalletCore, price: bigint) =>
   (await wallet.pay({ vendor: 'shop', item: 'it', price })).entry.state
-const holdings = ({ world }: Market, wallet: Wallet) => [wallet.balance().amount, world.moneyOf(wallet)]
+const holdings = ({ world }: Market, wallet: WalletCore) => [wallet.balance().amount, world.moneyOf(wallet)]
 
 /** Gets one token of a value, which no mix would give. */
-async function withdrawOne(wallet: Wallet, value: bigint): Promise<void> {
+async function withdrawOne(wallet: WalletCore, value: bigint): Promise<void> {
   await wallet.state.record(newOrder(wallet, 'bank', { value, count: 1 }))
   await wallet.recover()
 }

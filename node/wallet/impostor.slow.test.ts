@@ -12,7 +12,7 @@ import { openAccount } from '../testing/parties/bank.ts'
 import { PartyWorld } from '../testing/parties/party-world.ts'
 import { Counterparties } from './counterparties.ts'
 import type { Outcome } from './entry-runner.ts'
-import type { Wallet } from './wallet.ts'
+import type { WalletCore } from './wallet.ts'
 
 const firstSeed = Number(process.env.IMPOSTOR_SEED ?? 1)
 const users = Number(process.env.IMPOSTOR_USERS ?? 12)
@@ -72,7 +72,7 @@ function impersonate({ network, key }: BankHome, random: Random): void {
 }
 
 /** Runs random commands, which may fail in any way but with a bug. Returns how many tokens were spent. */
-async function liveThrough(wallet: Wallet, random: Random): Promise<number> {
+async function liveThrough(wallet: WalletCore, random: Random): Promise<number> {
   const withdraw = () => wallet.withdraw(random.between(1, 6)).then(() => [])
   const recover = () => wallet.recover(true).then(ended => [ended, ...ended.outcomes])
   const commands: (() => Promise<readonly Pick<Outcome, 'problem'>[]>)[] = [

@@ -24,7 +24,7 @@ import type { Withdrawal } from './entries.ts'
 import { beginReturns } from './returns.ts'
 import { WalletState } from './state.ts'
 import { WalletStore } from './store.ts'
-import type { Wallet } from './wallet.ts'
+import type { WalletCore } from './wallet.ts'
 
 const worlds: PartyWorld[] = []
 
@@ -46,10 +46,10 @@ async function setUp(w0: number, timing = {}): Promise<{ world: PartyWorld; audi
 }
 
 const newspaper = (vendor: string, price: bigint) => ({ vendor, item: 'newspaper', price })
-const tokensOf = (wallet: Wallet): unknown => wallet.balance().tokens
+const tokensOf = (wallet: WalletCore): unknown => wallet.balance().tokens
 
 /** What a wallet can begin, by the route that it calls. */
-const calls: Record<string, (wallet: Wallet) => Promise<unknown>> = {
+const calls: Record<string, (wallet: WalletCore) => Promise<unknown>> = {
   payments: wallet => wallet.pay(newspaper('kiosk', 1n)),
   withdrawals: wallet => wallet.withdraw(1),
   returns: wallet => wallet.returnTokens(1),
@@ -304,7 +304,7 @@ describe('killed anywhere', () => {
 
 describe('a wallet whose folder is an old copy', () => {
   /** Returns a wallet with ten tokens that lacks what it did `since`. */
-  async function oldCopy(since: (wallet: Wallet) => Promise<unknown>): Promise<Wallet> {
+  async function oldCopy(since: (wallet: WalletCore) => Promise<unknown>): Promise<WalletCore> {
     const { world } = await setUp(8)
     await world.till('kiosk')
     const wallet = await world.wallet('alice', 20)

@@ -33,7 +33,7 @@ import type { Outcome } from './entry-runner.ts'
 import { openWalletHome, renewHome } from './home.ts'
 import { beginReturns } from './returns.ts'
 import type { PaymentState } from './rules.ts'
-import type { Wallet } from './wallet.ts'
+import type { WalletCore } from './wallet.ts'
 import { checkWithdrawn } from './withdrawn.ts'
 
 const worlds: PartyWorld[] = []
@@ -51,7 +51,7 @@ async function setUp(timing = {}): Promise<{ world: PartyWorld; auditor: Scripte
 const newspaper = (vendor = 'kiosk', price = 2n) => ({ vendor, item: 'newspaper', price })
 
 /** Counts free, pledged and spent tokens. */
-const counts = (wallet: Wallet): unknown[] => {
+const counts = (wallet: WalletCore): unknown[] => {
   const { tokens, pledged, totals } = wallet.balance() as {
     tokens: number
     pledged: number
@@ -61,7 +61,7 @@ const counts = (wallet: Wallet): unknown[] => {
 }
 
 /** Recovers until the only open payment reaches this state. */
-const recoverTo = (wallet: Wallet, state: PaymentState): Promise<Outcome> =>
+const recoverTo = (wallet: WalletCore, state: PaymentState): Promise<Outcome> =>
   eventually(async () => {
     const { outcomes } = await wallet.recover()
     expect(outcomes[0]?.entry).toMatchObject({ state })
@@ -144,7 +144,7 @@ it('a wallet keeps a claim if the bank has paid for all of a payment whose audit
 })
 
 /** Backs a wallet up. Returns what restores it. */
-async function backedUp(world: PartyWorld, wallet: Wallet): Promise<() => Promise<Wallet>> {
+async function backedUp(world: PartyWorld, wallet: WalletCore): Promise<() => Promise<WalletCore>> {
   const [file, folder] = [path.join(world.net.dir, 'backup.json'), path.join(world.net.dir, 'restored')]
   await backUp(wallet, file, undefined)
   return () => restoreWallet(file, folder, world.net.dir, undefined).then(() => world.openWallet(folder))
@@ -206,7 +206,7 @@ describe('withdrawing', () => {
   })
 
   /** The bank fills an order of three tokens, stops before it answers, and recovers from its old copy. */
-  async function loseFilledOrder(world: PartyWorld, wallet: Wallet): Promise<void> {
+  async function loseFilledOrder(world: PartyWorld, wallet: WalletCore): Promise<void> {
     const issue = world.bank.issueFinal.bind(world.bank)
     vi.spyOn(world.bank, 'issueFinal').mockImplementation(async order => {
       await issue(order)
@@ -891,7 +891,7 @@ describe('giving back', () => {
 })
 
 /** Withdraws, pays and returns tokens; stops if the store fails. */
-async function live(wallet: Wallet): Promise<void> {
+async function live(wallet: WalletCore): Promise<void> {
   await wallet.withdraw(5)
   await wallet.pay(newspaper())
   await wallet.returnTokens(1)

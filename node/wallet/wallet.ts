@@ -35,7 +35,7 @@ export interface WalletOptions {
   readonly database?: Database
 }
 
-export class Wallet {
+export class WalletCore {
   readonly home: WalletHome
   readonly state: WalletState
   /** Payments for HTTP calls. */
@@ -62,14 +62,14 @@ export class Wallet {
   }
 
   /** Opens the store. Open entries wait for `recover`, except HTTP calls. Throws like opening a store, `not_admitted`. */
-  static async open({ home, database }: WalletOptions): Promise<Wallet> {
+  static async open({ home, database }: WalletOptions): Promise<WalletCore> {
     const opened = database ?? (await openLevelDatabase(home.store, { genesisHash: bytesOfHex(home.network) }))
     const store = new WalletStore(opened, home.network)
     let news: MemberNews | undefined
     try {
       const { bank, auditor } = home.own
       news = await MemberNews.open({ home, database: opened, bank, auditors: [auditor] })
-      return new Wallet(home, await WalletState.open(home, store), news)
+      return new WalletCore(home, await WalletState.open(home, store), news)
     } catch (error) {
       return abandon(error, news, store)
     }

@@ -10,8 +10,8 @@ import { createWallet } from '../../cli/wallet/operations.ts'
 import { shutDown } from '../../node/common/runtime/shut-down.ts'
 import { openWalletHome } from '../../node/wallet/home.ts'
 import { clientScheme, publicWallet } from '../../node/wallet/http/open-wallet.ts'
-import type { PayingFetch, Wallet as PublicWallet } from '../../node/wallet/http/public-types.ts'
-import { Wallet } from '../../node/wallet/wallet.ts'
+import type { PayingFetch, Wallet } from '../../node/wallet/http/public-types.ts'
+import { WalletCore } from '../../node/wallet/wallet.ts'
 import { toHex } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { certificateToText } from '../../proto/payment/certificate-text.ts'
@@ -30,8 +30,8 @@ const buyers = 8
 const memorySamples = 5
 
 interface Buyer {
-  readonly purse: Wallet
-  readonly wallet: PublicWallet
+  readonly core: WalletCore
+  readonly wallet: Wallet
   readonly pay: PayingFetch
 }
 
@@ -41,9 +41,9 @@ async function openBuyer(files: NetworkFiles, name: string): Promise<Buyer> {
   const bank = bankOperator(files)
   await bank('POST', '/accounts', { certificate: certificateToText(home.certificate) })
   await bank('POST', '/deposits', { account: toHex(home.key.publicKey), amount: 10n ** 9n, reference: name })
-  const purse = await Wallet.open({ home })
-  const wallet = publicWallet(purse)
-  return { purse, wallet, pay: wallet.fetch({ maxPrice: tokensPerCall, topUp }) }
+  const core = await WalletCore.open({ home })
+  const wallet = publicWallet(core)
+  return { core, wallet, pay: wallet.fetch({ maxPrice: tokensPerCall, topUp }) }
 }
 
 /** Reads a response to its end. Throws `refused` unless it is a success. */
@@ -54,13 +54,13 @@ async function succeed(call: Promise<Response>): Promise<void> {
 }
 
 /** Makes a free call, a paid call and a purchase at a till in turns, one at a time. Withdrawals are not timed. */
-async function compare({ purse, wallet, pay }: Buyer, url: string, options: BenchOptions, signal: AbortSignal) {
+async function compare({ core, wallet, pay }: Buyer, url: string, options: BenchOptions, signal: AbortSignal) {
   const price = BigInt(tokensPerCall)
   const kinds = {
     'free call': () => succeed(pay(`${url}/free`)),
     'paid call': () => succeed(pay(`${url}/paid`)),
     async 'purchase at a till'() {
-      const { entry } = await purse.pay({ vendor: 'vendor-1', item: 'product', price })
+      const { entry } = await core.pay({ vendor: 'vendor-1', item: 'product', price })
       if (entry.state !== 'delivered') throw new MupibError('refused', `a purchase ended as ${entry.state}`)
     },
   }
@@ -89,10 +89,10 @@ async function compare({ purse, wallet, pay }: Buyer, url: string, options: Benc
 }
 
 /** Returns the size of a header as the x402 packages send it, which is a little more than our wallet's. */
-async function headerRow({ purse, wallet }: Buyer, url: string): Promise<BenchRow> {
+async function headerRow({ core, wallet }: Buyer, url: string): Promise<BenchRow> {
   const unpaid = await fetch(url)
   await unpaid.text()
-  const accepted = readPaymentRequired(unpaid.headers.get(headerNames.required)!, purse.home.network)!
+  const accepted = readPaymentRequired(unpaid.headers.get(headerNames.required)!, core.home.network)!
   const scheme = clientScheme(wallet, { maxPrice: tokensInHeader, topUp })
   const signature = { ...(await scheme.createPaymentPayload(x402Version, accepted)), accepted, resource: { url } }
   return {

@@ -4,7 +4,7 @@ import * as path from 'node:path'
 import * as authority from '../../cli/authority/authority.ts'
 import { readIdentity } from '../../node/common/runtime/network-files.ts'
 import { openWalletHome } from '../../node/wallet/home.ts'
-import { Wallet } from '../../node/wallet/wallet.ts'
+import { WalletCore } from '../../node/wallet/wallet.ts'
 import { toHex } from '../../proto/bytes.ts'
 import type { SigningKey } from '../../proto/crypto/keys.ts'
 import type { Seen } from '../experiments/history.ts'
@@ -56,10 +56,10 @@ async function withWallet(
   { files }: Market,
   name: Bystander,
   bank: string,
-  work: (wallet: Wallet) => Promise<unknown>,
+  work: (wallet: WalletCore) => Promise<unknown>,
 ): Promise<void> {
   const home = openWalletHome(path.join(files.dir, folders[name]))
-  const wallet = await Wallet.open({ home: { ...home, own: { ...home.own, bank } } })
+  const wallet = await WalletCore.open({ home: { ...home, own: { ...home.own, bank } } })
   await work(wallet).finally(() => wallet.close())
 }
 

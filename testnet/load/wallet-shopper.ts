@@ -7,7 +7,7 @@ import { type Entry, isOpenEntry, type PaymentEntry, type Withdrawal } from '../
 import { openWalletHome, type WalletHome } from '../../node/wallet/home.ts'
 import type { Recovered } from '../../node/wallet/recovery/recovery.ts'
 import { worthOf } from '../../node/wallet/rules.ts'
-import { Wallet } from '../../node/wallet/wallet.ts'
+import { WalletCore } from '../../node/wallet/wallet.ts'
 import { pause } from '../shared/waiting.ts'
 import { sellAgain } from './market.ts'
 import {
@@ -42,7 +42,7 @@ const pauseAfter = (since: number, signal: AbortSignal): Promise<void> =>
 
 export class WalletShopper extends Shopper {
   /** Another one after each restart. */
-  wallet: Wallet
+  wallet: WalletCore
   #restarting: Promise<void> | undefined
   #recovery: Promise<unknown> | undefined
   /** When the last complete recovery began, in milliseconds since 1970. */
@@ -50,13 +50,13 @@ export class WalletShopper extends Shopper {
   /** How far the last recovery came with each open entry. */
   #recovered: Recovered | undefined
 
-  private constructor(wallet: Wallet, options: ShopperOptions) {
+  private constructor(wallet: WalletCore, options: ShopperOptions) {
     super(wallet.home, options)
     this.wallet = wallet
   }
 
   static async open(home: WalletHome, options: ShopperOptions): Promise<WalletShopper> {
-    return new WalletShopper(await Wallet.open({ home }), options)
+    return new WalletShopper(await WalletCore.open({ home }), options)
   }
 
   /** Closes the wallet in the middle of its work and opens it again, as between two commands. */
@@ -65,7 +65,7 @@ export class WalletShopper extends Shopper {
     const reopen = async (): Promise<void> => {
       await this.wallet.close()
       await meanwhile?.(folder)
-      this.wallet = await Wallet.open({ home: openWalletHome(folder) })
+      this.wallet = await WalletCore.open({ home: openWalletHome(folder) })
       this.#recovered = undefined
       this.#restarting = undefined
     }
@@ -95,12 +95,12 @@ export class WalletShopper extends Shopper {
     await this.#recoverWhile(() => this.#recovered!.outcomes.some(({ problem }) => problem?.code === 'too_early'))
   }
 
-  #withWallet<T>(work: (wallet: Wallet) => Promise<T>): Promise<T> {
+  #withWallet<T>(work: (wallet: WalletCore) => Promise<T>): Promise<T> {
     return this.#restarting !== undefined ? this.#restarting.then(() => this.#withWallet(work)) : work(this.wallet)
   }
 
   /** Reads the wallet's store, and begins again if a restart closes it meanwhile. */
-  #read<T>(read: (wallet: Wallet) => Promise<T>): Promise<T> {
+  #read<T>(read: (wallet: WalletCore) => Promise<T>): Promise<T> {
     return this.#withWallet(wallet =>
       read(wallet).catch(error => {
         const isReplaced = this.#restarting !== undefined || wallet !== this.wallet

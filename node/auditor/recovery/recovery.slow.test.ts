@@ -20,8 +20,8 @@ import { loseReplies } from '../../testing/parties/lost-replies.ts'
 import { PartyWorld, type ServedTill } from '../../testing/parties/party-world.ts'
 import { eventually, until } from '../../testing/waiting.ts'
 import { Auditors } from '../../till/auditors.ts'
-import { Till } from '../../till/till.ts'
-import type { Wallet } from '../../wallet/wallet.ts'
+import { TillCore } from '../../till/till.ts'
+import type { WalletCore } from '../../wallet/wallet.ts'
 import type { Auditor } from '../auditor.ts'
 import { tokenStates } from '../authorization/token-state.ts'
 import { SalesWindow } from './sales-window.ts'
@@ -54,7 +54,7 @@ async function openAccounts(): Promise<void> {
   await openAccount(world.bank, world.net, 'auditor', 'auditor', 10_000, keyOf('auditor'))
 }
 
-const buy = async (wallet: Wallet, ...prices: bigint[]): Promise<void> => {
+const buy = async (wallet: WalletCore, ...prices: bigint[]): Promise<void> => {
   for (const price of prices)
     expect((await wallet.pay({ vendor: 'kiosk', item: 'newspaper', price })).entry.state).toBe('delivered')
 }
@@ -355,7 +355,7 @@ it('also from a vendor that has another key by now, and after a reply that someb
     .spyOn(Auditors.prototype, 'present')
     .mockRejectedValueOnce(new MupibError('bad_signature', 'damaged'))
   onTestFinished(() => damaged.mockRestore())
-  const till = await Till.open({ home: { ...home, key, certificate, fingerprint: certificate.facts.fingerprint } })
+  const till = await TillCore.open({ home: { ...home, key, certificate, fingerprint: certificate.facts.fingerprint } })
   world.onClose(() => till.close())
   await queuedAgain(auditor, 3)
 })

@@ -14,7 +14,7 @@ import { Stall } from '../../testing/stall.ts'
 import { eventually, until } from '../../testing/waiting.ts'
 import { VendorStore } from '../../till/store.ts'
 import type { PaymentEntry } from '../../wallet/entries.ts'
-import type { Wallet } from '../../wallet/wallet.ts'
+import type { WalletCore } from '../../wallet/wallet.ts'
 import { Auditor } from '../auditor.ts'
 import { tokenStates } from '../authorization/token-state.ts'
 import * as paidTransfers from './paid-transfers.ts'
@@ -22,7 +22,7 @@ import * as paidTransfers from './paid-transfers.ts'
 let world: PartyWorld
 let second: Bank
 let kiosk: ServedTill
-let wallet: Wallet
+let wallet: WalletCore
 let auditor: Auditor
 let bankUrl: string
 /** Tills show nothing until this is restored, so that the bank is the only witness. */

@@ -1,8 +1,7 @@
 // Turns errors into exit codes and into text on stderr: one line for people, one JSON document for scripts.
-import { type ErrorCode, MupibError } from '../../../proto/errors.ts'
+import { type ErrorCode, MupibError, transientCodes } from '../../../proto/errors.ts'
 import { printable, toJson } from '../../../proto/formatting.ts'
 import { printableJson } from '../../../proto/json.ts'
-import { passingCodes } from './parts.ts'
 
 /** Exit codes of every command; scripts rely on them. */
 export const exitCodes = { done: 0, refused: 1, usage: 2, unreachable: 3, unknown: 4, bug: 70 } as const
@@ -27,7 +26,7 @@ const unreachableCodes: ReadonlySet<ErrorCode> = new Set<ErrorCode>(['unreachabl
 export const ownFaults: readonly ErrorCode[] = ['bug', 'store_corrupt', 'store_write_failed', 'disk_full']
 
 /** Returns whether work that ends with this error may have had its effect all the same. `rate_limited` may answer a copy of the request. */
-export const isOutcomeUnknown = (code: ErrorCode): boolean => passingCodes.includes(code) || ownFaults.includes(code)
+export const isOutcomeUnknown = (code: ErrorCode): boolean => transientCodes.includes(code) || ownFaults.includes(code)
 
 /** Returns the exit code for an error. An error without a code is a bug. */
 export function exitCodeOf(error: unknown): number {

@@ -1,8 +1,5 @@
 // Sends many items to a service that takes or refuses a request as a whole.
-import { type ErrorCode, MupibError } from '../../../proto/errors.ts'
-
-/** Failures that say nothing about what was sent: the same may be accepted later. */
-export const passingCodes: readonly ErrorCode[] = ['unreachable', 'timeout', 'stopped', 'rate_limited']
+import { type ErrorCode, MupibError, transientCodes } from '../../../proto/errors.ts'
 
 /** Transfers in a page of those that a bank has carried out. Its auditor checks their signatures in one go. */
 export const transfersPerPage = 1_024
@@ -23,7 +20,7 @@ export async function sendParts<T>(
   endingCodes: readonly ErrorCode[] = [],
 ): Promise<void> {
   const isRefusal = (error: unknown): boolean =>
-    error instanceof MupibError && ![...passingCodes, ...endingCodes].includes(error.code)
+    error instanceof MupibError && ![...transientCodes, ...endingCodes].includes(error.code)
   let refusal: unknown
   for await (const part of parts) {
     const apart = async (error: unknown): Promise<void> => {

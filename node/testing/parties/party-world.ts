@@ -31,10 +31,10 @@ import type { Database } from '../../common/storage/database.ts'
 import type { VendorChannels } from '../../till/channels/channels.ts'
 import { openVendorHome } from '../../till/home.ts'
 import { createVendorServer } from '../../till/service.ts'
-import type { Till } from '../../till/till.ts'
+import type { TillCore } from '../../till/till.ts'
 import { openVendor } from '../../till/vendor.ts'
 import { openWalletHome } from '../../wallet/home.ts'
-import { Wallet } from '../../wallet/wallet.ts'
+import { WalletCore } from '../../wallet/wallet.ts'
 import { seedOfName, type TestNetwork } from '../client.ts'
 import { identify, openAccount } from './bank.ts'
 import { BankWorld, foundBank } from './bank-world.ts'
@@ -171,7 +171,7 @@ export class ScriptedAuditor {
 
 /** A till that serves. */
 export interface ServedTill {
-  readonly till: Till
+  readonly till: TillCore
   /** Present if its config has channels. */
   readonly channels: VendorChannels | undefined
   readonly url: string
@@ -262,20 +262,20 @@ export class PartyWorld extends BankWorld {
   }
 
   /** Opens a wallet whose user has this much money at the bank. The same name is the same user again. */
-  async wallet(name: string, money = 0, own: Record<string, unknown> = {}, database?: Database): Promise<Wallet> {
+  async wallet(name: string, money = 0, own: Record<string, unknown> = {}, database?: Database): Promise<WalletCore> {
     const folder = await writePartyHome(this.net, 'user', name, { auditor: 'auditor', ...own })
     await openAccount(this.bank, this.net, 'user', name, money)
     return this.openWallet(folder, database)
   }
 
-  async openWallet(folder: string, database?: Database): Promise<Wallet> {
-    const wallet = await Wallet.open({ home: openWalletHome(folder), ...(database ? { database } : {}) })
+  async openWallet(folder: string, database?: Database): Promise<WalletCore> {
+    const wallet = await WalletCore.open({ home: openWalletHome(folder), ...(database ? { database } : {}) })
     this.onClose(() => wallet.close())
     return wallet
   }
 
   /** Returns the user's balance at the bank. */
-  moneyOf(wallet: Wallet): bigint {
+  moneyOf(wallet: WalletCore): bigint {
     return this.bank.account(toHex(wallet.home.key.publicKey)).balance
   }
 }

@@ -12,7 +12,7 @@ import { rekey } from '../../testing/parties/auditor.ts'
 import { openAccount } from '../../testing/parties/bank.ts'
 import { PartyWorld, type ServedTill } from '../../testing/parties/party-world.ts'
 import { until } from '../../testing/waiting.ts'
-import type { Wallet } from '../../wallet/wallet.ts'
+import type { WalletCore } from '../../wallet/wallet.ts'
 import { type AuditorReply, Auditors } from '../auditors.ts'
 import type { Sale } from '../store.ts'
 import { LostSales } from './lost-sales.ts'
@@ -21,7 +21,7 @@ let world: PartyWorld
 let auditor: Auditor
 let stolen: AuditorHome
 let kiosk: ServedTill
-let wallet: Wallet
+let wallet: WalletCore
 
 beforeEach(async () => {
   world = await PartyWorld.start({ timing: { driftMs: 1, idleMs: 100 } })

@@ -2,11 +2,10 @@
 // or because a thief of its key has answered in its place (VS8).
 import { toHex } from '../../../proto/bytes.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'
-import { MupibError } from '../../../proto/errors.ts'
+import { MupibError, transientCodes } from '../../../proto/errors.ts'
 import { statementFromJson } from '../../../proto/payment/authorization.ts'
 import type { PartyHome } from '../../common/party/party-home.ts'
 import { toMupibError } from '../../common/runtime/errors.ts'
-import { passingCodes } from '../../common/runtime/parts.ts'
 import { type Auditors, readAuditorReply } from '../auditors.ts'
 import { isOpen } from '../rules.ts'
 import type { Replay, Sale, VendorStore } from '../store.ts'
@@ -67,7 +66,7 @@ export class LostSales {
         } catch (error) {
           const { code } = toMupibError(error)
           if (code === 'rate_limited') limited.add(user)
-          else if (passingCodes.includes(code)) throw error
+          else if (transientCodes.includes(code)) throw error
           refusal ??= error
         }
       }

@@ -3,7 +3,7 @@
 // prefer to keep the money.
 
 import type { Digest } from '../../../proto/crypto/hash.ts'
-import { MupibError } from '../../../proto/errors.ts'
+import { MupibError, transientCodes } from '../../../proto/errors.ts'
 import { FieldReader } from '../../../proto/field-reader.ts'
 import { type SignedStatement, statementToJson, type Transfer } from '../../../proto/statements.ts'
 import { type CallerIdentity, replyBytes, signedCall } from '../../common/http/client.ts'
@@ -11,7 +11,7 @@ import type { CertificateChecks } from '../../common/http/identity.ts'
 import { identityOf, type PartyHome } from '../../common/party/party-home.ts'
 import { serviceNamed } from '../../common/party/services.ts'
 import { toMupibError } from '../../common/runtime/errors.ts'
-import { passingCodes, sendParts } from '../../common/runtime/parts.ts'
+import { sendParts } from '../../common/runtime/parts.ts'
 import type { Replay, Sale, VendorStore } from '../store.ts'
 
 /** A transfer, with the number of its sale. */
@@ -106,7 +106,7 @@ export class LostTransfers {
     const sales = this.#store.sales(undefined, pass.reached)
     const unpaid = await this.#send(bank, newestTransfers(sales, isReplayed, since), pass).catch(error => {
       // A refusal may be permanent. The next pass then starts over, so that the unpaid transfers are tried again.
-      if (!passingCodes.includes(toMupibError(error).code)) this.#passes.delete(bank)
+      if (!transientCodes.includes(toMupibError(error).code)) this.#passes.delete(bank)
       throw error
     })
     this.#passes.delete(bank)

@@ -17,11 +17,11 @@ import { type OwnKeys, Roster } from '../roster.ts'
 import { Announcements } from '../sync/announcements.ts'
 import type { Patience } from '../sync/fetcher.ts'
 import { type CommitWrite, ConsensusLoop } from './consensus-loop.ts'
+import { EpochParts } from './epoch-parts.ts'
 import { type Commit, Executor } from './executor.ts'
 import type { InjectedMachine, InjectedMachineFor } from './fault-injection.ts'
 import { useUpRejoin } from './journal.ts'
 import { Proposer } from './proposer.ts'
-import { Term } from './term.ts'
 
 /** The other nodes, by their peer numbers in the roster. What goes to all goes to the fellows. */
 export interface Peers {
@@ -76,7 +76,7 @@ export class Replica {
   readonly #options: ReplicaOptions
   readonly #proposer: Proposer
   readonly #loop: ConsensusLoop
-  #term: Term
+  #epochParts: EpochParts
   #writingSince: number | undefined
 
   /** Throws `upgrade_needed`, and `bad_config` if nothing says who this node is. */
@@ -86,7 +86,7 @@ export class Replica {
     this.#options = options
     this.roster = new Roster(home.epochs, options)
     this.#loop = this.#createLoop()
-    const missing = (block: Block): void => this.#term.missing.fetchRecords(block)
+    const missing = (block: Block): void => this.#epochParts.missing.fetchRecords(block)
     this.executor = new Executor({ ...home, genesis, mempool, missing })
     this.#proposer = new Proposer({
       executor: this.executor,
@@ -102,17 +102,17 @@ export class Replica {
       publish: (topic, bytes) => peers.publish(topic, bytes),
       announce: (digests, to) => peers.announce(digests, to),
     })
-    this.#term = this.#createTerm({ ...home.restored, asksPeers: this.#otherNodes > 0 })
+    this.#epochParts = this.#createEpochParts({ ...home.restored, asksPeers: this.#otherNodes > 0 })
     if (this.#hasFinalBlock) this.roster.endHandover()
   }
 
   /** The present epoch's core. */
   get core(): Core {
-    return this.#term.core
+    return this.#epochParts.core
   }
 
   get injected(): InjectedMachine {
-    return this.#term.injected
+    return this.#epochParts.injected
   }
 
   get #otherNodes(): number {
@@ -137,10 +137,10 @@ export class Replica {
         for (const peer of this.roster.fromCore(to)) peers.send(peer, message)
       },
       broadcast: message => peers.broadcast(message),
-      fetchBlock: digest => this.#term.missing.fetchBlock(digest),
-      fetchCertificate: view => this.#term.missing.fetchCertificate(view),
-      catchUp: certificate => this.#term.blockSync.to(certificate),
-      askHeldVotes: () => this.#term.missing.askHeldVotes(),
+      fetchBlock: digest => this.#epochParts.missing.fetchBlock(digest),
+      fetchCertificate: view => this.#epochParts.missing.fetchCertificate(view),
+      catchUp: certificate => this.#epochParts.blockSync.to(certificate),
+      askHeldVotes: () => this.#epochParts.missing.askHeldVotes(),
       observe: effect => this.#observe(effect),
       failed: stopped,
     })
@@ -156,7 +156,7 @@ export class Replica {
       now: Date.now,
       write: operations => this.#loop.writeLater(operations),
       forget: operations => this.#write(operations),
-      leads: () => this.#term.leads(this.core.view),
+      leads: () => this.#epochParts.leads(this.core.view),
       // A proposal for a later view may name anything, and would keep what any number of lost blocks brought.
       blocks: () =>
         [...this.core.blocks.values()]
@@ -171,11 +171,11 @@ export class Replica {
     })
   }
 
-  #createTerm(restored: Restored): Term {
+  #createEpochParts(restored: Restored): EpochParts {
     const { home, genesis, injectedFor, peers, caughtUp, failed } = this.#options
     const { roster, executor, admission, inbox } = this
     this.mempool.expectHolders(roster.epoch.validators.length + roster.epoch.standbys.length)
-    return new Term(
+    return new EpochParts(
       {
         ...{ home, genesis, roster, executor, admission, inbox, injectedFor, failed },
         loop: this.#loop,
@@ -203,8 +203,8 @@ export class Replica {
   /** Call this when the network is up and others can be reached. */
   connected(): void {
     if (this.#options.home.restored.rejoin) this.#loop.write([useUpRejoin()])
-    this.#term.askPeers(this.#otherNodes)
-    this.#term.missing.askWhetherHandedOver()
+    this.#epochParts.askPeers(this.#otherNodes)
+    this.#epochParts.missing.askWhetherHandedOver()
     this.announcements.pending()
   }
 
@@ -212,7 +212,7 @@ export class Replica {
   async stop(): Promise<void> {
     this.announcements.stop()
     this.admission.stop()
-    this.#term.end()
+    this.#epochParts.end()
     await this.#loop.stop()
     await this.#loop.flush()
   }
@@ -228,16 +228,16 @@ export class Replica {
   #beginEpoch({ tip, charter }: Commit): Input[] {
     const { home, peers, rosterChanged } = this.#options
     const { roster, mempool } = this
-    this.#term.end()
+    this.#epochParts.end()
     home.epochs.add(charter!)
     roster.beginHandover()
     const restored = restoredAfter(this.core, { block: tip.block, outcome: tip.outcome })
     // A node that has signed nothing in the ended epoch may be replaying history.
     const asksPeers = !Number.isFinite(this.core.firstSigned) && this.#otherNodes > 0
-    this.#term = this.#createTerm({ ...restored, asksPeers })
+    this.#epochParts = this.#createEpochParts({ ...restored, asksPeers })
     rosterChanged?.()
-    this.#term.askPeers(this.#otherNodes)
-    this.#term.missing.askWhetherHandedOver()
+    this.#epochParts.askPeers(this.#otherNodes)
+    this.#epochParts.missing.askWhetherHandedOver()
     this.#forgetLost()
     // To the new core every link is new. It sends each peer the seal's certificate.
     const links = peers.reachable().map((peer): Input => ({ type: 'linkUp', peer: roster.toCore(peer) }))
@@ -318,14 +318,14 @@ export class Replica {
   }
 
   #keep(evidence: Evidence): void {
-    const operations = this.#options.home.evidence.equivocation(evidence, this.#term.epoch)
+    const operations = this.#options.home.evidence.equivocation(evidence, this.#epochParts.epoch)
     if (operations.length > 0) this.#loop.write(operations)
   }
 
   #observeOwnView(event: CoreEvent): void {
-    if (event.type === 'entered' && this.#term.leads(event.view)) this.admission.lead()
+    if (event.type === 'entered' && this.#epochParts.leads(event.view)) this.admission.lead()
     if (event.type !== 'timedOut' && event.type !== 'notarized' && event.type !== 'rejected') return
-    if (!this.#term.leads(event.view)) return
+    if (!this.#epochParts.leads(event.view)) return
     if (event.type === 'rejected') this.#proposer.ownProposalRefused()
     else this.#proposer.ownViewEnded(event.view, event.type === 'notarized')
   }
@@ -334,13 +334,13 @@ export class Replica {
 
   /** Call this when a link to a validator comes up. */
   linkUp(peer: number): void {
-    this.#term.linkUp(peer)
+    this.#epochParts.linkUp(peer)
     if (this.roster.isFellow(peer)) this.announcements.linkUp(peer)
   }
 
   /** Call this when one more validator can be asked. Requests have a stream of their own, which opens after the link. */
   peerReachable(): void {
-    this.#term.fetcher.wake()
+    this.#epochParts.fetcher.wake()
   }
 
   /** Counts a frame before it is handled. See `ConsensusLoop.admits`. */
@@ -350,23 +350,23 @@ export class Replica {
 
   /** Handles a consensus message. Throws `bad_signature`. */
   receive(origin: number, message: Message): void {
-    this.#term.receive(origin, message)
+    this.#epochParts.receive(origin, message)
   }
 
   /** Another validator reports that it has these pending records. */
   announced(from: number, digests: readonly Digest[]): void {
     if (!this.roster.isFellow(from)) return
     this.admission.reconsider(digests)
-    this.#term.missing.fetchAnnounced(from, digests)
+    this.#epochParts.missing.fetchAnnounced(from, digests)
   }
 
   /** Another validator has gossiped a record. Rejects if it is refused. */
   gossiped(peerId: string, bytes: Uint8Array): Promise<Taken> {
-    return this.#term.missing.takeGossiped(peerId, bytes)
+    return this.#epochParts.missing.takeGossiped(peerId, bytes)
   }
 
   /** Answers a fetch request of another node. Rejects with `refused` or `pruned` if it must or cannot. */
   answer(from: number, request: FetchRequest): Promise<FetchResponse> {
-    return this.#term.answer(from, request)
+    return this.#epochParts.answer(from, request)
   }
 }

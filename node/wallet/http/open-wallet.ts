@@ -6,12 +6,12 @@ import { currencyOf } from '../../common/party/currency.ts'
 import { openWalletHome } from '../home.ts'
 import { worthOf } from '../rules.ts'
 import { periodMinutes } from '../spending.ts'
-import { Wallet as Purse } from '../wallet.ts'
+import { WalletCore } from '../wallet.ts'
 import type { CallLimits } from './call-payments.ts'
 import { PayingClient } from './paying-client.ts'
 import type { ClientScheme, SpendingLimits, Wallet, WalletPayment } from './public-types.ts'
 
-const purses = new WeakMap<Wallet, Purse>()
+const cores = new WeakMap<Wallet, WalletCore>()
 
 /**
  * Opens a wallet. Only one program can have it open. Throws `bad_config`, `store_locked`.
@@ -19,20 +19,20 @@ const purses = new WeakMap<Wallet, Purse>()
  */
 export async function openWallet(dir: string, { user }: { readonly user?: string } = {}): Promise<Wallet> {
   if (typeof dir !== 'string') throw new MupibError('usage', 'openWallet needs the folder of a wallet')
-  const purse = await Purse.open({ home: openWalletHome(dir, user) })
-  await Promise.all([purse.calls.settleOverdue(), purse.learnCurrency()])
-  return publicWallet(purse)
+  const core = await WalletCore.open({ home: openWalletHome(dir, user) })
+  await Promise.all([core.calls.settleOverdue(), core.learnCurrency()])
+  return publicWallet(core)
 }
 
 /** Returns the library's view of a wallet. @internal */
-export function publicWallet(purse: Purse): Wallet {
-  const { home, state } = purse
-  const client = new PayingClient(purse)
+export function publicWallet(core: WalletCore): Wallet {
+  const { home, state } = core
+  const client = new PayingClient(core)
   const wallet: Wallet = {
     name: home.name,
     network: networkId(home.network),
     fetch(options) {
-      const limits = { ...readLimits(purse, options), allowsPlainHttp: options.allowPlainHttp === true }
+      const limits = { ...readLimits(core, options), allowsPlainHttp: options.allowPlainHttp === true }
       return async (input, init) => (await client.fetch(limits, input, init)).response
     },
     balance: () => ({
@@ -40,16 +40,16 @@ export function publicWallet(purse: Purse): Wallet {
       pledged: Number(worthOf(state.tokensIn('pledged'))),
     }),
     async withdraw(amount) {
-      await purse.withdrawAmount(readAmount(purse, 'the amount', amount))
+      await core.withdrawAmount(readAmount(core, 'the amount', amount))
     },
-    payments: (limit = 100) => newestPayments(purse, limit),
-    close: () => purse.close(),
+    payments: (limit = 100) => newestPayments(core, limit),
+    close: () => core.close(),
   }
-  purses.set(wallet, purse)
+  cores.set(wallet, core)
   return wallet
 }
 
-async function newestPayments({ state }: Purse, limit: number): Promise<WalletPayment[]> {
+async function newestPayments({ state }: WalletCore, limit: number): Promise<WalletPayment[]> {
   const payments: WalletPayment[] = []
   for await (const entry of state.store.newest(Number.POSITIVE_INFINITY)) {
     if (payments.length >= limit) break
@@ -68,7 +68,7 @@ async function newestPayments({ state }: Purse, limit: number): Promise<WalletPa
 }
 
 /** Throws `bad_input` with the amount's name. */
-function readAmount({ home }: Purse, name: string, value: unknown): bigint {
+function readAmount({ home }: WalletCore, name: string, value: unknown): bigint {
   const isExact = typeof value === 'bigint' || typeof value === 'string' || Number.isSafeInteger(value)
   try {
     return parseAmount(isExact ? String(value) : '', currencyOf(home))
@@ -82,7 +82,7 @@ function readAmount({ home }: Purse, name: string, value: unknown): bigint {
  * Throws `usage`, `bad_input`. A misspelt limit is refused, because the wallet would otherwise pay without it.
  * @internal
  */
-export function readLimits(purse: Purse, limits: SpendingLimits | undefined): CallLimits {
+export function readLimits(core: WalletCore, limits: SpendingLimits | undefined): CallLimits {
   const { maxPrice, budget, topUp, ...rest } = limits ?? {}
   const unknown = Object.keys(rest).find(name => name !== 'allowPlainHttp')
   if (unknown !== undefined)
@@ -93,9 +93,9 @@ export function readLimits(purse: Purse, limits: SpendingLimits | undefined): Ca
   if (budget !== undefined && !Object.hasOwn(periodMinutes, budget?.per))
     throw new MupibError('usage', `a budget is { amount, per }, per one of: ${Object.keys(periodMinutes).join(', ')}`)
   return {
-    maxPrice: readAmount(purse, 'maxPrice', maxPrice),
-    budget: budget && { amount: readAmount(purse, 'the budget', budget.amount), per: budget.per },
-    topUp: topUp === undefined ? 0n : readAmount(purse, 'topUp', topUp),
+    maxPrice: readAmount(core, 'maxPrice', maxPrice),
+    budget: budget && { amount: readAmount(core, 'the budget', budget.amount), per: budget.per },
+    topUp: topUp === undefined ? 0n : readAmount(core, 'topUp', topUp),
   }
 }
 
@@ -104,10 +104,10 @@ export function readLimits(purse: Purse, limits: SpendingLimits | undefined): Ca
  * itself where it sends a payment.
  */
 export function clientScheme(wallet: Wallet, limits: SpendingLimits): ClientScheme {
-  const purse = purses.get(wallet)
-  if (!purse) throw new MupibError('usage', 'clientScheme needs a wallet from openWallet')
-  const { calls, home } = purse
-  const checked = readLimits(purse, limits)
+  const core = cores.get(wallet)
+  if (!core) throw new MupibError('usage', 'clientScheme needs a wallet from openWallet')
+  const { calls, home } = core
+  const checked = readLimits(core, limits)
   return {
     scheme,
     async createPaymentPayload(x402Version, requirements) {

@@ -15,7 +15,7 @@ import { createBackoff } from '../../common/runtime/backoff.ts'
 import { KeyedMutex } from '../../common/runtime/mutex.ts'
 import type { PaymentEntry } from '../entries.ts'
 import type { KeyedCall } from '../store.ts'
-import type { Wallet } from '../wallet.ts'
+import type { WalletCore } from '../wallet.ts'
 import type { CallLimits } from './call-payments.ts'
 import type { PaidRequestInit } from './public-types.ts'
 import { keyDigest, RepeatableRequest } from './repeatable-request.ts'
@@ -43,14 +43,14 @@ interface Answer {
 const attemptsMax = 3
 
 /** A proxy, or a paywall that is stopping, gives these whether or not the payment was taken. */
-const passingStatuses: readonly number[] = [429, 502, 503, 504]
+const transientStatuses: readonly number[] = [429, 502, 503, 504]
 
 export class PayingClient {
-  readonly #wallet: Wallet
+  readonly #wallet: WalletCore
   /** Calls with the same idempotency key take turns, so that the second finds the payment of the first. */
   readonly #keys = new KeyedMutex<string>()
 
-  constructor(wallet: Wallet) {
+  constructor(wallet: WalletCore) {
     this.#wallet = wallet
   }
 
@@ -132,7 +132,7 @@ export class PayingClient {
     await state.written()
     const entry = state.entry(call.entry) as PaymentEntry
     const said = saidAbout(entry, response)
-    if (!said && passingStatuses.includes(response.status)) {
+    if (!said && transientStatuses.includes(response.status)) {
       await discard(response)
       throw new MupibError(
         'unreachable',

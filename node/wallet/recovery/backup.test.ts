@@ -3,17 +3,17 @@ import { setImmediate } from 'node:timers/promises'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { PartyWorld } from '../../testing/parties/party-world.ts'
 import { beginReturns } from '../returns.ts'
-import type { Wallet } from '../wallet.ts'
+import type { WalletCore } from '../wallet.ts'
 import { backupText, readBackup } from './backup.ts'
 
-async function openWallet(): Promise<Wallet> {
+async function openWallet(): Promise<WalletCore> {
   const world = await PartyWorld.start()
   onTestFinished(() => world.close())
   return world.wallet('alice', 10)
 }
 
 /** Returns how many publications and tokens a backup has. */
-async function backedUp(wallet: Wallet): Promise<number[]> {
+async function backedUp(wallet: WalletCore): Promise<number[]> {
   const { groups, tokens } = readBackup(JSON.parse(await backupText(wallet)))
   return [groups.length, tokens.length]
 }

@@ -1,10 +1,9 @@
 // Finds out whether the wallet's store was replaced by an old copy, before the wallet pays with tokens that are gone.
-import { MupibError } from '../../../proto/errors.ts'
+import { MupibError, transientCodes } from '../../../proto/errors.ts'
 import { FieldReader } from '../../../proto/field-reader.ts'
 import { readSignedParts } from '../../../proto/payment/payment.ts'
 import type { MemberRole } from '../../common/party/party-home.ts'
 import { toMupibError } from '../../common/runtime/errors.ts'
-import { passingCodes } from '../../common/runtime/parts.ts'
 import { atMost } from '../../common/runtime/timers.ts'
 import type { WalletContext } from '../context.ts'
 import type { WalletHome } from '../home.ts'
@@ -91,5 +90,5 @@ async function lacksPayment({ home, parties, state }: WalletContext, auditor: st
 export function unconfirmed(cause: unknown, hint: string): MupibError {
   const { code, message } = toMupibError(cause)
   const what = `the auditor does not confirm that this wallet is no old copy: ${message}`
-  return new MupibError(passingCodes.includes(code) ? code : 'refused', what, { hint, cause })
+  return new MupibError(transientCodes.includes(code) ? code : 'refused', what, { hint, cause })
 }

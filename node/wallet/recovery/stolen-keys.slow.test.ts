@@ -17,12 +17,12 @@ import { PartyWorld } from '../../testing/parties/party-world.ts'
 import { Stall } from '../../testing/stall.ts'
 import { until } from '../../testing/waiting.ts'
 import { Counterparties } from '../counterparties.ts'
-import type { Wallet } from '../wallet.ts'
+import type { WalletCore } from '../wallet.ts'
 import { backupText, readBackup } from './backup.ts'
 
 let world: PartyWorld
 let auditor: Auditor
-let wallet: Wallet
+let wallet: WalletCore
 
 beforeEach(async () => {
   // a bank that recovers waits for the largest difference between clocks, and for two blocks

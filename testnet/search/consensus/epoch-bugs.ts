@@ -36,7 +36,7 @@ export const epochBugs: readonly (PlantedBug & { readonly wish?: Wish })[] = [
     summary: 'a validator that has left an epoch says that it holds no votes of it',
     patches: [
       change(
-        'node/validator/replica/term.ts',
+        'node/validator/replica/epoch-parts.ts',
         "if (request.type === 'heldVotes') this.#asked",
         "if (request.type === 'heldVotes' && (request.epoch ?? 0) < this.epoch.number && BUG) return { type: 'heldVotes', held: undefined }\n    if (request.type === 'heldVotes') this.#asked",
       ),

@@ -9,7 +9,7 @@ import { withResolvers } from '../../../../node/common/runtime/with-resolvers.ts
 import { copyStore } from '../../../../node/common/storage/level-database.ts'
 import { byAge, tokenName } from '../../../../node/wallet/rules.ts'
 import type { WalletStore } from '../../../../node/wallet/store.ts'
-import { Wallet } from '../../../../node/wallet/wallet.ts'
+import { WalletCore } from '../../../../node/wallet/wallet.ts'
 import { bytesOfHex } from '../../../../proto/bytes.ts'
 import { MupibError } from '../../../../proto/errors.ts'
 import { statementAt } from '../../../load/market.ts'
@@ -88,8 +88,8 @@ export const oldWallet: Begin<'oldWallet'> = async ({ purchases, field, recorder
   for (const { home } of wallets) await copyStore(home.store, home.store + ending, bytesOfHex(home.network))
   // returns of the load follow payments, so no copy would ever lack a return alone
   const returning = honestUsers.length > 0 && random.fraction() < 0.3 && random.pick(honestUsers).giveBack()
-  const tryCopy = async ({ home, state, tokenValue }: Wallet): Promise<void> => {
-    const copy = await Wallet.open({ home: { ...home, store: home.store + ending } })
+  const tryCopy = async ({ home, state, tokenValue }: WalletCore): Promise<void> => {
+    const copy = await WalletCore.open({ home: { ...home, store: home.store + ending } })
     try {
       const [next] = copy.state.tokensIn('free').sort(byAge)
       if (!next || state.tokens.has(tokenName(next))) return

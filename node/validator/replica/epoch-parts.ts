@@ -1,5 +1,5 @@
 // The parts of a replica that last for one epoch: the consensus core, the keys that check its messages, and its fetches.
-// At a seal the replica ends one term and begins the next.
+// At a seal, the replica ends these parts and creates those of the next epoch.
 import { otherEpochOf } from '../../../consensus/boundary.ts'
 import { machineOf } from '../../../consensus/machine.ts'
 import { createCore } from '../../../consensus/simplex.ts'
@@ -29,8 +29,8 @@ import { SignatureVerifier } from './signatures.ts'
 /** How long the only validator waits for the other nodes (rule 11f). A standby that is down must not halt the ledger. */
 const askPeersMs = 5_000
 
-/** What outlasts a term. */
-export interface TermPorts
+/** The parts of a replica that outlast an epoch. */
+export interface EpochPartsPorts
   extends FetcherPorts,
     Pick<BlockSyncPorts, 'write' | 'committing' | 'committed' | 'progress'> {
   readonly home: Home
@@ -43,19 +43,19 @@ export interface TermPorts
   readonly injectedFor: InjectedMachineFor | undefined
 }
 
-export class Term {
+export class EpochParts {
   readonly epoch: Epoch
   readonly core: Core
   readonly injected: InjectedMachine
   readonly fetcher: Fetcher
   readonly missing: MissingData
   readonly blockSync: BlockSync
-  readonly #ports: TermPorts
+  readonly #ports: EpochPartsPorts
   readonly #signatures: SignatureVerifier
   #hasEnded = false
 
   /** Begins the roster's epoch. Throws `upgrade_needed` if this program lacks its rules. */
-  constructor(ports: TermPorts, restored: Restored) {
+  constructor(ports: EpochPartsPorts, restored: Restored) {
     const { home, roster, loop, injectedFor } = ports
     requireRules(roster.epoch.rules)
     this.#ports = ports
