@@ -235,7 +235,7 @@ function endNeedlessFetches(core: Core): void {
 
 /**
  * Returns false for a block beside or below the tip. A block whose parent is missing is kept until its own view is
- * decided, because its height is only the leader's claim, whereas views increase along a chain.
+ * decided, because its height is only what the leader states, whereas views increase along a chain.
  */
 function canBecomeFinal(core: Core, { header }: Block): boolean {
   const tip = core.final.block.header

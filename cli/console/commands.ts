@@ -25,10 +25,10 @@ export async function validatorsOf(dir: string, nodes: readonly string[]): Promi
     }),
   )
   // names are the validators' own word, and the page looks them up by name
-  const claimed = asked.map(({ name }) => name)
+  const reported = asked.map(({ name }) => name)
   return asked.map(({ name, http }, at) => {
-    const isShared = claimed.indexOf(name) !== claimed.lastIndexOf(name)
-    while (isShared && claimed.includes(name)) name += `-${at + 1}`
+    const isShared = reported.indexOf(name) !== reported.lastIndexOf(name)
+    while (isShared && reported.includes(name)) name += `-${at + 1}`
     return { name, http: () => http }
   })
 }

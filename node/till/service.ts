@@ -5,7 +5,7 @@ import { MupibError } from '../../proto/errors.ts'
 import { FieldReader } from '../../proto/field-reader.ts'
 import { limits } from '../../proto/limits.ts'
 import { certificateToText } from '../../proto/payment/certificate-text.ts'
-import { checkDigest, claimedTokens, userPaymentFromJson } from '../../proto/payment/payment.ts'
+import { checkDigest, tokensToCheck, userPaymentFromJson } from '../../proto/payment/payment.ts'
 import { checkRefundOrder, refundResultToJson } from '../../proto/payment/refund.ts'
 import { withFormerNames } from '../common/http/compat.ts'
 import { addOpenApiRoute } from '../common/http/openapi.ts'
@@ -70,7 +70,7 @@ function addPaymentRoutes(server: FastifyInstance, till: TillCore, channels: Ven
     {
       config: {
         access: ['user'],
-        work: claimedTokens,
+        work: tokensToCheck,
         description: route("takes a payment of the caller's tokens; wait=1 waits for the auditor", answer, {
           querystring: object({}, { wait }),
           body: object({ certificate, ...paymentFields }),

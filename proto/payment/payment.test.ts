@@ -5,11 +5,11 @@ import type { LooseToken } from '../token.ts'
 import { statementFromJson } from './authorization.ts'
 import { informationDigest } from './information.ts'
 import {
-  claimedTokens,
   presentedFromJson,
   presentedToJson,
   returnFromJson,
   returnToJson,
+  tokensToCheck,
   userPaymentFromJson,
 } from './payment.ts'
 
@@ -49,10 +49,10 @@ it.each([
 
 it('a payment costs its caller as many checks as it holds tokens', () => {
   const payment = payWith('cd'.repeat(32), holder, [token, { ...token, index: 1 }])
-  expect(claimedTokens(presentedToJson(payment))).toBe(2)
+  expect(tokensToCheck(presentedToJson(payment))).toBe(2)
   for (const nonsense of [undefined, null, 1, { payment: null }, { payment: { tokens: 7 } }])
-    expect(claimedTokens(nonsense)).toBe(0)
+    expect(tokensToCheck(nonsense)).toBe(0)
   let nested: unknown = {}
   for (let depth = 0; depth < 60_000; depth++) nested = { payments: [nested] }
-  expect(claimedTokens(nested)).toBe(0)
+  expect(tokensToCheck(nested)).toBe(0)
 })

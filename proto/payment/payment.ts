@@ -197,7 +197,7 @@ export const userPaymentToJson = ({ certificate, payment }: UserPayment): Record
 })
 
 /** Returns how many tokens of a payment in JSON may have to be checked. One with too many is refused unchecked. */
-export function claimedTokens(body: unknown): number {
+export function tokensToCheck(body: unknown): number {
   const { payment } = (body ?? {}) as { readonly payment?: { readonly tokens?: unknown } | null }
   return Array.isArray(payment?.tokens) ? Math.min(payment.tokens.length, limits.blockTokens) : 0
 }

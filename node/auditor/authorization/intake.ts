@@ -149,7 +149,7 @@ export class Intake {
   }
 
   #introduce(user: Certificate): void {
-    // A revoked certificate may have been issued in error, so it must not block the keys that it claims to replace.
+    // A revoked certificate may have been issued in error, so it must not block the keys that it names as replaced.
     if (!this.#context.home.members.isDead(user.facts.fingerprint)) this.#parts.queues.introduce(user)
   }
 
@@ -347,7 +347,7 @@ export class Intake {
     // If only the ledger or a bank has shown the approval, the vendor must present the payment again, because a thief
     // of the auditor's key may have prepared that approval.
     const isApproved = (authorization ?? last)?.statement.answer === 'approved'
-    const mustPresent = isApproved && caller.role === 'vendor' && this.#parts.settlements.isUnclaimed(digest)
+    const mustPresent = isApproved && caller.role === 'vendor' && this.#parts.settlements.awaitsVendor(digest)
     if (authorization && !mustPresent) return authorization
     // After a recovery, nobody knows whose an approved payment is until its till has presented it again.
     const isUncertain = isApproved || !this.#context.recovery.isStoreChecked

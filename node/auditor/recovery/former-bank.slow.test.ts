@@ -437,7 +437,7 @@ describe('with the last statement of the removed bank', () => {
     expect(await reconcileBooks(auditor, 2, dirname(auditor.home.dir))).toMatchObject({ holds: true, endedBanks: [] })
   })
 
-  /** The bank claims to have lost everything, confirms nothing again, and is removed. */
+  /** The bank says that it has lost everything, confirms nothing again, and is removed. */
   async function endInMidRepeat(): Promise<void> {
     await auditor.flush()
     await world.restartBank(() => {})

@@ -40,7 +40,7 @@ export type Ruling = 'pay' | 'cancel' | 'confirm'
 export type Ruled = 'released' | 'cancelled' | 'confirmed' | 'paid_already'
 
 export type Fate = 'confirmed' | 'released' | 'unpaid' | 'left'
-type Fates = Record<Fate, Pick<Claim, 'amount'>[]>
+type Fates = Record<Fate, Pick<Payable, 'amount'>[]>
 
 /** The operator's ruling, and what the last statements of removed banks show. */
 interface Given {
@@ -59,7 +59,7 @@ const isBooked = (row: Row): row is Settlement => !('isCancelled' in row)
 type Decided = BlockOf & { readonly received: bigint }
 
 /** What a ruling is about: a frozen settlement, or a doubted approval with the terms that paying it would have. */
-type Claim = Pick<
+type Payable = Pick<
   Settlement,
   'payload' | 'vendor' | 'vendorName' | 'replacedKeys' | 'worth' | 'withholdingBp' | 'perhapsPaidAt'
 > & {
@@ -110,7 +110,7 @@ export class FrozenTransfers {
   }
 
   async list(): Promise<FrozenTransfer[]> {
-    const rows = (await this.#rows()).map(row => ({ ...this.#claimOf(row), isBooked: isBooked(row) }))
+    const rows = (await this.#rows()).map(row => ({ ...this.#payableOf(row), isBooked: isBooked(row) }))
     const decided = await this.#decided(rows.map(({ payload }) => payload))
     return rows.map(({ payload, vendorName, amount, isBooked, perhapsPaidAt }) => ({
       payment: payload,
@@ -127,7 +127,7 @@ export class FrozenTransfers {
     return [...this.#outbox.frozen(), ...doubted]
   }
 
-  #claimOf(row: Row): Claim {
+  #payableOf(row: Row): Payable {
     const { own, members } = this.#context.home
     if (!isBooked(row)) {
       const { bank, withholdingBp } = own
@@ -157,7 +157,7 @@ export class FrozenTransfers {
     const { home, money } = this.#context
     const row = this.#outbox.frozen().find(({ payload }) => payload === payment) ?? money.doubtedApproval(payment)
     if (!row) throw notFrozen(payment)
-    const { bank, perhapsPaidAt } = this.#claimOf(row)
+    const { bank, perhapsPaidAt } = this.#payableOf(row)
     // The transfer may have been on its way to the bank when it was frozen.
     if (isBooked(row)) await this.#outbox.whenSentTo(bank)
     const stated = perhapsPaidAt && (await lastPaid(home, [payment]))
@@ -180,7 +180,7 @@ export class FrozenTransfers {
    * (`left`).
    */
   async ruleByStatement(bank: string, pay: boolean): Promise<Fates> {
-    const rows = (await this.#rows()).filter(row => this.#claimOf(row).perhapsPaidAt?.includes(bank))
+    const rows = (await this.#rows()).filter(row => this.#payableOf(row).perhapsPaidAt?.includes(bank))
     const payments = rows.map(({ payload }) => payload)
     const stated = await lastPaid(this.#context.home, payments)
     const shown = stated.get(bank)
@@ -203,7 +203,7 @@ export class FrozenTransfers {
     const fates: Fates = { confirmed: [], released: [], unpaid: [], left: [] }
     for (const row of rows) {
       const fate = await fateOf(row)
-      fates[fate].push(this.#context.money.settlement(row.payload)?.transfer?.statement ?? this.#claimOf(row))
+      fates[fate].push(this.#context.money.settlement(row.payload)?.transfer?.statement ?? this.#payableOf(row))
     }
     await this.#outbox.settled()
     return fates
@@ -231,13 +231,14 @@ export class FrozenTransfers {
   }
 
   async #ruleOnBooked(settlement: Settlement, given: Given): Promise<Ruled> {
-    const claim = this.#claimOf(settlement)
-    const { payload } = claim
-    const paid = await this.#paidFor(claim, given)
+    const payable = this.#payableOf(settlement)
+    const { payload } = payable
+    const paid = await this.#paidFor(payable, given)
     const ruled = this.#outcome(given.ruling, paid)
     // Look for the blocks only if their books change. The search is slow, and a wind-up may rule on thousands of
     // transfers.
-    const isAsBooked = paid && toHex(paid.statement.payee) === claim.vendor && paid.statement.amount === claim.amount
+    const isAsBooked =
+      paid && toHex(paid.statement.payee) === payable.vendor && paid.statement.amount === payable.amount
     const blocks = ruled === 'released' || isAsBooked ? [] : await this.#blocksOf(payload)
     // Another ruling may have come first.
     const removed = this.#outbox.removeTransfer(settlement)
@@ -251,7 +252,7 @@ export class FrozenTransfers {
   async #ruleOnDoubted(doubted: DoubtedApproval, given: Given): Promise<Ruled> {
     const { payload: payment } = doubted
     const { ruling } = given
-    const paid = ruling === 'cancel' ? undefined : await this.#checkPayable(this.#claimOf(doubted), given)
+    const paid = ruling === 'cancel' ? undefined : await this.#checkPayable(this.#payableOf(doubted), given)
     const blocks = ruling === 'cancel' ? undefined : await this.#blocksOf(payment)
     // Another ruling may have come first.
     if (!this.#doubted.stopAwaiting(payment)) throw notFrozen(payment)
@@ -265,33 +266,33 @@ export class FrozenTransfers {
   }
 
   /** Returns the transfer by which the vendor has its share already, if any. Throws `conflict` if a bank has paid another, or may have. */
-  async #checkPayable(claim: Claim, given: Given): Promise<Paid | undefined> {
-    this.#doubted.checkPayable(claim.payload)
-    const paid = await this.#paidFor(claim, given)
-    if (!paid || isShare(paid, claim) || this.#outcome(given.ruling, paid) === 'confirmed') return paid
-    const hint = `it pays only once: cancel this one, and pay what you still owe ${claim.vendorName} by other means`
+  async #checkPayable(payable: Payable, given: Given): Promise<Paid | undefined> {
+    this.#doubted.checkPayable(payable.payload)
+    const paid = await this.#paidFor(payable, given)
+    if (!paid || isShare(paid, payable) || this.#outcome(given.ruling, paid) === 'confirmed') return paid
+    const hint = `it pays only once: cancel this one, and pay what you still owe ${payable.vendorName} by other means`
     throw new MupibError('conflict', paidText(paid), { hint })
   }
 
   /**
-   * Returns the transfer that was paid for a claim, if any. A bank says so, or the operator does in place of a removed
+   * Returns the transfer that was paid for a payable, if any. A bank says so, or the operator does in place of a removed
    * bank.
    */
-  async #paidFor(claim: Claim, given: Given): Promise<Paid | undefined> {
+  async #paidFor(payable: Payable, given: Given): Promise<Paid | undefined> {
     const { ruling, anyway, stated, believed } = given
-    const paid = await this.#askBanks(claim, given)
+    const paid = await this.#askBanks(payable, given)
     if (paid || ruling === 'cancel') return paid
-    // Include the claim's own bank, which may have been removed during the ruling.
-    const ended = [claim.bank, ...(claim.perhapsPaidAt ?? [])].filter(bank =>
+    // Include the payable's own bank, which may have been removed during the ruling.
+    const ended = [payable.bank, ...(payable.perhapsPaidAt ?? [])].filter(bank =>
       this.#context.home.members.hasEnded('bank', bank),
     )
     if (ruling === 'confirm') {
       if (ended.length === 0)
         throw new MupibError('conflict', 'no removed bank can have paid for this', { hint: 'pay or cancel it' })
       return this.#settlements.sign(
-        claim.payload,
-        claim.vendor,
-        claim.amount,
+        payable.payload,
+        payable.vendor,
+        payable.amount,
         ended.find(bank => !stated?.has(bank)) ?? ended[0],
       )
     }
@@ -302,18 +303,18 @@ export class FrozenTransfers {
     })
   }
 
-  /** Returns what a bank says that it has paid for a claim. Throws if one does not say. */
-  async #askBanks(claim: Claim, { anyway, stated }: Given): Promise<Paid | undefined> {
+  /** Returns what a bank says that it has paid for a payable. Throws if one does not say. */
+  async #askBanks(payable: Payable, { anyway, stated }: Given): Promise<Paid | undefined> {
     const { own, members } = this.#context.home
-    const ordered = [claim.bank, own.bank]
+    const ordered = [payable.bank, own.bank]
     // Ask all banks, not only those in doubt: a lost store may have had the same ruling carried out at any of them.
-    const others = claim.perhapsPaidAt ? members.all('bank').map(({ name }) => name) : []
+    const others = payable.perhapsPaidAt ? members.all('bank').map(({ name }) => name) : []
     const hint = 'if you know that the vendor was not paid there, add --anyway'
     let doubt: MupibError | undefined
     for (const bank of new Set([...ordered, ...others]))
       try {
-        const paid = stated?.get(bank)?.get(claim.payload) ?? (await this.paidAt(bank, claim.payload))
-        if (paid && ((ordered.includes(bank) && !stated?.has(bank)) || this.#isCredible(paid, claim))) return paid
+        const paid = stated?.get(bank)?.get(payable.payload) ?? (await this.paidAt(bank, payable.payload))
+        if (paid && ((ordered.includes(bank) && !stated?.has(bank)) || this.#isCredible(paid, payable))) return paid
         if (paid) doubt ??= new MupibError('conflict', paidText(paid), { hint })
       } catch (error) {
         if (bank === own.bank || !(error instanceof MupibError)) throw error
@@ -340,10 +341,10 @@ export class FrozenTransfers {
    * Returns whether to believe a bank that was not ordered to pay, or was removed. Such a bank can show any transfer
    * that a thief has signed.
    */
-  #isCredible(paid: Paid, claim: Claim): boolean {
+  #isCredible(paid: Paid, payable: Payable): boolean {
     const { bank, signer } = paid.statement
     const isRetired = this.#context.home.members.isRetired(signer, Date.now())
-    return standsFor(paid, claim, claim) && (!isRetired || claim.perhapsPaidAt?.includes(bank) === true)
+    return standsFor(paid, payable, payable) && (!isRetired || payable.perhapsPaidAt?.includes(bank) === true)
   }
 
   /** Returns the blocks whose books count the transfer, and all that were being decided during the search. */

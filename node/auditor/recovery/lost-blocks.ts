@@ -225,7 +225,7 @@ function ruleOn(
   const before = authorizations.known(payload)?.statement
   // So far only a transfer has proved this approval. Add the block's number, or the payment would go into a second
   // block when its till presents it again.
-  if (before?.answer === 'approved' && before.block === 0 && settlements.isUnclaimed(payload))
+  if (before?.answer === 'approved' && before.block === 0 && settlements.awaitsVendor(payload))
     return [authorizations.sign(payload, { ...answer, answer: 'approved', reason: '' })]
   if (before && before.answer !== 'pending') return []
   const ruling = authorizations.sign(payload, answer)
@@ -233,7 +233,7 @@ function ruleOn(
   const transfer = paid.get(payload)
   const payment = transfer ? undefined : known.find(({ digest }) => digest === payload)
   if (payment) return [ruling, settlements.settle(payment)]
-  // Note the signer if some tokens brought no money. If its key turns out to be stolen before the vendor claims the
+  // Note the signer if some tokens brought no money. If its key turns out to be stolen before the vendor presents the
   // payment, the transfer is frozen.
   const shownUnder = !transfer && tokens.some(({ use }) => use !== 'consumed') ? signer : undefined
   return [ruling, corrections.restore({ payload, worth: worthIn(transaction), transfer, isPaid: true, shownUnder })]

@@ -1,6 +1,6 @@
 // Handles payments that a lost store may have answered. If somebody shows what the auditor signed then, that answer
 // still holds. Otherwise the auditor gives the payment up: it declines it as `store_lost`, so that the holder can spend
-// the tokens again, without claiming that the lost store had not approved it.
+// the tokens again, without stating that the lost store had not approved it.
 import { toHex } from '../../../proto/bytes.ts'
 import { type Certificate, certifiedKeys } from '../../../proto/certificates.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'
@@ -149,11 +149,11 @@ export class LostPayments {
     const known = authorizations.known(digest)
     // A recovery may have approved the payment from a block or a bank's transfer alone.
     if (known?.statement.answer === 'approved') {
-      if (!settlements.isUnclaimed(digest)) return undefined
+      if (!settlements.awaitsVendor(digest)) return undefined
       // The checks below read the store, which lacks a lost block until that is restored.
       queues.checkKnown(toHex(payment.holder))
       // Decline bait only if the vendor shows no approval. A vendor with one may have delivered, and must keep its
-      // claim. A false approval gains a vendor nothing, because showing it causes no transfer.
+      // right to be paid. A false approval gains a vendor nothing, because showing it causes no transfer.
       if (!isApproval(shown?.authorization) && this.#isBait(known, payment, vendor))
         return { approval: undefined, isOpen: false }
       const { transfer } = this.#context.money.settlement(digest) ?? {}

@@ -172,7 +172,7 @@ it('a user gets the tokens of an order that somebody sent again after the bank h
   await world.restartBank(keepCopy)
   const { order } = await wallet.withdraw(10)
   // as if the bank lacked the key for its lost publication
-  vi.spyOn(BankStore.prototype, 'unclaimed').mockResolvedValueOnce([])
+  vi.spyOn(BankStore.prototype, 'holderless').mockResolvedValueOnce([])
   await world.restartBank(restoreCopy, true)
   await world.bank.issueFinal({ holder: wallet.home.key.publicKey, count: 10, order })
   for (let time = 0; time < 2; time++) await wallet.recover(true)

@@ -146,7 +146,7 @@ export class Redelivery implements BankLink {
 
   /**
    * Begins to redeliver what a bank may have lost at its starts since the `known` one. If `revoked`, the number of its
-   * revoked certificates, is given, redelivers everything. A dishonest bank can claim a start in every reply, so the
+   * revoked certificates, is given, redelivers everything. A dishonest bank can report a start in every reply, so the
    * auditor rests between two redeliveries.
    */
   async #noteLoss(peer: Peer, known: number, startedAt: number, revoked?: number): Promise<void> {

@@ -420,7 +420,7 @@ describe('money', () => {
     expect(auditor.outbox.status()).toMatchObject({ redemptions: { lastFailure: 'unreachable' } })
   })
 
-  it('is ordered again only once from a bank that claims a loss in every reply, and confirms nothing', async () => {
+  it('is ordered again only once from a bank that reports a loss in every reply, and confirms nothing', async () => {
     await started()
     const auditor = await open({ trust: { w0: 2 }, withholding: 0 })
     const user = await world.user(4)

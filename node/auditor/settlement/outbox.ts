@@ -253,7 +253,7 @@ export class Outbox implements Sender {
 
   /**
    * Waits for `first`, then tries all open orders once more, including those that banks turn out to have lost. It does
-   * not wait for new orders. It gives up after `bankLimitMs`, because a dishonest bank can claim a loss in every reply.
+   * not wait for new orders. It gives up after `bankLimitMs`, because a dishonest bank can report a loss in every reply.
    */
   async settled(first?: Promise<void>): Promise<void> {
     let isAwaited = true

@@ -77,7 +77,7 @@ export class Settlements {
   }
 
   /** Returns whether a lost store had settled the payment and its vendor has not presented it again yet. */
-  isUnclaimed(payload: Digest): boolean {
+  awaitsVendor(payload: Digest): boolean {
     return this.find(payload)?.vendorName === ''
   }
 

@@ -95,7 +95,7 @@ async function readPosition(context: Context, replay: Replay): Promise<BooksRepo
   if (outstanding + openOrders.amount !== own.tokens)
     faults.push(`the books owe ${own.tokens} for tokens, and ${outstanding + openOrders.amount} are outstanding`)
   const debts = [...(await tokens.debts())]
-  const stolen = await checkUnclaimed(context, faults)
+  const stolen = await checkHolderless(context, faults)
   const owed = debts.reduce((sum, [, amount]) => (amount < 0n ? sum - amount : sum), 0n)
   // A thief can return its tokens under keys that will never have an account. Refunds up to that amount are no fault.
   const mayBeThiefs = owed <= stolen.returned
@@ -125,9 +125,9 @@ async function readPosition(context: Context, replay: Replay): Promise<BooksRepo
  * Adds a fault for each publication that nobody has paid for. Those of a known theft are returned instead, because they
  * would make the check fail for ever, and hide new faults.
  */
-async function checkUnclaimed(context: Context, faults: string[]): Promise<BooksReport['stolen']> {
+async function checkHolderless(context: Context, faults: string[]): Promise<BooksReport['stolen']> {
   const stolen = { publications: [] as number[], amount: 0n, returned: 0n }
-  for (const publication of await context.tokens.unclaimed())
+  for (const publication of await context.tokens.holderless())
     if (isDisowned(context, publication)) {
       const { value, counts } = context.tokens.tokenUse(publication)!
       stolen.publications.push(publication)

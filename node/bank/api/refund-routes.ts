@@ -1,6 +1,6 @@
 // The bank's routes for refunds: a vendor orders one, and vendors and buyers list theirs.
 import type { FastifyInstance } from 'fastify'
-import { claimedTokens, presentedFromJson } from '../../../proto/payment/payment.ts'
+import { presentedFromJson, tokensToCheck } from '../../../proto/payment/payment.ts'
 import { refundResultToJson, refundsPerPage, refundToJson } from '../../../proto/payment/refund.ts'
 import { paymentFields } from '../../common/http/payment-schemas.ts'
 import { amount, countText, hex, list, number, object, route, text, time } from '../../common/http/schemas.ts'
@@ -35,7 +35,7 @@ export function addRefundRoutes(server: FastifyInstance, bank: Bank): void {
   server.post<{ Body: OrderJson }>(
     '/refunds',
     {
-      config: { access: ['vendor'], work: body => claimedTokens((body as OrderJson).payment) },
+      config: { access: ['vendor'], work: body => tokensToCheck((body as OrderJson).payment) },
       schema: schemas.order,
       bodyLimit: bodyLimits.payment,
     },

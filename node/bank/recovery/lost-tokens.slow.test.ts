@@ -273,7 +273,7 @@ it('and for both, if an order was filled again before the bank could read its fi
   await open('alice', 10)
   const copy = store.snapshot()
   const { order, tokens } = await buy(alice, 4)
-  vi.spyOn(BankStore.prototype, 'unclaimed').mockResolvedValueOnce([])
+  vi.spyOn(BankStore.prototype, 'holderless').mockResolvedValueOnce([])
   await restart(copy)
   await bank.issueFinal({ holder: alice.publicKey, count: 4, order })
   await restart(copy.snapshot())

@@ -30,22 +30,22 @@ export function isDisowned(context: Context, publication: number): boolean {
 
 /**
  * Restores the orders of lost publications, each publication in one write, and stores what their holders owe. A
- * publication stays unclaimed if the bank cannot unseal its orders, or if signing them again does not give the
+ * publication stays holderless if the bank cannot unseal its orders, or if signing them again does not give the
  * published hashes.
  */
-export async function claimLostTokens(context: Context): Promise<void> {
-  for (const publication of await context.tokens.unclaimed()) {
+export async function restoreLostTokens(context: Context): Promise<void> {
+  for (const publication of await context.tokens.holderless()) {
     const { record } = context.tokens.publication(publication)!
     const key = keyOf(context, publication)
     const shares = key && unsealOrders(record.record, key)
     if (!shares) continue
     const { hashes, signatures } = await signTokens(context, record.record, shares, key)
     if (bytesEqual(hashes, record.record.hashes))
-      await context.books.run(() => claim(context, { record, shares, signatures }, key))
+      await context.books.run(() => restore(context, { record, shares, signatures }, key))
   }
 }
 
-function claim(context: Context, issued: Issued, key: SigningKey): Promise<void> {
+function restore(context: Context, issued: Issued, key: SigningKey): Promise<void> {
   const draft = context.draft()
   const shares = issued.shares.map(share => restoreOrder(context, draft, issued, share, key))
   const debts = new Map<AccountId, bigint>()
@@ -55,7 +55,7 @@ function claim(context: Context, issued: Issued, key: SigningKey): Promise<void>
   }
   for (const [debtor, debt] of debts) draft.add(context.tokens.putDebt(debtor, debt))
   draft.add(context.tokens.putPublication({ ...issued, shares }))
-  return context.write([...draft.operations, context.tokens.dropUnclaimed(issued.record.record.number)])
+  return context.write([...draft.operations, context.tokens.dropHolderless(issued.record.record.number)])
 }
 
 /**

@@ -17,7 +17,7 @@ import type { Context } from '../context.ts'
 import type { SequenceKind, StoredAnswer } from '../tokens/own-record-store.ts'
 import { payloadOfReturn, type Returns } from '../tokens/returns.ts'
 import { createTokenUse } from '../tokens/token-use.ts'
-import { claimLostTokens } from './lost-tokens.ts'
+import { restoreLostTokens } from './lost-tokens.ts'
 
 interface LostRecord<T extends Publication | Return> {
   readonly signed: SignedRecord<T>
@@ -52,7 +52,7 @@ export async function recoverIssued(
   for (const lost of publications) await restorePublication(context, lost)
   const given = await missingRecords<Return>(context, client, 'return', heads.return)
   for (const lost of given) await restoreReturn(context, returns, lost)
-  await claimLostTokens(context)
+  await restoreLostTokens(context)
   if (publications.length + given.length > 0)
     context.log({ kind: 'recovered', publications: publications.length, returns: given.length })
 }
@@ -69,7 +69,7 @@ function restorePublication(context: Context, { signed, stored }: LostRecord<Pub
       tokens.putPublication({ record: signed, shares: [], signatures: new Uint8Array(count * 64) }),
       tokens.putTokenUse(number, createTokenUse(count, { bank, value, expiry })),
       tokens.putExpiring(expiry, number),
-      tokens.putUnclaimed(number),
+      tokens.putHolderless(number),
       records.putAnswer('publication', number, stored),
     )
     // An earlier version would list this publication's orders as if they were for tokens of the base value.

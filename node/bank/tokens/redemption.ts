@@ -29,7 +29,7 @@ export type GivenUp = Readonly<Record<Digest, readonly number[]>>
 /** Who presents the answers: an auditor, or the bank's operator on behalf of whichever auditor signed the blocks. */
 export type Redeemer = Certificate | 'operator'
 
-interface Claim {
+interface Redeemable {
   readonly auditor: AccountId
   readonly record: Digest
   readonly user: AccountId
@@ -67,25 +67,25 @@ export class Redemptions {
     if (by === 'operator' && Object.keys(givenUp).length > 0)
       throw new MupibError('wrong_role', 'only an auditor can give up its payments', { field: 'givenUp' })
     const proved = await Promise.all(answers.map(decodeRecordAnswer).map(answer => this.#client.confirm(answer)))
-    const claims = proved.map((answer, i) => this.#read(answer, by, givenUp, `answers[${i}]`))
-    const [first] = claims
+    const blocks = proved.map((answer, i) => this.#read(answer, by, givenUp, `answers[${i}]`))
+    const [first] = blocks
     if (!first) throw new MupibError('bad_input', 'no answers', { field: 'answers' })
-    if (claims.some(({ auditor }) => auditor !== first.auditor))
+    if (blocks.some(({ auditor }) => auditor !== first.auditor))
       throw new MupibError('bad_input', 'blocks of two auditors', { field: 'answers' })
     return this.#context.books.run(async () => {
       if (!this.#context.accounts.account(first.auditor)) throw noAccountError(first.auditor)
       const draft = this.#context.draft()
       const fresh = new Map<Digest, Redemption>()
-      const results = claims.map(claim => {
-        const redeemed = this.#redeem(draft, claim, fresh)
-        return { ...redeemed, amount: redeemed.amount - this.#repay(draft, claim) }
+      const results = blocks.map(block => {
+        const redeemed = this.#redeem(draft, block, fresh)
+        return { ...redeemed, amount: redeemed.amount - this.#repay(draft, block) }
       })
       await this.#context.write(draft.operations)
       return { results, balance: draft.balanceOf(first.auditor) }
     })
   }
 
-  #read({ verdict, transactions }: VerifiedAnswer, by: Redeemer, givenUp: GivenUp, field: string): Claim {
+  #read({ verdict, transactions }: VerifiedAnswer, by: Redeemer, givenUp: GivenUp, field: string): Redeemable {
     const { record, kind, signer, number, user, refusal } = verdict
     if (kind !== 'tokenBlock' || refusal !== undefined || !user)
       throw new MupibError('bad_input', `record ${record} is no token block that the ledger decided`, { field })
@@ -130,7 +130,7 @@ export class Redemptions {
     })
   }
 
-  #consumedOf(tokens: readonly TokenVerdict[]): Claim['consumed'] {
+  #consumedOf(tokens: readonly TokenVerdict[]): Redeemable['consumed'] {
     const named = new Map<string, { bank: Digest; publication: number; indices: number[] }>()
     for (const { bank, publication, index, use } of tokens) {
       if (use !== 'consumed') continue
@@ -173,8 +173,8 @@ export class Redemptions {
     return signer === by.facts.fingerprint || member?.name === by.name ? accounts.accountOf(by) : undefined
   }
 
-  #redeem(draft: BooksDraft, claim: Claim, fresh: Map<Digest, Redemption>): Redeemed {
-    const { auditor, record, user, number, consumed } = claim
+  #redeem(draft: BooksDraft, block: Redeemable, fresh: Map<Digest, Redemption>): Redeemed {
+    const { auditor, record, user, number, consumed } = block
     const known = fresh.get(record) ?? this.#context.accounts.redemption(record)
     if (known) return { record, user, number, tokens: known.tokens, amount: known.amount, state: 'repeated' }
     const time = Date.now()
@@ -189,7 +189,7 @@ export class Redemptions {
     if (amount > 0n) draft.mustPost(redeemEvent({ reference: record, time, amount: createAmount(amount) }, auditor))
     const redemption = { auditor, record, user, number, tokens, amount, time }
     draft.add(this.#context.accounts.putRedemption(redemption))
-    for (const payment of claim.whole) draft.add(this.#context.refunds.putRedeemed(payment))
+    for (const payment of block.whole) draft.add(this.#context.refunds.putRedeemed(payment))
     fresh.set(record, redemption)
     return { record, user, number, tokens, amount, state: 'redeemed' }
   }
@@ -198,7 +198,7 @@ export class Redemptions {
    * Moves the money for given-up payments from the auditor to the holder, and returns the total moved now or before. If
    * the money or the holder's account is missing, a later request moves it.
    */
-  #repay(draft: BooksDraft, { auditor, record, user, givenUp }: Claim): bigint {
+  #repay(draft: BooksDraft, { auditor, record, user, givenUp }: Redeemable): bigint {
     if (givenUp.length === 0) return 0n
     const holder = this.#context.accounts.heirOf(user)
     let repaid = 0n

@@ -131,7 +131,7 @@ const expiring = table(0x1e, [column.number, column.number], codec.flag)
 /** Digest of the holder's payment → number of the return. */
 const returnsByPayload = table(0x1f, [column.hex(32)], codec.number)
 /** Publication: a lost store issued it, and the holders of its tokens are unknown. */
-const unclaimed = table(0x35, [column.number], codec.flag)
+const holderless = table(0x35, [column.number], codec.flag)
 /** Account → what it owes for tokens that a lost store had issued to it. */
 const debts = table(0x38, [column.hex(32)], signedAmount)
 /** Has its row from the start of a recovery until its end. */
@@ -244,16 +244,16 @@ export class BankStore {
   }
 
   /** Returns a lost store's publications with tokens of unknown holders. */
-  async unclaimed(): Promise<number[]> {
-    return (await unclaimed.list(this.#database)).map(({ key }) => key[0])
+  async holderless(): Promise<number[]> {
+    return (await holderless.list(this.#database)).map(({ key }) => key[0])
   }
 
-  putUnclaimed(publication: number): WriteOp {
-    return unclaimed.put([publication], true)
+  putHolderless(publication: number): WriteOp {
+    return holderless.put([publication], true)
   }
 
-  dropUnclaimed(publication: number): WriteOp {
-    return unclaimed.delete([publication])
+  dropHolderless(publication: number): WriteOp {
+    return holderless.delete([publication])
   }
 
   /**

@@ -1,7 +1,7 @@
 // Sends together what comes while earlier items are under way, since a request costs more than most of what is in it.
 
 import { MupibError } from '../../../proto/errors.ts'
-import { claimedTokens } from '../../../proto/payment/payment.ts'
+import { tokensToCheck } from '../../../proto/payment/payment.ts'
 import { errorIn } from './client.ts'
 import type { CertificateChecks } from './identity.ts'
 import { refusalWork } from './rate-limit.ts'
@@ -78,7 +78,7 @@ export function answersIn<T>(reply: unknown, count: number): readonly (() => T)[
 export function workOfEach(body: unknown, checks: CertificateChecks): number {
   const { payments } = (body ?? {}) as { readonly payments?: unknown }
   const workOf = (payment: { readonly certificate?: unknown } | null): number =>
-    1 + claimedTokens(payment) + (checks.knows(payment?.certificate) ? 0 : refusalWork)
+    1 + tokensToCheck(payment) + (checks.knows(payment?.certificate) ? 0 : refusalWork)
   return (Array.isArray(payments) ? payments.slice(0, most) : [body]).reduce((sum, each) => sum + workOf(each), 0)
 }
 

@@ -173,7 +173,7 @@ export class FramedStream {
   }
 
   /**
-   * After a window update, libp2p claims for a microtask that it has room. A peer that times this could pile up writes
+   * After a window update, libp2p reports for a microtask that it has room. A peer that times this could pile up writes
    * below, and whoever waits for `drained` while `bufferedBytes` is high would spin.
    */
   #isBlocked(): boolean {

@@ -69,7 +69,7 @@ export class MemberNews {
   readonly #closing = new AbortController()
   /** Accepts certificates that are not known here yet, because the records prove themselves. */
   readonly #checks: CertificateChecks
-  /** For a claim of a loss, which has only its signer to prove it. */
+  /** For a report of a loss, which has only its signer to prove it. */
   readonly #memberChecks: CertificateChecks
   /** By name. */
   readonly #following = new Map<string, Promise<void>>()
@@ -140,7 +140,7 @@ export class MemberNews {
     })
   }
 
-  /** A loss has the whole history read. A source can claim one with every reply, so it rests afterwards. */
+  /** A loss has the whole history read. A source can report one with every reply, so it rests afterwards. */
   async #hearLoss(name: string, recoveredAt: number): Promise<void> {
     const losses = this.#options.losses!
     if (recoveredAt === losses.of(name)) throw new MupibError('malformed', `${name} tells of a loss that is no news`)
