@@ -2,6 +2,7 @@
 
 import { fileURLToPath } from 'node:url'
 import { InvalidArgumentError, Option } from 'commander'
+import type { Output } from '../../../cli/terminal/output.ts'
 import { outputFolder } from '../../../cli/terminal/output-paths.ts'
 import type { Command } from '../../../cli/terminal/program.ts'
 import { interruptible } from '../../../node/common/runtime/interrupt.ts'
@@ -14,6 +15,15 @@ function positive(text: string): number {
   if (!(value > 0 && Number.isFinite(value))) throw new InvalidArgumentError('A number above 0.')
   return value
 }
+
+/** In a pipe or a CI log, stdout has the result as JSON. Whoever reads the log then finds the text on stderr. */
+const withSummaryOnStderr = (output: Output): Output => ({
+  ...output,
+  result(value, text) {
+    output.result(value, text)
+    if (output.json) output.progress(text(value))
+  },
+})
 
 interface RunOptions {
   readonly speed?: number
@@ -57,6 +67,6 @@ export function addReplayCommands(testnet: Command): void {
     .examples('mupib testnet demo')
     .does(async output => {
       const { replayFile } = await import('./replay-command.ts')
-      await interruptible(signal => replayFile(shippedTrace, {}, output, signal))
+      await interruptible(signal => replayFile(shippedTrace, {}, withSummaryOnStderr(output), signal))
     })
 }
