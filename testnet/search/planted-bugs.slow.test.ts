@@ -9,14 +9,11 @@ import { runProgram } from '../shared/run-program.ts'
 import { inScratch } from '../shared/scratch.ts'
 import { consensusBugs } from './consensus/bugs.ts'
 import { knownSeeds, noBug, plantedBugNamed, plantedBugs } from './planted-bugs.ts'
-import { shortDays } from './spent-budgets.ts'
-import { tightLimits } from './tight-limits.ts'
 import { retimed } from './timings.ts'
 import { runChecked } from './whole-system.ts'
 
 const root = fileURLToPath(new URL('../..', import.meta.url))
 
-// all bugs are built in for it: their patches fit
 test('a search finds planted bugs in their known schedule', { timeout: 300_000 }, async () => {
   const bugs = [
     { bug: 'duplicate-accepted', by: expect.stringMatching(/^I2/) },
@@ -53,10 +50,6 @@ test.for([
     expect([error, stdout.match(/.*error TS(2304|2339|2551|2552|5\d{3}|18003):.*/g)]).toEqual([undefined, null])
   }),
 )
-
-test.for([...shortDays, ...tightLimits])('$find can be lowered in $file', ({ file, find }) => {
-  expect(fs.readFileSync(join(root, file), 'utf8').split(find)).toHaveLength(2)
-})
 
 interface Case {
   readonly bug: string

@@ -1,0 +1,41 @@
+// Patches find their place in a source by its exact text. An edit that breaks one fails here, without any simulation.
+import * as fs from 'node:fs'
+import { expect, test } from 'vitest'
+import type { Patch } from '../simulated/build.ts'
+import { type PlantedBug, patchesOf } from './bugs/change.ts'
+import { writtenBugs } from './bugs/written.ts'
+import { consensusBugs } from './consensus/bugs.ts'
+import { plantedBugs } from './planted-bugs.ts'
+import { shortDays } from './spent-budgets.ts'
+import { tightLimits } from './tight-limits.ts'
+
+function sourceOf(file: string): string {
+  const url = new URL(`../../${file}`, import.meta.url)
+  return fs.existsSync(url) ? fs.readFileSync(url, 'utf8') : ''
+}
+
+/** Applies the patches in order, as a build does, because one may destroy or repeat the text of a later one. */
+function misfitsOf(bugs: readonly PlantedBug[]): string[] {
+  const patched = new Map<string, string>()
+  return bugs.flatMap(bug =>
+    patchesOf([bug]).flatMap(({ file, find, replace }) => {
+      const parts = (patched.get(file) ?? sourceOf(file)).split(find)
+      if (parts.length !== 2) return [`${bug.name}: ${file} has ${parts.length - 1} matches of: ${find}`]
+      patched.set(file, parts.join(replace))
+      return []
+    }),
+  )
+}
+
+const named = (name: string, patches: readonly Patch[]): PlantedBug => ({ name, summary: '', patches })
+const limits = [named('spent-budgets.ts', shortDays), named('tight-limits.ts', tightLimits)]
+
+test('every patch matches exactly once', () => {
+  const builds = [[...plantedBugs, ...limits], limits, consensusBugs, ...writtenBugs.map(bug => [bug])]
+  expect([...new Set(builds.flatMap(misfitsOf))].join('\n'), 'adapt these patches in testnet/search/').toBe('')
+})
+
+test('the test that finds a written bug exists', () => {
+  const lost = writtenBugs.filter(({ test: [file, name] }) => !sourceOf(file).includes(name))
+  expect(lost.map(({ name, test }) => `${name}: ${test.join(' has no test ')}`)).toEqual([])
+})
