@@ -89,6 +89,14 @@ it('CH4: a quorum of the next validators is ready, and every new key', () => {
   expect(faultOf({ standbys: named('new') }, 'ann', 'ben', ...quorum)).toBeUndefined()
 })
 
+it('CH4: one newcomer does not sign for another, even if a quorum is ready', () => {
+  const joined = { validators: named(...four, 'new', 'newer') }
+  expect(faultOf(joined, 'ann', 'ben', ...four, 'new')).toMatch(
+    '1 of the 2 signatures that it needs of the new validators',
+  )
+  expect(faultOf(joined, 'ann', 'ben', ...four, 'new', 'newer')).toBeUndefined()
+})
+
 it('CH5: every signature is over this charter, and by somebody who has a say', () => {
   expect(faultOf({}, 'ann', 'ben', ...quorum, 'stranger')).toMatch('has no say')
   const { charter, signatures } = signedBy(next(), 'ann', ...quorum)
