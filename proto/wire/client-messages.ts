@@ -44,8 +44,8 @@ export interface ValidatorStatus {
 /** What clients and validators say on a session. */
 export type ClientMessage =
   /**
-   * `sentToAll`: the client sends the record to every validator itself. `answer`: reply with the verdict once the
-   * record is decided. Without it, only errors are answered.
+   * `sentToAll`: the client reaches a quorum and sends it the record, so nobody gossips it. `answer`: reply with the
+   * verdict once the record is decided. Without it, only errors are answered.
    */
   | { readonly type: 'submit'; readonly record: Uint8Array; readonly sentToAll: boolean; readonly answer: boolean }
   | { readonly type: 'received'; readonly digest: Digest; readonly state: RecordState }

@@ -110,6 +110,17 @@ describe('submit', () => {
     expect(submits.filter(frame => frame.type === 'submit' && frame.answer)).toHaveLength(2)
   })
 
+  it.each([
+    [3, true],
+    [2, false],
+  ])('with %i of 4 validators connected, has sentToAll %s', async (up, sentToAll) => {
+    const { net, client } = await setUp()
+    for (const validator of net.validators.slice(up)) await validator.stop()
+    await until(() => client.connections().filter(({ connected }) => connected).length === up)
+    await client.submit(publication(net))
+    await eventually(() => expect(submitsOf(net, 0)[0]).toMatchObject({ sentToAll }))
+  })
+
   it('gives a certified refusal as an answer, and the stored verdict to a repeat', async () => {
     const { net, client } = await setUp()
     const first = publication(net)
@@ -604,7 +615,7 @@ describe('sequenceHead', () => {
       return frame.type === 'querySequence'
     }
     expect((await client.sequenceHead('return')).number).toBe(0)
-    // and of the number that is claimed
+    // and of the number that is reported
     net.validators[2]!.script = (frame, reply) => {
       if (frame.type === 'querySequence') reply({ type: 'sequenceHead', number: 2, digest: record.digest })
       return frame.type === 'querySequence'

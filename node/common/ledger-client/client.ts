@@ -98,6 +98,10 @@ class Client implements LedgerClient, RequestContext {
     return this.roster.validators.length
   }
 
+  get connected(): number {
+    return this.roster.validators.filter(link => link.isUp).length
+  }
+
   get faults(): number {
     return faultsTolerated(this.validators)
   }
@@ -281,9 +285,9 @@ class Client implements LedgerClient, RequestContext {
       throw new MupibError('unknown_signer', 'no certificate of this key is known', {
         hint: 'name the certificate in the configuration',
       })
-    const { confirmed, claimed } = await this.#ask(new HeadQuestion(this.#nextId(), { kind, signer, user }, this))
+    const { confirmed, unconfirmed } = await this.#ask(new HeadQuestion(this.#nextId(), { kind, signer, user }, this))
     // A liar and a validator that is behind can confirm an old head. The proof of a later record outweighs them.
-    for (const head of claimed) {
+    for (const head of unconfirmed) {
       const verdict = (await this.lookUp(head.digest, { payments: false }))?.verdict
       if (!verdict || verdict.refusal !== undefined || verdict.number !== head.number) continue
       const isUsers = user === undefined || (verdict.user !== undefined && bytesEqual(verdict.user.key, user))
@@ -329,9 +333,8 @@ class Client implements LedgerClient, RequestContext {
   }
 
   #tellReady(): void {
-    const up = this.roster.validators.filter(link => link.isUp).length
     for (const waiter of [...this.#readyWaiters]) {
-      if (up < (waiter.count ?? this.faults + 1)) continue
+      if (this.connected < (waiter.count ?? this.faults + 1)) continue
       this.#readyWaiters.delete(waiter)
       waiter.resolve()
     }

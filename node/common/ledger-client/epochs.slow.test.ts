@@ -101,7 +101,7 @@ describe('a change of validators', () => {
     const net = await createTestNetwork()
     toClose.push(net)
     for (const name of ['w0', 'w1', 'w2']) await net.changeValidators({ validators: [name] })
-    for (const gone of net.validators.slice(0, 3)) await gone.stop()
+    for (const former of net.validators.slice(0, 3)) await former.stop()
     const client = await connect(net)
     expect(await client.height()).toBe(net.ledger.height)
     expect(client.epochs.present.number).toBe(3)

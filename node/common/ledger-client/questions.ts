@@ -132,7 +132,7 @@ export interface ReportedHeads {
   /** The highest that f+1 of them agree on. */
   readonly confirmed: SequenceHead
   /** Higher ones that fewer report, highest first. */
-  readonly claimed: readonly SequenceHead[]
+  readonly unconfirmed: readonly SequenceHead[]
 }
 
 /** Asks for the last record of a sequence. */
@@ -174,8 +174,8 @@ export class HeadQuestion extends Question<ReportedHeads> {
     if (!agreed && !isLate && !this.haveAllAnswered(link => this.#heads.has(link))) return
     const confirmed = highestConfirmed(heads, faults + 1)
     if (confirmed) {
-      const claimed = heads.filter(({ number }) => number > confirmed.number)
-      this.settle({ confirmed, claimed: claimed.sort((a, b) => b.number - a.number) })
+      const unconfirmed = heads.filter(({ number }) => number > confirmed.number)
+      this.settle({ confirmed, unconfirmed: unconfirmed.sort((a, b) => b.number - a.number) })
     } else {
       // the answers differ while a block becomes final, but not a moment later
       this.#askAgain(now)

@@ -27,7 +27,7 @@ export class RecordBytesQuestion extends Question<Uint8Array | undefined> {
   #isForAll = false
   /** Who is not asked again, because it has none or sent something else. */
   readonly #without = new Set<ValidatorLink>()
-  /** How many validators said that they have none. Sending wrong bytes does not count as saying so. */
+  /** How many validators have answered that they have none. Wrong bytes do not count as that answer. */
   #none = 0
   #isPruned = false
 

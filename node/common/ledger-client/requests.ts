@@ -19,6 +19,8 @@ export interface RequestContext {
   readonly faults: number
   readonly quorum: number
   readonly validators: number
+  /** How many of the validators are connected. */
+  readonly connected: number
   /** Of the client's own certificate. */
   readonly fingerprint: Digest | undefined
   /** Monotonic milliseconds. */
@@ -44,7 +46,7 @@ export interface Request {
   receive(link: ValidatorLink, frame: ClientFrame): void
   /** The session ended, so its answers will not come. */
   down(link: ValidatorLink): void
-  /** A new epoch has begun, so what validators have said counts no longer. The client then begins it at the new ones. */
+  /** A new epoch has begun, so the validators' earlier answers count no longer. The client then begins it at the new ones. */
   reset(): void
   /** Called regularly while the request is open. */
   tick(now: number): void
@@ -88,7 +90,7 @@ export class Retries {
     this.#context = context
   }
 
-  /** @param afterMs when it said that it can be asked again */
+  /** @param afterMs the pause that the validator has asked for */
   later(link: ValidatorLink, afterMs = 0): void {
     const backoff = this.#pauses.get(link)?.backoff ?? createRetryBackoff(this.#context)
     this.#pauses.set(link, { backoff, at: this.#context.now() + afterMs + backoff.next() })

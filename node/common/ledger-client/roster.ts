@@ -24,14 +24,14 @@ interface RosterOptions {
   readonly epochs: Epochs
   readonly peersFile: string
   readonly log: (event: ClientEvent) => void
-  /** They hear only of validators and standbys, and of no frame from an epoch that is not known yet. */
+  /** They are called only for validators and standbys, and for no frame from an epoch that is not known yet. */
   readonly handlers: LinkHandlers & {
     /** A new epoch has begun. Frames may have been dropped before, so every request has to start again. */
     onEpoch(): void
   }
 }
 
-/** Returns the epoch that a frame claims; 0 if it names none. */
+/** Returns the epoch that a frame names, unverified; 0 if it names none. */
 function epochIn(frame: ClientFrame): number {
   if (frame.type === 'status') return epochOfView(frame.status.view)
   try {

@@ -20,8 +20,8 @@ export const isUrgent = ({ record }: SignedRecord): boolean =>
 export class Submission extends Question<VerifiedAnswer> {
   /** Its signature may be replaced until the first validator gets it. */
   record: SignedRecord
-  /** With and without the wish for an answer. */
-  readonly #frames: { asking?: Uint8Array; other?: Uint8Array } = {}
+  /** The encoded frames by their two flags, so that validators share one copy of the record. */
+  readonly #frames: Record<string, Uint8Array> = {}
   /** Who was asked for the answer, and since when. */
   readonly #asked = new Map<ValidatorLink, number>()
   readonly #refusals = new Map<ValidatorLink, MupibError>()
@@ -40,28 +40,25 @@ export class Submission extends Question<VerifiedAnswer> {
   begin(link: ValidatorLink): void {
     // the other frame would take the place of an unsent one that asks
     if (this.#needsMore || this.#asked.has(link)) this.#ask(link)
-    else {
-      this.#frames.other ??= this.#encode(false)
-      this.#send(link, this.#frames.other)
-    }
+    else this.#send(link, { answer: false })
   }
 
   get #needsMore(): boolean {
     return this.#asked.size <= this.context.faults
   }
 
-  #encode(answer: boolean): Uint8Array {
-    return encodeClientFrame({ id: this.id, type: 'submit', record: this.record.bytes, sentToAll: true, answer })
-  }
-
   #ask(link: ValidatorLink): void {
-    this.#frames.asking ??= this.#encode(true)
     this.#asked.set(link, this.context.now())
-    this.#send(link, this.#frames.asking)
+    this.#send(link, { answer: true })
   }
 
-  #send(link: ValidatorLink, frame: Uint8Array): void {
-    link.send(frame, { key: this.id, mayWait: !isUrgent(this.record) })
+  #send(link: ValidatorLink, { answer }: { readonly answer: boolean }): void {
+    const { id, record, context } = this
+    // P2: a quorum that has the record can vote at once. If the client reaches fewer, they gossip it to the others.
+    const sentToAll = context.connected >= context.quorum
+    const flags = `${answer} ${sentToAll}`
+    this.#frames[flags] ??= encodeClientFrame({ id, type: 'submit', record: record.bytes, sentToAll, answer })
+    link.send(this.#frames[flags], { key: id, mayWait: !isUrgent(record) })
   }
 
   /** Asks all validators that can be asked and were not asked yet. */

@@ -37,7 +37,7 @@ export class ValidatorLink {
   role: 'validator' | 'standby' | 'stranger' = 'stranger'
   /** Monotonic milliseconds of the last frame that came. */
   heardAt = 0
-  /** It owed something and said nothing; any frame clears it. */
+  /** It owed an answer and sent nothing; any frame clears it. */
   isSilent = false
   /** It let a verdict wait until others were asked, and has not been the first to give one since. */
   isLate = false
