@@ -37,6 +37,7 @@ export const errorCodes = [
   'price_too_high',
   'over_budget',
   'response_gone',
+  'header_too_large',
   'ambiguous_path',
   // what the ledger answers (certified refusals)
   'number_used',
