@@ -1,4 +1,5 @@
-// Every experiment that ships with the same seeds on one engine: what each came to, and what the engine leaves out of it.
+// Runs of all shipped experiments on one engine with the same seeds: each outcome, and the faults that the engine
+// skips.
 import type { Experiment } from './library.ts'
 import { type Measures, outcomeOf, type RunResult } from './measures.ts'
 import { type SeedsReport, seedsReport } from './seeds.ts'
@@ -12,12 +13,12 @@ export interface AllReport {
   /** In the order of their names. */
   readonly experiments: readonly (SeedsReport & {
     readonly leftOut: readonly string[]
-    /** Of runs that did not pass, each once. */
+    /** The distinct reasons of the runs that did not pass. */
     readonly reasons: readonly string[]
   })[]
 }
 
-/** The report of experiments, each with as many trials as the others, that came to these results. */
+/** Builds the report. Every experiment must have the same number of trials, and `results` follows their order. */
 export function allReport(
   experiments: readonly Experiment[],
   trials: readonly Trial[],

@@ -1,4 +1,5 @@
-// The commands `experiment …`: what ships, one run, many seeds, a sweep, a run again. Exit code 0: pass, 1: fail, 4: nothing was shown.
+// The `experiment …` commands: list experiments, run one with one seed or many, sweep a value, replay a run. The exit
+// code is 0 for a pass, 1 for a failure, and 4 if the run was inconclusive.
 
 import * as path from 'node:path'
 import type { Output } from '../../cli/terminal/output.ts'
@@ -39,7 +40,7 @@ interface RunOptions {
   readonly out?: string
 }
 
-/** A path in an experiment as part of a file's name. */
+/** Turns a path within an experiment file into part of a file name. */
 const fileNameOf = (text: string): string => text.replaceAll(/[^\w.]+/g, '-')
 
 const outcomeCodes = { pass: exitCodes.done, fail: exitCodes.refused, unknown: exitCodes.unknown } as const
@@ -48,7 +49,9 @@ function endWith(outcome: Measures['outcome']): void {
   process.exitCode = outcomeCodes[outcome]
 }
 
-/** Runs one trial and leaves everything of it in a folder. What runs it is loaded now: help and lists need none of it. */
+/**
+ * Runs one trial and writes its files to `folder`. The runner is imported late, so that help and lists do not load it.
+ */
 async function runAlone(trial: Trial, folder: string, output: Output, signal: AbortSignal): Promise<ExperimentReport> {
   const run = await import('./run.ts')
   return run.runInto(trial, { folder, progress: line => output.progress(line), signal, isRepeated: true })
@@ -88,7 +91,7 @@ async function runSeries(experiment: Experiment, options: RunOptions, output: Ou
       const report = sweep
         ? sweepReport(experiment, sweep, trials, results, command)
         : seedsReport(experiment, trials, results)
-      // a simulation fails again in the same way, and then everything of it is kept
+      // Simulations are deterministic, so run the failed seed again, this time keeping all its files.
       const failed = 'firstFailure' in report && trials.find(trial => trial.seed === report.firstFailure?.seed)
       if (failed && engine === 'simulated') await runAlone(failed, folder, output, signal)
       const { writeRuns } = await import('./series/runs-folder.ts')
@@ -121,7 +124,7 @@ async function runAll(options: RunOptions, output: Output, signal: AbortSignal) 
   endWith(report.outcome)
 }
 
-/** Throws `usage` where nothing, or more than one thing, is to be run. */
+/** Throws `usage` unless the command names one experiment or has `--all`. `--all` also excludes `--sweep`. */
 async function runWanted(name: string | undefined, options: RunOptions, output: Output, signal: AbortSignal) {
   if ((name === undefined) !== (options.all === true) || (options.all && options.sweep))
     throw new MupibError('usage', 'one experiment is run, or with --all every one that ships', {
@@ -143,7 +146,7 @@ async function runMany(
   return runTrials(trials, { ...options, progress: line => output.progress(line), signal })
 }
 
-/** Of several problems the error says the first; the others are told here. */
+/** Runs `work`. An error's message names only the first problem of an experiment file, so this prints the others. */
 async function tellingAll<T>(output: Output, work: () => Promise<T>): Promise<T> {
   try {
     return await work()

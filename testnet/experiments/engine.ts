@@ -1,32 +1,33 @@
-// What both engines are: they take an experiment and a seed, and give what was seen.
+// The interface of both engines: an engine takes an experiment and a seed, and returns the observed history.
 
 import type { Manifest } from './file/manifest.ts'
 import type { Run } from './history.ts'
 
 export interface EngineOptions {
   readonly seed: number
-  /** Everything that the run writes stays in here; it exists and is empty. */
+  /** An existing, empty folder for everything that the run writes. */
   readonly folder: string
-  /** Tells, line by line, how far it is. */
+  /** Receives progress messages, one line at a time. */
   readonly progress: (line: string) => void
   readonly signal: AbortSignal
-  /** Of adversaries that are in files, by the name that the experiment has for them. */
+  /** The bundled code of custom adversaries, by the file name that the experiment uses. */
   readonly adversaryCode?: Readonly<Record<string, string>>
 }
 
 export interface EngineRun extends Run {
   readonly seed: number
-  /** Of a simulation. */
+  /** Undefined for a run on real processes. */
   readonly traceHash: string | undefined
-  /** Of a second run of the same seed, if the runner made one (I13). */
+  /** The trace hash of a second run with the same seed, if there was one (I13). */
   readonly repeatedTraceHash?: string | undefined
-  /** Real ones; undefined in a simulation. */
+  /** The wall-clock time of the start; undefined in a simulation. */
   readonly startedAt: string | undefined
   readonly durationMs: number
 }
 
 /**
- * Runs an experiment to its end and leaves nothing running. Throws `usage` if the experiment cannot be run by this engine at all (a
- * single fault that it cannot give is skipped, and the history says so), `stopped` if the signal came.
+ * Runs an experiment to its end and leaves no process running. Throws `usage` if this engine cannot run the experiment,
+ * and `stopped` if the signal aborts. If the engine cannot inject a single fault, it skips it and notes that in the
+ * history.
  */
 export type Engine = (manifest: Manifest, options: EngineOptions) => Promise<EngineRun>

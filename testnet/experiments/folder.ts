@@ -1,4 +1,4 @@
-// The folder that a run leaves: its report as JSON and as a page, what was seen of it, and the experiment as it was run.
+// The output folder of a run: its report as JSON and HTML, its history, and the experiment file as it was run.
 import { mkdirSync, rmSync } from 'node:fs'
 import * as path from 'node:path'
 import { checkFree } from '../../cli/terminal/output-paths.ts'
@@ -24,15 +24,21 @@ export function createFolder(asked: string | undefined, name: string): string {
   for (let copy = 1; ; copy++) {
     const folder = path.join(defaultParent, copy === 1 ? name : `${name}-${copy}`)
     if (statOf(folder)) continue
-    // returns nothing if another run was faster
+    // `mkdirSync` returns undefined if another run has created the folder first.
     if (mkdirSync(folder, { recursive: true })) return folder
   }
 }
 
-/** What is written while runs last: by one run, and by many with `--keep`. Their files follow when they are over. */
+/**
+ * Subfolders written while runs last: `run` by a single run, `runs` by a series with `--keep`. Reports are written
+ * afterwards.
+ */
 export const workFolders = { run: 'run', kept: 'runs' } as const
 
-/** Does work in a folder of its own. If it is interrupted, removes what it wrote, and keeps what others put beside that. */
+/**
+ * Runs `work` in an output folder. If the run is interrupted, removes its work folders, but keeps files that others put
+ * there.
+ */
 export async function inFolder<T>(
   asked: string | undefined,
   name: string,
@@ -74,6 +80,6 @@ export function writeRun(folder: string, { report, history, text, code }: RunRec
   writeAtomic(path.join(folder, runFiles.manifest), text)
   writeAtomic(path.join(folder, runFiles.history), history.map(event => `${toJson(event)}\n`).join(''))
   writeAtomic(path.join(folder, runFiles.page), page)
-  // last, for a folder with a report is complete
+  // The report is written last, so a folder that has one is complete.
   writeAtomic(path.join(folder, runFiles.report), `${toJson(report, 2)}\n`)
 }

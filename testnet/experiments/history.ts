@@ -1,10 +1,11 @@
-// What was seen of a run, from outside: what nodes made final and answered, what clients asked for and were told, what was broken when. Checkers and
-// reports look at this and at nothing else. Both engines write it; a file holds one event in each line.
+// The history of a run, as observed from outside: what nodes made final and answered, what clients submitted and
+// received, and when faults began and ended. Checkers and reports use nothing else. Both engines record it, and its
+// file has one event on each line.
 import type { ChannelState, SettledBy, Use, Verdict } from '../../proto/verdict.ts'
 import type { ClientBehaviour, VendorBehaviour } from '../load/dishonest/index.ts'
 import type { ActionName, InvariantId } from './file/manifest.ts'
 
-/** Money in tokens' worth, as the books of bank, auditors and vendors and the wallets have it when everything has settled. */
+/** The count of all tokens at the end of a run, from the wallets and the books of banks, auditors and vendors. */
 export interface MoneySeen {
   /** Tokens by what became of them; `issued` is the sum of the others if nothing was lost. */
   readonly issued: number
@@ -24,14 +25,14 @@ export interface MoneySeen {
   }[]
 }
 
-/** A decided token block, as far as the auditor's trust goes. Numbers of tokens. */
+/** The figures of a decided token block that affect the user's trust. Counts are in tokens. */
 export interface BlockSeen {
   readonly tokens: number
-  /** Of the payment that waited for the verdict; 0 if none did. */
+  /** Tokens of the payment that waited for the verdict; 0 if none did. */
   readonly pending: number
   /** Value of the largest token that was delivered before the verdict, in minor units. */
   readonly largest?: string
-  /** With verdict 01. */
+  /** Tokens with verdict 01. */
   readonly altered: number
   readonly gammaBefore: number
   readonly gammaAfter: number
@@ -51,13 +52,13 @@ interface ChannelStep {
 export interface TokenSpent {
   /** BANK-PUBLICATION-INDEX. */
   readonly serial: string
-  /** Names the spending: two of the same token under one name are one and the same, repeated. */
+  /** Identifies the payment. Two spends of a token with the same payload are one spend, repeated. */
   readonly payload: string
   /** Undefined where no answer came. */
   readonly verdict: Verdict | undefined
-  /** Of an 11; left out, it is consumed. */
+  /** For verdict 11: what happened to the token. If absent, it was consumed. */
   readonly use?: Use | undefined
-  /** Of a 10: the record that consumed it. */
+  /** For verdict 10: the record that consumed the token. */
   readonly firstUse?: string | undefined
   /** Why it got its verdict. */
   readonly reason?: string | undefined
@@ -68,7 +69,7 @@ export type CallResult = 'ok' | 'refused' | 'unknown'
 
 export type Seen =
   | { readonly type: 'phase'; readonly phase: 'warmUp' | 'faults' | 'healed' | 'settled' | 'ends' }
-  /** `lastsMs` if it is known before; a fault that this engine cannot give is `skipped`, with the reason in `text`. */
+  /** A fault began or ended. If the engine cannot inject it, `edge` is `skipped` and `text` gives the reason. */
   | {
       readonly type: 'fault'
       readonly fault: number
@@ -77,7 +78,10 @@ export type Seen =
       readonly nodes: readonly string[]
       readonly text: string
     }
-  /** A node made a block final (told of once for each node and height; again after a restart only if it differs). */
+  /**
+   * A node made a block final. Recorded once for each node and height, and again only if the node later shows a
+   * different block.
+   */
   | {
       readonly type: 'final'
       readonly node: string
@@ -92,7 +96,7 @@ export type Seen =
       readonly records: readonly string[]
       readonly verdicts: Readonly<Record<Verdict, number>>
     }
-  /** A record in a final block: whose, and whether its signer was entitled at that height, by membership as the run knows it. */
+  /** A record in a final block, with its signer. `role` is `none` if the signer was not a member at that height. */
   | {
       readonly type: 'record'
       readonly digest: string
@@ -106,7 +110,9 @@ export type Seen =
       readonly verdicts?: Readonly<Record<Verdict, number>>
       /** Serials that the record consumed, as a node's own ledger has it. */
       readonly consumed?: readonly string[] | undefined
-      /** Serials that it calls duplicates although the record that it names had not consumed them. */
+      /**
+       * Serials judged duplicates, although the record that the verdict names as their first use had not consumed them.
+       */
       readonly unfounded?: readonly string[] | undefined
       readonly channel?: ChannelStep | undefined
       /** Of a publication: the ledger refuses its tokens after this, in milliseconds since 1970. */
@@ -139,7 +145,7 @@ export type Seen =
    * one that it lost.
    */
   | { readonly type: 'replaced'; readonly node: string; readonly keptView: number; readonly lastView: number }
-  /** Somebody holds evidence that this validator signed two things of which it may sign one. */
+  /** The node `by` holds evidence that this validator signed two conflicting messages. */
   | { readonly type: 'accused'; readonly node: string; readonly by: string }
   | {
       readonly type: 'life'
@@ -158,7 +164,10 @@ export type Seen =
       readonly descriptors: number | undefined
       readonly pending: number | undefined
     }
-  /** A client hands a record with token spends to the ledger; one that only watches what comes of it is a `probe-1` or `probe-2`; the record's bytes are the same each time it is repeated. */
+  /**
+   * A client submits a record that spends tokens. A repeat has the same bytes. The clients `probe-1` and `probe-2`
+   * submit only to observe the ledger's answers.
+   */
   | {
       readonly type: 'invoke'
       readonly call: number
@@ -174,7 +183,7 @@ export type Seen =
       readonly height: number | undefined
       readonly tokens: readonly TokenSpent[]
     }
-  /** A purchase that was due: what came of it in the end. */
+  /** The final outcome of a scheduled purchase. */
   | {
       readonly type: 'payment'
       readonly user: string
@@ -188,14 +197,14 @@ export type Seen =
       readonly reason: string | undefined
       /** The auditor held it back until the ledger had decided on its block. */
       readonly waited: boolean
-      /** From the user's call to the last word. */
+      /** From the user's call to the final answer. */
       readonly latencyMs: number
-      /** From when it was due to that call. Older histories lack it. */
+      /** From the purchase's scheduled time to the user's call. Older histories lack this field. */
       readonly lateMs?: number
     }
-  /** An auditor's token block was decided: how long that took from handing it in. */
+  /** An auditor's token block was decided, `latencyMs` after its submission. */
   | { readonly type: 'verdict'; readonly auditor: string; readonly record: string; readonly latencyMs: number }
-  /** Bad bytes or a false answer were found (or, with `served`, were not: somebody was given them). */
+  /** Damaged bytes or a false answer were detected. With `served`, they went undetected and a node served them. */
   | {
       readonly type: 'damage'
       readonly node: string
@@ -229,7 +238,7 @@ export type Seen =
       /** It says that it has pruned the record, and gives no answer. */
       readonly isPruned?: true
     }
-  /** With nothing left to decide, a node went through so many views in so many milliseconds, up to `view`. */
+  /** While the network was idle, a node went through `views` views in `ms` milliseconds, ending in `view`. */
   | {
       readonly type: 'rest'
       readonly node: string
@@ -242,10 +251,16 @@ export type Seen =
   | { readonly type: 'flooded'; readonly record: string; readonly user: string; readonly number: number }
   /** What a client was given for a record, under a certificate that it verified. */
   | { readonly type: 'acknowledged'; readonly client: string; readonly record: string; readonly answer: string }
-  /** A till, an auditor or a bank that died is about to start again: so many payments of users were looked up in its store, and this is not there. */
+  /**
+   * Before a crashed till, auditor or bank restarted, the run looked up `payments` payments in its store. `lacking`
+   * lists what the party had confirmed to others but not stored.
+   */
   | { readonly type: 'promised'; readonly node: string; readonly payments: number; readonly lacking: readonly string[] }
   | { readonly type: 'money'; readonly money: MoneySeen }
-  /** The bank kept what was left of a publication. Auditors have so long after its expiry to redeem what was spent. */
+  /**
+   * A bank closed an expired publication and kept the remaining money. Auditors had `redemptionMs` after the expiry to
+   * redeem spent tokens.
+   */
   | {
       readonly type: 'kept'
       readonly bank: string
@@ -253,7 +268,7 @@ export type Seen =
       readonly time: number
       readonly redemptionMs: number
     }
-  /** Who made purchases, with the key in hex. Honest users have real wallets. */
+  /** A user who made purchases, with its key in hex. Honest users run real wallets. */
   | { readonly type: 'user'; readonly user: string; readonly key: string; readonly isHonest: boolean }
   /** An auditor noticed something about a payment that may prove misconduct, named by its kind. `faults` are the reasons of invalid tokens. */
   | {
@@ -267,11 +282,20 @@ export type Seen =
   | { readonly type: 'revoked'; readonly party: string }
   /** A thief has signed this record with the key of a bank or an auditor. */
   | { readonly type: 'stolen'; readonly record: string }
-  /** What a thief's vendor was paid after the revocation, in minor units, and how many transfers to it were frozen; and the key of its user. */
+  /**
+   * The outcome for a thief's accomplice: its user's key, what its vendor was paid after the revocation in minor units,
+   * and how many transfers were frozen.
+   */
   | { readonly type: 'accomplice'; readonly user: string; readonly paid: string; readonly frozen: number }
-  /** Payments with the same tokens that a thief had prepared, and for how many a till has delivered after the revocation. */
+  /**
+   * A thief prepared `offered` payments with the same tokens. After the revocation, a till delivered for `delivered` of
+   * them.
+   */
   | { readonly type: 'bait'; readonly offered: number; readonly delivered: number }
-  /** What the account of somebody who has done nothing has gained by a theft at its bank, in minor units, and the findings against it. */
+  /**
+   * How a theft at its bank changed the balance of an uninvolved party, in minor units, and the number of findings
+   * against that party.
+   */
   | {
       readonly type: 'bystander'
       readonly party: string
@@ -279,11 +303,14 @@ export type Seen =
       readonly gain: string
       readonly findings: number
     }
-  /** A thief has answered a party's request, by method and path, which asked about these payments. */
+  /**
+   * A thief answered a request of the party `to`. `route` is its method and path, and `payments` are those that it
+   * asked about.
+   */
   | { readonly type: 'lie'; readonly to: string; readonly route: string; readonly payments: readonly string[] }
   /** An operator has paid for a payment that a lost store had approved under a retired key. Its tokens go into no block. */
   | { readonly type: 'doubted'; readonly payment: string }
-  /** At the end: what should have come to its end by then and did not. */
+  /** At the end: work that should have finished and did not. */
   | { readonly type: 'unfinished'; readonly what: string; readonly isShutdown?: true }
   /** The auditor's insurance book at the end, in minor units as decimal strings. */
   | {
@@ -306,7 +333,7 @@ export type Seen =
       readonly unit: string
       readonly paymentsMax: number
     }
-  /** How the ledger certified that a channel stands. */
+  /** A channel's status, as certified by the ledger. */
   | {
       readonly type: 'channelStatus'
       readonly channel: string
@@ -317,7 +344,7 @@ export type Seen =
       readonly returned: string
       readonly contestedAt: number | undefined
     }
-  /** A party of a channel was refused something, with the other's stable code. */
+  /** `by` refused a request of a channel's party with this error code. */
   | {
       readonly type: 'denied'
       readonly channel: string
@@ -333,7 +360,10 @@ export type Seen =
       readonly arrived: number
       readonly delivered: number
     }
-  /** At the end, by the bank's books: what was put aside for a channel, what left it to whom, and what is still there. */
+  /**
+   * At the end, from the bank's books: a channel's escrow, the parts paid to the vendor and returned to the client, and
+   * the rest.
+   */
   | {
       readonly type: 'escrow'
       readonly channel: string
@@ -342,7 +372,7 @@ export type Seen =
       readonly returned: string
       readonly held: string
     }
-  /** At the end, told by the bank: a party of channels, what it had at first and what it has, and what the bank thinks of it. */
+  /** At the end, from the bank: the initial deposit, the balance and the reputation of a channel's party. */
   | {
       readonly type: 'account'
       readonly party: string
@@ -350,19 +380,22 @@ export type Seen =
       readonly balance: string
       readonly reputation: number
     }
-  /** A fault of the run itself that a checker cannot see from outside (a bug in a process's log, a core that threw). */
+  /**
+   * A failure that no checker can see from outside, such as a bug in a process's log or an exception in the consensus
+   * core.
+   */
   | {
       readonly type: 'bug'
       readonly node: string
       readonly text: string
-      /** The process only noticed that this rule is broken, which some experiments expect. */
+      /** Set if the process only detected that this rule is broken, which some experiments expect. */
       readonly shows?: InvariantId
     }
 
 /** What was seen, and when: milliseconds since the run began (virtual ones in a simulation). */
 export type HistoryEvent = { readonly at: number } & Seen
 
-/** A run to be checked. Node names of adversaries are those whose word counts for nothing. */
+/** A run to be checked. Checkers ignore what the nodes in `adversaries` report. */
 export interface Run {
   readonly engine: 'simulated' | 'real'
   /** All that are validators or standbys at some time. */
@@ -387,9 +420,9 @@ export interface Finding {
   readonly verdict: 'holds' | 'broken' | 'idle'
   /** How many observations it looked at. */
   readonly checked: number
-  /** What is wrong, or on what it rests; the first few. */
+  /** The first few violations, or the evidence that the rule holds. */
   readonly evidence: readonly string[]
 }
 
-/** An independent checker of one rule: a pure function of what was seen. */
+/** An independent checker of one rule: a pure function of the run's history. */
 export type Checker = (run: Run) => Finding

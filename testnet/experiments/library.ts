@@ -1,4 +1,4 @@
-// The experiments that ship, and those in files of one's own: found by name or path, with their text.
+// Finds an experiment, shipped or the user's own, by its name or path, and reads it.
 import { readdirSync } from 'node:fs'
 import * as path from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -13,7 +13,7 @@ import { parseManifest } from './file/parse.ts'
 export interface Experiment {
   readonly manifest: Manifest
   readonly text: string
-  /** What its errors name. */
+  /** The file name that error messages show. */
   readonly file: string
   /** What commands call it: the name of one that ships, or the path of a file. */
   readonly reference: string
@@ -22,7 +22,7 @@ export interface Experiment {
 const libraryFolder = fileURLToPath(new URL('./library/', import.meta.url))
 const ending = '.yaml'
 
-/** More is no experiment. */
+/** A larger file is refused. */
 const fileBytesMax = 1024 * 1024
 
 /** Names of the experiments that ship, in order. */

@@ -1,4 +1,4 @@
-// The few numbers of a report by which runs are compared: over seeds, and over the values of a sweep.
+// The figures of a report by which runs are compared, across seeds or across the values of a sweep.
 import type { Environment } from '../shared/environment.ts'
 import { sum } from '../shared/lists.ts'
 import type { Experiment } from './library.ts'
@@ -39,19 +39,22 @@ export interface RunsReport {
   readonly engine: EngineName
   readonly outcome: Measures['outcome']
   readonly environment: Environment
-  /** Repeats them all. */
+  /** The command that repeats all runs. */
   readonly command: string
-  /** Path of the value in which they differ, if it is not their seed alone. */
+  /** For a sweep: the path of the value that varies. */
   readonly parameter?: string
   readonly runs: readonly (Measures & {
     readonly value?: string
     readonly seed: number
-    /** Repeats it alone, with a report of its own. */
+    /** The command that repeats this run alone, with a full report. */
     readonly command: string
   })[]
 }
 
-/** Counts whole stretches only. */
+/**
+ * Returns tokens decided per second from the warm-up to healing, counting only intervals that lie wholly within that
+ * time.
+ */
 function throughputOf({ phases, series, durationMs }: ExperimentReport): number {
   const timeOf = (name: string): number | undefined => phases.find(({ phase }) => phase === name)?.atMs
   const from = timeOf('warmUp') ?? 0
@@ -88,13 +91,15 @@ export const resultOf = (report: ExperimentReport): RunResult => ({
   environment: report.environment,
 })
 
-/** The outcome of many runs: one that failed fails them all; if nothing was put to the test in any of them it is unknown. */
+/** Returns `fail` if any run failed, else `pass` if any run passed, else `unknown`. */
 export function outcomeOf(runs: readonly { readonly outcome: Measures['outcome'] }[]): Measures['outcome'] {
   if (runs.some(({ outcome }) => outcome === 'fail')) return 'fail'
   return runs.some(({ outcome }) => outcome === 'pass') ? 'pass' : 'unknown'
 }
 
-/** What a report says of trials of one experiment, of which the first ones were run and came to these results. */
+/**
+ * Builds the report of one experiment's trials. `results` may cover only the first trials, if the series stopped early.
+ */
 export const runsOf = (
   { manifest }: Experiment,
   trials: readonly Trial[],

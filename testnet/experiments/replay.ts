@@ -1,4 +1,4 @@
-// A report run again: the same experiment, engine and seed. A simulation has to give the same trace, to the byte.
+// Replays a report's run with the same experiment, engine and seed. A simulation must produce exactly the same trace.
 
 import * as path from 'node:path'
 import * as z from 'zod'
@@ -23,7 +23,7 @@ const reportSchema = z.object({
   manifest: z.unknown(),
 })
 
-/** A run that is to be repeated, and what it came to. */
+/** A run to be replayed, and its recorded outcome. */
 export interface Recorded {
   readonly trial: Trial
   readonly outcome: ExperimentReport['outcome']
@@ -56,7 +56,7 @@ export function readRecorded(name: string): Recorded {
   }
 }
 
-/** The file that an experiment in a report stands for; held against all rules for files. */
+/** Converts a report's manifest back to the text of an experiment file, and validates it like any other file. */
 function textOf(manifest: unknown, file: string): string {
   let text: string
   try {

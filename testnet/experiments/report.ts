@@ -1,4 +1,4 @@
-// The report of a run, as JSON: what was done, what came of it, and how to do it again. The page is made from this and from nothing else.
+// The JSON report of a run: what was done, the results, and how to repeat it. The HTML page is built from this alone.
 import type { Environment } from '../shared/environment.ts'
 import type { Recovery } from './checkers/healing.ts'
 import type { Manifest } from './file/manifest.ts'
@@ -31,9 +31,12 @@ export interface ReportedFault {
   readonly nodes: readonly string[]
   readonly fromMs: number
   readonly toMs: number
-  /** Why this engine did not give it. */
+  /** Why the engine skipped the fault. */
   readonly skipped: string | undefined
-  /** Of one that kept validators apart, if nothing else was broken as it ended: the time to the next verdict, and what was allowed (I9). */
+  /**
+   * For a fault that cut links between validators and ended while no other was active: the time to the next verdict,
+   * and its bound (I9).
+   */
   readonly recovery?: Recovery
 }
 
@@ -61,17 +64,17 @@ export interface ExperimentReport {
   /** Why it is not a pass; empty for one. */
   readonly reasons: readonly string[]
   readonly manifest: Manifest
-  /** Of a network that somebody runs by hand: without load, phases and faults of a file. */
+  /** True for a network that a user runs by hand, which has no experiment file, and so no load, phases or faults. */
   readonly isByHand?: boolean
   /** Repeats the run. */
   readonly command: string
   readonly startedAt: string | undefined
   readonly durationMs: number
   readonly environment: Environment
-  /** Of a simulation: the same for the same seed everywhere. */
+  /** For a simulation: a hash that is the same on every machine for the same seed. */
   readonly traceHash: string | undefined
   readonly findings: readonly Finding[]
-  /** What should have come to its end and did not. Reports of earlier versions lack it. */
+  /** Work that should have finished and did not. Reports of earlier versions lack this field. */
   readonly unfinished?: readonly string[]
   readonly expectations: readonly Expectation[]
   readonly phases: readonly { readonly phase: string; readonly atMs: number }[]
@@ -92,13 +95,13 @@ export interface ExperimentReport {
     readonly verdictP50: readonly (number | undefined)[]
     readonly verdictP99: readonly (number | undefined)[]
   }
-  /** Purchases by what came of them; undefined where nobody bought anything. */
+  /** Purchases by outcome; undefined if the run had none. */
   readonly load: PurchaseCounts | undefined
   /** From when a purchase was due to its delivery, in milliseconds. */
   readonly latency: Percentiles | undefined
   /** Of payments that were held back for a verdict. */
   readonly waiting: Percentiles | undefined
-  /** From an auditor's handing in of a token block to its verified verdict, in milliseconds. */
+  /** From an auditor's submission of a token block to its verified verdict, in milliseconds. */
   readonly verdictLatency: Percentiles | undefined
   /** Tokens that purchases spent, by verdict: those of probes are left out. */
   readonly verdicts: Readonly<Record<string, number>>

@@ -1,5 +1,4 @@
-// Runs one trial: the engine that it asks for, the checkers over what was seen, the report. The one place where these parts are put together;
-// an engine is loaded when it is needed.
+// Runs one trial: loads its engine, runs the experiment, checks the history and builds the report.
 
 import { mkdirSync } from 'node:fs'
 import * as path from 'node:path'
@@ -35,7 +34,7 @@ export async function runTrial(trial: Trial, { isRepeated, ...options }: RunTria
   if (runsAgain) options.progress('the same seed runs again, to compare the traces')
   const again = runsAgain ? await engine(manifest, { ...own, progress: () => {} }) : undefined
   const report = buildReport(manifest, { ...run, repeatedTraceHash: again?.traceHash }, trial.command)
-  // what lies beside the report is named as it lies there
+  // With custom adversaries, save the manifest that names their bundles, which are stored beside the report.
   const text = Object.keys(code).length === 0 ? trial.text : formatManifest(manifest)
   return { report, history: run.history, text, code }
 }

@@ -3,7 +3,7 @@ import type { Experiment } from './library.ts'
 import { type Measures, type RunResult, type RunsReport, runsOf } from './measures.ts'
 import type { Trial } from './trial.ts'
 
-/** What many seeds of one experiment came to. */
+/** The results of one experiment with many seeds. */
 export interface SeedsReport extends RunsReport {
   readonly format: 'mupib-seeds/1'
   readonly seeds: { readonly first: number; readonly asked: number; readonly ran: number }
@@ -12,7 +12,7 @@ export interface SeedsReport extends RunsReport {
   readonly firstFailure: { readonly seed: number; readonly reasons: readonly string[]; readonly command: string } | null
 }
 
-/** The report of trials with one seed after the other, of which the first ones were run and came to these results. */
+/** Builds the report of consecutive seeds. `results` may cover only the first trials, if a seed failed. */
 export function seedsReport(
   experiment: Experiment,
   trials: readonly Trial[],

@@ -1,4 +1,4 @@
-// The simulated engine: the one for real processes, and all that it starts, in a simulated world of its own.
+// The simulated engine: runs the engine for real processes, and every process that it starts, on a simulated machine.
 import { MupibError } from '../../proto/errors.ts'
 import { loadSimulated } from '../simulated/build.ts'
 import type { Engine } from './engine.ts'
@@ -9,7 +9,7 @@ export const simulatedEngine: Engine = async (manifest, options) => {
     'testnet/simulated/experiment.ts',
   )
   return runSimulated(manifest, options).catch((error: MupibError) => {
-    // the simulated world has its own copy of every class
+    // The simulation's bundle has its own copy of `MupibError`, so convert the error for `instanceof` to work.
     if (error.name !== 'MupibError') throw error
     throw new MupibError(error.code, error.message, { ...error.toJSON(), cause: error })
   })

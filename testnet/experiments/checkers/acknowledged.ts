@@ -1,5 +1,6 @@
-// I3: every verdict that some client was given is read back, unchanged, from every sound node at the end. What a till or an auditor told a
-// user is on its disk whenever it dies. So are the transfers that a bank has confirmed, as far as auditors can be asked.
+// I3: at the end, every sound node returns, unchanged, each verdict that a client was given. When a till or an auditor
+// crashes, its store holds every answer that it gave a user. When a bank crashes, its store holds every transfer that
+// it confirmed; this is checked only for auditors that can be asked.
 
 import { groupBy } from '../../shared/lists.ts'
 import type { Checker } from '../history.ts'

@@ -2,7 +2,7 @@
 import type { Checker } from '../history.ts'
 import { brief, counted, honestFinals, Inquiry } from './inquiry.ts'
 
-/** Checks a block again for each node that made it final; a single node's word agrees with nobody and counts as nothing. */
+/** Compares each block across the nodes that made it final. A block seen at one node only does not count as checked. */
 export const agreement: Checker = run => {
   const inquiry = new Inquiry('I1', 'no two honest nodes make different blocks final at a height')
   const first = new Map<number, { readonly digest: string; readonly parent: string; readonly node: string }>()

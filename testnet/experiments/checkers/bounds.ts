@@ -1,5 +1,5 @@
-// I12: memory, descriptors and queues stay bounded while somebody floods. What a node may take on top of what it had when the flood began follows
-// from its own limits, each of which bounds one thing that a client or a stranger can make it hold.
+// I12: memory, file descriptors and queues stay bounded during a flood. The growth allowed after the flood begins is
+// derived from the node's own limits, each of which bounds one resource that a client or a stranger can tie up.
 import { networkLimits } from '../../../node/common/p2p/limits.ts'
 import { limits } from '../../../proto/limits.ts'
 import type { Checker } from '../history.ts'
@@ -7,12 +7,13 @@ import { counted, type EventOf, Inquiry } from './inquiry.ts'
 
 const MiB = 1024 * 1024
 
-/** Records of the one that floods, and as many again of everybody else. */
+/** One client's quota of the mempool for the flooder, and the same again for all other clients together. */
 const pendingMax = 2 * limits.poolRecordsPerClient
 
 /**
- * A client's records, messages under validation, and the queues of its channels and of one gossip stream; twice, because what was freed is not given
- * back at once; and as much again for what the node does anyway while it is busy (state pages, LevelDB's caches).
+ * The sum of one client's records, the messages under validation, and the queues of its sessions and of one gossip
+ * stream. It is doubled because freed memory is not released at once, and doubled again for what any busy node needs
+ * (state pages, LevelDB's caches).
  */
 const rssGrowthBytesMax =
   4 *
@@ -21,7 +22,10 @@ const rssGrowthBytesMax =
     networkLimits.sessionsPerPeer * networkLimits.sessionQueueBytes +
     networkLimits.gossipCutBytes)
 
-/** Connections that have not shown who they are, channels of one client; and as many again for links that come back and tables of the store. */
+/**
+ * Unauthenticated connections plus one client's sessions, doubled for links that reconnect and for the store's table
+ * files.
+ */
 const descriptorGrowthMax = 2 * (networkLimits.pendingConnections + networkLimits.sessionsPerPeer)
 
 type Sample = EventOf<'sample'>
@@ -38,7 +42,7 @@ function excessOf(sample: Sample, before: Sample | undefined): string | undefine
   return undefined
 }
 
-/** Looks at samples from the first flood on: what it made a node hold may not grow later either. */
+/** Checks every sample from the start of the first flood to the end of the run, so growth after a flood counts too. */
 export const boundedUnderFlood: Checker = run => {
   const inquiry = new Inquiry('I12', 'memory, descriptors and queues stay bounded while a flood is on')
   const before = new Map<string, Sample>()

@@ -1,8 +1,9 @@
-// Channels, by what the ledger certified, what the parties saw, and what the bank has in its books.
-// I6 what a channel put aside is what was paid, what went back and what is still there; the bank paid out what the ledger certified, and every
-//    balance follows from that to the unit;
-// F1 fair exchange: an honest party of a channel loses at most one unit, a client that pays ahead those that it paid for ahead. A client's loss is what left its account (or does not come back) for
-//    units that did not arrive, a till's is what it delivered and was not paid for.
+// Checks channels against the ledger's certified results, the parties' own records and the bank's books.
+// - I6: a channel's escrow equals what was paid, plus what was returned, plus what is still held. The bank paid out
+//   what the ledger certified, and every balance matches exactly.
+// - F1, fair exchange: an honest party loses at most one unit, or, for a client that pays ahead, the units paid ahead.
+//   A client's loss is the money that it spent, or cannot get back, for units that never arrived. A till's loss is what
+//   it delivered without being paid.
 import type { Checker, Run } from '../history.ts'
 import { brief, counted, type EventOf, eventsOf, Inquiry, revokedIn } from './inquiry.ts'
 
@@ -11,7 +12,7 @@ interface ChannelSeen {
   readonly settled: EventOf<'channelStatus'> | undefined
   readonly arrived: bigint
   readonly delivered: bigint
-  /** All 0 if the bank never put anything aside. */
+  /** All 0 if the bank never put money in escrow for the channel. */
   readonly escrow: Readonly<Record<'escrowed' | 'paid' | 'returned' | 'held', bigint>>
 }
 
@@ -36,7 +37,7 @@ function channelsOf(run: Run): ChannelSeen[] {
 
 const most = (a: bigint, b: bigint): bigint => (a > b ? a : b)
 
-/** Holds every channel's money against the ledger and against the balances (I6). */
+/** Compares each channel's escrow with the ledger's certified amounts and with the parties' balances (I6). */
 export function checkChannelMoney(inquiry: Inquiry, run: Run): void {
   const channels = channelsOf(run)
   const isRecovered = [...eventsOf(run, 'fault')].some(
@@ -45,7 +46,8 @@ export function checkChannelMoney(inquiry: Inquiry, run: Run): void {
   for (const { agreed, settled, escrow } of channels) {
     const { channel, unit, paymentsMax } = agreed
     const { paid, held } = escrow
-    // of a channel that was settled before a bank took it over from a lost store or a thief, it books only what was paid
+    // If a channel was settled before its bank recovered from a lost store or a theft, the bank books only the paid
+    // amount.
     const unbooked = isRecovered && settled && escrow.escrowed === paid ? BigInt(settled.returned) : 0n
     const [escrowed, returned] = [escrow.escrowed + unbooked, escrow.returned + unbooked]
     const name = `channel ${brief(channel)}`
@@ -96,12 +98,12 @@ function lossesOf({ agreed, arrived, delivered, escrow }: ChannelSeen): Loss[] {
 /** Returns whether a fault has revoked the bank that holds the channels' money. */
 export const isBankRevoked = (run: Pick<Run, 'history'>): boolean => revokedIn(run).includes('bank')
 
-/** What honest parties lost, by each channel, and by their balances over all of their channels. */
+/** Checks the losses of honest parties: in each channel, and by their balances over all their channels. */
 export const channelsFair: Checker = run => {
   const inquiry = new Inquiry('F1', 'an honest party of a channel loses at most one unit')
   const channels = channelsOf(run)
   const isRevoked = isBankRevoked(run)
-  // the ledger cannot make a revoked bank pay, and one with an old store shows no books
+  // The ledger cannot make a revoked bank release its escrow. A revoked bank with an old store has no books to check.
   const isFrozen = ({ escrow }: ChannelSeen): boolean => isRevoked && escrow.held > 0n
   if (isRevoked && [...eventsOf(run, 'service')].length === 0) return inquiry.finding()
   const judged = channels.filter(channel => !isFrozen(channel))
@@ -118,7 +120,7 @@ export const channelsFair: Checker = run => {
         (client === party && clientIs === 'honest') || (till === party && tillIs === 'honest'),
     )
     if (own.length === 0 || own.some(isFrozen)) continue
-    // a till gains what it delivered for, a client has the worth of what arrived instead of the money
+    // A till should have gained the price of what it delivered, and a client spent the price of what arrived.
     const worth = own.reduce((sum, { agreed: { client, unit }, arrived, delivered }) => {
       const units = client === party ? arrived : -delivered
       return sum + units * BigInt(unit)

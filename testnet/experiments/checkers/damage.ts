@@ -1,4 +1,4 @@
-// I10: damaged bytes and false answers are found or harmless, and never served to anybody.
+// I10: damaged bytes and false answers are either detected or harmless. No node serves them.
 import type { Checker } from '../history.ts'
 import { eventsOf, Inquiry } from './inquiry.ts'
 

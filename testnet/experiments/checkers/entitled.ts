@@ -1,5 +1,5 @@
-// I8: whatever became final and was not refused was signed by someone entitled to that kind of record at its height: the right member, and not one
-// whose right had ended below (R6: membership and revocation count from the height after their own).
+// I8: every final record that was not refused has a signer whose role allows that kind of record, and who was still a
+// member at that height. Memberships and revocations take effect at the height after their own (R6).
 import type { Checker, Run } from '../history.ts'
 import { brief, counted, eventsOf, honestFinals, Inquiry, phaseAt, revokedIn } from './inquiry.ts'
 
@@ -9,19 +9,23 @@ const roles: Readonly<Record<string, readonly string[]>> = {
   publication: ['bank'],
   return: ['bank'],
   tokenBlock: ['auditor'],
-  // valid by what is signed inside them, whichever member carries them
+  // These are authorized by the signatures inside them, so any member may submit them.
   channelOpen: ['bank', 'auditor'],
   channelClose: ['bank', 'auditor'],
   charter: ['authority', 'bank', 'auditor'],
 }
 
-/** Once its auditor can know of it, nothing is sold to a revoked user or by a revoked vendor. */
+/**
+ * Checks that no sale to a revoked user, or by a revoked vendor, is delivered once the auditor has had time to learn of
+ * the revocation.
+ */
 function checkRevokedPeople(inquiry: Inquiry, run: Run): void {
   const healedAt = phaseAt(run, 'healed') ?? 0
   const hearsWithinMs = run.redialCapMs + run.timeoutMs + 4 * run.linkMs
   for (const { party, at: revokedAt } of eventsOf(run, 'revoked')) {
     const knownAt = Math.max(revokedAt, healedAt) + hearsWithinMs
-    // a user's new key has a name of its own here
+    // A re-admitted user gets a new name in the history. A vendor keeps its name, so it counts only if it stays
+    // revoked.
     const isDeadVendor = revokedIn(run).includes(party)
     for (const { user, vendor, payment = '', outcome, at, latencyMs } of eventsOf(run, 'payment')) {
       if (at - latencyMs <= knownAt || (user !== party && !(vendor === party && isDeadVendor))) continue

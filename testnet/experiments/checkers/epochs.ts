@@ -1,4 +1,4 @@
-// I15: each epoch has one charter, and every final block is of the epoch that the charters below it have begun.
+// I15: each epoch has one charter, and every final block belongs to the epoch that the last charter below it began.
 // I16: pruned and restored nodes hold the same blocks and verdicts as archives.
 import { epochOfView } from '../../../proto/views.ts'
 import type { Checker } from '../history.ts'
@@ -25,7 +25,10 @@ export const epochsFollow: Checker = run => {
   return inquiry.finding()
 }
 
-/** Verdicts on tokens enter each block's verdict root, so a node that judged otherwise would differ here, or stop. */
+/**
+ * Each block's verdict root covers its verdicts, so a node with a different verdict would differ here, or would have
+ * stopped.
+ */
 export const prunedEqualArchives: Checker = run => {
   const inquiry = new Inquiry('I16', 'pruned and restored nodes have the roots and verdicts of archives')
   const sound = soundOf(run)

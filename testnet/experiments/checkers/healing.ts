@@ -1,19 +1,26 @@
-// I9: after healing, with a quorum up, the next verdict comes within (dead leaders in a row + 2) view timeouts, as long as they were then, and the
-// longest pause between two dials, and every sound node has caught up at the end.
+// I9: once the faults end and a quorum is up, the next verdict comes within (consecutive dead leaders + 2) view
+// timeouts, plus the longest pause between two dials. The view timeout is the one in force when the faults end. At the
+// end of the run, every sound node has caught up.
 import { faultsTolerated } from '../../../proto/chain.ts'
 import { sum } from '../../shared/lists.ts'
 import type { ActionName } from '../file/manifest.ts'
 import type { Checker, Run } from '../history.ts'
 import { counted, endOf, epochAt, eventsOf, firstFinals, honestOf, Inquiry, phaseAt, soundOf } from './inquiry.ts'
 
-/** How a run came back after its faults, or one of them; in milliseconds. */
+/** How long the ledger took to decide again after one fault or all faults ended, and the bound, in milliseconds. */
 export interface Recovery {
-  /** From healing, or from the first call after it if nobody waited, to the next verdict; undefined if none came. */
+  /**
+   * The time to the next verdict: from healing, or from the first submission if no record was waiting. Undefined if
+   * none came.
+   */
   readonly ms: number | undefined
   readonly boundMs: number
 }
 
-/** Validators that cannot lead at a moment: adversaries, the lost, and whoever is down, paused, suspended or not ready yet. */
+/**
+ * Returns the validators that cannot lead at `at`: adversaries, and those that are lost, down, paused, suspended or
+ * starting.
+ */
 function deadLeaders(run: Run, at: number): Set<string> {
   const dead = new Set([...run.adversaries, ...run.lost])
   const states = new Map<string, string>()
@@ -23,7 +30,7 @@ function deadLeaders(run: Run, at: number): Set<string> {
   return dead
 }
 
-/** Validators lead in their order, round and round. */
+/** Returns the most dead leaders in a row. Leaders rotate, so a row may wrap around the end of the list. */
 function longestRow(validators: readonly string[], dead: ReadonlySet<string>): number {
   let longest = 0
   let row = 0
@@ -34,7 +41,7 @@ function longestRow(validators: readonly string[], dead: ReadonlySet<string>): n
   return longest
 }
 
-/** The longest view timeout of an honest node at a moment: it grows while nothing becomes final. */
+/** Returns the longest view timeout of any honest node at `at`. Timeouts grow while no block becomes final. */
 function timeoutAt(run: Run, at: number): number {
   const timeouts = new Map(honestOf(run).map(node => [node, run.timeoutMs]))
   for (const event of eventsOf(run, 'timeout'))
@@ -43,8 +50,8 @@ function timeoutAt(run: Run, at: number): number {
 }
 
 /**
- * The time in which the next verdict has to come where so many leaders in a row are dead, in milliseconds. Views may fail while the timeout is
- * shorter than four messages, until it grows after f + 2 of them (rule 10a).
+ * Returns the milliseconds within which the next verdict must come, given `deadInRow` consecutive dead leaders. If the
+ * timeout is shorter than four message delays, f + 2 more views may fail before it grows (rule 10a).
  */
 export function verdictBoundMs(run: Run, at: number, deadInRow: number): number {
   const timeoutMs = timeoutAt(run, at)
@@ -52,13 +59,13 @@ export function verdictBoundMs(run: Run, at: number, deadInRow: number): number 
   return (deadInRow + 2 + tooShort) * timeoutMs + run.redialCapMs
 }
 
-/** When each block that holds records became final for the first time at an honest node. */
+/** Returns, for each block with records, the time when the first honest node made it final. */
 export const decisionTimes = (run: Run): number[] =>
   firstFinals(run).flatMap(({ at, records }) => (records.length > 0 ? [at] : []))
 
 /**
- * When the first record that waits for a verdict at or after `from` was waiting; of those that get one, if there are any: a record that nobody can
- * decide is no measure. Undefined if nobody asks for anything.
+ * Returns the earliest time, at or after `from`, at which a record was waiting for its verdict, or undefined if none
+ * was. Records that never get a verdict may be undecidable, so they count only if no other record waited.
  */
 function waitingSince(run: Run, from: number): number | undefined {
   const handedIn = new Map<string, number>()
@@ -71,7 +78,7 @@ function waitingSince(run: Run, from: number): number | undefined {
   for (const event of run.history) {
     if (event.type === 'invoke') {
       records.set(event.call, event.record)
-      // whoever asks again after a timeout is still waiting
+      // A client that submits a record again after a timeout is still waiting for it.
       closed.delete(event.record)
       if (!handedIn.has(event.record)) handedIn.set(event.record, event.at)
     } else if (event.type === 'return') {
@@ -91,13 +98,13 @@ function waitingSince(run: Run, from: number): number | undefined {
   return starts.length === 0 ? undefined : starts.reduce((first, at) => Math.min(first, at))
 }
 
-/** Honest validators that are well at the end make a quorum. */
+/** Returns whether the sound validators form a quorum at the end of the run. */
 function hasQuorum(run: Run): boolean {
   const { validators } = epochAt(run, Number.POSITIVE_INFINITY)
   return soundOf(run).filter(name => validators.includes(name)).length > (2 * validators.length) / 3
 }
 
-/** Undefined if there was nothing to heal or no quorum left, or nobody asked for anything afterwards. */
+/** Returns undefined if the run never healed, no quorum is left, or no record waited for a verdict afterwards. */
 export function recoveryOf(run: Run): Recovery | undefined {
   const healedAt = phaseAt(run, 'healed')
   return healedAt === undefined ? undefined : recoveryFrom(run, healedAt)
@@ -112,14 +119,15 @@ function recoveryFrom(run: Run, healedAt: number): Recovery | undefined {
     (first, at) => (at >= since && at < first ? at : first),
     Infinity,
   )
-  // a charter that has waited for the healing may come first, and leaders then start a new round
+  // A pending charter may become final first. The new epoch restarts the leader rotation, so both epochs' dead leaders
+  // count.
   const epochs = new Map([healedAt, next].map(at => epochAt(run, at)).map(one => [one.epoch, one.validators]))
   const rows = [...epochs.values()].map(validators => longestRow(validators, deadLeaders(run, healedAt)))
   const boundMs = verdictBoundMs(run, healedAt, sum(rows))
   return { ms: next === Infinity ? undefined : next - since, boundMs }
 }
 
-/** Faults that keep validators apart: when they end, links come back. */
+/** Faults that cut links between validators. When one ends, the validators must reconnect. */
 const parting: ReadonlySet<string> = new Set<ActionName>([
   'cut',
   'partition',
@@ -130,15 +138,18 @@ const parting: ReadonlySet<string> = new Set<ActionName>([
   'flap',
 ])
 
-/** A fault that kept validators apart and is over, and how the run came back from it. */
+/** A `parting` fault that has ended, and the recovery that followed. */
 export interface Mended {
-  /** Its place in the experiment file. */
+  /** The fault's index in the experiment file. */
   readonly fault: number
   readonly at: number
   readonly recovery: Recovery
 }
 
-/** The ends of all partings within the fault phase, as far as nothing else was broken then or soon after. */
+/**
+ * Returns the `parting` faults that ended within the fault phase, unless another fault was active or began during the
+ * recovery.
+ */
 export function mendedOf(run: Run): Mended[] {
   const faults = [...eventsOf(run, 'fault')].filter(({ edge }) => edge !== 'skipped')
   const healedAt = phaseAt(run, 'healed') ?? Number.POSITIVE_INFINITY
@@ -156,7 +167,7 @@ export function mendedOf(run: Run): Mended[] {
   })
 }
 
-/** Height that each node came to, by what it made final and what its store holds, up to a moment. */
+/** Returns the height that each node had reached by `until`, according to its final blocks and its store. */
 function heightsAt(run: Run, until: number): Map<string, number> {
   const heights = new Map<string, number>()
   for (const event of run.history) {
@@ -170,7 +181,7 @@ function judge(inquiry: Inquiry, run: Run, healedAt: number, { ms, boundMs }: Re
   inquiry.checked += 1
   if (ms === undefined) {
     const text = `no verdict came in the ${Math.round(endOf(run) - healedAt)} ms after healing, where ${boundMs} ms are allowed`
-    // a run that ends before the time is over shows nothing
+    // If the run ended before the bound had passed, a missing verdict is no violation.
     if (endOf(run) - healedAt > boundMs) inquiry.broken(text)
   } else if (ms > boundMs) inquiry.broken(`the next verdict took ${Math.round(ms)} ms, where ${boundMs} ms are allowed`)
   else inquiry.restsOn(`next verdict after ${Math.round(ms)} ms, ${boundMs} ms allowed`)

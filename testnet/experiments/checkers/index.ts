@@ -1,4 +1,4 @@
-// All checkers, in the order of their rules. What a run says of the same seed run again (I13) takes two runs: trace.ts.
+// All checkers, in the order of their rules. I13 needs two runs of one seed, so it is apart, in trace.ts.
 import type { Checker, Finding, Run } from '../history.ts'
 import { acknowledgedSurvive } from './acknowledged.ts'
 import { agreement } from './agreement.ts'
@@ -34,5 +34,5 @@ const checkers: readonly Checker[] = [
   channelsFair,
 ]
 
-/** Holds a run against every rule. */
+/** Checks a run against every rule. */
 export const check = (run: Run): Finding[] => checkers.map(checker => checker(run))

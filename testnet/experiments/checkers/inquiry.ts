@@ -1,12 +1,12 @@
-// What checkers have in common: counting what they look at, keeping the first few things that are wrong, and putting a finding together.
+// What all checkers share: counting observations, keeping the first few violations, and building a finding.
 
 import type { InvariantId } from '../file/manifest.ts'
 import type { Finding, HistoryEvent, Run, Seen } from '../history.ts'
 
-/** So many violations are told in full; the rest are counted. */
+/** A finding lists this many violations, and only counts the rest. */
 const evidenceMax = 5
 
-/** One rule being looked into. */
+/** Collects the observations and violations of one rule. */
 export class Inquiry {
   readonly #invariant: InvariantId
   readonly #rule: string
@@ -20,18 +20,18 @@ export class Inquiry {
     this.#rule = rule
   }
 
-  /** Something that the rule forbids was seen. */
+  /** Records a violation of the rule. */
   broken(text: string): void {
     this.#violationCount += 1
     if (this.#violations.length < evidenceMax) this.#violations.push(text)
   }
 
-  /** On what the finding rests if nothing is wrong. */
+  /** Records evidence that the finding shows if the rule holds. */
   restsOn(text: string): void {
     if (this.#grounds.length < evidenceMax) this.#grounds.push(text)
   }
 
-  /** `idle` if nothing was looked at and nothing is wrong. */
+  /** Returns the finding. Its verdict is `idle` if nothing was checked and no violation was recorded. */
   finding(): Finding {
     const head = { invariant: this.#invariant, rule: this.#rule, checked: this.checked }
     if (this.#violationCount > 0) {
@@ -51,11 +51,11 @@ export function* eventsOf<Type extends Seen['type']>(run: Run, type: Type): Gene
   for (const event of run.history) if (event.type === type) yield event as EventOf<Type>
 }
 
-/** Validators whose word counts. */
+/** Returns the validators that are not adversaries. */
 export const honestOf = ({ validators, adversaries }: Run): string[] =>
   validators.filter(name => !adversaries.includes(name))
 
-/** Honest validators that have to be well at the end. */
+/** Returns the sound validators: those that are honest and not `lost`. They must be healthy at the end of the run. */
 export const soundOf = (run: Run): string[] => honestOf(run).filter(name => !run.lost.includes(name))
 
 /** Returns the epoch at a moment, with its validators in the order in which they lead. */
@@ -68,7 +68,7 @@ export function honestFinals(run: Run): EventOf<'final'>[] {
   return [...eventsOf(run, 'final')].filter(({ node }) => honest.has(node))
 }
 
-/** Each block at the moment when the first of them had it. */
+/** Returns each block once, at the time when the first honest validator made it final. */
 export function firstFinals(run: Run): EventOf<'final'>[] {
   const heights = new Set<number>()
   return honestFinals(run).filter(({ height }) => {
@@ -84,10 +84,10 @@ export function phaseAt(run: Run, phase: EventOf<'phase'>['phase']): number | un
   return undefined
 }
 
-/** When the last thing was seen. */
+/** Returns the time of the last event. */
 export const endOf = ({ history }: Run): number => history.reduce((latest, { at }) => Math.max(latest, at), 0)
 
-/** A digest as people read it. */
+/** Shortens a digest for messages. */
 export const brief = (digest: string): string => (digest.length > 10 ? digest.slice(0, 8) : digest)
 
 /** "1 block", "2 blocks". */
@@ -101,11 +101,14 @@ export function revokedIn({ history }: Pick<Run, 'history'>): string[] {
     if (event.action === 'revoke') revoked.add(event.nodes[0]!)
     if (event.action === 'admit') revoked.delete(event.nodes[0]!)
   }
-  // a revocation that has failed excuses nothing
+  // A revocation counts only if the ledger has confirmed it.
   return [...revoked].filter(name => history.some(event => event.type === 'revoked' && event.party === name))
 }
 
-/** Returns what a run has left open without an excuse. A bank or an auditor that stays revoked is one for most things. */
+/**
+ * Returns the unfinished work that counts against a run. If a bank or an auditor stays revoked, only failed shutdowns
+ * count.
+ */
 export const unexcusedIn = (run: Run): string[] =>
   [...eventsOf(run, 'unfinished')].flatMap(({ what, isShutdown }) => (isShutdown || !lacksMember(run) ? what : []))
 
@@ -115,7 +118,10 @@ export const lacksMember = (run: Run): boolean => revokedIn(run).some(name => /^
 export const stolenIn = ({ history }: Pick<Run, 'history'>): ReadonlySet<string> =>
   new Set(history.flatMap(event => (event.type === 'stolen' ? [event.record] : [])))
 
-/** Returns the delivered payments whose tokens may go into no block: an operator has paid for them, or a thief may have approved them. */
+/**
+ * Returns the payments whose tokens may never reach a token block: an operator paid for them by hand, or they were
+ * delivered on an approval that may be a thief's.
+ */
 export function doubtedIn({ history }: Pick<Run, 'history'>): ReadonlySet<string> {
   const liedAbout = liedAboutIn({ history })
   const paid = history.filter(event => event.type === 'doubted')

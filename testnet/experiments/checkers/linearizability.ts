@@ -1,24 +1,31 @@
-// L1: the spends of every token are linearizable: there is one order of all records, each placed between its being handed in and its being answered, in
-// which every answer is what docs/reference/protocol.md gives. A token is consumed once at most, so no order has to be searched for: there is one exactly if a
-// moment is left for the record that consumed it, after all that found the token free and before all that found it consumed. The orders of all
-// tokens must also agree on the answered records. This is for what probes spend: genuine tokens, in signed payments that are in one record each.
+// L1: the spends of every token are linearizable. That is, all records can be put in one order, each between its
+// submission and its answer, in which every answer is the one that docs/reference/protocol.md prescribes.
+//
+// A token is consumed at most once, so the checker need not search for that order. It exists exactly if the consuming
+// record fits after all records that found the token free, and before all that found it consumed. The orders of
+// different tokens must also agree on the answered records.
+//
+// The check covers what probes spend: genuine tokens, in signed payments that each appear in one record.
 import type { Checker, Run, TokenSpent } from '../history.ts'
 import { brief, counted, eventsOf, Inquiry } from './inquiry.ts'
 
-/** What one record did to one token. It took effect in this stretch; a record without an answer has no end, and need not have happened. */
+/**
+ * What one record did to one token, at some time from `fromMs` to `toMs`. For an unanswered record, `toMs` is infinite,
+ * and the record may have had no effect.
+ */
 export interface Spend extends Pick<TokenSpent, 'verdict' | 'reason' | 'use' | 'firstUse'> {
   readonly record: string
   readonly fromMs: number
   readonly toMs: number
 }
 
-/** Records that may have had an effect, each with all calls that handed it in, by the tokens that they spend. */
+/** Groups by token the records that may have had an effect. Repeated submissions of one record are merged. */
 function spendsBySerial(run: Run): Map<string, Spend[]> {
   const returns = new Map([...eventsOf(run, 'return')].map(event => [event.call, event]))
   const records = new Map<string, { fromMs: number; toMs: number; tokens: readonly TokenSpent[] }>()
   for (const { at, call, record, tokens } of eventsOf(run, 'invoke')) {
     const returned = returns.get(call)
-    // a refused call had no effect, so that it widens nothing
+    // A refused call had no effect, so it does not widen the record's interval.
     if (returned?.result === 'refused') continue
     const known = records.get(record) ?? { fromMs: at, toMs: Infinity, tokens }
     records.set(record, known)
@@ -46,7 +53,7 @@ export function isLinearizable(spends: readonly Spend[]): boolean {
   const tooEarly = spends.filter(spend => isUnknown(spend) || (spend.verdict === '11' && !consumes(spend)))
   if (told.length === 0 && tooLate.length === 0) return true
   if (told.length > 1) return false
-  // if nobody was told that it consumed the token, one that got no answer did
+  // If no answer says that its record consumed the token, an unanswered record must have.
   const consumers = told.length > 0 ? told : spends.filter(({ verdict }) => verdict === undefined)
   return consumers.some(({ record, fromMs, toMs }) => {
     const from = tooEarly.reduce((latest, spend) => Math.max(latest, spend.fromMs), fromMs)
@@ -55,14 +62,17 @@ export function isLinearizable(spends: readonly Spend[]): boolean {
   })
 }
 
-/** Returns how far in its life an answer has found a token: unpublished, free, consumed now or before, expired. NaN if it does not say. */
+/**
+ * Returns the stage in which an answer found a token: 0 unpublished, 1 free, 2 consumed now, 3 consumed before, 4
+ * expired. NaN if the answer does not tell.
+ */
 function stageOf(spend: Spend): number {
   if (spend.verdict === '11') return consumes(spend) ? 2 : 1
   if (spend.verdict === '10') return 3
   return spend.reason === 'unpublished' ? 0 : spend.reason === 'expired' ? 4 : Number.NaN
 }
 
-/** Returns the records that would have to take effect after themselves, or after their answer. */
+/** Returns the records that fit in no order: they are part of a cycle, or would take effect after their answer. */
 function unplaceable(ofTokens: readonly (readonly Spend[])[]): Set<string> {
   const before = new Map<string, Spend[]>()
   for (const spends of ofTokens)
@@ -73,7 +83,7 @@ function unplaceable(ofTokens: readonly (readonly Spend[])[]): Set<string> {
   const earliest = new Map<string, number>()
   const earliestMs = ({ record, fromMs }: Spend): number => {
     if (!earliest.has(record)) {
-      // what a cycle finds when it comes back here
+      // If a cycle leads back to this record, it reads Infinity and counts as unplaceable.
       earliest.set(record, Infinity)
       earliest.set(record, Math.max(fromMs, ...before.get(record)!.map(earliestMs)))
     }

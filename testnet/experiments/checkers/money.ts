@@ -1,5 +1,5 @@
-// I6: issued = held + queued + consumed-unredeemed + redeemed + taken back + expired-unspent, in tokens; account balances and channel escrow
-// apart, in minor units; and the books of bank, auditors and vendors agree.
+// I6: in tokens, issued = held + queued + consumed but unredeemed + redeemed + taken back + expired unspent. Account
+// balances and channel escrow are checked separately, in minor units. The books of banks, auditors and vendors agree.
 import type { Checker } from '../history.ts'
 import { checkChannelMoney } from './channels.ts'
 import { counted, eventsOf, Inquiry } from './inquiry.ts'
@@ -20,7 +20,7 @@ export const moneyBalances: Checker = run => {
   }
   for (const { party, isThiefs, gain, findings } of eventsOf(run, 'bystander')) {
     inquiry.checked += 1
-    // the thief's own money may still be in one of its channels
+    // A thief's account may show a loss, because its own money may still be in a channel's escrow.
     if (isThiefs ? BigInt(gain) > 0n : gain !== '0')
       inquiry.broken(`a theft has changed the money of ${party} by ${gain}`)
     if (!isThiefs && findings > 0) inquiry.broken(`${party} is blamed for a thief's channel`)

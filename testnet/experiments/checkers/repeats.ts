@@ -1,5 +1,5 @@
-// I11: a call that timed out is repeated safely: one record has one effect and one answer, however often it is handed in. A call whose end is
-// unknown may be found decided later; one that was decided is never refused afterwards.
+// I11: repeating a call that timed out is safe. A record has one effect and one answer, however often it is submitted.
+// A record with an unknown result may be decided later, but a decided record is never refused afterwards.
 
 import { groupBy } from '../../shared/lists.ts'
 import type { Checker, TokenSpent } from '../history.ts'

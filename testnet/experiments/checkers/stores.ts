@@ -1,10 +1,11 @@
-// I4 and I5: what honest nodes hold. A node that crashed equals one that did not, to the byte, and state roots are equal at every height.
+// I4: the store of a node that crashed equals, byte for byte, that of a node that did not. I5: honest nodes have equal
+// state roots at every height.
 
 import type { ActionName } from '../file/manifest.ts'
 import type { Checker, Run } from '../history.ts'
 import { brief, counted, type EventOf, eventsOf, honestOf, Inquiry, soundOf } from './inquiry.ts'
 
-/** What ends a process without its knowing. */
+/** Faults that kill a process without a graceful shutdown. */
 const crashing: ReadonlySet<ActionName> = new Set(['kill', 'killAtBoundary', 'powerLoss', 'tornTail'])
 
 /** Nodes that a fault ended, or that were started more than once. */

@@ -1,4 +1,4 @@
-// I2: no token is consumed twice, whoever was told so: all answers that clients hold and all that nodes decided are put together.
+// I2: no token is consumed twice. The check combines the answers that clients got with the decisions that nodes stored.
 import type { Checker } from '../history.ts'
 import { brief, counted, eventsOf, Inquiry } from './inquiry.ts'
 

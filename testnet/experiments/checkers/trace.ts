@@ -1,4 +1,4 @@
-// I13: the same seed gives the same trace hash. One run cannot show it: whoever ran the seed again hands in both hashes.
+// I13: the same seed gives the same trace hash. This takes two runs, so the caller passes in their hashes.
 import type { Finding } from '../history.ts'
 import { brief, Inquiry } from './inquiry.ts'
 

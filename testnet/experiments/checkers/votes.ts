@@ -1,17 +1,18 @@
-// I7: no honest key signs two conflicting votes, power loss included: no two different Notarize in one view, as others hold them, and nothing of which
-// validators keep evidence (rule 9). A node whose store was wiped or replaced by an old one is suspended before it votes anew (rule 8c).
-// A vote that it may have signed before the loss is held against its other votes only; the search of consensus sees each vote as it leaves.
+// I7: no honest key signs two conflicting votes, even after a power loss. Other validators never hold two different
+// Notarize votes of one key and view, nor evidence against the key (rule 9). A node whose store was wiped or replaced
+// by an old copy is suspended before it votes again (rule 8c). A vote that may date from before the loss is only
+// compared with the key's other votes; the consensus search is stricter, because it sees each vote as it is sent.
 import { epochOfView } from '../../../proto/views.ts'
 import type { Checker } from '../history.ts'
 import { brief, counted, type EventOf, eventsOf, honestOf, Inquiry } from './inquiry.ts'
 
-/** What a key did so far. */
+/** What the checker knows of one honest key. */
 interface Signer {
   /** By view and kind. */
   readonly votes: Map<string, EventOf<'signed'>>
   /** The highest view in which it was seen to vote. */
   view: number
-  /** Its store was replaced after this view, and it did not say yet that it lacks votes. */
+  /** The last view before the node's store was replaced. Undefined again once the node reports that it lacks votes. */
   replacedAfter: number | undefined
 }
 
@@ -29,19 +30,20 @@ export const votesOnce: Checker = run => {
         inquiry.broken(
           `${node} in view ${view}: two different ${kind} votes (${brief(before.digest)}, ${brief(digest)})`,
         )
-      // what is sent again as it was stored is no new vote
+      // A stored vote that is sent again is not a new vote.
       return
     }
     signer.votes.set(`${view} ${kind}`, vote)
     signer.view = Math.max(signer.view, view)
-    // votes are seen some time after they were signed, so only the view tells which store signed one
+    // Votes are observed with a delay, so only a vote's view tells whether it was signed before or after the store was
+    // replaced.
     if (signer.replacedAfter === undefined || view <= signer.replacedAfter) return
     inquiry.broken(`${node} votes in view ${view} with a store that lacks votes, without having been suspended`)
     signer.replacedAfter = undefined
   }
   let epoch = 0
   for (const event of run.history) {
-    // votes of an ended epoch contradict none of a later one, so nobody is suspended for them
+    // Votes of an ended epoch cannot conflict with later ones, so a node that lost only those need not be suspended.
     if (event.type === 'epoch') epoch = event.epoch
     for (const signer of signers.values()) if (epochOfView(signer.view) < epoch) signer.replacedAfter = undefined
     if (event.type === 'signed') {
@@ -51,7 +53,7 @@ export const votesOnce: Checker = run => {
       inquiry.broken(`${event.by} holds evidence against ${event.node}, which is honest`)
     } else if (event.type === 'replaced') {
       const signer = signers.get(event.node)
-      // a store that lacks no vote has nothing to contradict
+      // If the new store holds all the node's votes, the node may go on voting.
       if (signer && signer.view > event.keptView) signer.replacedAfter = event.lastView
     } else if (event.type === 'life' && event.state === 'votes') {
       if (signers.get(event.node)?.replacedAfter !== undefined)

@@ -1,4 +1,4 @@
-// The adversaries of an experiment: what its file says of each, and the code of those that stand in files of their own.
+// Finds and bundles the custom adversaries that an experiment names with `file`.
 
 import { readFileSync } from 'node:fs'
 import * as path from 'node:path'
@@ -10,12 +10,12 @@ import { metaUrl } from '../../simulated/build.ts'
 import type { Manifest } from './manifest.ts'
 import { misbehaviourOf } from './misbehaviour.ts'
 
-/** Code by the name that the experiment has for it. */
+/** Bundled code, by the file name that the experiment uses. */
 export type AdversaryCode = Readonly<Record<string, string>>
 
 const builtBy = '// An adversary, built by mupib experiment'
 
-/** Returns where a file is; `mupib/…` is this project. */
+/** Resolves an adversary's file name against `folder`. A name that starts with `mupib/` is a file of this project. */
 const placeOf = (name: string, folder: string): string =>
   name.startsWith('mupib/') ? path.join(root, name.slice('mupib/'.length)) : path.resolve(folder, name)
 
@@ -23,7 +23,7 @@ const placeOf = (name: string, folder: string): string =>
 async function codeOf(file: string): Promise<string> {
   try {
     const source = readFileSync(file, 'utf8')
-    // of an earlier run: the same run needs the same code
+    // The file is the bundle of an earlier run. Use it unchanged, so that a replay runs the same code.
     if (source.startsWith(builtBy)) return source
     const { outputFiles } = await build({
       entryPoints: [file],
@@ -53,8 +53,8 @@ async function codeOf(file: string): Promise<string> {
 }
 
 /**
- * The experiment with the code of all adversaries that stand in files, which it names as they lie beside its report. Files are looked for from
- * the folder on. Throws `bad_input`.
+ * Bundles the custom adversaries, whose paths are relative to `folder`. Returns their code, and a manifest that names
+ * the bundles as they will be stored beside the report. Throws `bad_input`.
  */
 export async function withAdversaries(
   manifest: Manifest,

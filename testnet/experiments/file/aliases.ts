@@ -45,7 +45,10 @@ function renamed(value: unknown): unknown {
   return Object.fromEntries(entries)
 }
 
-/** Every sender took all of these. One that cannot send the kind floods with its usual one, as on real processes then. */
+/**
+ * In the first release, any sender accepted any of these kinds, and real runs fell back to the sender's default kind.
+ * Old files keep that fallback.
+ */
 const oldFloods: readonly unknown[] = ['records', 'garbage', 'requests', 'connections']
 
 function withCurrentFlood(fault: unknown): unknown {
@@ -81,7 +84,7 @@ export interface Translation {
   asWritten(path: Path): Path
 }
 
-/** Translates the content of an experiment file. What it does not know stays as it is, for the schema to judge. */
+/** Translates the content of an experiment file. Unknown keys and values pass through, for the schema to check. */
 export function translate(written: unknown): Translation {
   if (!isMapping(written)) return { content: written, gone: [], asWritten: path => path }
   const content: Record<string, unknown> = { ...written }

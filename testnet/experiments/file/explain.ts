@@ -1,4 +1,5 @@
-// What a schema has against an experiment file, in words: for each problem where it is, what is wrong, and what to write instead.
+// Turns the schema's issues with an experiment file into messages: where the problem is, what is wrong, and what to
+// write instead.
 import type * as z from 'zod'
 import { actionNames } from './manifest.ts'
 import { meant, nearest } from './nearest.ts'
@@ -7,7 +8,7 @@ import { keysAt, type Path, timeAt } from './schema.ts'
 /** Something wrong in an experiment, and where. */
 export interface Flaw {
   readonly path: Path
-  /** The problem is with the last key of the path, rather than with what stands there. */
+  /** True if the problem is the path's last key, not its value. */
   readonly isKey?: boolean
   readonly message: string
   readonly hint: string
@@ -42,16 +43,19 @@ const isMissing = (issue: Issue): boolean =>
   (issue.code === 'invalid_type' && issue.input === undefined) ||
   (issue.code === 'invalid_union' && issue.input === undefined)
 
-/** An inner problem of a choice, as one of the whole file. */
+/** Makes the path of an issue inside a union relative to the whole file. */
 const within = (path: readonly PropertyKey[], issue: Issue): Issue => ({ ...issue, path: [...path, ...issue.path] })
 
 const isAtRoot = (issue: Issue): boolean =>
   issue.path.length === 0 && (issue.code === 'invalid_type' || issue.code === 'invalid_value')
 
-/** Problems of the alternative that was most likely meant; of none, if the value is of another type than all. */
+/**
+ * Returns the problems of the union's closest alternative. If the value's type fits no alternative, lists the allowed
+ * types.
+ */
 function choose(issue: z.core.$ZodIssueInvalidUnion): Flaw[] {
   const path = issue.path as Path
-  // one of several words, or something longer
+  // If the union allows a fixed set of words and the value is a string, report it as a wrong word.
   const known = issue.errors.flat().find(inner => inner.code === 'invalid_value' && inner.values.length > 1)
   if (known && typeof issue.input === 'string')
     return flawOf({ ...within(issue.path, known), input: issue.input } as Issue)
@@ -156,7 +160,7 @@ function isExplained(flaw: Flaw, flaws: readonly Flaw[]): boolean {
 /** Problems that a schema found, in words. */
 export function flawsOf(issues: readonly Issue[]): Flaw[] {
   const misspelt = issues.filter(({ code }) => code === 'unrecognized_keys').map(({ path }) => path.join())
-  // a fault with an unknown key also names no fault
+  // A misspelt action also raises the issue that the fault has no action. Report only the misspelling.
   const telling = issues.filter(({ code, path }) => code !== 'custom' || !misspelt.includes(path.join()))
   const flaws = telling.flatMap(flawOf)
   return flaws.filter(flaw => !isExplained(flaw, flaws))

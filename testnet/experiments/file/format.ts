@@ -1,9 +1,9 @@
-// Experiments back to files: what a report holds, or a program drew, as YAML that reads as the same experiment.
+// Writes a manifest, from a report or a generator, as YAML that parses back to the same experiment.
 import { stringify } from 'yaml'
 import type { Fault, Manifest } from './manifest.ts'
 import { type Path, timeAt, timeText } from './schema.ts'
 
-/** The experiment as the text of a file, complete with what was left to defaults. */
+/** Returns the experiment as YAML, with all defaults written out. */
 export function formatManifest(manifest: Manifest): string {
   const faults = manifest.faults.map(faultToFile)
   return stringify({ ...(written(manifest, []) as object), faults }, { lineWidth: 100 })
@@ -11,7 +11,7 @@ export function formatManifest(manifest: Manifest): string {
 
 function faultToFile(fault: Fault, index: number): Record<string, unknown> {
   const { at, lasts, every, action, ...others } = fault
-  // the one fault whose file has another name for a setting
+  // `followLeader` is the only action with a renamed setting: `looksEvery` is `every` in the file.
   const what = fault.action === 'followLeader' ? { every: fault.looksEvery } : others
   return {
     at: timeText(at),
@@ -21,7 +21,7 @@ function faultToFile(fault: Fault, index: number): Record<string, unknown> {
   }
 }
 
-/** A value as a file has it: times with their unit, nothing undefined. */
+/** Converts a value to its form in the file: times get their unit, and undefined fields are dropped. */
 function written(value: unknown, path: Path): unknown {
   if (Array.isArray(value)) return value.map((item, at) => written(item, [...path, at]))
   if (typeof value === 'object' && value !== null)

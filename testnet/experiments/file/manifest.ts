@@ -1,5 +1,6 @@
-// What an experiment file says: network, load, faults in time, and what must hold. Both engines read this; which of them gives which fault
-// stands in docs/reference/experiment-files.md. Times are in milliseconds here, and written with their unit in the file ("250ms", "5s", "2m").
+// The schema of an experiment file: the network, the load, timed faults and expectations. Both engines read it, and
+// docs/reference/experiment-files.md says which engine supports which fault. Times are milliseconds here, and have a
+// unit in the file ("250ms", "5s", "2m").
 import * as z from 'zod'
 import { unitsMs } from '../../../cli/terminal/durations.ts'
 import { adversaryNames } from '../../../consensus/adversaries/index.ts'
@@ -18,7 +19,7 @@ const duration = z
   })
   .describe('time')
 
-/** May be before or after: a clock's skew. */
+/** A time that may be negative, such as a clock's skew. */
 const signedDuration = z
   .string()
   .regex(/^[+-]?\d+(\.\d+)?(ms|s|m|h)$/, 'a time with sign and unit, such as +5s or -300ms')
@@ -43,7 +44,7 @@ const numberedValidator = z.string().regex(/^v\d+$/, 'a validator, such as v5')
 const namedValidators = z.union([numberedValidator.transform(name => [name]), z.array(numberedValidator)])
 const rules = z.number().int().min(1).max(newestRules)
 
-/** Links between validators: all, all of one, or one pair. Both directions. */
+/** Selects links between validators, in both directions: all links, those of some validators, or that of one pair. */
 const links = z
   .union([
     z.literal('all'),
@@ -74,10 +75,16 @@ export const floodsBy = {
   stranger: ['connections', 'identities', 'requests'],
 } as const
 
-/** A thief's block holds a payment before the auditor's does, an earlier one, one without its signature, or made-up tokens. */
+/**
+ * How a thief misuses an auditor's key: its token block holds a payment before the auditor's block does, an earlier
+ * payment, a payment without its signature, or made-up tokens.
+ */
 export const auditorTricks = ['ahead', 'again', 'unsigned', 'madeUp'] as const
 
-/** A thief books money or orders tokens as a bank's operator. Or it signs records: of tokens, of their return, of channels without escrow. */
+/**
+ * How a thief misuses a bank's key: as the operator, it books deposits and debits or orders tokens; as the bank, it
+ * signs publications, returns, or channels without escrow.
+ */
 export const bankTricks = ['deposit', 'debit', 'issue', 'mint', 'refund', 'channel'] as const
 
 const thiefTricks = [...auditorTricks, ...bankTricks] as const
@@ -86,37 +93,40 @@ export type Trick = (typeof thiefTricks)[number]
 /** A thief answers a request with an error, with the reply to an earlier one, with a made-up yes, or with a made-up no. */
 export const thiefLies = ['refuse', 'repeat', 'confirm', 'deny'] as const
 
-/** What is broken, by name; exactly one in each fault. */
+/** The actions by name. Each fault has exactly one. */
 const actions = {
   // network
   delay: z.strictObject({ links, by: duration, jitter: duration.default(0) }),
   throttle: z.strictObject({ links, kilobytesPerSecond: z.number().int().min(1) }),
-  /** More would be an outage, which has a fault of its own. */
+  /** The rate is capped, because a higher one amounts to a cut link, which is a fault of its own. */
   loss: z.strictObject({ links, rate: z.number().min(0).max(0.9) }),
   reset: z.strictObject({ links }),
   halfOpen: z.strictObject({ links }),
   flap: z.strictObject({ links, down: duration, up: duration }),
   /** One direction only. */
   cut: z.strictObject({ from: validators, to: validators }),
-  /** Groups of validators; whoever is in none of them is alone. */
+  /** Splits the validators into groups. A validator in no group is isolated. */
   partition: z.strictObject({ groups: z.array(z.array(validator)).min(1) }),
   isolate: z.strictObject({ nodes: validators }),
-  /** Two sides that only these validators reach. */
+  /** Cuts two sides off from each other. The validators in `via` still reach both. */
   bridge: z.strictObject({ via: validators, sides: z.tuple([z.array(validator), z.array(validator)]) }),
-  /** Cuts off whoever leads, looking so often who that is. In the file that is an `every` inside; the fault has one of its own. */
+  /**
+   * Isolates the current leader, and looks up the leader again at an interval. The file calls that interval `every`;
+   * here it is `looksEvery`, because every fault has an `every` of its own.
+   */
   followLeader: z
     .strictObject({ every: duration.default(500) })
     .transform(({ every }): { readonly looksEvery: number } => ({ looksEvery: every })),
   /** Each packet to or from these processes, HTTP or not, breaks its connection with this probability. `peers` limits it to packets to or from those. */
   lostCalls: z.strictObject({ nodes: targets, peers: targets.optional(), rate: share }),
-  /** Each packet to or from these processes takes up to so much longer. */
+  /** Delays each packet to or from these processes by up to `by`. */
   slowCalls: z.strictObject({ nodes: targets, peers: targets.optional(), by: duration }),
   // processes
   kill: z.strictObject({ nodes: targets }),
-  /** At a write or a send, drawn from the seed. */
+  /** Kills a process at a write or a send that the seed chooses. */
   killAtBoundary: z.strictObject({ nodes: targets }),
   pause: z.strictObject({ nodes: targets }),
-  /** Ended gracefully and started again: one after the other, or all at once. */
+  /** Stops processes gracefully and starts them again: all at once, or one after the other if `rolling`. */
   restart: z.strictObject({ nodes: targets, rolling: z.boolean().default(false) }),
   /** A standby serves in the place of a bank or an auditor, until the fault ends. */
   takeover: z.strictObject({
@@ -135,26 +145,26 @@ const actions = {
   }),
   diskFull: z.strictObject({ nodes: targets }),
   ioError: z.strictObject({ nodes: targets }),
-  /** Each write waits for up to so long, while the process goes on. */
+  /** Delays each write by up to `by`, while the process keeps running. */
   slowDisk: z.strictObject({ nodes: targets, by: duration }),
   oldSnapshot: storeLoss,
   wipe: storeLoss,
-  /** Tills put away the transfers that they have got so far, and show them to nobody. */
+  /** Tills delete the transfers that they have received so far, so they cannot show them in a recovery. */
   hideTransfers: plain,
   restartWallets: plain,
   failWallets: plain,
   oldWallet: plain,
-  /** Backups are made when it begins, and restored when it ends. */
+  /** Users back up their wallets when the fault begins, and restore them when it ends. */
   restoreWallets: plain,
   // clocks
   clockSkew: z.strictObject({ nodes: targets, by: signedDuration }),
   clockJump: z.strictObject({ nodes: targets, by: signedDuration }),
-  /** So much slower or faster than time: 0.01 gains 10 ms each second. */
+  /** Makes clocks run fast or slow: at a rate of 0.01, a clock gains 10 ms each second. */
   clockDrift: z.strictObject({ nodes: targets, rate: z.number().min(-0.5).max(0.5) }),
   // parties
   flood: z.strictObject({
     by: z.enum(['auditor', 'user', 'stranger']),
-    /** Left out, the first of `floodsBy`. */
+    /** Defaults to the sender's first kind in `floodsBy`. */
     what: z.enum([...new Set(Object.values(floodsBy).flat())]).optional(),
     perSecond: z.number().int().min(1).default(200),
     /** Claims are signed with this member's key, and spend its budget. */
@@ -164,9 +174,9 @@ const actions = {
     /^((bank|auditor)(-2)?|flooder|vendor-\d+|till|client-\d+|user-1)$/,
     'a vendor, the till, a client or user-1',
   ),
-  /** Another certificate for the same key, with which the member is started again. */
+  /** Gives the member a new certificate for the same key, and restarts it. */
   renew: party(/^((bank|auditor)(-2)?|vendor-\d+|till|client-\d+)$/, 'a vendor, the till or a client').extend({
-    /** It expires after this time. Left out, after a month. */
+    /** How long the new certificate is valid; a month by default. */
     validFor: duration.optional(),
   }),
   /** The member is admitted with a new key, and started again with it. */
@@ -174,7 +184,7 @@ const actions = {
   /** A thief uses the key of a bank or an auditor. When the fault ends, the key is revoked and replaced. */
   stealKey: z.strictObject({
     member: z.enum(['bank', 'bank-2', 'auditor', 'auditor-2']),
-    /** The thief uses those that fit the member. */
+    /** The thief ignores tricks that do not fit the member's role. */
     tricks: z.array(z.enum(thiefTricks)).default([...thiefTricks]),
     /** A vendor brings an auditor approvals and transfers that the thief has signed. */
     accomplice: z.boolean().default(false),
@@ -182,18 +192,18 @@ const actions = {
     bait: z.boolean().default(false),
     /** The thief gets the calls to the member, and answers some of them itself. */
     lies: z.array(z.enum(thiefLies)).default([]),
-    /** For how long it still gets them once the member runs with its new key. */
+    /** How long the thief still intercepts calls after the member has restarted with its new key. */
     lingers: duration.optional(),
   }),
-  /** The party names the other bank, and its own one again when the fault ends. */
+  /** The party switches to the other bank, and back when the fault ends. */
   changeBank: z.strictObject({
     party: z.string().regex(/^(users|auditor(-\d+)?|vendor-\d+|till)$/, 'users, an auditor, a vendor or the till'),
   }),
-  /** Honest users name the next auditor, and their own one again when the fault ends. */
+  /** Honest users switch to the next auditor, and back when the fault ends. */
   changeAuditor: plain,
   /** Honest users have no money at their banks until the fault ends. */
   emptyAccounts: plain,
-  /** The authority ends a membership for good. Whoever names a removed bank then names the first. */
+  /** The authority ends a membership for good. Customers of a removed bank switch to the first bank. */
   remove: z.strictObject({
     member: z.enum(['bank-2', 'auditor-2', 'auditor-3', 'auditor-4']),
     /** When auditors get a bank's last statement: at its removal, or after all faults. Left out, they never do. */
@@ -201,16 +211,16 @@ const actions = {
   }),
   /** An auditor that genesis does not know is admitted, gets an account, and starts for the first time. */
   join: z.strictObject({ member: z.enum(['auditor-2', 'auditor-3', 'auditor-4']) }),
-  // the ledger's life
-  /** One charter. Those that it adds are standbys from the warm-up on; those that it removes leave for good. */
+  // epochs, pruning and snapshots
+  /** Submits one charter. Added validators run as standbys from the warm-up on, and removed ones never return. */
   changeValidators: z.strictObject({
     add: namedValidators.default([]),
     remove: namedValidators.default([]),
     rules: rules.optional(),
   }),
-  /** Each is stopped, drops the tokens that expired longer ago than `keep`, and starts again. */
+  /** Stops each node, prunes the tokens that expired more than `keep` ago, and restarts it. */
   prune: z.strictObject({ nodes: namedValidators, keep: duration }),
-  /** Each gets its ledger from a snapshot of another node, and keeps its journal. */
+  /** Restores each node's ledger from a snapshot of `from`. The node keeps its own journal. */
   restore: z.strictObject({ nodes: namedValidators, from: numberedValidator, keep: duration.optional() }),
 } as const
 
@@ -224,9 +234,9 @@ export type Action = { readonly [Name in ActionName]: { readonly action: Name } 
 /** A fault of the fault phase. Times count from the beginning of that phase. */
 export type Fault = {
   readonly at: number
-  /** How long it lasts; left out, it is over at once, or lasts until the phase ends. */
+  /** Without a duration, a momentary fault ends at once, and any other lasts until it repeats or the phase ends. */
   readonly lasts: number | undefined
-  /** Begins anew after so long, until the phase ends. */
+  /** The fault repeats at this interval until the phase ends. */
   readonly every: number | undefined
 } & Action
 
@@ -260,9 +270,12 @@ const byzantine = z
       z
         .object({
           name: adversary.optional(),
-          /** Instead of a name: whose default export makes the adversary from what else stands here. */
+          /**
+           * An alternative to `name`: a module whose default export builds the adversary from the other keys of this
+           * entry.
+           */
           file: z.string().min(1).optional(),
-          /** Behaves well until then; left out, it misbehaves from the start. */
+          /** The validator is honest until this time in the fault phase. By default it misbehaves from the start. */
           from: duration.optional(),
         })
         .catchall(z.union([duration, z.string(), z.number(), z.boolean()])),
@@ -273,23 +286,28 @@ const byzantine = z
 const network = z
   .strictObject({
     validators: z.number().int().min(1).max(limits.validators).default(4),
-    /** Everybody has an account at each of them, and names one as its own. */
+    /** Every party has an account at each bank, and uses one bank as its own. */
     banks: z.number().int().min(1).max(2).default(1),
     auditors: z.number().int().min(1).max(4).default(1),
     /** The version of the rules in genesis. Left out, the newest. */
     rules: rules.optional(),
     /** The view timeout. */
     timeout: duration.default(1_000),
-    /** How every link is before any fault. */
+    /** The delay and jitter of every link, apart from faults. */
     delay: duration.default(0),
     jitter: duration.default(0),
-    /** What every link carries before any fault; left out, as much as comes. */
+    /** The bandwidth of every link, apart from faults; unlimited by default. */
     kilobytesPerSecond: z.number().int().min(1).optional(),
-    /** In simulated runs, processors that all processes share; left out, computing takes no time there. */
+    /**
+     * In a simulation, the number of processors that all processes share. By default, computing takes no virtual time.
+     */
     processors: z.number().int().min(1).max(128).optional(),
     /** How long tokens can be spent; they expire after twice that time, and the bank keeps the money after three times. Left out, weeks. */
     tokenLife: duration.optional(),
-    /** How long a payment may run at most. Whoever has lost a store waits as long for what it may lack. */
+    /**
+     * The longest deadline that a payment may have. A party that has lost its store waits this long for payments that
+     * it may have forgotten.
+     */
     paymentTime: duration.default(600_000),
     /** What the records of one certificate may add to the ledger in a day (E8). Left out, 64 GB. */
     bytesPerDay: z.number().int().min(1).max(limits.clientBytesPerDay).optional(),
@@ -301,26 +319,26 @@ const network = z
 const behaviours = <Name extends string>(dishonest: Readonly<Record<Name, unknown>>) =>
   z.enum<readonly ('honest' | Name)[]>(['honest', ...(Object.keys(dishonest) as Name[])])
 
-/** Clients that pay one vendor, the till, by the piece. */
+/** Clients that pay one vendor, the till, unit by unit through channels. */
 const channels = z.strictObject({
   /** Clients, each with one channel at a time. */
   count: z.number().int().min(1).max(32).default(3),
   /** More clients, honest ones, which keep the till busy with BLS locks. */
   crowd: z.number().int().min(0).max(64).default(0),
-  /** Channels of each, one after the other. */
+  /** How many channels each client opens, one after the other. */
   each: z.number().int().min(1).max(8).default(1),
-  /** Payments per second of each. */
+  /** Payments per second of each client. */
   rate: z.number().positive().max(100).default(10),
   /** Payments of a channel, at most. */
   payments: z.number().int().min(2).max(10_000).default(20),
-  /** Payments that a client may make before it has their units: what it risks. */
+  /** How many payments a client may make before their units arrive. It risks that many units. */
   ahead: z.number().int().min(1).max(channelLimits.ahead).default(1),
   /** Money of one payment, in minor units. */
   unit: z.number().int().min(1).max(1_000_000).default(5),
   suite: z.enum(Object.keys(lockSuites) as [keyof typeof lockSuites]).default('schnorr'),
   /** How long the till may answer a close of the client. */
   window: duration.default(2_000),
-  /** From agreeing on a channel to its expiry. */
+  /** The time from agreeing on a channel to its expiry. */
   lasts: duration.default(30_000),
   client: behaviours(dishonestClients).default('honest'),
   vendor: behaviours(dishonestVendors).default('honest'),
@@ -334,7 +352,9 @@ const load = z
     rate: z.number().positive().max(2_000).default(10),
     /** Tokens of a payment, at most. */
     tokens: z.number().int().min(1).max(limits.paymentTokens).default(3),
-    /** How long the tokens last that users have at first; then they order more. Left out, as long as the run. */
+    /**
+     * Users start with enough tokens for this time, and then order more. By default they have enough for the whole run.
+     */
     stock: duration.optional(),
     /** How long a payment may be presented: by default longer than a service takes to restart. */
     deadline: duration.default(20_000),
@@ -346,7 +366,7 @@ const load = z
         doubleSpend: share.default(0),
         altered: share.default(0),
         forged: share.default(0),
-        /** The vendor presents it twice. */
+        /** The vendor presents the payment twice. */
         doubleSelling: share.default(0),
         /** The same tokens at two vendors, through two auditors, at once. */
         twoVendors: share.default(0),
@@ -359,9 +379,12 @@ const load = z
       .min(1)
       .max(limits.blockGroups - 1)
       .optional(),
-    /** Share of the purchases after which the user gives a token back to the bank; a cheat gives back one that it has spent. */
+    /**
+     * Share of the purchases after which the user returns a token to the bank. A cheating user returns one that it has
+     * spent.
+     */
     returns: share.default(0),
-    /** Share of the honest payments that an auditor sees in flight and puts into its own blocks, although they name another one. */
+    /** Share of the honest payments that another auditor intercepts and puts into its own token blocks. */
     thefts: share.default(0),
     /** Share of the honest purchases at a vendor that signs a refusal, and presents the payment all the same. */
     swindles: share.default(0),
@@ -369,7 +392,10 @@ const load = z
     denominations: z.boolean().default(false),
     /** Share of the delivered purchases of honest users that their vendor refunds, whole or in part. */
     refunds: share.default(0),
-    /** Token blocks per second of clients that speak to the ledger directly, as witnesses of what it does; 0 for none. */
+    /**
+     * Token blocks per second from probes: clients that submit directly to the ledger and record its answers. 0 for
+     * none.
+     */
     probes: z.number().min(0).max(100).default(4),
     /** Left out, there are none. */
     channels: channels.optional(),
@@ -402,32 +428,35 @@ const expect = z
   .strictObject({
     /** Invariants that this experiment is made to break: it passes if the checker reports them. */
     broken: z.array(z.enum(invariantIds)).default([]),
-    /** What rests on those, and may break with them or not. */
+    /** Invariants that depend on those in `broken`, and may or may not break with them. */
     mayBreak: z.array(z.enum(invariantIds)).optional(),
-    /** At least so many tokens with this verdict. */
+    /** The minimum number of tokens with each verdict. */
     verdicts: z.partialRecord(z.enum(['11', '01', '10', '00']), z.number().int().min(0)).default({}),
-    /** Whether, in the fault phase, nothing is decided for longer than f dead leaders may cost: (f + 2) view timeouts and the redial cap. */
+    /**
+     * Whether the ledger stalls in the fault phase: it decides nothing for longer than f dead leaders can explain,
+     * which is (f + 2) view timeouts plus the redial cap.
+     */
     stalls: z.boolean().optional(),
-    /** Payments that were delivered, at least. */
+    /** The minimum number of delivered payments. */
     delivered: z.number().int().min(0).optional(),
-    /** The next verdict after the faults, at most. */
+    /** The longest time allowed from the end of the faults to the next verdict. */
     recoversIn: duration.optional(),
-    /** Tokens decided in a second of the faults, as a share of those paid with in a second before them; at least. */
+    /** The minimum ratio of tokens decided per second during the faults to tokens spent per second before them. */
     rateKept: share.optional(),
-    /** Of the channels together; each number is the least. */
+    /** Minimum counts over all channels. */
     channels: z
       .strictObject({
-        /** By whose word they were settled. */
+        /** Settled channels, by who closed them. */
         settled: z.partialRecord(z.enum(['joint', 'vendor', 'client', 'expiry']), z.number().int().min(1)).default({}),
-        /** A client closed at an earlier payment than the till proved. */
+        /** Channels that the client closed at an earlier payment than the till then proved. */
         contested: z.number().int().min(1).optional(),
-        /** By the code with which somebody was refused. */
+        /** Refusals, by error code. */
         refused: z
           .record(z.string().regex(/^[a-z_]+$/, 'a code, such as bad_proof'), z.number().int().min(1))
           .default({}),
         /** Units that arrived. */
         served: z.number().int().min(1).optional(),
-        /** What the bank thinks of every client at the end, exactly. */
+        /** The exact reputation that every client must have at the bank in the end. */
         reputation: z.number().int().min(0).max(100).optional(),
       })
       .optional(),
@@ -447,7 +476,9 @@ export const manifestSchema = z.strictObject({
       warmUp: duration.default(2_000),
       faults: duration.default(10_000),
       settle: duration.default(3_000),
-      /** If given, every honest user has to buy once more at the end. Then, how long to watch whether the network is at rest. */
+      /**
+       * If set, every honest user buys once more at the end, and the run then watches the idle network for this long.
+       */
       rest: duration.optional(),
     })
     .prefault({}),
@@ -455,7 +486,7 @@ export const manifestSchema = z.strictObject({
   expect,
 })
 
-/** An experiment, checked and complete. */
+/** A validated experiment, with defaults filled in. */
 export type Manifest = z.infer<typeof manifestSchema>
 
 /** Returns the auditors that are no members until a fault has them join. */

@@ -1,4 +1,4 @@
-// What an experiment's file says of an adversary, whichever way it says it.
+// Normalizes an adversary's entry in an experiment file, which is either a name or a mapping.
 import { type AdversaryName, isAdversaryName } from '../../../consensus/adversaries/index.ts'
 import type { AdversaryOptions } from '../../network/byzantine/custom.ts'
 import type { Manifest } from './manifest.ts'
@@ -10,7 +10,7 @@ interface Misbehaviour {
   readonly file: string | undefined
   /** Milliseconds after the beginning of the fault phase; undefined if it misbehaves from the start. */
   readonly from: number | undefined
-  /** What else is said of it. */
+  /** The entry's other keys, which are passed to the adversary. */
   readonly options: AdversaryOptions
 }
 

@@ -1,4 +1,4 @@
-// What somebody meant who mistyped a word: the nearest of the words that there are, by insertions, deletions, changes and swaps.
+// Suggests a correction for a mistyped word: the known word with the least edit distance, counting swaps as one edit.
 
 function distance(from: string, to: string): number {
   const rows = Array.from({ length: from.length + 1 }, (_, at) => [at])
@@ -17,10 +17,10 @@ function distance(from: string, to: string): number {
   return rows[from.length]![to.length]!
 }
 
-/** Longer words than any of ours are meant for none. */
+/** A longer word is too far from every known word to get a suggestion. */
 const wordCharsMax = 40
 
-/** The known word that a third of the letters or less separate from it. */
+/** Returns the nearest known word, if at most a third of the letters differ. */
 export function nearest(word: string, known: readonly string[]): string | undefined {
   if (word.length > wordCharsMax) return undefined
   const plain = word.toLowerCase().replaceAll(/[-_]/g, '')
@@ -30,7 +30,7 @@ export function nearest(word: string, known: readonly string[]): string | undefi
   return ranked.toSorted((a, b) => a.apart - b.apart)[0]?.candidate
 }
 
-/** A hint for a word that is none of those known. */
+/** Returns the hint for an unknown word: a suggestion, or else the list of known words. */
 export function meant(word: string, known: readonly string[]): string {
   const candidate = nearest(word, known)
   return candidate === undefined ? `one of ${known.join(', ')}` : `did you mean ${candidate}?`

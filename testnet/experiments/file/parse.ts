@@ -1,4 +1,5 @@
-// Experiment files: YAML 1.2 by the schema of manifest.ts. Whatever is wrong with a file is told at once, each with its line, column and a hint.
+// Parses experiment files, which are YAML 1.2 with the schema of manifest.ts. Problems are reported together, each with
+// its line, its column and a hint.
 import {
   type Document,
   isAlias,
@@ -33,7 +34,7 @@ export interface Problem {
 /** Places a problem at an offset of the text. */
 type ProblemAt = (offset: number, rest: Omit<Problem, 'line' | 'column'>) => Problem
 
-/** No file of ours needs an anchor more than a few times; one that multiplies itself is a bomb. */
+/** Guards against YAML bombs, whose aliases expand exponentially. Real experiments need only a few aliases. */
 const aliasesMax = 100
 
 /** Several times as deep as any experiment. The YAML library recurses, and runs out of stack at some thousand levels. */
@@ -96,18 +97,18 @@ function fail(file: string, unordered: readonly Problem[]): never {
   throw new MupibError('bad_input', problemText(file, first!), { hint: first!.hint, file, problems })
 }
 
-/** A problem in one line, as editors understand it. */
+/** Formats a problem as `file:line:column: message`, which editors can follow. */
 export const problemText = (file: string, { line, column, path, message }: Problem): string =>
   `${file}:${line}:${column}: ${path === '' ? '' : `${path}: `}${message}`
 
 function contentOf(document: Document.Parsed, file: string, problemAt: ProblemAt): unknown {
   visit(document, {
-    // the verdict 01 is a key, not the number one
+    // Keep keys as they are written: the verdict 01 must not become the number 1.
     Pair: (_, { key }) => {
       if (isScalar(key) && !['string', 'symbol'].includes(typeof key.value) && key.source !== undefined)
         key.value = key.source
     },
-    // the content would have no end
+    // An alias inside its own anchor would expand for ever.
     Alias: (_, alias, around) => {
       if (!around.some(node => isNode(node) && node.anchor === alias.source && node === alias.resolve(document))) return
       const message = `*${alias.source} stands inside what it repeats`
@@ -124,7 +125,9 @@ function contentOf(document: Document.Parsed, file: string, problemAt: ProblemAt
 
 const startOf = (node: unknown): number | undefined => (isNode(node) ? node.range?.[0] : undefined)
 
-/** Where a path's value stands, or its key; of what is not there, the nearest that surrounds it. */
+/**
+ * Returns the offset of a path's value, or of its key. If the path is missing, returns that of its nearest ancestor.
+ */
 function offsetOf(document: Document.Parsed, path: Path, isKey: boolean): number {
   let node: Node | null = document.contents
   let offset = startOf(node) ?? 0
@@ -135,7 +138,7 @@ function offsetOf(document: Document.Parsed, path: Path, isKey: boolean): number
       if (!pair) return offset
       const value = pair.value as Node | null
       offset = (isKey && at === path.length - 1 ? startOf(pair.key) : undefined) ?? startOf(value) ?? offset
-      // an empty value stands nowhere
+      // An empty value has no position, so point at its key.
       if (isScalar(value) && value.source === '') offset = startOf(pair.key) ?? offset
       node = value
     } else if (isSeq(node)) {

@@ -1,4 +1,5 @@
-// The schema of experiment files, looked at from outside: which keys stand where, which of them are times. For hints, sweeps and writing files.
+// Inspects the schema of experiment files: which keys are allowed where, and which values are times. Hints, sweeps and
+// the formatter use it.
 import * as z from 'zod'
 import { manifestSchema } from './manifest.ts'
 
@@ -10,7 +11,7 @@ export const pathText = (path: Path): string =>
 
 type Kind = 'time' | 'signed time' | undefined
 
-/** The schema inside defaults and transforms, and whether it is written as a time. */
+/** Unwraps defaults and transforms. Returns the inner schema, and whether its value is written as a time. */
 function bare(schema: z.core.$ZodType): { readonly inner: z.core.$ZodType; readonly kind: Kind } {
   let inner = schema
   let kind: Kind
@@ -34,7 +35,7 @@ function innerSchemas(schema: z.core.$ZodType, part: string | number): z.core.$Z
   return []
 }
 
-/** What may stand at a place of the file; several where the schema leaves a choice, none where nothing may. */
+/** Returns the schemas allowed at a path: several for a union, and none if the path is not allowed. */
 const schemasAt = (path: Path): z.core.$ZodType[] =>
   path.reduce<z.core.$ZodType[]>(
     (schemas, part) => schemas.flatMap(schema => innerSchemas(schema, part)),
@@ -49,10 +50,10 @@ function keysOf(schema: z.core.$ZodType): string[] {
   return []
 }
 
-/** Keys that may stand under a path; empty if they are free. */
+/** Returns the keys allowed under a path, or an empty list if any key is allowed. */
 export const keysAt = (path: Path): readonly string[] => schemasAt(path).flatMap(keysOf)
 
-/** Whether what stands at a path is written with a unit of time, and with a sign. */
+/** Returns whether the value at a path is a time, a signed time, or neither. */
 export const timeAt = (path: Path): Kind =>
   schemasAt(path)
     .map(schema => bare(schema).kind)

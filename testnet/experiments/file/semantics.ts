@@ -1,5 +1,5 @@
-// What a schema cannot see of an experiment: names that the network does not have, faults outside their phase, more adversaries than a
-// Byzantine quorum bears, shares that are more than a whole.
+// Checks what the schema cannot: unknown process names, faults outside the fault phase, more adversaries than the
+// validators tolerate, and shares that add up to more than 1.
 import { channelLimits } from '../../../node/common/channel/limits.ts'
 import { faultsTolerated } from '../../../proto/chain.ts'
 import { limits } from '../../../proto/limits.ts'
@@ -17,7 +17,9 @@ interface Named {
   readonly names: readonly string[]
 }
 
-/** All groups of processes that a part of the file names, each with its place: nothing else in a fault is a list of texts. */
+/**
+ * Returns every list of process names within a value, with its path. In a fault, every list of strings is such a list.
+ */
 function namesIn(value: unknown, path: Path): Named[] {
   if (Array.isArray(value))
     return value.some(item => typeof item !== 'string')
@@ -32,7 +34,7 @@ function namedBy(fault: Fault, at: number): Named[] {
   if ('party' in fault && fault.party !== 'users') return [{ path: [...path, 'party'], names: [fault.party] }]
   if (fault.action === 'restore') return [...namesIn(fault, path), { path: [...path, 'from'], names: [fault.from] }]
   if (!('member' in fault)) return namesIn(fault, path)
-  // every load has these, but they are no processes
+  // The flooder and user-1 exist in every run, but not as processes, so their names need no check.
   return ['flooder', 'user-1'].includes(fault.member) ? [] : [{ path: [...path, 'member'], names: [fault.member] }]
 }
 
@@ -75,7 +77,7 @@ const repeatedIn = (names: readonly string[]): string[] => [
   ...new Set(names.filter((name, at) => names.indexOf(name) !== at)),
 ]
 
-/** Names that stand twice if each has one place. */
+/** Refuses a fault that names a process twice, such as on both sides of a cut. */
 function sides(fault: Fault, named: readonly Named[]): Flaw[] {
   if (fault.action === 'cut') {
     const both = fault.from.filter(name => fault.to.includes(name))
@@ -122,7 +124,7 @@ function periodsOf(fault: Fault, at: number): Flaw[] {
   return [...(fault.up === 0 ? [flaw('up')] : []), ...(fault.down === 0 ? [flaw('down')] : [])]
 }
 
-/** An auditor joins once, and has no store before that. */
+/** Refuses an auditor that joins twice, and `oldSnapshot` of a newcomer, which has no store to copy in the warm-up. */
 function newcomersIn(fault: Fault, at: number, newcomers: readonly string[]): Flaw[] {
   const path = ['faults', at, fault.action]
   if (fault.action === 'join' && (fault.every !== undefined || repeatedIn(newcomers).includes(fault.member)))
@@ -133,14 +135,14 @@ function newcomersIn(fault: Fault, at: number, newcomers: readonly string[]): Fl
     .map(name => ({ path, message: `${name} has no store to copy before it joins`, hint: 'name other processes' }))
 }
 
-/** No run opens the accounts again, so it would break off. */
+/** Refuses to wipe a bank. The runner does not reopen its accounts, so the run would abort. */
 function emptiedBanksIn(fault: Fault, at: number): Flaw[] {
   if (fault.action !== 'wipe' || !fault.nodes.some(name => /^(all$|bank)/.test(name))) return []
   const message = 'only its operator could tell an empty bank about its accounts'
   return [{ path: ['faults', at, 'wipe'], message, hint: 'write oldSnapshot, or name other processes' }]
 }
 
-/** A run opens accounts at every bank, and reads channels from their bank's books. */
+/** Refuses to remove a bank if the run still needs it, to open accounts or to read the books of channels. */
 function removedBanksIn(fault: Fault, at: number, { faults, load }: Manifest): Flaw[] {
   if (fault.action !== 'remove' || fault.member !== 'bank-2') return []
   const other = faults.find(one =>
@@ -153,14 +155,14 @@ function removedBanksIn(fault: Fault, at: number, { faults, load }: Manifest): F
   return needy ? [{ path, message: `a run with ${needy} needs all its banks`, hint: 'leave out one of the two' }] : []
 }
 
-/** Nobody can change to what is not there. */
+/** Refuses `changeBank` and `changeAuditor` if the network has only one of the kind. */
 function choicesFor({ action }: Fault, at: number, { network }: Manifest): Flaw[] {
   const kind = action === 'changeBank' ? 'banks' : action === 'changeAuditor' ? 'auditors' : undefined
   if (kind === undefined || network[kind] > 1) return []
   return [{ path: ['faults', at, action], message: `needs two ${kind}`, hint: `write "${kind}: 2" under network` }]
 }
 
-/** Refuses what would be reported, and not happen. */
+/** Refuses faults and options that would have no effect, although the report would list them. */
 function idleIn(fault: Fault, at: number, { network, load }: Manifest): Flaw[] {
   const path = ['faults', at, fault.action]
   const replaced = fault.action === 'wipe' || fault.action === 'oldSnapshot' ? fault.nodes : []
@@ -197,7 +199,9 @@ function idleIn(fault: Fault, at: number, { network, load }: Manifest): Flaw[] {
 const covers = (name: string, process: string): boolean =>
   name === process || name === 'all' || (name === 'validators' && /^(v\d+|leader)$/.test(process))
 
-/** Each clock has one shift, so the later of two faults would replace the other. */
+/**
+ * Refuses overlapping faults of one clock. A clock has only one shift, so the later fault would replace the earlier.
+ */
 function clocksOf({ faults, phases }: Manifest): Flaw[] {
   const stretches = stretchesOf(faults, phases.faults).flatMap(({ fault: at, from, to }) => {
     const fault = faults[at]!
@@ -216,7 +220,7 @@ function clocksOf({ faults, phases }: Manifest): Flaw[] {
   return second ? [{ path: ['faults', second.at], message, hint: 'end the earlier fault first; a jump lasts' }] : []
 }
 
-/** Only probes ask the ledger all the time: without them, an idle one looks like one that is stuck. */
+/** Refuses `stalls` and `recoversIn` without probes, because an idle ledger then looks like a stalled one. */
 const unprobedIn = ({ load, expect }: Manifest): Flaw[] =>
   (['stalls', 'recoversIn'] as const)
     .filter(key => load.probes === 0 && expect[key] !== undefined)
@@ -271,7 +275,7 @@ function cheatsOf({ network, load }: Manifest): Flaw[] {
   const path = ['load', 'cheats']
   const total = sum(Object.values(load.cheats))
   const flaws: Flaw[] = []
-  // shares such as 0.1 have no exact double
+  // Allow for floating-point error in shares such as 0.1.
   if (total > 1 + 1e-9)
     flaws.push({ path, message: `shares of ${Math.round(total * 1000) / 1000} in all`, hint: 'together at most 1' })
   if (load.cheats.twoVendors > 0 && (load.vendors < 2 || network.auditors < 2))
@@ -283,7 +287,7 @@ function cheatsOf({ network, load }: Manifest): Flaw[] {
   return flaws
 }
 
-/** Genesis refuses these times too, but under its own names and without a line. */
+/** Checks the ranges of times. Genesis would refuse them too, but with its own field names and no line number. */
 function timingOf({ network }: Manifest): Flaw[] {
   const { timingMs, settlementMs } = limits
   const ranges = [
@@ -337,7 +341,7 @@ function channelsOf({ load: { channels }, expect }: Manifest): Flaw[] {
   return flaws
 }
 
-/** What is wrong with an experiment beyond its form, in the order of the file. */
+/** Returns the problems that the schema cannot find, in the order of the file. */
 export function checkManifest(manifest: Manifest): Flaw[] {
   const known = processesOf(manifest)
   const faults = manifest.faults.flatMap((fault, at) => {

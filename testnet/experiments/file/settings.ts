@@ -13,13 +13,13 @@ export interface Setting {
   readonly value: string
 }
 
-/** Where short names look, in this order. */
+/** The sections in which a short name is looked up, in order. */
 const homes: readonly Path[] = [['network'], ['load'], ['load', 'cheats'], ['phases']]
 
 const shortNames = (): string[] =>
   homes.flatMap(home => keysAt(home).filter(key => isScalarAt([...home, key]))).map(String)
 
-/** No schema knows the settings of an adversary in a file. */
+/** Returns whether a path names an adversary's option. The schema does not list those of custom adversaries. */
 const isOfAdversary = (path: Path): boolean => path.length === 4 && path[0] === 'network' && path[1] === 'byzantine'
 
 /** The path that a name stands for: `validators`, `network.delay`, `faults[0].delay.by`. Throws `usage`. */
@@ -53,13 +53,18 @@ function scalarOf(text: string): string | number | boolean {
   return /^-?\d+(\.\d+)?$/.test(text) ? Number(text) : text
 }
 
-/** Parses a file for editing. Merge keys are written out, because a value set beside one would hide all that it merges there. */
+/**
+ * Parses a file for editing. YAML merge keys are expanded first, because setting a nested value beside one would
+ * override the whole merged mapping.
+ */
 function editable(text: string): Document {
   const document = parseDocument(text, { stringKeys: true, merge: true })
   return /<<\s*:/.test(text) ? new Document(document.toJS(), { aliasDuplicateObjects: false }) : document
 }
 
-/** The experiment with other values, read anew: it has to hold together with them. Throws `usage`, and `bad_input` as reading does. */
+/**
+ * Applies settings to an experiment's text, and validates the result. Throws `usage`, or `bad_input` as parsing does.
+ */
 export function withSettings(experiment: Experiment, settings: readonly Setting[]): Experiment {
   if (settings.length === 0) return experiment
   const document = editable(experiment.text)

@@ -71,7 +71,7 @@ export function changesIn(manifest: Manifest): Flaw[] {
 const prunedIn = ({ faults }: Manifest): string[] =>
   faults.flatMap(fault => (fault.action === 'prune' || fault.action === 'restore' ? fault.nodes : []))
 
-/** A run reads the whole chain from an honest node that stays to the end. */
+/** Refuses an experiment that leaves no honest archive, because the run reads the whole chain from one at the end. */
 export function archivesIn(manifest: Manifest): Flaw[] {
   const at = manifest.faults.findIndex(({ action }) => action === 'prune' || action === 'restore')
   const others = [...prunedIn(manifest), ...changesOf(manifest).flatMap(({ remove }) => remove)]

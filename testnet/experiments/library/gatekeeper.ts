@@ -20,7 +20,7 @@ const finalizes = (effect: Effect): boolean => {
 /** Notarizes every block, and finalizes none. */
 const staller: Wrap = machine =>
   withEffects(
-    // with the others' votes it would have a finalization itself, and attach that to its proposals
+    // Drop incoming finalize votes. Otherwise the core would form a finalization and attach it to its proposals.
     withInputs(machine, input => (input.type === 'vote' && input.vote.kind === 'finalize' ? undefined : input)),
     effects => effects.filter(effect => !finalizes(effect)),
   )

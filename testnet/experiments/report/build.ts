@@ -1,4 +1,4 @@
-// Makes the report of a run: holds it against the rules and the file's expectations, and says what came of it.
+// Builds the report of a run: checks the run against the rules and the file's expectations, and decides its outcome.
 import { sinceDueMs } from '../../load/shopper.ts'
 import { environment } from '../../shared/environment.ts'
 import { decisionTimes, recoveryOf } from '../checkers/healing.ts'
@@ -22,7 +22,7 @@ import { expectationsOf, faultPhase } from './expectations.ts'
 import { faultsOf, nodesOf } from './nodes.ts'
 import { deliveries, loadFinals, percentilesOf, seriesOf } from './series.ts'
 
-/** In the order of the rules, with the trace (I13) if it belongs. */
+/** Returns the findings in the order of the rules, including the comparison of traces (I13). */
 function findingsOf(run: EngineRun): Finding[] {
   const findings = check(run)
   findings.splice(
@@ -33,7 +33,7 @@ function findingsOf(run: EngineRun): Finding[] {
   return findings
 }
 
-/** Rules that the experiment is made to break, and that are whole. */
+/** Returns a reason for each rule that the experiment expects to break, but that did not break. */
 const unbroken = ({ expect }: Manifest, findings: readonly Finding[]): string[] =>
   findings
     .filter(({ invariant, verdict }) => verdict !== 'broken' && expect.broken.includes(invariant))
@@ -42,7 +42,10 @@ const unbroken = ({ expect }: Manifest, findings: readonly Finding[]): string[] 
         `${invariant} was to be broken, and ${verdict === 'holds' ? 'holds' : 'was not put to the test'}`,
     )
 
-/** What is wrong; an experiment that is made to break a rule is wrong if that rule holds, and the engine gives what is to break it. */
+/**
+ * Returns why the run fails. A rule that was expected to break and did not is a failure too, unless the engine left out
+ * part of the experiment.
+ */
 function failures(
   manifest: Manifest,
   run: Run,
@@ -61,7 +64,7 @@ function failures(
   return reasons
 }
 
-/** Why the run shows nothing, whatever its findings. */
+/** Returns why the run is inconclusive, even though nothing failed. */
 function doubts(
   manifest: Manifest,
   run: Run,
@@ -77,7 +80,7 @@ function doubts(
   const isIdle = !decisionTimes(run).some(at => at >= from && at <= to)
   if (isIdle && manifest.expect.stalls !== true)
     reasons.push(`nothing was decided${phaseAt(run, 'faults') === undefined ? '' : ' in the fault phase'}`)
-  // an overloaded machine leaves things open too, but then its money has not been counted
+  // Unfinished work may only mean an overloaded machine. It is no pass either, because the money has not been counted.
   if (manifest.expect.broken.length === 0) reasons.push(...unexcusedIn(run))
   // probes keep the ledger busy even if no user can pay
   if (loadOf(run)?.sent === 0) reasons.push('no purchase was sent')

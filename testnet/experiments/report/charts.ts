@@ -5,7 +5,7 @@ import type { ExperimentReport, ReportedFault } from '../report.ts'
 import { type Frame, givenFaults, phaseEdges, pictured, seconds } from './frame.ts'
 import { timeText } from './text.ts'
 
-/** Shading where something was broken, numbered as in the list, if there is room. */
+/** Shades the times of faults. Where there is room, each shade gets the number that the fault has in the list. */
 function shades(report: ExperimentReport, frame: Frame): Plot.Markish[] {
   const faults = givenFaults(report)
   const lasting = faults.filter(({ fromMs, toMs }) => toMs > fromMs)
@@ -15,7 +15,7 @@ function shades(report: ExperimentReport, frame: Frame): Plot.Markish[] {
   let freeFrom = Number.NEGATIVE_INFINITY
   for (const { fromMs, fault } of faults) {
     const x = seconds(fromMs)
-    // one that comes again is told once
+    // A repeated fault is numbered only once.
     if (x < freeFrom || named.has(fault)) continue
     named.add(fault)
     numbered.push({ x, text: String(fault + 1) })
@@ -75,7 +75,7 @@ export function faultChart(report: ExperimentReport): string {
         ),
         Plot.rect(givenFaults(report), {
           x1: fault => seconds(fault.fromMs),
-          // what is over at once is still to be seen
+          // Give a momentary fault a minimum width, so that it is visible.
           x2: fault => Math.max(seconds(fault.toMs), seconds(fault.fromMs) + 3 / frame.scale),
           y1: fault => rowOf(fault) + 0.14,
           y2: fault => rowOf(fault) + 0.86,
@@ -94,7 +94,7 @@ export function faultChart(report: ExperimentReport): string {
   })
 }
 
-/** What begins at each edge; of those that stand too close together, the later. */
+/** Labels the start of each phase. If two labels would overlap, only the later one is drawn. */
 function phaseNames(report: ExperimentReport, frame: Frame): Plot.Markish[] {
   const edges = phaseEdges(report)
   const shown = edges.filter(({ x }, at) => ((edges[at + 1]?.x ?? Infinity) - x) * frame.scale > 62)
@@ -115,7 +115,7 @@ function phaseNames(report: ExperimentReport, frame: Frame): Plot.Markish[] {
   )
 }
 
-/** Beside its bars, on the side if there is room. */
+/** Places a fault's label to the right of its bars if there is room, and otherwise to the left. */
 function labelOf(times: readonly ReportedFault[], row: number, frame: Frame) {
   const { fault, skipped, nodes, action, fromMs } = times[0]!
   const who = nodes.length > 0 && nodes.length < 4 ? ` ${nodes.join(' ')}` : ''
@@ -135,10 +135,10 @@ interface Point {
   readonly y: number
 }
 
-/** A line goes over so many stretches without a value. */
+/** A line bridges a gap of up to this many intervals. */
 const bridgedMax = 4
 
-/** The middle of each stretch, in seconds, with its value; broken off where long nothing came. */
+/** Returns a point for each interval's value, at the interval's middle in seconds. A long gap breaks the line. */
 function pointsOf(
   { everyMs }: ExperimentReport['series'],
   values: readonly (number | undefined | null)[],
@@ -155,7 +155,7 @@ function pointsOf(
   return points
 }
 
-/** A quantity over time, with what was broken behind it. */
+/** Draws a quantity over time, with faults shaded in the background. */
 const overTime = (
   report: ExperimentReport,
   label: string,
@@ -183,7 +183,7 @@ export function purchasesChart(report: ExperimentReport): string {
   ])
 }
 
-/** Tokens by when they were decided: whole blocks at once, with nothing amiss in between. */
+/** Draws decided tokens as bars. Tokens are decided a block at a time, so gaps between the bars are normal. */
 export function tokensChart(report: ExperimentReport): string {
   const { everyMs, tokens } = report.series
   const bars = tokens.flatMap((count, at) => (count === 0 ? [] : [{ from: seconds(at * everyMs), count }]))
@@ -205,7 +205,7 @@ function logTicks([low, high]: readonly [number, number]): number[] {
 
 const tickText = (ms: number): string => (ms < 1_000 ? `${ms} ms` : `${ms / 1_000} s`)
 
-/** Of purchases or of verdicts; on a logarithmic axis, since a fault multiplies it. */
+/** Draws the latency of purchases or verdicts. The axis is logarithmic, because faults multiply latency. */
 export function latencyChart(report: ExperimentReport, of: 'purchases' | 'verdicts'): string {
   const { latencyP50, latencyP99, verdictP50, verdictP99 } = report.series
   const [p50, p99] = of === 'purchases' ? [latencyP50, latencyP99] : [verdictP50, verdictP99]

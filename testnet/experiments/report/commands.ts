@@ -17,7 +17,7 @@ export function addReportCommand(testnet: Command): void {
     .examples('mupib testnet report --out ./network.html')
     .does(async (output, options: { out?: string }) => {
       const network = openNetwork(output.dir)
-      // drawing takes a while to load, and no other command needs it
+      // Imported late: the chart library is slow to load, and no other command needs it.
       const [{ runningNetwork }, { buildReport }, { reportPage }] = await Promise.all([
         import('./running.ts'),
         import('./build.ts'),

@@ -1,4 +1,4 @@
-// What an experiment file expects beside the rules, and whether it came so.
+// Evaluates the `expect` section of an experiment file, apart from its invariants.
 
 import { sum } from '../../shared/lists.ts'
 import { decisionTimes, type Recovery, verdictBoundMs } from '../checkers/healing.ts'
@@ -20,7 +20,7 @@ function longestStall(run: Run): number {
   return times.slice(1).reduce((longest, at, before) => Math.max(longest, at - times[before]!), 0)
 }
 
-/** What up to f dead leaders in a row may cost; what lasts longer is a stall. */
+/** Returns the longest pause that f consecutive dead leaders can explain. A longer one is a stall. */
 const stallMs = (run: Run): number =>
   verdictBoundMs(run, faultPhase(run)[0], Math.floor((run.validators.length - 1) / 3))
 
@@ -93,7 +93,8 @@ export function expectationsOf(
   }
   if (expect.rateKept !== undefined) {
     const [from, to] = faultPhase(run)
-    // not what was decided then: the auditors' queues are still filling
+    // The baseline is tokens spent in the warm-up, not tokens decided, because the auditors' queues are still filling
+    // then.
     const paid = sum(deliveries(run).map(({ at, tokens }) => (at < from ? tokens : 0)))
     const kept = paid === 0 ? 0 : tokenRate(run, from, to) / ((paid * 1_000) / from)
     const seen = paid === 0 ? 'nothing was bought in the warm-up (lengthen phases.warmUp)' : percent(kept)

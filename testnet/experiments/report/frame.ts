@@ -1,4 +1,4 @@
-// How a picture of a report stands on the page: its two widths, its axis of time, and what marks that.
+// The layout that a report's charts share: two widths, the time axis, and the marks of phases and faults.
 import type * as Plot from '@observablehq/plot'
 import { drawPlot, escapeText, shortNumbers } from '../../shared/drawing.ts'
 import type { ExperimentReport, ReportedFault } from '../report.ts'
@@ -22,7 +22,7 @@ export const seconds = (ms: number): number => ms / 1_000
 function frameOf(report: ExperimentReport, width: number): Frame {
   const isNarrow = width < 600
   const { everyMs, tokens } = report.series
-  // no shorter than what the axis can tell apart
+  // The axis spans at least one second.
   const endS = Math.max(seconds(everyMs * tokens.length), 1)
   const left = isNarrow ? 46 : 64
   const right = isNarrow ? 10 : 24
@@ -64,7 +64,7 @@ export function pictured(
     .join('\n')
 }
 
-/** Faults that were given. What was over at once has no width. */
+/** Returns the faults that were not skipped. A momentary fault has a length of 0. */
 export const givenFaults = (report: ExperimentReport): ReportedFault[] =>
   report.faults.filter(({ skipped }) => skipped === undefined)
 

@@ -1,4 +1,4 @@
-// A lane for each validator of a report: what it did when, what was done to it, and how far it came.
+// Draws a lane for each validator: its state over time, the faults that hit it, and its height.
 import * as Plot from '@observablehq/plot'
 import { misbehaviourOf } from '../file/misbehaviour.ts'
 import type { ExperimentReport, ReportedNode } from '../report.ts'
@@ -27,7 +27,7 @@ interface Stay {
   readonly text: string
 }
 
-/** When an adversary begins; until then it behaves as others do. */
+/** Returns when a node starts to misbehave; Infinity for an honest node. */
 function turnMs({ manifest, phases }: ExperimentReport, { name, role }: ReportedNode): number {
   if (role === 'honest') return Number.POSITIVE_INFINITY
   const entry = manifest.network.byzantine[name]

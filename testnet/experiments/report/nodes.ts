@@ -1,4 +1,4 @@
-// What became of validators and of faults over time, as a report has it.
+// Derives from the history a report's timelines of validators and faults.
 import { mendedOf } from '../checkers/healing.ts'
 import { type EventOf, endOf, eventsOf, phaseAt } from '../checkers/inquiry.ts'
 import type { Manifest } from '../file/manifest.ts'
@@ -29,7 +29,7 @@ function statesOf(run: Run, name: string): ReportedNode['states'] {
     if (at < 0 || states.at(-1)?.state === next) continue
     states.push({ fromMs: at, state: next })
   }
-  // what was before the load began does not show: users have tokens by then, so validators have voted
+  // The report omits the time before the load. Users have tokens by then, so the validators have already voted.
   if (states[0]?.fromMs !== 0)
     states.unshift({ fromMs: 0, state: states[0]?.state === 'voting' ? 'following' : 'voting' })
   return states
@@ -67,7 +67,7 @@ export function nodesOf(run: Run): ReportedNode[] {
   })
 }
 
-/** Every stretch in which something was broken; a fault that comes again has one for each time. */
+/** Returns the interval of each fault. A repeated fault has one interval for each repetition. */
 export function faultsOf(manifest: Manifest, run: Run): ReportedFault[] {
   const until = phaseAt(run, 'healed') ?? endOf(run)
   const open = new Map<number, EventOf<'fault'>>()
@@ -86,7 +86,7 @@ export function faultsOf(manifest: Manifest, run: Run): ReportedFault[] {
     }
   }
   for (const event of open.values()) {
-    // without an end it is over at once, or lasts until the phase ends
+    // The history has no end for this fault, so use its planned duration, or else the end of the phase.
     const lasts = manifest.faults[event.fault]?.lasts
     close(
       event,

@@ -80,16 +80,19 @@ ${load ? tile('Purchases delivered', countText(load.delivered), `of ${countText(
 </dl>`
 }
 
-/** A fault of the file, each time that it began. */
+/** All repetitions of one fault of the file. */
 type FaultTimes = readonly [ReportedFault, ...ReportedFault[]]
 
-/** What differs from time to time stands once for each time, in their order: `leader` is another one every time. */
+/**
+ * Returns a text once if it is the same for all repetitions, and otherwise lists each. For example, `leader` may be
+ * another validator each time.
+ */
 function eachOf(times: FaultTimes, of: (fault: ReportedFault) => string): string {
   const texts = times.map(of)
   return (new Set(texts).size === 1 ? texts.slice(0, 1) : texts).join(', ')
 }
 
-/** How soon the network came back from a parting, and what was allowed; of several times the slowest. */
+/** Describes the recovery after cut links, and its bound. For a repeated fault, takes the slowest recovery. */
 function mendedText(times: FaultTimes): string {
   const known = times.flatMap(({ recovery }) => (recovery ? [recovery] : []))
   const [slowest] = known.toSorted((a, b) => (b.ms ?? Number.POSITIVE_INFINITY) - (a.ms ?? Number.POSITIVE_INFINITY))
@@ -140,7 +143,7 @@ export function triedPart({ manifest, faults }: ExperimentReport): string {
   ])
   const withRole = (name: string): string =>
     network.byzantine[name] === undefined ? name : `${name} (${misbehaviourText(network.byzantine[name])})`
-  // one that comes again stands in one row
+  // All repetitions of a fault share one row.
   const rows = [...groupBy(faults, ({ fault }) => fault).values()].sort(([one], [other]) => one.fault - other.fault)
   const list = tableOf(rows, [
     { head: 'No.', cell: ([{ fault }]) => String(fault + 1) },
@@ -258,7 +261,7 @@ export function nodesTable(report: ExperimentReport): string {
   ])
 }
 
-/** How to do it again, and what did it. */
+/** The command that repeats the run, and a simulation's trace hash. */
 export function repeatPart({ command, traceHash, engine, isByHand }: ExperimentReport): string {
   if (isByHand) return `<section><h2>Look again</h2><pre><code>${e(command)}</code></pre></section>`
   const note =

@@ -1,4 +1,5 @@
-// A network that somebody runs by hand, as a run to be checked and reported: from its validators' logs, and from their pages if they still answer.
+// Turns a network that a user runs by hand into a run for checkers and reports. It reads the validators' logs, and
+// their HTTP API if they still answer.
 
 import * as path from 'node:path'
 import * as z from 'zod'
@@ -29,7 +30,7 @@ interface LogLine {
   readonly [field: string]: unknown
 }
 
-/** Lines of another kind, and one that is cut off, are passed over. */
+/** Reads a process's log, skipping truncated lines and lines without an event or a time. */
 function logOf({ logFile }: Actor): LogLine[] {
   return jsonLines(logFile).flatMap(line => {
     const at = Date.parse(String(line.time))
@@ -43,7 +44,7 @@ const pageSchema = z
   .array(z.object({ height: z.int(), view: z.int(), time: z.iso.datetime(), records: z.array(hex), ...roots }))
   .max(pageBlocks)
 
-/** The newest blocks that a validator holds, lowest first, as far as it answers in time and with blocks. */
+/** Returns a validator's newest blocks, lowest first. Stops at the time limit, or at the first invalid answer. */
 export async function blocksOf({ http, height }: ActorStatus): Promise<ListedBlock[]> {
   if (http === undefined || typeof height !== 'number') return []
   const blocks: ListedBlock[] = []
@@ -57,7 +58,7 @@ export async function blocksOf({ http, height }: ActorStatus): Promise<ListedBlo
       blocks.push(...pageSchema.parse(page))
     }
   } catch {
-    // its log tells the rest
+    // Keep the blocks read so far. The validator's log supplies the rest.
   }
   return blocks
 }
@@ -73,7 +74,10 @@ const lives: Readonly<Record<string, Extract<Seen, { type: 'life' }>['state']>> 
 
 const noVerdicts: Readonly<Record<Verdict, number>> = { '11': 0, '01': 0, '10': 0, '00': 0 }
 
-/** What one validator's log tells of its life; a process that ended without a word did so after its last line. */
+/**
+ * Derives a validator's starts, stops and states from its log. If a process died without logging it, its last line
+ * counts as its end.
+ */
 function lifeOf(node: string, lines: readonly LogLine[], status: ActorStatus, now: number): HistoryEvent[] {
   const history: HistoryEvent[] = []
   const life = (at: number, state: Extract<Seen, { type: 'life' }>['state'], code?: string): void =>
@@ -102,7 +106,10 @@ function lifeOf(node: string, lines: readonly LogLine[], status: ActorStatus, no
   return history
 }
 
-/** When a node had a block that it did not tell of: at its time, or once it had caught up if it was down then. */
+/**
+ * Estimates when a node got a block that it did not log: at the block's time or, if the node was down then, when it had
+ * caught up.
+ */
 function untoldAt(time: number, life: readonly HistoryEvent[], lines: readonly LogLine[]): number {
   const isDown = life.findLast(({ type, at }) => type === 'life' && at <= time)
   if (isDown?.type !== 'life' || isDown.state !== 'ends') return time
@@ -126,7 +133,7 @@ function knownOf(logs: readonly (readonly LogLine[])[], pages: readonly ListedBl
   const verdicts = new Map<string, Record<Verdict, number>>()
   const chain = new Map<number, string>()
   for (const lines of logs) {
-    // a node that catches up tells of a whole stretch in the line of its last block
+    // A node that catches up logs the verdicts of many blocks in the line of the last one, so ignore those counts.
     const stretches = new Set(lines.filter(({ event }) => event === 'caught_up').map(({ height }) => height))
     for (const { height, digest, verdicts: counts } of blockLines(lines)) {
       if (!chain.has(Number(height))) chain.set(Number(height), String(digest))
@@ -136,7 +143,7 @@ function knownOf(logs: readonly (readonly LogLine[])[], pages: readonly ListedBl
   return { listed: new Map(pages.map(block => [block.digest, block])), verdicts, chain }
 }
 
-/** A validator's blocks: those it told of when it made them final, and further ones that its page lists. */
+/** Returns a validator's final blocks, from its log and from its HTTP API. */
 function finalsOf(
   node: string,
   lines: readonly LogLine[],
@@ -163,7 +170,7 @@ function finalsOf(
       height,
       view: Number(line.view),
       digest,
-      // if no page lists it, what it continues is not seen
+      // If no validator's API lists the block, its parent is unknown, so assume the logged block below it.
       parent: block?.parent ?? chain.get(height - 1) ?? '',
       stateRoot: String(line.stateRoot),
       verdictRoot: block?.verdictRoot ?? '',

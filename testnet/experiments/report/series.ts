@@ -1,4 +1,4 @@
-// What a run did over time: tokens and blocks, views for each block, latencies; in stretches of equal length.
+// The time series of a run, in intervals of equal length: tokens, blocks, views per block and latencies.
 
 import { percentile } from '../../../cli/terminal/statistics.ts'
 import { epochOfView, firstViewOf } from '../../../proto/views.ts'
@@ -9,11 +9,11 @@ import { type EventOf, endOf, eventsOf, firstFinals } from '../checkers/inquiry.
 import type { Run } from '../history.ts'
 import type { ExperimentReport, Percentiles } from '../report.ts'
 
-/** About so many stretches are drawn. */
+/** A series has about this many intervals at most. */
 const stretchesMax = 64
 const stretchLengthsMs = [50, 100, 200, 250, 500, 1_000, 2_000, 5_000, 10_000, 30_000, 60_000]
 
-/** Undefined of no values. */
+/** Returns undefined if there are no values. */
 export function percentilesOf(values: readonly number[]): Percentiles | undefined {
   if (values.length === 0) return undefined
   const of = (share: number): number => Math.round(percentile(values, share)!)
@@ -57,7 +57,7 @@ export function loadFinals(run: Run): EventOf<'final'>[] {
   })
 }
 
-/** Purchases from when they were due to their delivery. */
+/** Returns the purchases that were delivered. */
 export const deliveries = (run: Run): EventOf<'payment'>[] =>
   [...eventsOf(run, 'payment')].filter(({ outcome }) => outcome === 'delivered')
 
@@ -77,18 +77,19 @@ export function seriesOf(run: Run, plannedMs: number): ExperimentReport['series'
     stretches[Math.min(count - 1, Math.floor(at / everyMs))]!
   let before: EventOf<'final'> | undefined
   for (const block of loadFinals(run)) {
-    // what was before the load began
+    // Skip blocks from before the load began.
     if (block.at < 0) continue
     const stretch = stretchAt(block.at)
     stretch.blocks += 1
     stretch.tokens += sum(Object.values(block.verdicts))
-    // an epoch's views begin far above those of the one before
+    // View numbers jump at the start of an epoch, so count from the epoch's first view.
     if (before?.height === block.height - 1)
       stretch.views.push(block.view - Math.max(before.view, firstViewOf(epochOfView(block.view)) - 1))
     before = block
   }
   for (const delivery of deliveries(run)) stretchAt(delivery.at).latencies.push(sinceDueMs(delivery))
-  // a verdict has only the time of its block, which is when a leader proposed that, by its own clock
+  // A verdict event carries its block's time, which is the proposal's time on the leader's clock. Prefer the observed
+  // time of finality.
   const finalAt = new Map(firstFinals(run).flatMap(({ at, records }) => records.map(record => [record, at] as const)))
   for (const { at, record, latencyMs } of eventsOf(run, 'verdict'))
     stretchAt(Math.max(0, finalAt.get(record) ?? at)).verdictLatencies.push(latencyMs)

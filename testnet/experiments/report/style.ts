@@ -1,5 +1,5 @@
-// What pages of reports share: one file that needs neither a network nor a script, in one column, with system fonts. The content policy forbids both, whatever
-// stands in a report.
+// The frame and style of report pages: one file, one column, system fonts. The content security policy forbids scripts
+// and network requests, whatever text a report contains.
 import { palette } from '../../../cli/terminal/palette.ts'
 import { escapeText } from '../../shared/drawing.ts'
 

@@ -34,10 +34,10 @@ export function loadText({ offered, sent, delivered, declined, unanswered }: Pur
   return `${countText(offered)} purchases due, ${countText(sent)} sent: ${answers}`
 }
 
-/** Below this share of what was due, the load is not the one that the file asks for. */
+/** If a smaller share of the scheduled purchases was sent, the report warns that the load was not reached. */
 const sentShareMin = 0.95
 
-/** Says where a run was not what its file asks for, whatever its outcome. */
+/** Returns warnings about unfinished work and a load that was not reached, even if the run passed. */
 export function warningsOf({ load, unfinished = [] }: ExperimentReport): string[] {
   const warnings = unfinished.map(what => `At the end, ${what}`)
   if (!load || load.sent >= sentShareMin * load.offered) return warnings

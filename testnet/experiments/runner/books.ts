@@ -1,4 +1,5 @@
-// The money of a run when everything has settled: tokens by what became of them, and the accounts of bank, auditors and vendors against each other.
+// Counts the money at the end of a run: where each token went, and whether the books of banks, auditors and vendors
+// agree.
 
 import { checkOf, nothingUnsold, sumOf } from '../../../node/auditor/reports/audit.ts'
 import type { BooksJson } from '../../../node/bank/api/json.ts'
@@ -20,11 +21,11 @@ const flushLimitMs = 20_000
 
 interface BankRow extends Omit<BooksJson['outstandingTokens'][number], 'outstanding' | 'value'> {
   readonly bank: string
-  /** The books say that a thief has made it. */
+  /** The bank's books list this publication as a thief's, so nobody paid for its tokens. */
   readonly isUnpaid: boolean
 }
 
-/** What somebody has paid for tokens, by the banks' books, and got, by the wallets'. */
+/** What a user paid for tokens according to the banks, and the tokens that its wallets received. */
 interface Buyer {
   readonly name: string
   /** In minor units, less refunds. */
@@ -32,14 +33,17 @@ interface Buyer {
   readonly tokens: readonly { readonly serial: string; readonly value: bigint }[]
 }
 
-/** Books as their keepers tell them while they still run. */
+/** The books, as read from banks and auditors that are still running. */
 export interface BooksSeen {
-  /** Of the ledger, before they were read. An auditor that stops may still send a sale that a till has brought back. */
+  /**
+   * The ledger's height before the books were read. While an auditor stops, it may still submit a sale that a till
+   * restored to it.
+   */
   readonly height: number
   /** Their tokens are not counted. */
   readonly removedBanks: readonly string[]
   readonly issued: readonly BankRow[]
-  /** Orders that are open for their users, although the bank has filled them. */
+  /** Orders that a bank has filled, but whose users have not fetched the tokens. */
   readonly filled: ReadonlySet<string>
   /** Serials of the tokens that users spent and an auditor may never send: it was removed, or has doubted its approval. */
   readonly abandoned: readonly string[]
@@ -48,7 +52,10 @@ export interface BooksSeen {
   readonly insurance: readonly Extract<Seen, { type: 'insurance' }>[]
 }
 
-/** Has every auditor send what is queued. True where nothing of it is left open. Failures of a party that is away or dead count as open. */
+/**
+ * Has every auditor submit its queues. Returns true if none has open transfers or redemptions left, and false if one
+ * cannot be reached.
+ */
 export async function flushAll(network: Market, limitMs: number = flushLimitMs): Promise<boolean> {
   const flushed = await Promise.all(
     [...network.auditors.values()].map(async auditor => {
@@ -80,7 +87,7 @@ async function filledOrders(
       for (const { order, count, value } of openOrders) {
         const has = (kind: string): boolean => rows.some(row => row.kind === kind && row.reference.endsWith(order))
         if (!has('issue') || has('refund')) continue
-        // only the answer to a repeat names the publication
+        // The statement does not name the order's publication, but the answer to a repeated order does.
         const repeat = () =>
           bank<Pick<BankRow, 'publication'>>('POST', '/issue?publish=0', { holder, order, count, value })
         if (expired.length === 0 || !expired.includes((await repeat()).publication)) filled.add(order)
@@ -132,15 +139,15 @@ async function issuedBy([bank, call]: readonly [string, Operator]): Promise<Bank
   }))
 }
 
-/** What faults have put out of the books' reach. */
+/** What faults have made impossible to reconcile, so that the checks must skip it. */
 interface Excused {
-  /** Parties. */
+  /** The names of revoked parties. */
   readonly revoked: ReadonlySet<string>
   /** Payments whose tokens may be in no block. */
   readonly doubted: ReadonlySet<string>
-  /** Payments that were only settled, or only delivered. */
+  /** Payments that the auditor settled but the till did not deliver, or the reverse. */
   readonly disputed: ReadonlySet<string>
-  /** A thief's declines may have had honest users pay with used and valid tokens together. */
+  /** True if a thief's false declines may have led honest users to pay with a mix of spent and valid tokens. */
   readonly isMisled: boolean
 }
 
@@ -150,7 +157,7 @@ function saleIn(fault: string): Record<'fault' | 'payment' | 'settled' | 'delive
   return found ? [{ fault, payment: found[1]!, settled: found[2]!, delivered: found[3]! }] : []
 }
 
-/** Has an auditor hold its books against those of its banks and of the vendors. */
+/** Has an auditor reconcile its books with those of its banks and the vendors. */
 async function accountsOf(
   market: Market,
   auditor: string,
@@ -161,7 +168,7 @@ async function accountsOf(
   // a revoked till does not answer even its operator
   const [missing] = unchecked.filter(({ check }) => ![...revoked].some(name => check === `what ${name} has delivered`))
   if (missing) throw new MupibError('unreachable', `${auditor} cannot reconcile: ${missing.reason}`)
-  // its outbox has said that it is empty, so nobody sends these any more
+  // The auditor has reported an empty outbox, so any order still in flight has been forgotten.
   const forgotten = inFlight.transfers.count + inFlight.redemptions.count
   const judged = checks.filter(({ check }) => !(isMisled && check === nothingUnsold))
   return [...judged, checkOf('no order to a bank is forgotten', 0, forgotten, [])].map(
@@ -258,7 +265,8 @@ export function countMoney(
   const isCounted = (serial: string): boolean => !removedBanks.includes(serial.replace(/-\d+-\d+$/, ''))
   const isBooked = (serial: string): boolean =>
     !isCounted(serial) || expired.has(serial.slice(0, serial.lastIndexOf('-')))
-  // the bank books a publication only once auditors have had time to redeem
+  // Tokens that the ledger rejected as expired, but that the bank has not booked as expired yet: it waits until
+  // auditors have had time to redeem.
   const unbooked = [...late].filter(serial => !isBooked(serial))
   const gone = {
     isConsumed: (serial: string) => consumed.has(serial) || returned.has(serial),
@@ -270,19 +278,21 @@ export function countMoney(
     some
       .flatMap(({ openOrders }) => openOrders)
       .reduce((total, { order, count }) => total + (filled.has(order) ? count : 0), 0)
-  // a wallet has to finish its orders, whereas a cheat gives up on a bank that is away for long
+  // Only real wallets must finish their orders. A cheating user gives up if its bank is down for long.
   const awaited = unfetchedBy(holders.filter(holder => holder instanceof WalletShopper))
   const redeemed = sum(row => row.redeemed)
-  // of what was spent, the bank has kept what nobody redeemed in time
+  // Leave out expired tokens: if nobody redeemed a spent token in time, the bank keeps its value.
   const due = [...consumed].filter(serial => !gone.isExpired(serial)).length
   const paid = sum(row => (row.expired > 0 ? 0 : row.redeemed))
   const published = records.filter(
     ({ kind, signer, refusal }) => kind === 'publication' && !removedBanks.includes(signer) && refusal === undefined,
   )
   const thieves = published.filter(({ digest }) => stolen.has(digest)).length
-  // a bank that dies before it publishes an order waits to be asked again, and a revoked user never asks
+  // If a bank crashes before it publishes an order, it waits for the user to ask again, which a revoked user never
+  // does.
   const unasked = Math.min(filled.size, Math.max(0, listed.length - published.length))
-  // probes, floods and removed auditors have no books, and what a thief has signed may or may not be redeemed
+  // Count only auditors with books, which excludes probes, flooders and removed auditors. A thief's records may or may
+  // not be redeemed.
   const owed = records
     .filter(({ signer, digest }) => insurance.some(({ auditor }) => auditor === signer) && !stolen.has(digest))
     .flatMap(record => (record.height <= height && record.consumed) || [])

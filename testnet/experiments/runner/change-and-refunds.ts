@@ -1,4 +1,5 @@
-// The accounts of a run that only denominations and refunds bring: what buyers got back, and what wallets ordered as change.
+// The accounts that only runs with refunds or denominations have: what buyers got back, and what wallets ordered as
+// change.
 import { sumOf } from '../../../node/auditor/reports/audit.ts'
 import { type Market, statementAt } from '../../load/market.ts'
 import type { RefundedSale } from '../../load/refunder.ts'
@@ -8,7 +9,10 @@ import type { MoneySeen } from '../history.ts'
 
 type Account = MoneySeen['books'][number]
 
-/** Holds the buyers' statements against the refunds: each got at least what the bank confirmed, and at most what its vendor asked for. */
+/**
+ * Compares the buyers' statements with the refunds: each got at least what the bank confirmed, and at most what its
+ * vendor asked for.
+ */
 export async function refundAccounts(
   { banks }: Market,
   buyers: readonly WalletShopper[],
@@ -31,7 +35,7 @@ export async function refundAccounts(
   return [{ name: 'buyers have got what vendors refunded', left: `${due}`, right: `${all}`, fault }]
 }
 
-/** Holds what each wallet has given back for change against what it ordered in return. */
+/** Compares what each wallet returned for change with what it ordered in exchange. */
 export async function changeAccounts(users: readonly WalletShopper[]): Promise<Account[]> {
   const accounts: Account[] = []
   for (const user of users) {

@@ -23,7 +23,7 @@ import { holdsWithin } from '../../shared/waiting.ts'
 import type { FaultContext } from './faults/fault.ts'
 import type { Field } from './field.ts'
 
-/** What settling takes beyond the longest channels, in milliseconds: a bound for failure only. */
+/** The time that settling may take after the longest channel, in milliseconds. Only a failing run waits this long. */
 const drainMarginMs = 30_000
 
 /** Adds tills, running, and clients with accounts and money, not running yet. */
@@ -75,13 +75,16 @@ export async function startChannels({ field }: FaultContext): Promise<void> {
   await Promise.all(clientsOf(field).map(({ name }) => field.start(name)))
 }
 
-/** Waits until all channels are over. True if they are. A revoked client never hears of that. */
+/**
+ * Waits for all channels to end, and returns whether they did. A revoked client never learns of the end, so it counts
+ * as done.
+ */
 export async function drainChannels(
   { field, recorder }: FaultContext,
   { each, lasts, window }: ChannelRates,
 ): Promise<boolean> {
   const clients = clientsOf(field)
-  // after a theft, users look at their drafts again (docs/operators.md), which a client does when it starts
+  // After a theft, users must recheck their draft channels (docs/operators.md). A client does that at startup.
   const deceived = clients.filter(({ name }) =>
     recorder.history.some(event => event.type === 'lie' && event.to === name),
   )
@@ -118,7 +121,7 @@ export async function readChannels(context: FaultContext): Promise<void> {
   const { field, recorder, market } = context
   const till = field.actor(tillName)
   const since = recorder.now - Date.now()
-  // a client tells of its channels at every start
+  // A client logs its channels again at every start, so drop the duplicates.
   const told = new Set<Digest>()
   const lines = clientsOf(field)
     .flatMap(linesOf)
@@ -134,24 +137,24 @@ export async function readChannels(context: FaultContext): Promise<void> {
     recorder.see({ type: 'denied', channel, party: till.name, by: 'bank', code })
   }
   const units = unitsOf(context)
-  // a till does not take a revoked key for its operator's
+  // A revoked till rejects its own key, so its operator cannot query it.
   if (!field.revoked.has(till.name)) {
     const { channels } = await tillOperator(field.files, till)<{ channels: TillChannel[] }>('GET', '/channels')
     for (const { channel, here } of channels)
       units.set(channel, { ...noUnits, ...units.get(channel), delivered: here.served })
   }
   const agreed = lines.filter(line => line.type === 'channel')
-  // or all checks of channels would hold for nothing
+  // Without this, the checks of channels would pass with nothing to check.
   if (agreed.length === 0 && field.revoked.size === 0)
     recorder.see({ type: 'unfinished', what: 'no client has drafted a channel' })
   const read = (books: ChannelBooks) =>
     readChannelBooks(books, [till, ...clientsOf(field)], agreed, seen => recorder.see(seen))
   const { name, folder } = field.files.bank
-  // a revoked bank ends by itself; an old copy that it could not recover says nothing
+  // A revoked bank exits, so read its store directly, unless that is an old copy that the bank could not recover.
   if (field.revoked.has(name) && !field.unrecovered.has(name)) {
     await field.stop(name)
     await withStore(openBankHome(folder), stored => read(booksIn(stored)))
   } else await read(booksAt(market.bank))
-  // last, because without the books every unit would look unpaid
+  // Record the units last: if reading the books had failed, every unit would look unpaid.
   for (const [channel, service] of units) recorder.see({ type: 'service', channel, ...service })
 }

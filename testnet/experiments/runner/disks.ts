@@ -10,13 +10,13 @@ import type { Field } from './field.ts'
 
 const run = promisify(execFile)
 
-/** A sparse image: it takes what is written into it. */
+/** The image is sparse, so it uses only the space that is written. */
 const imageMiB = 256
 const fillerName = 'filler'
 
 /** Milliseconds within which a process that ends has closed its files. */
 const releaseLimitMs = 5_000
-/** Nothing tells that a disk is free; between two tries, in milliseconds. */
+/** The pause between attempts to unmount, in milliseconds. No event signals that a disk is free. */
 const retryMs = 15
 
 /** FS_IOC_SHUTDOWN with FS_SHUTDOWN_FLAGS_NOLOGFLUSH of linux/fs.h: from now on nothing reaches the disk, the journal's open transaction included. */
@@ -24,8 +24,9 @@ const shutDownScript =
   'for (@ARGV) { sysopen(my $d, $_, 0) or die "$!"; my $flag = pack("I", 2); ioctl($d, 0x8004587d, $flag) or die "$!" }'
 
 /**
- * FIFREEZE and FITHAW of linux/fs.h, for a folder and a number of seconds. Nothing can kill a process that writes to a
- * frozen disk, so this outlasts the run. If no image is mounted there, the folder is on the machine's own disk.
+ * FIFREEZE and FITHAW of linux/fs.h: freezes a folder's disk for a number of seconds. A process that writes to a frozen
+ * disk cannot be killed, so the script ignores signals and thaws the disk even if the run ends. It refuses a folder
+ * without a mounted image, which would freeze the machine's own disk.
  */
 const stallScript = `
   setpgrp;
@@ -37,7 +38,7 @@ const stallScript = `
   select(undef, undef, undef, $seconds);
   ioctl($d, 0xc0045878, 0) or die "$!"`
 
-/** Why this machine gives no disks; undefined if it does. */
+/** Returns why this machine cannot provide such disks, or undefined if it can. */
 export function disksMissing(): string | undefined {
   if (process.platform !== 'linux' || process.getuid?.() !== 0) return 'needs root on Linux'
   if (!fs.existsSync('/dev/loop-control')) return 'needs loop devices'
@@ -78,7 +79,7 @@ export class Disks {
     await run('mkfs.ext4', ['-q', '-F', '-m', '0', disk.image])
     this.#disks.set(name, disk)
     await mount(disk)
-    // clients of channels start with the load
+    // Channel clients are not running yet: they start with the load.
     const wasRunning = this.#field.isRunning(name)
     await this.#field.stop(name)
     const store = this.#field.writtenStoreOf(name)
@@ -90,17 +91,20 @@ export class Disks {
     if (refusal) throw refusal
   }
 
-  /** Takes the power from the disks of these processes, all at once: what was not synced is gone. */
+  /** Simulates a power loss of these processes' disks, all at once. Data that was not synced is lost. */
   async shutDown(names: readonly string[]): Promise<void> {
     for (const name of names) this.#down.add(name)
     await run('perl', ['-e', shutDownScript, ...names.map(name => this.#disks.get(name)!.mount)])
   }
 
-  /** Mounts a disk anew, by which the file system replays its journal. Whoever used it must have ended, or be about to. Throws `timeout`. */
+  /**
+   * Remounts a disk, which replays the file system's journal. The process that used it must have exited, or be exiting.
+   * Throws `timeout`.
+   */
   async remount(name: string): Promise<void> {
     const disk = this.#disks.get(name)!
     await this.#turns.run(name, async () => {
-      // a process that a failing disk ended by itself can be in no list of processes any more, and its files still be open
+      // A process that exited because its disk failed may have left the process list while its files are still open.
       if (!(await holdsWithin(releaseLimitMs, retryMs, () => unmounted(disk))))
         throw new MupibError('timeout', `somebody still uses the disk ${disk.mount}`, { hint: 'fuser -vm tells who' })
       await mount(disk)
@@ -120,7 +124,7 @@ export class Disks {
     })
   }
 
-  /** Leaves no byte free. */
+  /** Fills the disk completely. */
   fill(name: string): void {
     const { mount: folder } = this.#disks.get(name)!
     const { bavail, bsize } = fs.statfsSync(folder)
@@ -153,7 +157,7 @@ export class Disks {
   }
 }
 
-/** False if somebody has files open there. */
+/** Unmounts a disk. Returns false if a process still has files open on it. */
 async function unmounted({ mount: folder }: Disk): Promise<boolean> {
   try {
     await run('umount', [folder])

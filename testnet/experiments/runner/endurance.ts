@@ -39,7 +39,7 @@ interface Checked {
   readonly problems: readonly string[]
 }
 
-/** One network's life, and what the checkers found in it. */
+/** The result of one part: a network, its faults, and what the checkers found. */
 export interface PartResult extends Checked {
   readonly part: string
   readonly seed: number
@@ -48,13 +48,16 @@ export interface PartResult extends Checked {
   readonly counts: Readonly<Record<string, number>>
 }
 
-/** So many kills, power losses or flips are one network's life: a history is held in memory and checked at the end of it. */
+/**
+ * The most kills, power losses or flips on one network. The limit keeps its history, which is checked at the end, small
+ * enough for memory.
+ */
 const cyclesOfOne = { kills: 50, powerLosses: 10, flips: 20 }
 /** Length of one network's faults, in minutes. */
 const networkMinutesOfOne = 2
 /** Longest pause between two kills, in milliseconds. */
 const pauseMsMax = 500
-/** Bound for failure only, in milliseconds. */
+/** How long to wait for a verdict, in milliseconds. Only a failing run waits this long. */
 const verdictLimitMs = 60_000
 const fileTypes: readonly FileType[] = ['log', 'table', 'manifest', 'current']
 
@@ -64,19 +67,20 @@ const manifestOf = (name: string, { validators, users }: Wanted, more: object): 
     title: name,
     network: { validators },
     load: { users, vendors: 2, rate: 8, cheats: { doubleSpend: 0.05, altered: 0.02, twoVendors: 0.05 } },
-    // as long as the slowest machine takes for the cycles: by this the users' purses are filled
+    // The fault phase's length determines how many tokens users get, so it must cover all cycles on the slowest
+    // machine.
     phases: { warmUp: '1s', faults: '20m', settle: '1s', rest: '1s' },
     ...more,
   })
 
-/** Kills one or two processes of all, and starts them again. */
+/** In each cycle, kills one random process and starts it again. */
 const killing =
   (cycles: number, counts: Record<string, number>): FaultPhase =>
   async context => {
     const { field, random, signal, progress } = context
     for (let done = 1; done <= cycles; done++) {
       signal.throwIfAborted()
-      // the moment is the experiment: nobody waits on this pause
+      // The pause randomizes the moment of the kill. It does not wait for anything.
       await pause(random.integer(0, pauseMsMax), signal)
       const name = random.pick(field.parties)
       counts[name] = (counts[name] ?? 0) + 1
@@ -103,7 +107,7 @@ const losingPower =
     }
   }
 
-/** Flips a bit of one validator's store after the other, each time until it is back. */
+/** In each cycle, flips a bit in a random validator's store, and waits until that validator is back. */
 const flipping =
   (cycles: number, counts: Record<string, number>): FaultPhase =>
   async context => {
@@ -189,7 +193,7 @@ function checking(experiment: (...given: Parameters<Part['run']>) => Promise<Eng
     const run = await experiment(options, counts)
     const { history } = run
     const problems = problemsIn(run)
-    // whoever looks for what went wrong has everything that was seen
+    // Save the whole history for debugging.
     if (problems.length > 0) writeAtomic(path.join(options.folder, 'run.json'), JSON.stringify(run))
     for (const event of history)
       if (event.type === 'damage') counts[`found ${event.found}`] = (counts[`found ${event.found}`] ?? 0) + 1

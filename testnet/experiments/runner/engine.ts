@@ -1,5 +1,6 @@
-// The real engine: an experiment on processes, sockets and LevelDB. It builds the network, loads it, breaks it in time, puts everything right, and
-// reads what is left; whatever happens, nothing of it stays but the logs in the run's folder.
+// Runs an experiment on processes, sockets and LevelDB. The engine builds the network, applies the load, injects the
+// faults on schedule, heals the network, and reads the final state. However the run ends, only the logs in its folder
+// remain.
 import { setMaxListeners } from 'node:events'
 import * as fs from 'node:fs'
 import * as path from 'node:path'
@@ -45,15 +46,18 @@ import { finishReading, settle } from './reading.ts'
 import type { RealRun } from './real-run.ts'
 import { Recorder } from './recorder.ts'
 
-/** A call counts as unanswered after so many view timeouts: more than three dead leaders in a row and a pause between two dials take. */
+/**
+ * A call counts as unanswered after this many view timeouts. That is longer than three consecutive dead leaders plus a
+ * redial pause.
+ */
 const callTimeouts = 6
-/** Bounds for failure only, in milliseconds. */
+/** How long to wait for the first verdict after the faults, in milliseconds. Only a failing run waits this long. */
 const nextVerdictLimitMs = 60_000
 
-/** The token of the rules that every link has without any fault. */
+/** The key in the `LinkBook` for the rules that links have apart from faults. */
 const baseLinks = {}
 
-/** What a run has open, to be closed again in the reverse order. */
+/** Closes one resource of a run. Cleanups run in reverse order. */
 type Cleanup = () => Promise<void>
 
 interface RealOptions extends EngineOptions {
@@ -64,7 +68,7 @@ interface RealOptions extends EngineOptions {
 /** What is done in the fault phase; it resolves when the phase is over, and every fault has ended. */
 export type FaultPhase = (run: RealRun) => Promise<void>
 
-/** Seconds for which the load may run: the phases, and as much again for putting things right. */
+/** Returns how many seconds of load to prepare: all phases, plus 30 seconds for healing. */
 const loadSeconds = ({ warmUp, faults, settle: settling }: Manifest['phases']): number =>
   (warmUp + faults + settling + 30_000) / 1_000
 
@@ -102,7 +106,7 @@ async function openNetwork(
     byzantine: byzantineOf(manifest, adversaryCode, scratch),
     timeoutMs: timeout,
     ...(tokenLife === undefined ? {} : { tokenLifeMs: tokenLife }),
-    // whom the adversaries treat well and whom not
+    // The seed decides which peers the adversaries deceive.
     seed,
   }
   const network = await upNetwork(dir, options, progress, signal)
@@ -113,7 +117,7 @@ async function openNetwork(
   return grown
 }
 
-/** Adversaries as their processes are told of them; writes the code of those in files beside the network. */
+/** Returns the adversaries' settings for their processes, and writes the code of custom adversaries to `scratch`. */
 function byzantineOf({ network }: Manifest, code: Readonly<Record<string, string>>, scratch: string): Byzantine {
   for (const [name, content] of Object.entries(code)) fs.writeFileSync(path.join(scratch, name), content)
   return Object.fromEntries(
@@ -124,7 +128,7 @@ function byzantineOf({ network }: Manifest, code: Readonly<Record<string, string
   )
 }
 
-/** Lets adversaries that behaved well begin when their time has come, from now on. */
+/** Tells each adversary with a `from` time to start misbehaving once that time has passed, counted from this call. */
 async function beginMisbehaving({ manifest, field, progress, signal }: RealRun): Promise<void> {
   const start = performance.now()
   const turns = Object.entries(manifest.network.byzantine).map(async ([node, entry]) => {
@@ -154,7 +158,7 @@ async function diskTargets(manifest: Manifest, field: Field): Promise<string[]> 
   )
   const targets = needing.flatMap(targetsOf)
   if (targets.length === 0 || disksMissing() !== undefined) return []
-  // whoever leads then may be any of them
+  // Any validator may be the leader when the fault begins, so each needs a disk.
   return field.resolve([...new Set(targets.map(target => (target === 'leader' ? 'validators' : target)))])
 }
 
@@ -175,7 +179,7 @@ async function open(manifest: Manifest, options: RealOptions, cleanups: Cleanup[
   const observer = new Observer(field, recorder, adversaries)
   cleanups.push(() => observer.close())
   const disks = new Disks(path.join(scratch, 'disks'), field)
-  // its processes have to be gone before a disk can go
+  // Cleanups run in reverse order, and the processes must exit before their disks are removed.
   cleanups.splice(cleanups.length - 3, 0, () => disks.removeAll())
   const onDisks = await diskTargets(manifest, field)
   if (onDisks.length > 0) progress(`giving ${onDisks.length} processes disks of their own`)
@@ -207,7 +211,7 @@ async function open(manifest: Manifest, options: RealOptions, cleanups: Cleanup[
     snapshots: new Map(),
     lost: new Set(),
   }
-  // a store that a standby has taken over cannot be read meanwhile
+  // After a takeover the standby is using the store, so the run cannot inspect it.
   if (!manifest.faults.some(({ action }) => action === 'takeover')) field.inspect = name => readPromises(run, name)
   return run
 }
@@ -228,7 +232,7 @@ async function openLoads(
     tokens: load.tokens,
     seconds,
     callLimitMs: callTimeouts * network.timeout,
-    // half of the validators may be all that a change removes
+    // A charter may remove all the validators that a probe knows, if it connects to only half of them.
     reachesAll: changesOf(manifest).length > 0,
     seed,
     see,
@@ -261,15 +265,16 @@ async function warmUp(run: RealRun): Promise<void> {
   await whenPassed(start, lengthMs, signal)
 }
 
-/** Stops all faults, whatever they are, and puts right what they left. */
+/** Heals all links and clocks, and brings every process back. */
 async function heal(run: RealRun): Promise<void> {
   const { field, links } = run
   await links.healAllBut(baseLinks)
   for (const name of field.parties) if (clockShiftOf(field.actor(name))) setClock(field.actor(name), {})
   for (const name of field.validators) field.launchAs(name, undefined)
-  // a bank finds out only with its next record; the end of the run may break this off
+  // A bank notices an old store only when it submits its next record. The end of the run may interrupt this recovery.
   field.onBehind = name => void bringBack(run, name).catch(unlessBug)
-  // a robbed one comes back with its new key; a start with the revoked one may take half a minute to fail
+  // Skip members with a stolen key: they restart with their new key, and a start with the revoked one may take half a
+  // minute to fail.
   await Promise.all(field.parties.filter(name => !field.robbed.has(name)).map(name => bringBack(run, name)))
 }
 
@@ -290,7 +295,7 @@ async function conduct(run: RealRun, breaking: FaultPhase): Promise<void> {
   recorder.see({ type: 'phase', phase: 'healed' })
   const since = performance.now()
   const decided = observer.nextDecision().then(() => performance.now() - since)
-  // without probes, users would go on buying until one of them has filled a block
+  // Without probes, the next verdict would have to wait until a user fills a token block, so flush the auditors.
   if (manifest.load.probes === 0) flushAll(run.market).catch(unlessBug)
   const verdict = await atMost(nextVerdictLimitMs, decided)
   progress(
@@ -313,11 +318,14 @@ const asInFile: FaultPhase = async run => {
 /** The experiment on real processes. */
 export const realEngine: Engine = (manifest, options) => runReal(manifest, options, asInFile)
 
-/** Runs an experiment in whose fault phase something else is done than its file says; the file's faults tell what it needs. */
+/**
+ * Runs an experiment with `breaking` as its fault phase. The manifest's faults then only determine the setup, such as
+ * disks.
+ */
 export async function runReal(manifest: Manifest, options: EngineOptions, breaking: FaultPhase): Promise<EngineRun> {
   const { signal, progress } = options
   signal.throwIfAborted()
-  // every process that starts listens to it
+  // Every starting process adds a listener to the signal.
   setMaxListeners(0, signal)
   if (options.seed < 0) throw new MupibError('usage', `${options.seed} is no seed`)
   const startedAt = new Date().toISOString()
@@ -347,7 +355,7 @@ export async function runReal(manifest: Manifest, options: EngineOptions, breaki
     return await unlessAborted(signal, working)
   } finally {
     progress('ending what was started')
-    // what was broken off may still open things: first they end, then it
+    // Aborted work may still open resources. So clean up, wait for the work to end, and clean up again.
     await cleanUp(cleanups)
     await working.catch(() => {})
     await cleanUp(cleanups)

@@ -1,4 +1,5 @@
-// The processes of a run as faults treat them: each started, ended and stopped by one at a time, and every life and death of theirs written down.
+// Starts, stops, pauses and kills the processes of a run. Operations on one process run one at a time, and every start
+// and exit is recorded in the history.
 
 import { setMaxListeners } from 'node:events'
 import * as fs from 'node:fs'
@@ -31,10 +32,13 @@ import { holdsWithin } from '../../shared/waiting.ts'
 import type { Recorder } from './recorder.ts'
 
 const statusLimitMs = 400
-/** Validators turn a revoked member away, so it waits for them until another member tells it why, or it is killed. */
+/**
+ * The time limit for starting a revoked member. Validators reject it, so it would wait until another member tells it of
+ * its revocation.
+ */
 const revokedStartMs = 5_000
 
-/** What a validator says of itself on /status, as far as a run looks at it. */
+/** The fields of a validator's /status that a run uses. */
 export interface NodeStatus {
   readonly name: string
   readonly state: string
@@ -47,7 +51,7 @@ export interface NodeStatus {
   readonly nullified: readonly string[]
 }
 
-/** A process that has just ended by itself is as good as ended. */
+/** Ignores the error that a process has already exited, and throws any other. */
 function unlessAbsent(error: unknown): void {
   if (!(error instanceof MupibError) || error.code !== 'stopped') throw error
 }
@@ -60,19 +64,19 @@ export class Field {
   readonly #turns = new Map<string, Promise<unknown>>()
   readonly #starts = new Map<string, AbortController>()
   readonly #launches = new Map<string, Launch>()
-  /** With what code a process refused to start, or ended, the last time. */
+  /** The error code with which each process last exited or refused to start. */
   readonly #problems = new Map<string, ErrorCode>()
-  /** Whose store is no longer what the process left. */
+  /** Processes whose store a fault has wiped or replaced. */
   readonly replaced = new Set<string>()
-  /** Those of them that were not started with `--recover` since. */
+  /** The processes in `replaced` that have not been started with `--recover` since. */
   readonly unrecovered = new Set<string>()
-  /** Processes between `pause` and `resume`, which a slow processor must not continue. */
+  /** Processes between `pause` and `resume`. The `slowCpu` fault must not resume them. */
   readonly keptPaused = new Set<string>()
   /** Parties whose certificate is dead. Validators do not let such members in, so those never become ready again. */
   readonly revoked = new Set<string>()
-  /** Members whose key a thief can still use. A recovery would take its records for their own. */
+  /** Members whose key a thief can still use. They must not recover yet, or they would adopt the thief's records. */
   readonly robbed = new Set<string>()
-  /** What faults leave to do once all payments are answered. */
+  /** Steps that faults have deferred until all payments are answered. */
   readonly lastSteps: (() => Promise<void>)[] = []
   /** Banks and auditors that are no members any more, and whose books nobody can read. */
   readonly removed = new Set<string>()
@@ -82,16 +86,16 @@ export class Field {
   readonly retired = new Set<string>()
   /** Auditors and validators that have yet to join. Until then nothing starts them. */
   readonly #newcomers: Set<string>
-  /** A member gets one new certificate after the other: each must fit the key that it has then. */
+  /** Serializes each member's changes of certificate, because a new certificate must match the member's current key. */
   readonly certifying = new KeyedMutex<string>()
-  /** Looks at a process that died, before it is started again. */
+  /** Called to inspect the store of a dead process before it restarts. */
   inspect: ((name: string) => Promise<void>) | undefined
-  /** Hears of a process that has ended because it found its store to be old. */
+  /** Called when a process has exited because it found that its store is old. */
   onBehind: ((name: string) => void) | undefined
   readonly #over = new AbortController()
 
   constructor(network: RunningNetwork, recorder: Recorder) {
-    // one for each process that is starting
+    // Every starting process adds a listener to the signal.
     setMaxListeners(0, this.#over.signal)
     this.files = network.files
     this.validators = network.files.names.validators
@@ -114,7 +118,7 @@ export class Field {
     return this.#http.get(name) ?? ''
   }
 
-  /** Where validators listen themselves, whatever stands between them. */
+  /** Returns the addresses on which the validators listen, bypassing the relay. */
   addresses(): string[] {
     const known = readJson(this.files.peersFile, 'bad_config') as Record<string, readonly string[]>
     return Object.values(known).flatMap(own => own.slice(0, 1))
@@ -136,7 +140,10 @@ export class Field {
     return processesOf(this.actor(name)).some(({ paused }) => paused)
   }
 
-  /** From here on nothing is started, and no death is news: the run ends. Resolves when what is under way is through. */
+  /**
+   * Ends the run: no process starts after this, and exits are no longer recorded. Resolves when pending operations have
+   * finished.
+   */
   async end(): Promise<void> {
     this.#over.abort(new MupibError('stopped', 'the run ends'))
     await Promise.allSettled(this.#turns.values())
@@ -144,14 +151,14 @@ export class Field {
 
   #watch({ actor, run, ended }: StartedProcess): void {
     this.#http.set(actor.name, run.http)
-    // a fault may have given it too little memory
+    // If a fault has limited the process's heap, a crash is expected and is not a bug.
     const isStarved = this.#launches.get(actor.name)?.nodeOptions !== undefined
     void ended.then(({ exitCode, signal }) => {
       if (this.#over.signal.aborted) return
       const code = exitCode === 0 || exitCode === null ? undefined : errorInLog(lastLogLines(actor, 5))?.code
       if (code !== undefined) this.#problems.set(actor.name, code)
       this.#recorder.see({ type: 'life', node: actor.name, state: 'ends', code })
-      // one that is ending already no longer handles SIGTERM
+      // SIGTERM counts as ours too: a process that is already exiting has no handler for it any more.
       const isOurs = signal === 'SIGKILL' || signal === 'SIGTERM'
       if (exitCode !== 0 && !isOurs && code === undefined && !isStarved)
         this.#recorder.see({
@@ -180,12 +187,12 @@ export class Field {
     if (names.some((name, at) => this.#turns.get(name) !== turns[at])) await this.whenIdle(names)
   }
 
-  /** Resolves when everybody for whom the authority was asked goes on with its new certificate, and all charters are final. */
+  /** Resolves when all queued changes of certificates have taken effect, and all charters are final. */
   async whenCertified(): Promise<void> {
     await Promise.all([...this.parties, 'validators'].map(name => this.certifying.run(name, async () => {})))
   }
 
-  /** How the process is started from now on; undefined as usual. */
+  /** Sets the options for the process's future starts. Undefined restores the default. */
   launchAs(name: string, launch: Launch | undefined): void {
     if (launch) this.#launches.set(name, launch)
     else this.#launches.delete(name)
@@ -233,12 +240,12 @@ export class Field {
     })
   }
 
-  /** Starts a process that does not run; what it refuses with is returned. */
+  /** Starts a process unless it is running. Returns the error if it refuses to start. */
   start(name: string): Promise<MupibError | undefined> {
     return this.exclusive(name, () => (this.isRunning(name) ? Promise.resolve(undefined) : this.#start(name)))
   }
 
-  /** Starts a newcomer for the first time, and tells everybody its address. Throws what it refuses with. */
+  /** Starts a newcomer for the first time, and tells everybody its address. Throws if it refuses to start. */
   join(name: string): Promise<void> {
     return this.exclusive(name, async () => {
       await startServices(
@@ -253,7 +260,10 @@ export class Field {
     })
   }
 
-  /** Starts a node for the first time, once a charter has made it a standby, and tells everybody its address. Throws what it refuses with. */
+  /**
+   * Starts a node for the first time, once a charter has made it a standby, and tells everybody its address. Throws if
+   * it refuses to start.
+   */
   async standBy(name: string): Promise<void> {
     this.#newcomers.delete(name)
     const refusal = await this.start(name)
@@ -278,7 +288,7 @@ export class Field {
   async #start(name: string): Promise<MupibError | undefined> {
     this.#over.signal.throwIfAborted()
     if (this.#newcomers.has(name)) return new MupibError('not_found', `${name} has not joined yet`)
-    // each further attempt would hold up the run for as long as a start may take
+    // Do not start a revoked member that has failed before: each attempt would block the run until it times out.
     if (this.revoked.has(name) && ['timeout', 'bad_certificate'].includes(this.#problems.get(name) ?? ''))
       return new MupibError('certificate_dead', `${name} is revoked`)
     this.#recorder.see({ type: 'life', node: name, state: 'starts', code: undefined })
@@ -302,7 +312,10 @@ export class Field {
     }
   }
 
-  /** Why it does not run by its own word; undefined if it runs, or was ended. */
+  /**
+   * Returns the error code with which a process exited or refused to start. Undefined if it runs, or if the run stopped
+   * it.
+   */
   problem(name: string): ErrorCode | undefined {
     return this.isRunning(name) ? undefined : this.#problems.get(name)
   }
@@ -328,13 +341,16 @@ export class Field {
     return path.join(this.actor(name).folder, hasChannels ? 'channels' : 'store')
   }
 
-  /** Lets a stopped validator vote again beyond what others hold of it. Its refusal is returned. */
+  /**
+   * Runs `node rejoin` for a stopped validator, so that it may vote again in later views. Returns the error text if
+   * that fails.
+   */
   async allowRejoin(name: string): Promise<string | undefined> {
     const { exitCode, errors } = await runProgram(['node', 'rejoin', '--config', this.actor(name).configFile, '--yes'])
     return exitCode === 0 ? undefined : errors
   }
 
-  /** A page of a process as it answers now; undefined if it does not, in time. */
+  /** Fetches JSON from a process's HTTP API. Returns undefined on an error or a timeout. */
   async get<T>(name: string, page: string, limitMs: number = statusLimitMs): Promise<T | undefined> {
     try {
       return await getJson<T>(page, this.http(name), limitMs)
@@ -347,18 +363,18 @@ export class Field {
     return this.get<NodeStatus>(name, '/status')
   }
 
-  /** The status of the validator that is farthest; undefined if nobody answers. */
+  /** Returns the status of the validator with the highest view, or undefined if none answers. */
   async farthest(): Promise<NodeStatus | undefined> {
     const answers = await Promise.all(this.validators.map(name => this.status(name)))
     return answers.filter(status => status !== undefined).sort((a, b) => b.view - a.view)[0]
   }
 
-  /** Whoever leads, by the word of those that are farthest; the first validator if nobody answers. */
+  /** Returns the leader according to the validator with the highest view, or the first validator if none answers. */
   async leader(): Promise<string> {
     return (await this.farthest())?.leader ?? this.validators[0]!
   }
 
-  /** Names for what an experiment file calls its targets. */
+  /** Resolves an experiment file's targets, such as `leader` or `all`, to process names. */
   async resolve(targets: readonly string[]): Promise<string[]> {
     const names: string[] = []
     for (const target of targets) {

@@ -1,4 +1,5 @@
-// Bringing a process back whatever was done to it: continued, started, and where its store is damaged or lacks votes, emptied and let rejoin.
+// Brings a process back after any fault: resumes it, starts it, and, if its store is damaged or lacks votes, has it
+// recover or rejoin.
 
 import { join } from 'node:path'
 import { readConfig } from '../../../node/common/runtime/files.ts'
@@ -13,13 +14,13 @@ import type { FaultContext } from './faults/fault.ts'
 export const votingLimitMs = 15_000
 
 /**
- * Makes a process run in good order. A validator whose store is damaged, or that says it lacks votes, gets an empty store and the operator's
- * word that it may vote again. What cannot be put right is told, and the rules still hold for it.
+ * Gets a process running again. A validator with a damaged store gets an empty one, and one that lacks votes rejoins.
+ * If the process cannot be repaired, the run reports that and still checks the rules for it.
  */
 export async function bringBack(context: FaultContext, name: string): Promise<void> {
   const { field, lost, progress, recorder } = context
   await field.resume(name)
-  // a store that was refused is refused again
+  // Do not retry a store that the process has already refused as damaged.
   const known = field.problem(name)
   const refusal = known !== undefined && damageCodes.has(known) ? known : (await field.start(name))?.code
   if (!field.validators.includes(name)) {
@@ -38,13 +39,13 @@ export async function bringBack(context: FaultContext, name: string): Promise<vo
   if (lost.has(name)) return
   const state = await field.untilState(name, ['voting', 'standby', 'suspended', 'halted'], votingLimitMs)
   if (state !== 'suspended') return
-  // it may be over before the observer has connected again
+  // Record the suspension here, because it may end before the observer has reconnected.
   recorder.see({ type: 'life', node: name, state, code: 'needs_rejoin' })
   progress(`${name} lacks votes: it rejoins`)
   await rejoin(context, name)
 }
 
-/** Waits for new certificates, and does what their parties need if an old store came in between. */
+/** Waits for pending changes of certificates, and then repairs the parties that got an old store meanwhile. */
 export async function finishCertifying(context: FaultContext): Promise<void> {
   const { field, purchases } = context
   await field.whenCertified()
@@ -57,7 +58,10 @@ export async function finishCertifying(context: FaultContext): Promise<void> {
   await purchases.reopenAccounts().catch(unlessBug)
 }
 
-/** An auditor that was started while its bank was away finds out later that its store is old, and ends. */
+/**
+ * Waits until auditors with a replaced store have checked it. One that started while its bank was down notices an old
+ * store late, and exits.
+ */
 export async function finishStoreChecks(context: FaultContext): Promise<void> {
   const { field, lost, recorder } = context
   const endsAt = performance.now() + votingLimitMs
@@ -66,7 +70,8 @@ export async function finishStoreChecks(context: FaultContext): Promise<void> {
     const status = () => field.get<{ readonly isStoreChecked: boolean }>(name, '/status')
     let told = await status()
     for (; told?.isStoreChecked === false && performance.now() < endsAt; told = await status()) await pause(againMs)
-    // it believes nothing under a revoked key, so it may never find out; its operator knows (docs/operators.md)
+    // An auditor trusts nothing signed with its revoked key, so it may never notice the old store. Its operator must
+    // start the recovery (docs/operators.md).
     const isBlind =
       field.unrecovered.has(name) && recorder.history.some(event => event.type === 'revoked' && event.party === name)
     if (told && !isBlind) continue
@@ -76,7 +81,7 @@ export async function finishStoreChecks(context: FaultContext): Promise<void> {
   }
 }
 
-/** Has auditors recover once more if they can now hear from a bank that they had to do without. */
+/** Has auditors recover again if a bank that their first recovery left out is now available. */
 export async function recoverWithAllBanks(context: FaultContext): Promise<void> {
   const { field, manifest, recorder } = context
   for (const { name } of field.files.auditors) {
@@ -88,7 +93,10 @@ export async function recoverWithAllBanks(context: FaultContext): Promise<void> 
   }
 }
 
-/** Has a bank or an auditor take up what others hold of its lost store. Returns why it refuses, if it does. */
+/**
+ * Restarts a bank or an auditor with `--recover`, to rebuild its lost store from other parties. Returns the reason if
+ * that fails.
+ */
 async function recover(
   { field, manifest, progress }: FaultContext,
   name: string,
@@ -96,7 +104,7 @@ async function recover(
 ): Promise<string | undefined> {
   if (field.robbed.has(name)) return 'its key is stolen'
   progress(`${name} has an old store: it recovers`)
-  // an auditor may be back at the bank that it had left
+  // Never leave out the auditor's own bank: the auditor may have switched back to it.
   const own = readConfig(join(field.actor(name).folder, 'config.json')).raw('bank')
   const others = without.filter(bank => bank !== own)
   field.launchAs(name, { options: ['--recover', ...others.flatMap(bank => ['--without', bank])] })
@@ -113,7 +121,8 @@ async function rejoin({ field, recorder }: FaultContext, name: string): Promise<
   })
   problem ??= refusal?.message
   if (problem === undefined) {
-    // with a quorum up it votes once a block is final beyond its old votes: only then the next store may be lost
+    // Wait until it votes again, which takes a final block beyond its old votes. Only then may the run destroy another
+    // store.
     await field.untilState(name, ['voting', 'halted'], votingLimitMs)
     return
   }

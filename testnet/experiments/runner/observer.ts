@@ -1,4 +1,5 @@
-// Watches a run from outside: what validators make final, their state and size, their accusations. It asks again and again; nobody waits on it.
+// Watches a run from outside, by polling: the validators' final blocks, state, memory and evidence. Nothing in the
+// network waits for it.
 import { setMaxListeners } from 'node:events'
 import * as fs from 'node:fs'
 import { nodeEvents } from '../../../cli/terminal/node-events.ts'
@@ -52,7 +53,7 @@ class NodeWatch {
       try {
         for await (const event of nodeEvents(this.#field.http(this.name), this.#stopped)) {
           if (event.type === 'status') {
-            // it may have been away, or have another store now: everything is looked at anew
+            // A new connection: the node may have restarted with another store, so read all its blocks again.
             this.#next = 1
             this.#note(String(event.state) === 'suspended')
           }
@@ -61,7 +62,7 @@ class NodeWatch {
           if (event.type === 'block' || event.type === 'status') this.#pump()
         }
       } catch {
-        // it does not answer; the next try shows whether it does again
+        // The node does not answer. Try again after the pause.
       }
       await pause(200, this.#stopped)
     }
@@ -104,7 +105,7 @@ class NodeWatch {
       )
       if (!page || page.length === 0) return
       for (const block of page) this.#see(block)
-      // a new connection has everything read anew meanwhile
+      // If a new connection has reset `#next` meanwhile, keep that, so that all blocks are read again.
       if (this.#next === from) this.#next = from + page.length
       if (page.length < pageSize) return
     }
@@ -195,7 +196,10 @@ export class Observer {
     this.#recorder.see({ type: 'timeout', node, timeoutMs })
   }
 
-  /** Votes that a node holds of others, as far as it shows them. Its own may not be on disk yet, and have not left it. */
+  /**
+   * Records the votes of other validators that a node shows. Its own vote is skipped, because it may be neither stored
+   * nor sent yet.
+   */
   #noteSigned(holder: string, { view, notarized, nullified }: NodeStatus): void {
     const see = (node: string, kind: 'notarize' | 'nullify', digest: string, outcome: string): void => {
       const key = `${node} ${view} ${kind} ${digest} ${outcome}`
@@ -207,7 +211,7 @@ export class Observer {
     for (const validator of nullified) see(validator, 'nullify', '', '')
   }
 
-  /** Looks at what every honest validator holds against others. */
+  /** Records the evidence that each honest validator holds against other validators. */
   async readEvidence(): Promise<void> {
     for (const by of this.#field.validators) {
       if (this.#adversaries.includes(by) || this.#field.pid(by) === undefined) continue

@@ -1,5 +1,5 @@
-// What others hold of a party's word has to be on its disk. This looks at the store of a party that has died, before it starts
-// again: later it might make good what it had lost, and nobody would notice.
+// Checks that a party has stored everything that it told others. The check reads a dead party's store before it
+// restarts, because a running party might repair the loss unnoticed.
 import * as path from 'node:path'
 import { PaymentStore } from '../../../node/auditor/authorization/payment-store.ts'
 import type { AuditPage } from '../../../node/auditor/reports/audit.ts'
@@ -75,12 +75,12 @@ async function lackingUnits(run: RealRun, folder: string, network: string): Prom
   return lacking ?? []
 }
 
-/** How long a bank's start waits for auditors to be asked, in milliseconds. One that has its own troubles is left out. */
+/** How long a bank's restart waits for the auditors' answers, in milliseconds. A slower auditor is skipped. */
 const askingMs = 100
 
 /** Returns the transfers that a bank has confirmed, from the first page of each auditor's books. */
 async function confirmedBy({ field, market, manifest }: RealRun, bank: string) {
-  // otherwise "paid" may be a thief's word, or an operator's ruling
+  // After a theft or a removal, "paid" may come from a thief or from an operator's ruling, not from the bank.
   if (manifest.faults.some(({ action }) => action === 'stealKey') || field.removed.has(bank)) return []
   const asked = [...market.auditors].map(async ([auditor, call]) => {
     const page = await atMost(askingMs, call<AuditPage>('POST', '/audit', { of: 'settlements' }).catch(unlessBug))
@@ -92,7 +92,10 @@ async function confirmedBy({ field, market, manifest }: RealRun, bank: string) {
   return (await Promise.all(asked)).flat()
 }
 
-/** Auditors repeat what a bank has lost, so the books at the end would not show it. */
+/**
+ * Checks that a dead bank has stored the transfers that it confirmed. Auditors resend lost ones, so the final books
+ * would hide the loss.
+ */
 async function readTransfers(run: RealRun, bank: string, network: string): Promise<void> {
   const confirmed = await confirmedBy(run, bank)
   if (confirmed.length === 0) return
@@ -108,7 +111,7 @@ async function readTransfers(run: RealRun, bank: string, network: string): Promi
   if (lacking) run.recorder.see({ type: 'promised', node: bank, payments: confirmed.length, lacking })
 }
 
-/** Holds the store of a process that does not run against what users and auditors were told. */
+/** Compares the store of a stopped process with what that process told users and auditors. */
 export async function readPromises(run: RealRun, name: string): Promise<void> {
   const { field, purchases, recorder } = run
   const { kind, folder } = field.actor(name)

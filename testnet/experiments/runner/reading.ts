@@ -1,4 +1,5 @@
-// The end of a run: what is open is finished, everybody catches up, and then everything is read: first from the running nodes, then from their files.
+// The end of a run: finishes open work, waits for validators to catch up, and reads the final state, first from the
+// running nodes and then from their stores.
 
 import { signingMsMax } from '../../../node/auditor/recovery/doubted-approvals.ts'
 import type { FrozenTransfer } from '../../../node/auditor/recovery/frozen-transfers.ts'
@@ -30,12 +31,12 @@ import type { RealRun } from './real-run.ts'
 import { checkRemovedBank, type RemovedBank, readRemovedBank, ruleOn, ruleOnPerhapsPaid } from './removed-banks.ts'
 import { type Read, readAnswers, readChain, readStore, type StoredChain } from './stores.ts'
 
-/** Bounds for failure only, in milliseconds. */
+/** Time limits in milliseconds. Only a failing run reaches them. */
 const drainLimitMs = 45_000
 const hopelessLimitMs = 5_000
 const catchUpLimitMs = 30_000
 const readLimitMs = 5_000
-/** Records that every node is asked for at the end; of more, the newest. */
+/** At the end, each running node is asked for at most this many records, the newest ones. */
 const readsMax = 600
 const readsAtOnce = 4
 const bookReadsMax = 4
@@ -47,7 +48,7 @@ function marketOf({ market, field }: RealRun): Market {
   return { ...market, banks: without(field.removed, market.banks), auditors: without(field.revoked, market.auditors) }
 }
 
-/** Returns the tills that still wait for an auditor when every payment has had its time. */
+/** Returns the tills that still wait for an auditor after all payment deadlines have passed. */
 async function tillsWithOpenSales({ field, manifest }: RealRun): Promise<string[]> {
   let tills = field.files.names.vendors.filter(name => !field.revoked.has(name))
   await holdsWithin(manifest.load.deadline + 2 * pauses.capMs, againMs, async () => {
@@ -69,7 +70,10 @@ function recoveryAheadMs({ manifest: { faults } }: RealRun, auditor: string): nu
   return jumps.reduce((sum, by) => sum + Math.max(0, by), 0)
 }
 
-/** Has every honest user buy once more, and every till sell. Returns what fails: declining everything leaves nothing open. */
+/**
+ * Has every honest user buy once more, and every till sell, and returns the failures. Without this, a party that
+ * declines everything would look healthy.
+ */
 async function failedLastPurchases(run: RealRun): Promise<string[]> {
   const { field, purchases, manifest } = run
   const tills = field.files.names.vendors.filter(name => name !== tillName && !field.revoked.has(name))
@@ -90,7 +94,8 @@ async function failedLastPurchases(run: RealRun): Promise<string[]> {
     flushAll(marketOf(run), hopelessLimitMs),
   )
   if (!outcomes) return ['purchases after the faults get no answer']
-  // a thief's declines have users spend tokens twice; a search checks that they are charged for no more than those
+  // A thief's false declines lead users to spend tokens twice, which may block them. A search checks that they are
+  // charged only for those tokens.
   const mayBeBlocked = liedAboutIn(run.recorder).size > 0
   return outcomes
     .filter(({ result, reason }) => result !== 'delivered' && !(mayBeBlocked && reason === 'blocked'))
@@ -105,7 +110,7 @@ export async function settle(run: RealRun, isDeciding: boolean): Promise<BooksSe
   const { purchases, probes, recorder, progress } = run
   const { channels } = run.manifest.load
   progress('no more payments; what is open is finished')
-  // from a network that decides nothing there is nothing to wait for
+  // If the ledger decides nothing, open payments cannot finish, so wait only briefly.
   const limitMs = isDeciding ? drainLimitMs : hopelessLimitMs
   const flush = (): Promise<boolean> => flushAll(marketOf(run), hopelessLimitMs)
   const [isIdle] = await Promise.all([purchases.drain(limitMs, flush), probes.drain(limitMs)])
@@ -131,13 +136,13 @@ export async function settle(run: RealRun, isDeciding: boolean): Promise<BooksSe
     ruleOnPerhapsPaid(marketOf(run), run.field, removed).catch(error => leave(unlessBug(error).message))
   await rule()
   let isFlushed = isDeciding && (await flushAll(marketOf(run)))
-  // tills may still be bringing sales back, whose transfers are frozen, too
+  // Tills may still be restoring lost sales to an auditor, which freezes their transfers too.
   for (let left = bookReadsMax; isDeciding && !isFlushed && left > 0 && (await rule()); left--)
     isFlushed = await flushAll(marketOf(run))
   const checked = Promise.all(purchases.honest.map(user => user.checkRestored()))
   // a till may still bring back a lost sale, whose tokens stay unchecked while they are queued
   if (!(await flushingUntil(checked, limitMs, flush))) leave('a restored wallet has unchecked tokens')
-  // only on request, since they count in the run's figures
+  // Make the last purchases only if the file sets `rest`, because they count in the run's figures.
   if (isIdle && isFlushed && run.manifest.phases.rest !== undefined) {
     for (const failure of await failedLastPurchases(run)) leave(failure)
     isFlushed = await flushAll(marketOf(run))
@@ -153,7 +158,10 @@ export async function settle(run: RealRun, isDeciding: boolean): Promise<BooksSe
   return agreedBooks(run, removed).catch(error => leave(`the books are not counted: ${unlessBug(error).message}`))
 }
 
-/** Has operators pay the approvals that their auditors doubt, if they have reason to. */
+/**
+ * Has operators pay for the approvals that their auditors doubt. Only a changed certificate together with a lost store
+ * or an impostor explains such doubts.
+ */
 async function payDoubted(run: RealRun, removed: RemovedBank | undefined): Promise<void> {
   const { faults, load } = run.manifest
   for (const [name, auditor] of marketOf(run).auditors) {
@@ -161,7 +169,7 @@ async function payDoubted(run: RealRun, removed: RemovedBank | undefined): Promi
       continue
     const listed = await auditor<Omit<FrozenTransfer, 'amount' | 'received'>[]>('GET', '/frozen')
     const doubted = listed.filter(({ isBooked, vendor }) => !isBooked && vendor !== Accomplice.vendor)
-    // they cannot be paid sooner
+    // An operator cannot pay for a doubted approval until the payment's deadline has passed.
     if (doubted.length > 0) await pause(load.deadline + signingMsMax, run.signal)
     for (const { payment } of doubted) {
       await ruleOn(auditor, payment, removed)
@@ -170,7 +178,10 @@ async function payDoubted(run: RealRun, removed: RemovedBank | undefined): Promi
   }
 }
 
-/** Returns the sales on which a thief's lie has left till and auditor at odds for good, if the till has told its vendor. */
+/**
+ * Returns the sales on which a thief's lie has left till and auditor in lasting disagreement, and which the till has
+ * logged for its vendor.
+ */
 function disputedSales({ field, recorder }: RealRun): Set<string> {
   const liedAbout = liedAboutIn(recorder)
   const tills = liedAbout.size > 0 ? field.files.vendors : []
@@ -181,7 +192,7 @@ function disputedSales({ field, recorder }: RealRun): Set<string> {
   return new Set(told.map(({ payment }) => payment).filter(payment => liedAbout.has(payment)))
 }
 
-/** Reads the books, and again where they differ: tills hear a little later that an auditor has lost something. */
+/** Reads the books, and retries while they differ, because tills learn with a delay that an auditor has lost data. */
 async function agreedBooks(run: RealRun, removed: RemovedBank | undefined): Promise<BooksSeen> {
   const { lost, purchases, signal } = run
   for (let attempt = 1; ; attempt++) {
@@ -193,7 +204,7 @@ async function agreedBooks(run: RealRun, removed: RemovedBank | undefined): Prom
       isMisled: liedAboutIn(run.recorder).size > 0,
     }
     const all = await readBooks(marketOf(run), purchases, excused, signal)
-    // nobody gives a till its sales back
+    // A till cannot recover lost sales, so skip the accounts of its deliveries.
     const isLost = ({ name }: { readonly name: string }): boolean =>
       [...lost].some(till => name.startsWith(`${till} has delivered`))
     const accounts = all.accounts.filter(account => !isLost(account))
@@ -213,7 +224,9 @@ const honestOf = ({ field, adversaries }: RealRun): string[] =>
 
 const stayingOf = (run: RealRun): string[] => honestOf(run).filter(name => !run.field.retired.has(name))
 
-/** Returns the validators that only follow: they reach every height, so no other check would notice. */
+/**
+ * Returns the honest validators that follow without voting. They reach every height, so no other check would notice.
+ */
 async function notVoting(run: RealRun): Promise<string[]> {
   const names = honestOf(run).filter(name => !run.lost.has(name))
   const states = await Promise.all(names.map(name => run.field.untilState(name, ['voting', 'halted'], votingLimitMs)))
@@ -251,7 +264,10 @@ interface ShownRecord {
 
 const bytes = (hex: string): Uint8Array => Buffer.from(hex, 'hex')
 
-/** What a node answers for a record now; undefined if it says nothing in time, which is no word on the record. */
+/**
+ * Asks a node for its answer to a record. Returns undefined if the request fails, which does not mean that the node
+ * lacks the record.
+ */
 async function ask(http: string, record: string): Promise<Read | undefined> {
   try {
     const { proof } = await readPage<ShownRecord>(http, `/records/${record}`, { limitMs: readLimitMs })
@@ -312,7 +328,7 @@ export async function finishReading(run: RealRun, books: BooksSeen | undefined):
     best = seen.height
     chain = await readChain(actor)
   }
-  // whoever goes on with a key that was revoked or replaced has stolen it
+  // A user that keeps buying with a revoked or replaced key plays a thief, so it does not count as honest.
   const isHonest = (shopper: Shopper): boolean =>
     shopper instanceof WalletShopper && !changesCertificate(run.manifest.faults, shopper.name)
   for (const shopper of purchases.shoppers)
@@ -349,7 +365,10 @@ function writeFinals({ observer, recorder }: RealRun, chain: StoredChain | undef
   }
 }
 
-/** Returns what a bank or an auditor logs only if somebody else broke the rules of the ledger or of the books. */
+/**
+ * Returns the log events of banks and auditors that count as bugs, because they mean that another party broke the
+ * rules.
+ */
 function neverLoggedIn(history: readonly HistoryEvent[]): ReadonlySet<string | undefined> {
   const isMisled = history.some(event => event.type === 'lie' && event.route === 'POST /redemptions')
   return new Set(['contradiction', ...(isMisled ? [] : ['redemption_differs'])])
@@ -381,7 +400,7 @@ function readLogs({ field, recorder, adversaries }: RealRun): void {
         recorder.see({ type: 'finding', auditor: name, kind: finding, payment: payload, faults })
       if (event === 'expired' && publication !== undefined && time !== undefined)
         recorder.see({ type: 'kept', bank: name, publication, time: Date.parse(time), redemptionMs })
-      // its clock may have jumped
+      // A node that rejects its own proposal has a bug, unless the reason is the time: its clock may have jumped.
       if (event === 'proposal_rejected' && leader === name && !reason?.startsWith('its time'))
         recorder.see({ type: 'bug', node: name, text: `its own proposal is invalid: ${reason}` })
       const isBug =

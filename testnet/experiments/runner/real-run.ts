@@ -4,7 +4,7 @@ import type { RunningNetwork } from '../../network/network.ts'
 import type { FaultContext } from './faults/fault.ts'
 import type { Observer } from './observer.ts'
 
-/** Everything that a run is made of once it stands. */
+/** All parts of a run, once its network is up. */
 export interface RealRun extends FaultContext {
   readonly network: RunningNetwork
   readonly observer: Observer

@@ -1,4 +1,4 @@
-// Writes down what is seen of a run, each with its time on a clock that nobody sets.
+// Records the events of a run, with times from a monotonic clock.
 import type { HistoryEvent, Seen } from '../history.ts'
 
 export class Recorder {

@@ -1,4 +1,5 @@
-// What a removed bank has paid. Its store tells the checks, and also operators who get no last statement.
+// Reads from a removed bank's store what it has paid. The checks use that, and so do operators who get no last
+// statement.
 
 import { writeLastStatement } from '../../../cli/bank/last-statement.ts'
 import type { WoundUp } from '../../../node/auditor/recovery/bank-wind-up.ts'
@@ -47,8 +48,8 @@ export function ruleOn(auditor: Operator, payment: string, removed: RemovedBank 
 }
 
 /**
- * Has operators rule on the transfers that another bank may have paid, and returns whether there were any. Only a removal
- * or a lost store is a reason for them.
+ * Has operators rule on the transfers that another bank may have paid, and returns whether there were any. Such
+ * transfers are expected only after a bank's removal or an auditor's lost store.
  */
 export async function ruleOnPerhapsPaid(
   { files, auditors }: Market,
@@ -85,7 +86,8 @@ export async function checkRemovedBank(
     .flatMap(({ rows }) => rows)
     .filter(({ kind, amount, reference }) => kind === 'transfer' && amount !== '0' && paid.has(reference))
     .map(({ reference }) => reference)
-  // without a last statement, whoever has lost a store takes the transfers that tills show for paid (docs/design/recovery.md)
+  // Without a last statement, an auditor that has lost its store assumes that the transfers shown by tills are paid
+  // (docs/design/recovery.md), so skip it.
   const whole = [...auditors].filter(([auditor]) => hasLastStatement || !field.replaced.has(auditor))
   const unpaid = (await Promise.all(whole.map(([, auditor]) => settlementsOf(auditor))))
     .flat()

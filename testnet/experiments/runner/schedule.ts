@@ -3,14 +3,14 @@ import type { ActionName, Fault } from '../file/manifest.ts'
 
 /** One stretch of a fault, in milliseconds since the fault phase began. */
 export interface Stretch {
-  /** Its place in the experiment file. */
+  /** The fault's index in the experiment file. */
   readonly fault: number
   readonly from: number
   /** The same as `from` if it is over at once. */
   readonly to: number
 }
 
-/** What is done in a moment and not held. */
+/** Actions that take effect at once, and have no duration by default. */
 const momentary: ReadonlySet<ActionName> = new Set<ActionName>([
   'reset',
   'killAtBoundary',
@@ -32,7 +32,10 @@ const momentary: ReadonlySet<ActionName> = new Set<ActionName>([
   'restartWallets',
 ])
 
-/** The stretches of all faults, by when they begin. What would begin after the phase is left out, what would outlast it ends with it. */
+/**
+ * Returns the intervals of all faults, sorted by start. Those that would begin after the phase are dropped, and the
+ * others end with it at the latest.
+ */
 export function stretchesOf(faults: readonly Fault[], phaseMs: number): Stretch[] {
   return faults.flatMap(stretchesOfOne(phaseMs)).sort((a, b) => a.from - b.from || a.fault - b.fault)
 }

@@ -5,7 +5,7 @@ import type { SeededRandom } from '../../shared/random.ts'
 
 export type FileType = 'log' | 'table' | 'manifest' | 'current'
 
-/** What was done, for people. */
+/** The damaged file, and a description for the report. */
 export interface Damage {
   readonly file: string
   readonly text: string

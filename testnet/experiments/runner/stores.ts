@@ -1,4 +1,4 @@
-// What the stores of a run hold when everything has stopped: read from the files, with nothing of the running network in between.
+// Reads the validators' stores directly from their files, after the processes have stopped.
 import { createHash } from 'node:crypto'
 import { checkNode } from '../../../cli/node/check.ts'
 import { toMupibError } from '../../../node/common/runtime/errors.ts'
@@ -53,8 +53,8 @@ async function reading<T>(actor: Actor, read: (database: Database, genesis: Gene
 }
 
 /**
- * Returns digests over everything that equal nodes have equal: blocks and records without their signatures, answers and state;
- * and over what pruning leaves of that.
+ * Hashes what must be equal at all nodes. `content` covers blocks, records without their signatures, answers and state.
+ * `chain` covers only what survives pruning.
  */
 async function contentOf(database: Database): Promise<Pick<StoreSeen, 'content' | 'chain' | 'pruned'>> {
   const chain = new ChainStore(database)
@@ -107,7 +107,10 @@ class Members {
       this.#byCertificate.set(certificate.fingerprint, { name, role, deadSince: Infinity })
   }
 
-  /** Name and role of a signer at a height; the role is `none` if it was nobody, or dead. */
+  /**
+   * Returns a signer's name and role at a height. The role is `none` if the certificate is unknown, not yet admitted,
+   * or dead.
+   */
   at(certificate: string, height: number): { signer: string; role: string } {
     const known = this.#byCertificate.get(certificate)
     if (!known) return { signer: certificate, role: 'none' }
@@ -201,7 +204,8 @@ export function readChain(actor: Actor): Promise<StoredChain> {
         const used: string[] = []
         const unfounded: string[] = []
         for (const { payload, signature, tokens } of answer.transactions.map(decodeTransactionVerdict)) {
-          // what its holder signed for another auditor, or not at all, counts for nothing
+          // A thief's block, or a payment that the user did not sign for this auditor, does not count as consuming its
+          // tokens.
           const counts =
             record.kind === 'tokenBlock' && by.signer !== thiefClient && verifyPayload(payload, record.user, signature)
           for (const token of tokens) {

@@ -1,4 +1,5 @@
-// What many runs leave: their report as JSON and as a page, tables of runs and of series, and each chart as a picture of its own.
+// Writes the output of many runs: the report as JSON and HTML, CSV tables of runs and time series, and each chart as
+// SVG.
 import { mkdirSync } from 'node:fs'
 import * as path from 'node:path'
 import { writeAtomic } from '../../../node/common/runtime/files.ts'

@@ -82,7 +82,7 @@ export function sweepReport(
   }
 }
 
-/** Values are there to be compared, so a pass of one does not make up for another that showed nothing. */
+/** A sweep compares its values, so one inconclusive run makes the whole sweep inconclusive. */
 const worstOf = (runs: RunsReport['runs']): RunsReport['outcome'] =>
   (['fail', 'unknown'] as const).find(bad => runs.some(({ outcome }) => outcome === bad)) ?? 'pass'
 

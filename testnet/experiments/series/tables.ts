@@ -8,7 +8,7 @@ const digits = 3
 /** The values of a sweep are kept as they were typed. A negative number must not be written as text. */
 const cellOf = (value = ''): string | number => (/^-\d+(\.\d{1,3})?$/.test(value) ? Number(value) : value)
 
-/** What tells a run from the others. */
+/** Returns the columns that identify a run: the swept value, if any, and the seed. */
 const keysOf = ({ parameter, runs }: RunsReport, at: number) => ({
   ...(parameter === undefined ? {} : { [parameter]: cellOf(runs[at]!.value) }),
   seed: runs[at]!.seed,

@@ -14,7 +14,7 @@ type Values = readonly (number | null | undefined)[]
 
 /** Four of five runs are in the band. */
 const band = [0.1, 0.9] as const
-/** Counts are those of the last second. */
+/** Rates are averaged over a sliding window of this length. */
 const windowMs = 1_000
 
 function perSecond(counts: readonly number[], everyMs: number): number[] {
@@ -80,7 +80,7 @@ function pointsOf(all: readonly Values[], everyMs: number, endMs: number): Chart
   })
 }
 
-/** Returns the marks that are true of every line, and whether others are left out. */
+/** Returns the marks of phases and faults that all manifests share, and whether any others were left out. */
 function sharedMarks(manifests: readonly Manifest[]): { marks: ChartMark[]; isPartial: boolean } {
   const all = manifests.map(marksOf)
   const marks = all[0]!.filter(mark => all.every(own => own.some(other => isDeepStrictEqual(mark, other))))

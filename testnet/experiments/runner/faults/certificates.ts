@@ -1,4 +1,4 @@
-// Certificates that change in mid-load, by the steps of docs/operators.md.
+// Faults that change certificates under load, following the steps of docs/operators.md.
 
 import * as fs from 'node:fs'
 import * as path from 'node:path'
@@ -22,19 +22,23 @@ const folderOf = ({ field }: FaultContext, name: string): string =>
 export const revoke: Begin<'revoke'> = async (context, { member }) => {
   decide(context, member, 'revocation', async asking => {
     if (context.field.revoked.has(member)) return `the certificate of ${member} is revoked already`
-    // a name does not say which key is meant if there were several; the flooder has only one, and no folder
+    // Pass the certificate, because a name is ambiguous after a change of key. The flooder has no folder, but only one
+    // key.
     const named = member === floodClient ? member : certificateIn(folderOf(context, member))
     const { height } = await authority.revoke(asking, named, 'experiment')
     context.field.revoked.add(member)
     context.recorder.see({ type: 'revoked', party: member })
-    // it goes on trying, but nobody will answer it any more
+    // A revoked user keeps retrying but gets no answer, so the run must not wait for it.
     context.purchases.shoppers.find(({ name }) => name === member)?.stopWaiting()
     return `the certificate of ${member} is revoked at height ${height}`
   })
   return { nodes: [member], text: `certificate of ${member} revoked`, end: nothingToEnd }
 }
 
-/** Honest parties name the first bank in place of one that was removed. Cheats go on with its tokens. */
+/**
+ * Switches honest parties from a removed bank to the first bank. Cheating users keep spending the removed bank's
+ * tokens.
+ */
 async function leaveBank({ field, purchases }: FaultContext, removed: string): Promise<void> {
   const { bank, auditors, vendors } = field.files
   const rename = (folder: string): void => editConfig(path.join(folder, 'config.json'), () => ({ bank: bank.name }))
@@ -88,7 +92,7 @@ export const renew: Begin<'renew'> = async (context, { member, validFor }) => {
   return { nodes: [member], text: `certificate of ${member} renewed`, end: nothingToEnd }
 }
 
-/** A user goes on with a new key in an empty wallet. So does the old wallet, as it would in the hands of a thief. */
+/** Gives a user a new key and an empty wallet. The old wallet keeps buying too, as it would in a thief's hands. */
 async function replaceWallet(context: FaultContext, asking: Asking, name: string): Promise<void> {
   const { purchases, random } = context
   const label = `${name}-${random.word()}`
@@ -106,7 +110,7 @@ export const admit: Begin<'admit'> = async (context, { member }) => {
   return { nodes: [member], text: `${member} admitted with a new key`, end: nothingToEnd }
 }
 
-/** The steps of docs/operators.md, and then a new user. */
+/** Admits an auditor by the steps of docs/operators.md, and then adds a user of that auditor. */
 export const join: Begin<'join'> = async (context, { member }) => {
   const { field, purchases } = context
   decide(context, member, 'admission', async asking => {
@@ -116,7 +120,7 @@ export const join: Begin<'join'> = async (context, { member }) => {
     field.newAccounts.add(actor)
     await insist(() => field.join(member), context)
     const accept = async (vendor: Actor): Promise<void> => {
-      // nobody tells a revoked till of the newcomer, so it would not start again
+      // Skip a revoked till: it cannot learn of the new auditor, so it would fail to restart.
       if (field.revoked.has(vendor.name)) return
       const refusal = await field.restart(vendor.name, () => acceptAuditor(vendor, member))
       if (refusal) throw refusal

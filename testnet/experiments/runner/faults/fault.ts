@@ -1,4 +1,4 @@
-// What all faults of a real run work on, and what each of them is: something that begins, and that can be ended.
+// The context in which faults run, and the interface of a fault: it begins, and can be ended.
 
 import type { Market } from '../../../load/market.ts'
 import type { PurchaseLoad } from '../../../load/purchase-load.ts'
@@ -30,18 +30,18 @@ export interface FaultContext {
 export interface Begun {
   readonly nodes: readonly string[]
   readonly text: string
-  /** Takes it back, as far as it can be: what it left is put right when all faults stop. */
+  /** Undoes the fault as far as possible. Remaining damage is repaired when the run heals. */
   end(): Promise<void>
 }
 
-/** Thrown if this machine or this engine cannot give a fault. */
+/** Thrown if this machine or this engine cannot inject a fault. */
 export class Skipped extends Error {}
 
 export type ActionOf<Name extends ActionName> = Extract<Action, { action: Name }>
 
 export type Begin<Name extends ActionName> = (context: FaultContext, action: ActionOf<Name>) => Promise<Begun>
 
-/** For what is done in a moment. */
+/** The `end` of a momentary fault. */
 export const nothingToEnd = async (): Promise<void> => {}
 
 /** Repeats a step until the run ends or the returned function is called, which throws what a step has thrown. */
@@ -64,6 +64,6 @@ export const named = (nodes: readonly string[]): string => nodes.join(', ')
 export interface Snapshot {
   /** Its folder. */
   readonly copy: string
-  /** Of a validator: it holds no vote of a later view. */
+  /** For a validator: the copy holds no vote of a later view. */
   readonly view: number | undefined
 }

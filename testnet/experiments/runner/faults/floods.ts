@@ -20,19 +20,22 @@ import { floodsBy } from '../../file/manifest.ts'
 import type { Field } from '../field.ts'
 import { type Begin, type FaultContext, repeating } from './fault.ts'
 
-/** Times a second that a flood is fed, and what of it may be under way at once. */
+/** The interval between a flood's batches, in milliseconds, and the most sends in flight at once. */
 const feedEveryMs = 50
 const underWayMax = 2_000
 
 interface Flood {
-  /** Sends one of it, told which; failures are what a flood is made of. */
+  /** Sends the flood's item number `place`. Failures are expected. */
   send(place: number): Promise<unknown>
   close(): Promise<void>
 }
 
 const junk = (bytes: number): Uint8Array => Uint8Array.from({ length: bytes }, (_, at) => (at * 131) & 0xff)
 
-/** Records of an admitted auditor: expensive ones; or by turns tangled ones, and such as it may not sign or bytes that are no record. */
+/**
+ * Floods with an admitted auditor's records. `forgeries` sends token blocks that are expensive to check. Otherwise,
+ * tangled token blocks alternate with records that an auditor may not sign or, for `garbage`, with junk bytes.
+ */
 async function floodOfRecords({ field, random, recorder }: FaultContext, what: string): Promise<Flood> {
   const { ledger, key, heading } = await openGenesisClient(field.files, floodClient)
   const records = new FloodRecords(field.files)
@@ -68,7 +71,7 @@ async function floodOfClaims(field: Field, signer = floodClient): Promise<Flood>
     for await (const { answers } of ledger.follow(1, ['channelOpen'], new AbortController().signal))
       channels.push(...answers.flatMap(({ verdict }) => verdict.channel?.channel ?? []))
   }
-  // ends with the client
+  // Following ends when the ledger client closes.
   follow().catch(() => {})
   const send = (nonce: number): Promise<unknown> => {
     const channel = channels[nonce % channels.length] ?? zeroDigest
@@ -78,7 +81,7 @@ async function floodOfClaims(field: Field, signer = floodClient): Promise<Flood>
   return { send, close: () => ledger.close() }
 }
 
-/** Payments that are none, at tills and auditors: signed by a user who has a certificate, or by nobody. */
+/** Floods tills and auditors with malformed requests, signed by a certified user or unsigned. */
 function floodOfRequests(field: Field, user?: WalletHome): Flood {
   const { vendors, auditors } = field.files
   const caller = user && { identity: identityOf(user), checks: new CertificateChecks(user.roots), limitMs: 2_000 }
@@ -97,7 +100,7 @@ function floodOfRequests(field: Field, user?: WalletHome): Flood {
   }
 }
 
-/** Each is a new key that nobody has certified. It dials every validator with a record of its own, and gives up after a second. */
+/** Floods with new, uncertified keys. Each dials every validator to submit a record, and gives up after a second. */
 function floodOfIdentities({ files }: Field): Flood {
   const { genesis, heading } = genesisSigner(files, floodClient)
   const ending = new AbortController()
@@ -123,7 +126,7 @@ function floodOfIdentities({ files }: Field): Flood {
   }
 }
 
-/** Connections of somebody who is nobody: some say nothing, some say what is no handshake. */
+/** Floods with anonymous connections. Half of them stay silent, and half send junk in place of a handshake. */
 function floodOfConnections(addresses: readonly { host: string; port: number }[]): Flood {
   const open = new Set<net.Socket>()
   return {

@@ -33,23 +33,26 @@ const begins: { readonly [Name in ActionName]: Begin<Name> } = {
   takeover,
 }
 
-/** Begins a fault, with the names of processes for what its `nodes` say. Throws `Skipped` if it cannot be given here. */
+/** Resolves the fault's `nodes` to process names, and begins it. Throws `Skipped` if this engine cannot inject it. */
 export async function beginFault(context: FaultContext, action: Action): Promise<Begun> {
   const begin = begins[action.action] as (context: FaultContext, action: Action) => Promise<Begun>
   return begin(context, 'nodes' in action ? { ...action, nodes: await context.field.resolve(action.nodes) } : action)
 }
 
-/** Returns whether a fault is given by the relay. */
+/** Returns whether the relay injects this fault. */
 export const isOfLinks = ({ action }: Action): boolean => action in links
 
 /** Targets that a fault names, as the file has them. */
 export const targetsOf = (action: Action): readonly string[] => ('nodes' in action ? action.nodes : [])
 
-/** Gives the faults of a phase their time; resolves when the phase is over and all of them have ended. Throws the signal's reason. */
+/**
+ * Begins and ends each fault on schedule. Resolves when the phase is over and all faults have ended. Throws the
+ * signal's reason.
+ */
 export async function runFaults(context: FaultContext, faults: readonly Fault[], phaseMs: number): Promise<void> {
   const start = performance.now()
   const skipped = new Set<number>()
-  // a fault that begins anew has ended before, however long that took
+  // A fault's next repetition waits until the previous one has ended, however long that takes.
   const turns = new Map<number, Promise<void>>()
   for (const stretch of stretchesOf(faults, phaseMs)) {
     const before = turns.get(stretch.fault) ?? Promise.resolve()
@@ -89,7 +92,7 @@ async function runStretch(
   }
   const { nodes, text, end } = begun
   progress(`fault: ${text}`)
-  // it was there from when it was asked for, whatever it took to have all of it
+  // Date the fault from when it was requested, because part of it may act before `beginFault` returns.
   recorder.see({ type: 'fault', fault: place, action, edge: 'begins', nodes, text }, began)
   await whenPassed(start, to, signal).catch(() => {})
   try {

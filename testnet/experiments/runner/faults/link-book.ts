@@ -1,4 +1,4 @@
-// All that is wrong with the links at a moment: what each fault asks for, and what that makes of each direction together.
+// Tracks the link rules of all active faults, and combines them into one rule for each direction.
 import type { RelayClient } from '../../../network/relay/client.ts'
 import { type Direction, directionsOf, type LinkRule, type LinkRules } from '../../../network/relay/rules.ts'
 
@@ -7,7 +7,7 @@ const keyOf = ({ from, to }: Direction): string => `${from} ${to}`
 const least = (a: number | undefined, b: number | undefined): number | undefined =>
   a === undefined ? b : b === undefined ? a : Math.min(a, b)
 
-/** Two rules on one direction: delays add up, the slower and the more broken wins. */
+/** Combines two rules for one direction. Delays add up; otherwise the more severe setting wins. */
 export function combined(a: LinkRules, b: LinkRules): LinkRules {
   const delayMs = (a.delayMs ?? 0) + (b.delayMs ?? 0)
   const jitterMs = (a.jitterMs ?? 0) + (b.jitterMs ?? 0)
@@ -30,7 +30,7 @@ export class LinkBook {
   readonly #relay: RelayClient | undefined
   readonly #directions: readonly Direction[]
   readonly #asked = new Map<object, readonly LinkRule[]>()
-  /** What holds, by direction, as text: only what changes is sent. */
+  /** The rules that the relay has now, as JSON by direction, so that only changes are sent. */
   #holding = new Map<string, string>()
   #turn: Promise<void> = Promise.resolve()
 
@@ -39,7 +39,7 @@ export class LinkBook {
     this.#directions = directionsOf(validators)
   }
 
-  /** Puts rules under a token, in place of those that stood there; none take them away. */
+  /** Replaces the rules under `token`. An empty list removes them. */
   put(token: object, rules: readonly LinkRule[]): Promise<void> {
     if (rules.length === 0) this.#asked.delete(token)
     else this.#asked.set(token, rules)

@@ -80,7 +80,7 @@ const cutOnly = (rules: readonly LinkRule[]): LinkRule[] => rules.filter(({ rule
 export const partition: Begin<'partition'> = async (context, action) => {
   const { validators } = context.field
   const resolved = await Promise.all(action.groups.map(group => context.field.resolve(group)))
-  // whoever leads leaves the group that has it by name
+  // If one group names `leader`, remove the current leader from the other groups.
   const leading = resolved[action.groups.findIndex(group => group.includes('leader'))]
   const groups = resolved
     .map(group => (group === leading ? group : group.filter(name => !leading?.includes(name))))

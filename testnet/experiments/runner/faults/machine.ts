@@ -1,4 +1,5 @@
-// What only one kind of machine gives. These are the answers of a real one; those of a simulated one are in testnet/simulated/replaced/.
+// Faults that depend on the kind of machine. This is the version for real processes; testnet/simulated/replaced/ has
+// the simulated one.
 import { Skipped } from './fault.ts'
 
 /** Has a process end after so many more writes and sends. Throws `Skipped` if nobody can choose that moment. */
@@ -15,11 +16,14 @@ export interface PacketFault {
   readonly lostShare: number
   /** It is late by up to so many milliseconds. */
   readonly lateMs: number
-  /** Only if one of these folders has the process at the other end. */
+  /** If set, only packets to or from the processes in these folders are affected. */
   readonly peers?: readonly string[] | undefined
 }
 
-/** Gives a fault to the processes whose folders these are, relative to the network's. Returns what ends it. Throws `Skipped`. */
+/**
+ * Disturbs the packets of the processes in these folders, which are relative to the network's. Returns a function that
+ * ends the fault. Throws `Skipped`.
+ */
 export function disturbPackets(_folders: readonly string[], _fault: PacketFault): () => void {
   throw new Skipped('only a simulation stands between all processes')
 }

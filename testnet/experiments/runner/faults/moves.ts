@@ -1,4 +1,5 @@
-// Parties that name another bank or auditor while they still have business with the former one, and then the former one again.
+// Faults in which parties switch to another bank or auditor while they have open business with the old one, and later
+// switch back.
 
 import * as path from 'node:path'
 import { editConfig } from '../../../network/folders.ts'
@@ -6,7 +7,7 @@ import type { Begin, FaultContext } from './fault.ts'
 
 type Role = 'bank' | 'auditor'
 
-/** Has the party in a folder name the bank or auditor that comes so many places after its present one. */
+/** Edits a party's config to name the next bank or auditor (1), or the previous one (-1). */
 function nameAnother({ field: { files, removed } }: FaultContext, folder: string, role: Role, places: 1 | -1): void {
   const names = files.names[`${role}s`].filter(name => role === 'auditor' || !removed.has(name))
   editConfig<Record<Role, string>>(path.join(folder, 'config.json'), config => ({

@@ -16,7 +16,10 @@ export const patienceMs = ({ phases }: Manifest): number => phases.faults + 60_0
 
 export type Asking = Parameters<typeof authority.revoke>[0]
 
-/** Has the authority decide about a member, after what was asked before. Without a quorum it takes until there is one again: no fault waits for that. */
+/**
+ * Queues a decision of the authority about a member, behind earlier ones about that member. It runs in the background,
+ * because without a quorum it waits until the faults end.
+ */
 export function decide(
   { manifest, field, progress, recorder, signal }: FaultContext,
   member: string,
@@ -24,7 +27,7 @@ export function decide(
   work: (asking: Asking) => Promise<string>,
 ): void {
   const asking = { dir: field.files.dir, limitMs: patienceMs(manifest), progress: () => {} }
-  // a command that another one overtook says to repeat it
+  // If another command of the authority got in first, this one fails with `already_running` and must be repeated.
   const ask = (): Promise<string> =>
     work(asking).catch(async (error: unknown) => {
       if (unlessBug(error).code !== 'already_running' || signal.aborted) throw error
@@ -48,7 +51,7 @@ export const isMember = (name: string): boolean => !/^(vendor|till|client|user)/
 
 export const certificateIn = (folder: string): string => path.join(folder, 'certificate.pem')
 
-/** A recovery needs it for the tokens that it signed. */
+/** Keeps a bank's old key in `formerKeys`. A recovery needs it for the tokens that it signed. */
 function keepFormerKey({ folder, keyFile, configFile, logFile }: Actor, file: string, isStolen: boolean): void {
   const published = jsonLines<{ event: string; publication: number }>(logFile).filter(
     ({ event }) => event === 'published',
@@ -72,14 +75,17 @@ export async function replaceKey(context: FaultContext, asking: Asking, name: st
   else await insist(() => openAccounts(field.files, [{ kind, certificateFile: certificateIn(out) }]), context)
   if (kind === 'vendor') field.newAccounts.add(field.actor(name))
   await field.restart(name, () => {
-    // only now: another fault may have started it with the old key meanwhile, and must not wait long for that
+    // Clear the mark only now. Until here another fault may start the party with its old key, and that start must fail
+    // fast.
     field.revoked.delete(name)
     if (kind === 'bank') keepFormerKey(field.actor(name), `${path.basename(out)}.json`, field.robbed.has(name))
     for (const file of ['key.json', 'certificate.pem']) fs.renameSync(path.join(out, file), path.join(folder, file))
   })
 }
 
-/** Repeats a step of an operator while somebody whom it needs is away. */
+/**
+ * Retries an operator's step until it succeeds, since a party that it needs may be down. Gives up after `patienceMs`.
+ */
 export async function insist(step: () => Promise<void>, { manifest, signal }: FaultContext): Promise<void> {
   const endsAt = performance.now() + patienceMs(manifest)
   for (let failure = await step().catch(unlessBug); failure; failure = await step().catch(unlessBug)) {

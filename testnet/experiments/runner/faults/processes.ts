@@ -11,11 +11,17 @@ import { disturbPackets, endBetweenSteps, needLimits, type PacketFault } from '.
 
 const run = promisify(execFile)
 
-/** A process that is to end between two steps ends after so many at most, which a busy one does within this time, in milliseconds. */
+/**
+ * `killAtBoundary` ends a process within this many writes and sends. A busy process makes them within the limit, in
+ * milliseconds.
+ */
 const boundariesMax = 50
 const boundaryLimitMs = 2_000
 
-/** Milliseconds of a slow processor's turns: long enough for a signal to arrive, short beside a timeout. */
+/**
+ * The period in which `slowCpu` pauses and resumes a process, in milliseconds: long enough for signals to arrive, and
+ * short compared with a timeout.
+ */
 const turnMs = 50
 
 export const kill: Begin<'kill'> = async ({ field }, { nodes }) => {
@@ -29,7 +35,7 @@ export const killAtBoundary: Begin<'killAtBoundary'> = async ({ field, random },
     if (pid !== undefined) endBetweenSteps(pid, random.integer(0, boundariesMax))
   }
   await processesUntil(() => !nodes.some(name => field.isRunning(name)), boundaryLimitMs)
-  // whoever takes so few steps would end long after the fault
+  // Kill the processes that have not reached their boundary yet. Otherwise they would die long after the fault.
   await forAll(
     nodes.filter(name => field.isRunning(name)),
     name => field.kill(name),
@@ -145,7 +151,8 @@ export const noDescriptors: Begin<'noDescriptors'> = async (context, { nodes, li
   const { field } = context
   const text = `${named(nodes)} with ${limit} descriptors`
   const usual = await usualDescriptors()
-  // if a running process cannot be limited it is started anew, which takes more descriptors than running does
+  // Without prlimit, restart the process under the limit. That is harsher, because startup needs more descriptors than
+  // running.
   if (usual === undefined) return launched(context, nodes, { descriptors: limit }, text)
   const setAll = (soft: number): Promise<void> =>
     forAll(nodes, async name => {

@@ -1,4 +1,4 @@
-// Faults of disks and stores: power loss, damage to files, no space, input and output that fail or are slow, stores that are old or gone.
+// Faults of disks and stores: power loss, damaged files, full disks, failing or slow I/O, and old or wiped stores.
 import * as fs from 'node:fs'
 import * as path from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
@@ -82,13 +82,14 @@ export const diskFull: Begin<'diskFull'> = async (context, { nodes }) => {
     end: () =>
       forAll(nodes, async name => {
         disks.makeRoom(name)
-        // it may still be on its way out, and a store that failed once is not written again
+        // Restart it in any case: the process may still be exiting, and it never writes to a store again after a failed
+        // write.
         await field.restart(name)
       }),
   }
 }
 
-/** Between two stalls, what has waited is written, and perhaps what follows from it. In milliseconds. */
+/** The longest pause between two stalls, in milliseconds. Waiting writes complete in it, and perhaps the next ones. */
 const betweenStallsMsMax = 8
 
 export const slowDisk: Begin<'slowDisk'> = async (context, { nodes, by }) => {
@@ -106,7 +107,10 @@ export const slowDisk: Begin<'slowDisk'> = async (context, { nodes, by }) => {
 /** How a fault's text begins if there was no file of the wanted type. */
 export const nothingDamaged = 'no such file in the store of'
 
-/** Damages stores of stopped validators and starts them again. What each makes of it shows at once, while it runs, or at the end of the fault. */
+/**
+ * Stops validators, damages their stores and restarts them. The damage is detected at startup, on a later read, or by a
+ * check when the fault ends.
+ */
 async function damaged(
   context: FaultContext,
   nodes: readonly string[],
@@ -141,7 +145,10 @@ function note({ recorder }: FaultContext, node: string, { file, text }: Damage, 
 /** Blocks that a damaged validator is asked for, from the newest down. */
 const comparedMax = 256
 
-/** Returns the height of a block that a validator shows otherwise than another does. Ends at the first error. */
+/**
+ * Returns the height of a block that this validator serves differently from another one. Gives up at the first failed
+ * request.
+ */
 async function servedWrongly(field: Field, name: string): Promise<number | undefined> {
   const witness = field.validators.find(other => other !== name && field.isRunning(other) && !field.isPaused(other))
   if (witness === undefined) return undefined
@@ -150,15 +157,15 @@ async function servedWrongly(field: Field, name: string): Promise<number | undef
   for (let height = tip; height > Math.max(0, tip - comparedMax); height--) {
     const [own, other] = await Promise.all([name, witness].map(at => field.get<ShownBlock>(at, `/blocks/${height}`)))
     if (!own || !other) return undefined
-    // each has a proof of its own
+    // Ignore the finality proofs, which may differ between validators.
     if (!isDeepStrictEqual({ ...own, finality: '' }, { ...other, finality: '' })) return height
   }
   return undefined
 }
 
 /**
- * A validator started over a damaged store: it shows something false, it has come upon the damage, or a check of the
- * store says whether there is any.
+ * Records what became of damage that a validator did not notice at startup: it served wrong data, it found the damage
+ * on a read, or else a full check of its store decides.
  */
 async function findOut(context: FaultContext, name: string, damage: Damage): Promise<void> {
   const { field, recorder } = context
@@ -178,17 +185,18 @@ async function findOut(context: FaultContext, name: string, damage: Damage): Pro
   })
 }
 
-/** Flips a bit in each store; whoever finds it gets an empty store when the fault ends. */
+/** Flips a bit in each store. A validator whose store proves damaged gets an empty one when the fault ends. */
 export const flipBit: Begin<'flipBit'> = async (context, { nodes, file }) => {
   const { field } = context
   const isMissing = (name: string): boolean => file !== 'any' && !typesIn(field.storeOf(name)).includes(file)
-  // tables are made of the log when a store is opened again
+  // If the store has no such file yet, restart the node: LevelDB turns its log into a table when it opens.
   await forAll(nodes.filter(isMissing), name => field.restart(name))
   return damaged(context, nodes, store => flipOneBit(store, file, context.random))
 }
 
 export const tornTail: Begin<'tornTail'> = async (context, { nodes }) => {
-  // in good order nothing is left to lose: what it had written last goes, as with a disk that lied about having it
+  // Kill the node, because a graceful stop leaves nothing to lose. Its last writes are then cut off, as by a disk that
+  // lied about a sync.
   await forAll(nodes, name => context.field.kill(name))
   return damaged(context, nodes, store => tearTail(store, context.random))
 }
@@ -196,7 +204,7 @@ export const tornTail: Begin<'tornTail'> = async (context, { nodes }) => {
 /** For a stopped validator, returns a view beyond which it cannot have voted. */
 async function lastViewOf({ field }: FaultContext, name: string): Promise<number | undefined> {
   if (!field.validators.includes(name)) return undefined
-  // it may have been the first to enter the next one
+  // Add one, because the stopped validator may have entered the next view before all others.
   return ((await field.farthest())?.view ?? Number.MAX_SAFE_INTEGER - 1) + 1
 }
 

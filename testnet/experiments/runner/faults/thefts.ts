@@ -24,12 +24,15 @@ import { revoke } from './certificates.ts'
 import { type Begin, type FaultContext, Skipped } from './fault.ts'
 import { decide, insist, patienceMs, replaceKey } from './operators.ts'
 
-/** The accomplice tries to collect, and the auditor's operator cancels whatever the theft has frozen. */
+/**
+ * The accomplice tries to collect its money, and the auditor's operator cancels the transfers that the theft has
+ * frozen.
+ */
 async function cancelFrozen({ market, recorder }: FaultContext, name: string, accomplice: Accomplice): Promise<void> {
   const paid = await accomplice.collect(market, name)
   const auditor = market.auditors.get(name)!
   const listed = await auditor<Omit<FrozenTransfer, 'amount' | 'received'>[]>('GET', '/frozen')
-  // the others are paid once the books show that their vendors have delivered
+  // Other frozen transfers are paid later, once the books show that their vendors have delivered.
   const frozen = listed.filter(({ isBooked, vendor }) => isBooked || vendor === Accomplice.vendor)
   for (const { payment } of frozen) await auditor('POST', `/frozen/${payment}/cancel`, {})
   recorder.see({ type: 'accomplice', user: accomplice.user, paid: String(paid), frozen: frozen.length })
@@ -37,12 +40,15 @@ async function cancelFrozen({ market, recorder }: FaultContext, name: string, ac
 
 const totalOf = (rows: readonly StatementRowJson[]): bigint => sumOf(rows.map(({ amount }) => amount))
 
-/** Takes back what a thief has booked for a party, and refunds beyond all that it has bought. Safe to repeat. */
+/**
+ * Reverses what a thief has booked on a party's accounts, and any refunds above the party's purchases. Safe to repeat.
+ */
 async function undoTheft(bank: Operator, name: string, accounts: readonly AccountJson[]): Promise<void> {
   const rows = (await Promise.all(accounts.map(({ key }) => statementAt(bank, key)))).flatMap(({ rows }) => rows)
   const booked = rows.filter(({ reference }) => reference.startsWith(thiefsReference))
   const refunded = totalOf(rows.filter(({ kind }) => ['issue', 'refund', 'recover'].includes(kind)))
-  // for anybody else it would be the bank's bug, which the operator must not hide
+  // Reverse excess refunds only where the thief caused them. Elsewhere they would be a bug of the bank, which must stay
+  // visible.
   const gain = totalOf(booked) + (refunded > 0n && refundedByThief.includes(name) ? refunded : 0n)
   if (gain === 0n) return
   const [present] = (await bank<{ accounts: AccountJson[] }>('GET', `/accounts?name=${name}`)).accounts
@@ -91,7 +97,10 @@ async function putBooksRight(context: FaultContext, member: string): Promise<voi
   await field.restart(member, () => field.launchAs(member, undefined))
 }
 
-/** Lies to honest users, to services and to the clients of channels. Cheats and probes would not ask again, so their tokens could not be counted. */
+/**
+ * Has the thief lie to honest users, services and channel clients. Cheating users and probes are spared: they do not
+ * retry, so their tokens could not be counted.
+ */
 function lie(context: FaultContext, theft: Pick<Imposture, 'owner' | 'lies' | 'random' | 'signal'>): Promise<void> {
   const { field, purchases, recorder, manifest } = context
   const { banks, auditors, vendors } = field.files

@@ -1,4 +1,4 @@
-// The life of a ledger, by the steps of its operators: charters that change validators and rules, pruning and restoring.
+// Faults that are operators' work on the ledger: charters that change validators and rules, pruning and restoring.
 import * as path from 'node:path'
 import { pruneNode, restoreNode, snapshotNode } from '../../../../node/validator/snapshots/operations.ts'
 import { againMs, unlessBug } from '../../../load/shopper.ts'
@@ -48,7 +48,7 @@ export const changeValidators: Begin<'changeValidators'> = async (context, chang
   return { nodes: [...add, ...remove], text: `a charter ${parts.join(', ')}`, end: nothingToEnd }
 }
 
-/** Works on the store of a node that is stopped for it, and starts the node again whatever comes of that. */
+/** Stops a node, runs `work` on its store, and restarts the node even if the work fails. */
 async function whileStopped({ field }: FaultContext, name: string, work: (configFile: string) => Promise<unknown>) {
   let failure: unknown
   await field.restart(name, () =>
@@ -64,7 +64,7 @@ export const prune: Begin<'prune'> = async (context, { nodes, keep: keepMs }) =>
   return { nodes, text: `${named(nodes)} pruned`, end: nothingToEnd }
 }
 
-/** A store takes no snapshot that ends below its own tip, so the node stays stopped until the other one is as far. */
+/** A store refuses a snapshot that ends below its own tip, so the node stays stopped until the source has caught up. */
 export const restore: Begin<'restore'> = async (context, { nodes, from, keep: keepMs }) => {
   const { field, random, signal } = context
   const copy = async (configFile: string): Promise<void> => {

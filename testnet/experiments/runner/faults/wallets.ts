@@ -24,12 +24,18 @@ export const restartWallets: Begin<'restartWallets'> = async ({ purchases: { hon
   return { nodes: honest.map(({ name }) => name), text: 'wallets are closed and opened again', end: nothingToEnd }
 }
 
-/** Writes that succeed between two that fail, at most. A purchase takes two. */
+/** The most writes that succeed between two failures. A purchase takes two writes. */
 const goodWritesMax = 7
-/** Milliseconds until a write fails: time enough for a wallet that does not wait for it to tell somebody. */
+/**
+ * How long a failing write takes, in milliseconds. A wallet that wrongly sends before its write completes has time to
+ * do so.
+ */
 const failingMs = 50
 
-/** Has one of the next writes fail, and all after it. As when the power goes, it may have reached the disk. Resolves then. */
+/**
+ * Makes one of the next writes fail, and all after it. As in a power loss, the failed write may still have reached the
+ * disk. Resolves at the failure.
+ */
 function failSoon(store: WalletStore, random: SeededRandom): Promise<void> {
   const write = store.write.bind(store)
   const isKept = random.fraction() < 0.5
@@ -78,15 +84,16 @@ export const restoreWallets: Begin<'restoreWallets'> = async ({ purchases: { hon
 }
 
 /**
- * Copies the wallets of honest users. When the fault ends, each copy whose next token is gone by then is asked to pay, and has to refuse. The
- * originals go on, since a copy can pay again only after ten minutes.
+ * Copies the wallets of honest users. When the fault ends, each copy whose next token has been used meanwhile is asked
+ * to pay, and must refuse. The run continues with the originals, because a copy can pay again only after ten minutes.
  */
 export const oldWallet: Begin<'oldWallet'> = async ({ purchases, field, recorder, random }) => {
   const honestUsers = purchases.honest
   const wallets = honestUsers.map(({ wallet }) => wallet)
   const ending = `.copy-${random.word()}`
   for (const { home } of wallets) await copyStore(home.store, home.store + ending, bytesOfHex(home.network))
-  // returns of the load follow payments, so no copy would ever lack a return alone
+  // Sometimes return a token now. The load returns tokens only after payments, so no copy would otherwise miss only a
+  // return.
   const returning = honestUsers.length > 0 && random.fraction() < 0.3 && random.pick(honestUsers).giveBack()
   const tryCopy = async ({ home, state, tokenValue }: WalletCore): Promise<void> => {
     const copy = await WalletCore.open({ home: { ...home, store: home.store + ending } })
@@ -120,7 +127,8 @@ export const emptyAccounts: Begin<'emptyAccounts'> = async ({ field, purchases: 
     const { balance } = (await statementAt(bank, account)).account
     const cash = { account, amount: balance, reference: `emptied ${random.word()}` }
     const refill = async (): Promise<void> => void (await bank('POST', '/deposits', cash).catch(unlessBug))
-    // the bank may be away when the fault ends, and it books a reference only once
+    // Deposit again at the end of the run, in case the bank is down when the fault ends. It books each reference only
+    // once.
     field.lastSteps.push(refill)
     await bank('POST', '/debits', cash)
     return refill
