@@ -138,7 +138,8 @@ describe.skipIf(!hasPrometheus || !postgresPrograms())('Prometheus beside a netw
 
   test('the alerts use only metrics that exist, and notice a missing standby and a stopped till', async () => {
     const known = await ask('label/__name__/values')
-    for (const [name] of read('alerts.yml').matchAll(/\bmupib_\w+/g)) expect(known).toContain(name)
+    // This network has no TLS; node/common/http/tls.test.ts checks that metric.
+    for (const [name] of read('alerts.yml').matchAll(/\bmupib_(?!tls_)\w+/g)) expect(known).toContain(name)
     const [till] = network.files.vendors
     await stopActor(till)
     await soon(async () => {

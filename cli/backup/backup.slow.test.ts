@@ -14,6 +14,7 @@ import { openLevelDatabase } from '../../node/common/storage/level-database.ts'
 import { createTestNetwork, type TestNetwork } from '../../node/testing/client.ts'
 import { identify } from '../../node/testing/parties/bank.ts'
 import { writeHome } from '../../node/testing/parties/homes.ts'
+import { writeTlsFiles } from '../../node/testing/tls-files.ts'
 import { bytesOfHex, toHex } from '../../proto/bytes.ts'
 import { certificateToPem } from '../../proto/certificates.ts'
 import { certificateToText } from '../../proto/payment/certificate-text.ts'
@@ -84,6 +85,7 @@ it('copies a bank that is busy, and the copy starts as it is', async () => {
     role: 'bank',
     folder: path.join(place, 'bank'),
     running: true,
+    leftOut: [],
   })
   expect(fs.readdirSync(folder).filter(name => name.includes('copy'))).toEqual([operators])
   expect(fs.readdirSync(path.dirname(place))).toEqual(['monday'])
@@ -148,6 +150,33 @@ it('makes no copy below a file, and none that would share a file or a store with
     await expect(shared).rejects.toMatchObject(refused('bad_config', 'a copy would share'))
   }
   expect(fs.existsSync(place)).toBe(false)
+})
+
+it('copies the files for TLS, PostgreSQL and metrics, and last statements, but no file with an absolute path', async () => {
+  const postgres = 'postgres://bank@127.0.0.1/bank?sslrootcert=tls/db.pem'
+  const withTls = (tls, more = {}) => writeHome(net, 'bank', { http: { port: 0, tls }, ...more })
+  const folder = withTls({ cert: 'tls/web.pem', key: 'tls/web.key' }, { postgres })
+  fs.mkdirSync(path.join(folder, 'tls'))
+  const place = path.join(net.dir, 'sunday')
+  await expect(backUpParty(folder, place)).rejects.toMatchObject({
+    code: 'bad_config',
+    message: expect.stringContaining('tls/web.pem'),
+  })
+  const [web] = ['web', 'db'].map(name => writeTlsFiles(path.join(folder, 'tls'), name))
+  const beside = ['metrics.token', 'last-statement-other.jsonl']
+  for (const name of beside) fs.writeFileSync(path.join(folder, name), '0123456789abcdef')
+  const made = await backUpParty(folder, place)
+  expect(fs.readdirSync(path.join(made.folder, 'tls')).sort()).toEqual(['db.pem', 'web.key', 'web.pem'])
+  expect(fs.statSync(path.join(made.folder, 'tls/web.key')).mode & 0o077).toBe(0)
+  expect(fs.readdirSync(made.folder)).toEqual(expect.arrayContaining(beside))
+  expect(await backUpParty(withTls(web), `${place}-absolute`)).toMatchObject({ leftOut: [web.cert, web.key] })
+})
+
+it('ends a recovery before it asks the ledger if a TLS file is missing', async () => {
+  const folder = writeHome(net, 'auditor', { http: { tls: { cert: 'lost.pem', key: 'lost.key' } } })
+  const { exitCode, errors } = await mupib('auditor', 'serve', '--recover', '--dir', folder)
+  expect([exitCode, errors]).toEqual([2, expect.stringContaining('lost.pem')])
+  expect(errors).not.toContain('asking the ledger')
 })
 
 it("copies a till's channels and the file that it sells, and no wallet", async () => {

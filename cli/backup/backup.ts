@@ -1,6 +1,6 @@
 // `backup`: copies a party's folder with its stores as they are at one moment, and the files that its config names,
 // so that the copy can start unchanged.
-import { copyFileSync, cpSync, mkdirSync, rmSync } from 'node:fs'
+import { copyFileSync, cpSync, mkdirSync, readdirSync, rmSync } from 'node:fs'
 import { dirname, isAbsolute, join, normalize, relative, resolve, sep } from 'node:path'
 import { readFormerKeys } from '../../node/bank/home.ts'
 import { ownService, wholeStoreMs } from '../../node/common/http/client.ts'
@@ -8,15 +8,18 @@ import {
   identityOf,
   openPartyHome,
   type PartyHome,
+  type PartyRole,
   readCertificateFile,
   runningService,
 } from '../../node/common/party/party-home.ts'
 import { copyFolder, copyStores } from '../../node/common/party/store-copies.ts'
+import { readPostgresFiles } from '../../node/common/postgres/setting.ts'
 import { toMupibError } from '../../node/common/runtime/errors.ts'
 import { besideFile, readConfig, statOf } from '../../node/common/runtime/files.ts'
 import { interruptible } from '../../node/common/runtime/interrupt.ts'
 import { makeWhole } from '../../node/common/runtime/own-folders.ts'
 import { MupibError } from '../../proto/errors.ts'
+import type { FieldReader } from '../../proto/field-reader.ts'
 import { outputFolder } from '../terminal/output-paths.ts'
 
 export interface BackupMade {
@@ -26,6 +29,8 @@ export interface BackupMade {
   readonly folder: string
   /** True if the service copied its own stores. */
   readonly running: boolean
+  /** TLS files that the config names by absolute paths. The copy needs them there, where they are renewed. */
+  readonly leftOut: readonly string[]
 }
 
 /**
@@ -37,7 +42,7 @@ export async function backUpParty(dir: string, to: string): Promise<BackupMade> 
   if (statOf(target)) throw new MupibError('bad_input', `${target} is there already`, { hint: 'name another folder' })
   outputFolder(target)
   const file = resolve(dir, 'config.json')
-  const { home, named } = openAnyHome(file)
+  const { home, named, leftOut } = openAnyHome(file)
   const files = named.map(path => besideFile(file, path))
   const top = folderAbove(file, named)
   const place = relative(top, dirname(file))
@@ -52,7 +57,7 @@ export async function backUpParty(dir: string, to: string): Promise<BackupMade> 
       }
       return isRunning
     })
-    return { name: home.name, role: home.role, folder: join(target, place), running }
+    return { name: home.name, role: home.role, folder: join(target, place), running, leftOut }
   } catch (error) {
     throw toMupibError(error)
   }
@@ -72,8 +77,18 @@ function folderAbove(config: string, paths: readonly string[]): string {
   return resolve(dirname(config), '../'.repeat(Math.max(0, ...levels)))
 }
 
-/** Opens a party's home, with the paths of the files that its config names. */
-function openAnyHome(file: string): { home: PartyHome; named: readonly string[] } {
+/** Returns the paths of the certificates and keys for HTTPS and PostgreSQL. */
+function tlsFilesOf(config: FieldReader, file: string, role: PartyRole): string[] {
+  const tls = config.object('http').object('tls')
+  const own = ['cert', 'key'].filter(name => tls.has(name)).map(name => tls.text(name))
+  return role === 'vendor' ? own : [...own, ...readPostgresFiles(config, file)]
+}
+
+/** Files that a service finds in its folder by their names. */
+const unnamed = /^(metrics\.token|last-statement-.+\.jsonl)$/
+
+/** Opens a party's home, with the paths of the files that it needs. Throws `bad_config` if one is missing. */
+function openAnyHome(file: string): { home: PartyHome; named: readonly string[]; leftOut: readonly string[] } {
   const hint = 'name the own folder of a bank, an auditor or a till, such as --dir .mupib/bank'
   const config = readConfig(file, hint)
   const role = config.has('certificate') && readCertificateFile(besideFile(file, config.text('certificate'))).role
@@ -82,11 +97,13 @@ function openAnyHome(file: string): { home: PartyHome; named: readonly string[] 
   const named = ['genesis', 'key', 'certificate', 'peers']
     .filter(name => config.has(name))
     .map(name => config.text(name))
-  named.push(config.text('services', '../services.json'))
+  const services = config.text('services', '../services.json')
+  const tls = tlsFilesOf(config, file, role)
+  named.push(...tls.filter(path => !isAbsolute(path)))
   named.push(...readFormerKeys(config, dirname(file)).map(former => former.file))
   const channels = config.object('channels')
   if (channels.has('file')) named.push(channels.text('file'))
-  const absolute = [...named, config.text('store')].find(isAbsolute)
+  const absolute = [...named, services, config.text('store')].find(isAbsolute)
   if (absolute !== undefined || config.text('store') !== 'store')
     throw new MupibError('bad_config', `${file} names ${absolute ?? config.text('store')}, which a copy would share`, {
       hint: 'name files relative to the config, and the store "store"',
@@ -95,7 +112,15 @@ function openAnyHome(file: string): { home: PartyHome; named: readonly string[] 
     // what only this role has is copied unchanged
     for (const name of own.names()) own.raw(name)
   })
-  return { home, named: named.filter(path => statOf(besideFile(file, path))) }
+  const missing = named.map(path => besideFile(file, path)).find(path => !statOf(path))
+  if (missing !== undefined)
+    throw new MupibError('bad_config', `${file} names ${missing}, which is missing`, {
+      hint: 'put the file back or change the config: the copy would not start',
+    })
+  // A service starts without the addresses of others.
+  if (statOf(besideFile(file, services))) named.push(services)
+  named.push(...readdirSync(home.dir).filter(name => unnamed.test(name)))
+  return { home, named, leftOut: tls.filter(isAbsolute) }
 }
 
 /** Copies the stores into a folder. Returns true if a running service did it. */

@@ -14,9 +14,8 @@ export function addBackupCommand(program: Command): void {
     )
     .does(async (output, folder: string) => {
       const { backUpParty } = await import('./backup.ts')
-      output.result(
-        await backUpParty(output.dir, folder),
-        made => `${made.role} ${made.name}, with its key: ${made.folder}`,
-      )
+      const made = await backUpParty(output.dir, folder)
+      output.result(made, () => `${made.role} ${made.name}, with its key: ${made.folder}`)
+      for (const path of made.leftOut) output.progress(`not copied, as its path is absolute: the copy needs ${path}`)
     })
 }

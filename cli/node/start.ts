@@ -1,6 +1,6 @@
 // `node start`: runs a validator as a separate process.
 import { setFlagsFromString } from 'node:v8'
-import { outliveHangUp } from '../../node/common/http/tls.ts'
+import { outliveHangUp, readTls } from '../../node/common/http/tls.ts'
 import { readGenesis } from '../../node/common/runtime/network-files.ts'
 import { removeRunFile, writeRunFile } from '../../node/common/runtime/run-file.ts'
 import { shutDown } from '../../node/common/runtime/shut-down.ts'
@@ -40,6 +40,7 @@ export async function startNode(
   outliveHangUp(http.tls)
   // read first, so that errors in them appear before the network's libraries are loaded
   readGenesis(genesis)
+  if (http.tls) readTls(http.tls)
   const { startValidator } = await import('../../node/validator/validator.ts')
   const { stopped, release } = signalToStop()
   try {

@@ -4,8 +4,9 @@
 import Fastify, { type FastifyInstance } from 'fastify'
 import type { Registry } from 'prom-client'
 import { listen, requestError, runService, type Service } from '../../node/common/http/server.ts'
-import { outliveHangUp } from '../../node/common/http/tls.ts'
+import { outliveHangUp, readTls } from '../../node/common/http/tls.ts'
 import { blocksAfterLoss } from '../../node/common/party/members/member-follower.ts'
+import { operatorCheck } from '../../node/common/party/metrics-access.ts'
 import { checkUnexpired, type ServiceHome } from '../../node/common/party/party-home.ts'
 import type { PartyLog } from '../../node/common/party/party-log.ts'
 import { addMetrics } from '../../node/common/party/service-metrics.ts'
@@ -38,6 +39,7 @@ export async function serveParty(
   await runOnce(home.runFile, async () => {
     await checkPort(home)
     checkUnexpired(home)
+    checkServerFiles(home)
     const log = createLog('info', home.name)
     const party = await open(({ kind, ...fields }) => log.info({ event: kind, ...fields }, kind), log)
     if (!party) return
@@ -76,6 +78,12 @@ export async function askingLedger<T>(
     timer.refresh()
     output.progress(`catching up with the ledger: block ${event.height} of ${event.target}`)
   }).finally(() => clearTimeout(timer))
+}
+
+/** Reads the files that only the server needs. Otherwise an error in them would show after a long recovery. */
+function checkServerFiles(home: ServiceHome): void {
+  if (home.http.tls) readTls(home.http.tls)
+  operatorCheck(home)
 }
 
 /** Finds a port that is taken before anything is opened. */

@@ -208,6 +208,7 @@ class Validator implements RunningValidator {
     return new Metrics({
       name: this.name,
       role: 'validator',
+      tls: this.#config.http.tls,
       state: () => this.#status.state,
       storeBytes: () => this.#home.database.approximateSize(),
       height: () => this.#tipHeader.height,

@@ -45,6 +45,19 @@ tests:
 
   - interval: 1m
     input_series:
+      - { series: 'mupib_tls_certificate_expiry_timestamp_seconds{job="mupib", instance="bad"}', values: 1200000x60 }
+      - { series: 'mupib_tls_certificate_expiry_timestamp_seconds{job="mupib", instance="good"}', values: 1300000x60 }
+    alert_rule_test:
+      - alertname: MupibTlsCertificateExpires
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: mupib, instance: bad }
+            exp_annotations:
+              summary: The TLS certificate of bad expires within two weeks.
+              runbook_url: docs/operating/monitoring.md#a-tls-certificate-expires
+
+  - interval: 1m
+    input_series:
       - { series: 'mupib_validator_link{job="mupib", instance="bad", validator="v1"}', values: 1x60 }
       - { series: 'mupib_validator_link{job="mupib", instance="bad", validator="v2"}', values: 0x60 }
       - { series: 'mupib_validator_link{job="mupib", instance="bad", validator="v3"}', values: 0x60 }

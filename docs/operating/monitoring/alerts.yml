@@ -24,6 +24,13 @@ groups:
           summary: The certificate of {{ $labels.instance }} expires within two weeks.
           runbook_url: docs/operating/members.md#a-certificate-expires
 
+      - alert: MupibTlsCertificateExpires
+        expr: mupib_tls_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+        labels: { severity: warning }
+        annotations:
+          summary: The TLS certificate of {{ $labels.instance }} expires within two weeks.
+          runbook_url: docs/operating/monitoring.md#a-tls-certificate-expires
+
       - alert: MupibLedgerUnreachable
         expr: 3 * sum by (job, instance) (mupib_validator_link) < count by (job, instance) (mupib_validator_link)
         for: 2m

@@ -1,11 +1,13 @@
 // The Prometheus metrics that every program has.
 import * as prometheus from 'prom-client'
 import { version } from '../runtime/version.ts'
+import { type TlsFiles, tlsExpiryOf } from './tls.ts'
 
 /** A program's identity in its metrics, and what is read at each scrape. */
 export interface Measured {
   readonly name: string
   readonly role: string
+  readonly tls?: TlsFiles | undefined
   /** What it is doing, in one word, as in its status. */
   state(): string
   storeBytes(): Promise<number>
@@ -23,7 +25,8 @@ function measureProcess(): prometheus.Metric[] {
 }
 
 /** Adds the metrics of every program: identity, state, store size, and the usual ones of a Node process. */
-export function measureProgram(registry: prometheus.Registry, { name, role, state, storeBytes }: Measured): void {
+export function measureProgram(registry: prometheus.Registry, measured: Measured): void {
+  const { name, role, tls, state, storeBytes } = measured
   const registers = [registry]
   ofProcess ??= measureProcess()
   for (const metric of ofProcess) registry.registerMetric(metric)
@@ -49,6 +52,15 @@ export function measureProgram(registry: prometheus.Registry, { name, role, stat
     registers,
     async collect() {
       this.set(await storeBytes())
+    },
+  })
+  if (!tls) return
+  new prometheus.Gauge({
+    name: 'mupib_tls_certificate_expiry_timestamp_seconds',
+    help: 'When the TLS certificate in use runs out, in seconds since 1970',
+    registers,
+    collect() {
+      this.set((tlsExpiryOf(tls) ?? Number.NaN) / 1_000)
     },
   })
 }

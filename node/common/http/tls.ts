@@ -1,4 +1,5 @@
 // TLS for our HTTP services: a certificate and its key from files, read again on SIGHUP.
+import { createPrivateKey, X509Certificate } from 'node:crypto'
 import type { Server as HttpServer } from 'node:http'
 import type { Socket } from 'node:net'
 import { createSecureContext, createServer, type Server } from 'node:tls'
@@ -34,6 +35,9 @@ export function readTls(files: TlsFiles): TlsPair {
     // Node takes an empty file for a missing option, and would then fail every handshake.
     if (!pair.cert || !pair.key) throw new Error('a file is empty')
     createSecureContext(pair)
+    // OpenSSL keeps a pair for each algorithm, so it compares no key with a certificate of another algorithm.
+    if (!new X509Certificate(pair.cert).checkPrivateKey(createPrivateKey(pair.key)))
+      throw new Error('the key belongs to another certificate')
   } catch (cause) {
     const reason = (cause as Error).message
     throw new MupibError('bad_config', `${files.cert} and ${files.key} are no TLS certificate and its key: ${reason}`, {
@@ -43,6 +47,12 @@ export function readTls(files: TlsFiles): TlsPair {
   }
   lastUsable.set(files, pair)
   return pair
+}
+
+/** Returns when the certificate in use runs out, in milliseconds since 1970; undefined if none has been read yet. */
+export function tlsExpiryOf(files: TlsFiles): number | undefined {
+  const pair = lastUsable.get(files)
+  return pair && Date.parse(new X509Certificate(pair.cert).validTo)
 }
 
 const warnNotReloaded = (log: ServerLog, error: unknown): void =>

@@ -23,7 +23,7 @@ const tokenName = 'metrics.token'
 const tokenCharsMin = 16
 
 /** If the party's folder has a token, the operator must bear it. Without one, only a service on loopback has an operator. */
-function operatorCheck({ dir, http }: Home): (authorization: string) => boolean {
+export function operatorCheck({ dir, http }: Home): (authorization: string) => boolean {
   const file = join(dir, tokenName)
   if (!existsSync(file)) return () => isLoopback(http.host)
   const token = readText(file, 'bad_config', 1_024).trim()

@@ -22,7 +22,7 @@ export function addMetrics(
   // A cache of PostgreSQL may be deleted at any time.
   const storeBytes = (): Promise<number> =>
     folderBytes(store).catch(error => (systemCodeOf(error) === 'ENOENT' ? 0 : Promise.reject(error)))
-  measureProgram(registry, { name, role, state, storeBytes })
+  measureProgram(registry, { name, role, tls: home.http.tls, state, storeBytes })
   new Gauge({
     name: 'mupib_certificate_expiry_timestamp_seconds',
     help: 'When the own certificate runs out, in seconds since 1970',

@@ -1,6 +1,8 @@
 // Where a bank or an auditor finds its PostgreSQL. The URL may hold a password, so only `placeOf` may be shown.
+import { resolve } from 'node:path'
 import { MupibError } from '../../../proto/errors.ts'
 import type { FieldReader } from '../../../proto/field-reader.ts'
+import { besideFile, statOf } from '../runtime/files.ts'
 
 export interface PostgresSetting {
   readonly url: string
@@ -11,27 +13,53 @@ export interface PostgresSetting {
 /** Takes the place of the config's `postgres`. */
 export const postgresVariable = 'MUPIB_POSTGRES'
 
+/** Unlike `URL`, PostgreSQL takes a user without a host, as in `postgres://bank@/bank?host=/run/postgresql`. */
+const withHost = (url: string): string => url.replace('@/', '@localhost/')
+
 /** Returns the URL unchanged. Throws `bad_config` without quoting it. */
-function checkedUrl(url: string, where: string): string {
+export function checkedUrl(url: string, where: string): string {
   // With a stray "/", "?" or "#" in the password, a part of it would pass for the host, and be shown.
-  if (/^postgres(ql)?:\/\/([^/?#]*@)?[^@]*$/.test(url) && URL.canParse(url)) return url
+  if (/^postgres(ql)?:\/\/([^/?#]*@)?[^@]*$/.test(url) && URL.canParse(withHost(url))) return url
   throw new MupibError('bad_config', `${where} must be a URL such as postgres://USER:PASSWORD@HOST:5432/DATABASE`, {
     field: 'postgres',
     hint: 'percent-encode the characters @ / ? # in a password',
   })
 }
 
+const fileParameters = /(?<=[?&])(sslrootcert|sslcert|sslkey)=[^&#]+/g
+const pathIn = (parameter: string): string => [...new URLSearchParams(parameter).values()][0]!
+
+/** Returns the URL with other paths for its TLS files. */
+export const withPaths = (url: string, replace: (path: string) => string): string =>
+  url.replace(fileParameters, (parameter, name) => {
+    return `${name}=${encodeURIComponent(replace(pathIn(parameter))).replaceAll('%2F', '/')}`
+  })
+
+/** Returns a path that is relative to the config, or absolute. Release ebb2ebdd looked in the working directory. */
+const located = (path: string, file: string): string =>
+  !statOf(besideFile(file, path)) && statOf(path) ? resolve(path) : path
+
+function urlIn(config: FieldReader, file: string): string | undefined {
+  const inConfig = config.raw('postgres') == null ? undefined : config.text('postgres')
+  const inEnvironment = process.env[postgresVariable]
+  if (inEnvironment) return checkedUrl(inEnvironment, postgresVariable)
+  return inConfig === undefined ? undefined : checkedUrl(inConfig, `${file}: postgres`)
+}
+
 /** Reads the setting from the environment and a config. Returns undefined if the store is local. Throws `bad_config`. */
 export function readPostgresSetting(config: FieldReader, file: string): PostgresSetting | undefined {
   const leaseMs = config.integer('leaseMs', 1_000, 600_000, 4_000)
-  const inConfig = config.raw('postgres') == null ? undefined : config.text('postgres')
-  const inEnvironment = process.env[postgresVariable]
-  if (inEnvironment) return { url: checkedUrl(inEnvironment, postgresVariable), leaseMs }
-  return inConfig === undefined ? undefined : { url: checkedUrl(inConfig, `${file}: postgres`), leaseMs }
+  const url = urlIn(config, file)
+  if (url === undefined) return undefined
+  return { url: withPaths(url, path => resolve(besideFile(file, located(path, file)))), leaseMs }
 }
 
-/** Returns host, port and database. */
+/** Returns the TLS files that the setting names, each relative to the config or absolute. Throws `bad_config`. */
+export const readPostgresFiles = (config: FieldReader, file: string): string[] =>
+  (urlIn(config, file)?.match(fileParameters) ?? []).map(parameter => located(pathIn(parameter), file))
+
+/** Returns host and port, or the folder of a socket, and the database. */
 export function placeOf({ url }: Pick<PostgresSetting, 'url'>): string {
-  const { host, pathname } = new URL(url)
-  return `${host}${pathname}`
+  const { host, pathname, searchParams } = new URL(withHost(url))
+  return `${searchParams.get('host') || host}${pathname}`
 }

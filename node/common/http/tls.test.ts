@@ -1,0 +1,41 @@
+import { once } from 'node:events'
+import * as fs from 'node:fs'
+import * as os from 'node:os'
+import * as path from 'node:path'
+import { connect } from 'node:tls'
+import Fastify from 'fastify'
+import { Registry } from 'prom-client'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { writeTlsFiles } from '../../testing/tls-files.ts'
+import { listenAsService } from './listening.ts'
+import { measureProgram } from './program-metrics.ts'
+
+const metric = 'mupib_tls_certificate_expiry_timestamp_seconds'
+
+test('SIGHUP takes no key of another algorithm, and the metric shows the end of the certificate in use', async () => {
+  const folder = fs.mkdtempSync(path.join(os.tmpdir(), 'mupib-tls-'))
+  const [server, registry, log] = [Fastify(), new Registry(), { info: vi.fn(), warn: vi.fn() }]
+  onTestFinished(() => server.close().then(() => fs.rmSync(folder, { recursive: true })))
+  const tls = writeTlsFiles(folder, 'old', { days: 10 })
+  const renewed = writeTlsFiles(folder, 'new', { algorithm: 'rsa:2048', days: 90 })
+  const ca = [tls, renewed].map(({ cert }) => fs.readFileSync(cert))
+  measureProgram(registry, { name: 'bank', role: 'bank', tls, state: () => 'running', storeBytes: async () => 0 })
+  const { https } = await listenAsService(server, { host: '127.0.0.1', port: 0, tls }, log)
+  async function expectInUse(name) {
+    const socket = connect({ host: '127.0.0.1', port: Number(new URL(https).port), ca })
+    await once(socket, 'secureConnect')
+    const { subject, valid_to } = socket.getPeerCertificate()
+    socket.destroy()
+    expect(subject.CN).toBe(name)
+    expect(await registry.metrics()).toContain(`\n${metric} ${Date.parse(valid_to) / 1_000}\n`)
+  }
+
+  fs.copyFileSync(renewed.cert, tls.cert)
+  process.emit('SIGHUP')
+  expect(log.warn).toHaveBeenCalledWith({ event: 'tls_not_reloaded' }, expect.stringContaining('another certificate'))
+  await expectInUse('old')
+  fs.copyFileSync(renewed.key, tls.key)
+  process.emit('SIGHUP')
+  await expectInUse('new')
+  expect(fs.readFileSync('docs/operating/monitoring/alerts.yml', 'utf8')).toContain(metric)
+})
