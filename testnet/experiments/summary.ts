@@ -17,9 +17,9 @@ import { type EngineName, engineNames, enginesFor, leftOutBy } from './support.t
 export interface ListedExperiment {
   readonly name: string
   readonly title: string
-  /** Those that give all of it. */
+  /** The engines that support all of its faults. */
   readonly engines: readonly EngineName[]
-  /** By the other engines: what each leaves out. */
+  /** For each other engine, the faults that it skips. */
   readonly leftOut: Readonly<Partial<Record<EngineName, readonly string[]>>>
 }
 
@@ -60,7 +60,7 @@ const skippedText = ({ faults }: ExperimentReport): string | undefined => {
   return skipped.length === 0 ? undefined : skipped.map(({ action, skipped: why }) => `${action} (${why})`).join('; ')
 }
 
-/** A report in so many lines as fit a terminal; `folder` is where the rest is. */
+/** Formats a report for a terminal. `folder` holds the full report. */
 export function reportText(report: ExperimentReport, folder: string | undefined): string {
   const {
     manifest,
@@ -109,7 +109,9 @@ export function reportText(report: ExperimentReport, folder: string | undefined)
 
 const outcomeLine = (outcome: Measures['outcome']): string => outcome.toUpperCase()
 
-/** Returns a line on how many of these runs have warnings, with those of the first; none if there are none. */
+/**
+ * Returns one line with the number of runs that have warnings, and the first run's warnings. Empty if no run has any.
+ */
 function warningLines({ runs }: RunsReport): string[] {
   const warned = runs.filter(({ warnings }) => warnings.length > 0)
   const [first] = warned

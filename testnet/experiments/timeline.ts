@@ -1,4 +1,4 @@
-// How an experiment goes on the clock that starts with the first payment, by its file: how long it takes, and what is broken when.
+// An experiment's planned timeline, from the first payment on: its length, and when each fault is active.
 import type { ChartMark } from '../shared/chart.ts'
 import type { Fault, Manifest } from './file/manifest.ts'
 import { misbehaviourOf } from './file/misbehaviour.ts'

@@ -1,4 +1,4 @@
-// One run of an experiment: what is run, with what seed, by which engine, and how somebody does the same again.
+// A trial is one run of an experiment: its file, seed and engine, and the command that repeats it.
 import * as path from 'node:path'
 import { quoted } from '../../cli/terminal/advice.ts'
 import { MupibError } from '../../proto/errors.ts'
@@ -8,16 +8,16 @@ import type { Experiment } from './library.ts'
 import type { EngineName } from './support.ts'
 
 export interface Trial {
-  /** The experiment file with all its settings made. */
+  /** The text of the experiment file, with all settings applied. */
   readonly text: string
   readonly file: string
-  /** From here on files are looked for that it names. */
+  /** Paths in the experiment file are relative to this folder. */
   readonly folder: string
   readonly engine: EngineName
   readonly seed: number
-  /** What a sweep varies. */
+  /** In a sweep: this trial's value. */
   readonly value?: string
-  /** Repeats it. */
+  /** The command that repeats this trial. */
   readonly command: string
 }
 
@@ -34,7 +34,7 @@ export function trialOf(experiment: Experiment, settings: readonly Setting[], en
 /** Seeds are what a 32 bit generator can be started with. */
 export const seedMax = 0xffff_ffff
 
-/** So many seeds, from one on. Throws `usage` if there are not so many. */
+/** Returns `count` consecutive seeds. Throws `usage` if they would exceed `seedMax`. */
 export function seedsFrom(first: number, count: number): number[] {
   if (first + count - 1 > seedMax)
     throw new MupibError('usage', `there are no ${count} seeds from ${first} on`, {

@@ -1,4 +1,4 @@
-// Many trials of one experiment: simulated ones on all cores, real ones one after the other, for each of them needs the machine for itself.
+// Runs many trials: simulated ones on all cores, and real ones one at a time, because each needs the whole machine.
 import { mkdirSync, rmSync } from 'node:fs'
 import * as path from 'node:path'
 import { type ErrorCode, MupibError } from '../../proto/errors.ts'
@@ -9,21 +9,24 @@ import type { Trial } from './trial.ts'
 import type { WorkAnswer, WorkOrder } from './worker.ts'
 
 export interface TrialsOptions {
-  /** Exists; what the runs write into it is removed. */
+  /** An existing folder for scratch files, which are removed afterwards. */
   readonly folder: string
   readonly progress: (line: string) => void
   readonly signal: AbortSignal
-  /** End with the first one that fails: the same one on every machine. */
+  /** Stop at the first trial in the list that fails. It is the same one however many cores run the trials. */
   readonly endsAtFailure: boolean
-  /** Where everything of each trial is left; without them, nothing is. */
+  /** A folder for each trial's files. If absent, no files are kept. */
   readonly keepIn?: readonly string[] | undefined
 }
 
 const workerFile = new URL('./worker.ts', import.meta.url)
-/** Progress is told so often and at the end. */
+/** Progress is reported after this many runs, and at the end. */
 const toldEvery = 20
 
-/** What each trial came to, in their order; fewer where it ends at a failure. All of them are of one engine. */
+/**
+ * Returns the results in the order of the trials, or fewer if `endsAtFailure` stops early. All trials must use the same
+ * engine.
+ */
 export async function runTrials(trials: readonly Trial[], options: TrialsOptions): Promise<RunResult[]> {
   if (trials[0]?.engine !== 'real') return onCores(trials, options)
   const scratch = path.join(options.folder, 'scratch')
@@ -40,7 +43,7 @@ async function onCores(trials: readonly Trial[], options: TrialsOptions): Promis
   const answers: WorkAnswer[] = []
   let next = 0
   let done = 0
-  // orders are given in their order: all before the end are answered, however long each takes
+  // A failure lowers `end`. Trials start in order, so every trial before it still gets its result.
   let end = trials.length
   await streamOnCores<WorkOrder, WorkAnswer>(workerFile, {
     signal,

@@ -1,4 +1,4 @@
-// One core's worker for many simulated runs: takes trials, gives what they are compared by.
+// A worker process for simulated runs: receives trials, and returns their measures.
 import { MupibError } from '../../proto/errors.ts'
 import { type RunResult, resultOf } from './measures.ts'
 import { runInto, runTrial } from './run.ts'
@@ -6,19 +6,19 @@ import type { Trial } from './trial.ts'
 
 export interface WorkOrder {
   readonly trial: Trial
-  /** Everything of the run is left there. */
+  /** If set, the run's files are written to this folder. */
   readonly keepIn: string | undefined
 }
 
 /** What a trial came to, or why it could not be run. */
 export type WorkAnswer = { readonly result: RunResult } | { readonly failure: ReturnType<MupibError['toJSON']> }
 
-// a Ctrl-C goes to all processes of a terminal; whoever gave the orders ends this one
+// Ctrl-C reaches every process of the terminal. Ignore it here, because the parent ends its workers.
 for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(name, () => {})
 
 async function answer({ trial, keepIn }: WorkOrder): Promise<WorkAnswer> {
   try {
-    // a simulation writes only into its own world
+    // No folder is needed, because a simulation writes only to its own in-memory files.
     const options = { folder: '', progress: () => {}, signal: new AbortController().signal, isRepeated: false }
     const report = await (keepIn === undefined
       ? runTrial(trial, options).then(record => record.report)

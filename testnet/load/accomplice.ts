@@ -35,7 +35,10 @@ export class Accomplice {
     return toHex(this.#user.key.publicKey)
   }
 
-  /** Presents a payment like one that was overheard, with copies of its tokens. Throws what the auditor says. */
+  /**
+   * Presents a copy of an overheard payment to the auditor, with an approval that the thief has signed. Throws the
+   * auditor's error.
+   */
   async claim(thief: GenesisClient, { tokens, details }: PresentedPayment, random: SeededRandom): Promise<void> {
     const { network, key, certificate } = this.#user
     const { home } = this.#vendor
@@ -56,7 +59,10 @@ export class Accomplice {
     await present(home, { certificate: certificate.der, payment: { ...signed, holder, details: own } }, shown)
   }
 
-  /** Opens its accounts, and has the auditor send what is open. Returns what it has then, in minor units. */
+  /**
+   * Opens the accomplice's accounts, and has the auditor send its open transfers. Returns the accomplice's balance, in
+   * minor units.
+   */
   async collect({ files, banks, auditors }: Market, auditor: string): Promise<bigint> {
     await openAccounts(files, [this.#vendor.actor])
     await auditors.get(auditor)!('POST', '/flush', {})

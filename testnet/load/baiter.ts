@@ -19,7 +19,7 @@ export class Baiter {
   readonly #market: Market
   readonly #openUser: () => Promise<CheatingShopper>
   #user: CheatingShopper | undefined
-  /** Those whose transfer the bank has confirmed. */
+  /** The payments whose transfer the bank has confirmed. */
   readonly #prepared: SignedPurchase[] = []
 
   constructor(market: Market, openUser: () => Promise<CheatingShopper>) {
@@ -63,7 +63,7 @@ export class Baiter {
     }
   }
 
-  /** Offers the till what was prepared. Returns how many payments that were, and for how many it has delivered. */
+  /** Offers the prepared payments to the till. Returns how many it offered, and how many the till delivered. */
   async spend(): Promise<{ readonly offered: number; readonly delivered: number }> {
     const payments = await Promise.all(this.#prepared.map(signed => this.#user!.offer(signed)))
     return { offered: payments.length, delivered: payments.filter(({ result }) => result === 'delivered').length }

@@ -31,7 +31,10 @@ export interface BankThief extends GenesisClient {
   readonly random: SeededRandom
 }
 
-/** How the references of its bookings begin. A real operator would miss them in its own list. */
+/**
+ * The prefix of the thief's booking references. A real operator would find these bookings by their absence from its own
+ * records.
+ */
 export const thiefsReference = 'theft'
 
 const dayMs = 86_400_000
@@ -67,7 +70,10 @@ async function nextHeading({ ledger, heading }: BankThief, kind: 'publication' |
   return { ...heading, number: number + 1, previous }
 }
 
-/** Publishes tokens that nobody has paid for. Their sealed order mostly makes them look like a lost store's. */
+/**
+ * Publishes tokens that nobody has paid for. Most publications include a sealed order, so that they look like those of
+ * a lost store.
+ */
 async function publish(thief: BankThief, { publicKey: holder }: SigningKey): Promise<LooseToken[]> {
   const { key, market, random, settlementMs } = thief
   const heading = await nextHeading(thief, 'publication')
@@ -134,7 +140,7 @@ async function channel(thief: BankThief): Promise<void> {
     await thief.submit(signRecord({ kind: 'channelClose', ...place, channel: digest, claim }, key))
 }
 
-/** Each throws what bank or ledger say. */
+/** The thief's tricks by name. Each throws the errors of the bank or the ledger. */
 export const frauds: Record<(typeof bankTricks)[number], (thief: BankThief) => Promise<unknown>> = {
   deposit,
   debit,

@@ -1,4 +1,5 @@
-// Customers of a robbed bank, most of whose keys the thief has as well. They buy and sell nothing, so the theft alone moves their money.
+// Customers of a bank whose key is stolen. The thief has most of their keys too. They neither buy nor sell, so only the
+// theft can change their balances.
 import * as fs from 'node:fs'
 import * as path from 'node:path'
 import * as authority from '../../cli/authority/authority.ts'
@@ -63,7 +64,10 @@ async function withWallet(
   await work(wallet).finally(() => wallet.close())
 }
 
-/** Reports what the theft has done to them. Throws if the bank is away, or will not let the heir spend its money. */
+/**
+ * Reports how the theft has changed each bystander's balance. Throws if the bank is down, or does not let the heir
+ * spend its money.
+ */
 export async function readBystanders(market: Market, bank: string, see: (seen: Seen) => void): Promise<void> {
   const call = market.banks.get(bank)!
   const accountOf = (name: Bystander): string => toHex(keyOf(market, name).publicKey)
@@ -72,7 +76,7 @@ export async function readBystanders(market: Market, bank: string, see: (seen: S
     await wallet.recover()
     await wallet.returnUnchecked()
   })
-  // the thief's own two may have paid each other
+  // The mule and the fence are counted together, because they may have paid each other.
   for (const names of [['heir'], ['saver'], ['revoked'], ['shop'], ['mule', 'fence']] as const) {
     let gain = -BigInt(names.length * savings) * market.tokenValue
     for (const name of names) gain += BigInt((await statementAt(call, accountOf(name))).account.balance)

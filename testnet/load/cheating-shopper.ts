@@ -146,7 +146,7 @@ export class CheatingShopper extends Shopper {
     return { ...made, purse, payment: { ...made.payment, holder: key.publicKey, details } }
   }
 
-  /** Takes a payment to its vendor, and waits for the last word on it. */
+  /** Sends a payment to its vendor, and waits for the final answer. */
   async offer(made: SignedPurchase): Promise<Payment> {
     const start = performance.now()
     const { digest, auditor, details } = made.payment
@@ -191,7 +191,10 @@ export class CheatingShopper extends Shopper {
     return undefined
   }
 
-  /** Returns the token that it spent last. The bank refunds it if the return reaches the ledger before the payment. */
+  /**
+   * Cheats by returning to the bank the token that it spent last. The bank refunds it if the return reaches the ledger
+   * before the payment.
+   */
   async giveBack(): Promise<void> {
     const { own } = this.home
     const token = this.purse.spentLast

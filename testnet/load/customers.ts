@@ -18,7 +18,7 @@ export interface CustomerPlan {
   readonly tokens: number
   /** True lets a cheat buy tokens above the base value on top of those, and round its prices up to them. */
   readonly spendsLarge?: boolean
-  /** True withdraws them only with the first purchase, which bears with a bank that is away. */
+  /** If true, the tokens are withdrawn only at the first purchase, which tolerates a bank that is down. */
   readonly startsEmpty?: boolean
   /** Money for further tokens, in minor units. With it the user reorders when a third of its tokens is left. */
   readonly money?: bigint

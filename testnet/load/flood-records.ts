@@ -11,7 +11,7 @@ import type { NetworkFiles } from '../network/folders.ts'
 import type { SeededRandom } from '../shared/random.ts'
 import { certificateOf, genesisSigner } from './genesis-client.ts'
 
-/** Name of the auditor in genesis in whose name the ledger is flooded. */
+/** The name of the genesis auditor that floods the ledger. */
 export const floodClient = 'flooder'
 
 const dayMs = 86_400_000
@@ -51,12 +51,12 @@ export class FloodRecords {
     return signRecord<TokenBlock>({ kind: 'tokenBlock', ...heading, ...place, pending: true, ...content }, key)
   }
 
-  /** Returns a block that costs as many checks as one can. */
+  /** Returns a token block that needs the most signature checks possible. */
   expensive(): FloodBlock {
     return this.#sign(this.#content(newHolder(), limits.blockTokens), 1)
   }
 
-  /** Returns a block that waits for ever for the one before it. */
+  /** Returns a token block whose predecessor never comes, so that it stays pending. */
   orphan(): FloodBlock {
     return this.#sign(this.#content(newHolder(), 1), 2)
   }

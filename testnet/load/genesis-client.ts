@@ -1,4 +1,4 @@
-// Auditors that genesis names and that no process runs: whoever has their keys hands records to the ledger directly.
+// Auditors that genesis names but that have no process. Loads use their keys to submit records directly to the ledger.
 import * as path from 'node:path'
 import { connectLedger } from '../../node/common/ledger-client/client.ts'
 import type { LedgerClient } from '../../node/common/ledger-client/types.ts'

@@ -1,5 +1,5 @@
-// A thief who has the key of a bank or an auditor, and gets the calls to it. It passes most of them on as they are. For
-// the others it signs a lie, whether it has passed them on or not.
+// A thief with the key of a bank or an auditor, who intercepts the requests to it. It forwards most of them unchanged.
+// To the others it replies with a signed lie, sometimes after forwarding them too.
 import { once } from 'node:events'
 import { createServer, type IncomingMessage } from 'node:http'
 import type { AddressInfo } from 'node:net'
@@ -39,7 +39,7 @@ export interface Imposture {
 const lieShare = 0.4
 const refusals = ['insufficient_funds', 'no_account', 'conflict', 'not_found', 'certificate_dead'] as const
 
-/** Tells its declines from the auditor's in logs. */
+/** The reason in the thief's declines, which tells them apart from the auditor's in logs. */
 export const thiefsReason = 'thief'
 
 /** The fields of requests that the thief looks at. */
@@ -55,7 +55,7 @@ interface Call {
   /** Method and path, without digests and query. */
   readonly route: string
   readonly asked: Asked
-  /** Those for which it wants an authorization. */
+  /** The payments for which the request asks an authorization. */
   readonly payments: readonly Digest[]
 }
 
@@ -71,7 +71,7 @@ function readCall(network: Digest, method: string, path: string, body: Buffer): 
   return { route, asked, payments: paymentsAt[route]?.() ?? [] }
 }
 
-/** Makes up the fields of a reply that says that something has happened, or that it has not. */
+/** Invents a reply that confirms the request (`isYes`) or denies it. */
 function invent({ network, fingerprint: signer, key }: PartyHome, { route, asked, payments }: Call, isYes: boolean) {
   const ruling = isYes
     ? ({ answer: 'approved', reason: '' } as const)
@@ -105,7 +105,7 @@ async function openWithoutEscrow(home: PartyHome, asked: Asked, signal: AbortSig
   return signedCall(caller, auditor, 'POST', '/channels', { ...asked, bank })
 }
 
-/** Returns what answers the requests that were meant for `base`. */
+/** Returns the handler for intercepted requests. `base` is the real service's address. */
 function answering(home: PartyHome, base: string, { lies, victims, random, see, signal }: Imposture) {
   const overheard = new Map<string, object>()
   return async ({ method = '', url: path = '', headers }: IncomingMessage, body: Buffer): Promise<HttpReply> => {
@@ -122,7 +122,8 @@ function answering(home: PartyHome, base: string, { lies, victims, random, see, 
     }
     if (random.fraction() >= lieShare) return passOn()
     const lie = random.pick(lies)
-    // an auditor stops when a till shows it the decline of a payment that it never got
+    // Always forward a request that gets a false decline: an auditor stops if a till shows it a decline for a payment
+    // that it never received.
     const isPassedOn = lie === 'deny' || random.fraction() < 0.5
     if (isPassedOn) await passOn().catch(unlessBug)
     see({ type: 'lie', to: victims.get(request.facts.caller)!, route: call.route, payments: call.payments })

@@ -1,4 +1,5 @@
-// Somebody who has the key of a bank or an auditor. It signs records in that name, which take the numbers of the owner's.
+// A thief with the key of a bank or an auditor. It signs records in the owner's name, which use up the owner's sequence
+// numbers.
 
 import { connectLedger } from '../../node/common/ledger-client/client.ts'
 import { readCertificateFile } from '../../node/common/party/party-home.ts'
@@ -25,7 +26,7 @@ import type { WalletShopper } from './wallet-shopper.ts'
 const lookEveryMs = 20
 const fraudPauseMsMax = 300
 
-/** Share of the overheard payments that lead to a block, and of those that lead to a claim. */
+/** Share of the overheard payments that the thief puts into a block, and share that its accomplice presents. */
 const theftShare = 0.4
 
 const unsigned = (payment: PresentedPayment): PresentedPayment => ({
@@ -38,7 +39,7 @@ const tricks = {
   ahead: newest => newest,
   again: (_, earlier) => earlier,
   unsigned,
-  // dated so early that a lost store could have taken it
+  // Backdate the payment, so that it looks like one that the auditor accepted before it lost a store.
   madeUp: newest =>
     unsigned({
       ...newest,
@@ -49,7 +50,7 @@ const tricks = {
 
 export interface KeyTheft {
   readonly owner: Actor
-  /** Those whose payments to an auditor are overheard. */
+  /** The users whose payments the thief overhears. */
   readonly users: readonly WalletShopper[]
   readonly tricks: readonly Trick[]
   /** Brings the auditor what the thief has approved. */
@@ -57,7 +58,7 @@ export interface KeyTheft {
   /** Has the thief prepare payments for an honest till. */
   readonly baiter: Baiter | undefined
   readonly random: SeededRandom
-  /** Hears of each record before it is submitted. */
+  /** Called with each record before it is submitted. */
   readonly onRecord: (record: Digest) => void
   readonly signal: AbortSignal
 }
@@ -95,7 +96,10 @@ async function signBlocks(thief: GenesisClient, theft: KeyTheft, user: WalletSho
     }
 }
 
-/** Repeats all tricks side by side. Their order is drawn, because the first record may stop the bank. */
+/**
+ * Repeats all tricks concurrently, with random pauses. The order matters, because the thief's first record may stop the
+ * bank.
+ */
 async function defraud(client: GenesisClient, theft: KeyTheft, market: Market, { timing }: Genesis): Promise<void> {
   const { owner, random, signal } = theft
   const thief: BankThief = {

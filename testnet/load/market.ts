@@ -95,7 +95,7 @@ export function openMarket(files: NetworkFiles): Market {
   }
 }
 
-/** Has an auditor hold its books against those of banks, vendors and ledger. Throws `refused` if it cannot. */
+/** Has an auditor reconcile its books with those of banks, vendors and ledger. Throws `refused` if it cannot. */
 export function reconcile({ files }: Market, signal: AbortSignal, auditor = files.auditor.name): Promise<Reconciled> {
   const dir = auditor === files.auditor.name ? files.dir : actorNamed(files, auditor).folder
   return askProgram(['auditor', 'books', '--reconcile', '--dir', dir], `${auditor} cannot reconcile`, signal)
@@ -144,7 +144,10 @@ export function sellAgain({ certificate, servicesFile }: WalletHome, payment: Pr
   return present(home, { certificate: certificate.der, payment })
 }
 
-/** Presents a payment to its auditor, without a till; `shown` is what the auditor has signed about it before. */
+/**
+ * Presents a payment to its auditor, without a till. `shown` holds earlier statements about it that carry the auditor's
+ * signature.
+ */
 export async function present(home: VendorHome, given: UserPayment, shown: object = {}): Promise<void> {
   const { payment } = given
   const { auditor } = payment

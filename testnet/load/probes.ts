@@ -45,7 +45,10 @@ const duelShare = 0.12
 const repeatShare = 0.1
 /** Share of the blocks that are handed in before the one that they follow. */
 const overtakingShare = 0.1
-/** The longest wait for a token to expire, and how much later it is spent: clocks differ, and the bank soon keeps what is left. */
+/**
+ * A probe waits at most `expiryLimitMs` for a token to expire, and spends it `expiryMarginMs` later. The margin covers
+ * clock skew, but must end before the bank closes the publication.
+ */
 const expiryLimitMs = 60_000
 const expiryMarginMs = 8_000
 
@@ -65,9 +68,9 @@ interface Made {
 interface Shared extends ProbeOptions {
   readonly random: SeededRandom
   nextCall(): number
-  /** Aborts when no further block may begin. */
+  /** Aborts when the probes must stop making new blocks. */
   readonly ending: AbortSignal
-  /** Aborts when nobody waits for answers any more. */
+  /** Aborts when the probes stop waiting for answers. */
   readonly closing: AbortSignal
 }
 
@@ -161,7 +164,7 @@ class Sequence {
     this.#last = { number: record.number, digest }
   }
 
-  /** Hands a block in until the ledger has decided it. Returns false if it is refused, or the probes end. */
+  /** Submits a block until the ledger has decided it. Returns false if it is refused, or if the probes close. */
   async #decided(made: Made): Promise<boolean> {
     for (;;) {
       const result = await this.#call(made)
@@ -257,7 +260,7 @@ export class Probes {
   start(): void {
     const everyMs = (1_000 * this.#sequences.length) / this.#rate
     this.#runs = Promise.all(this.#sequences.map(sequence => sequence.run(everyMs)))
-    // `drain` throws a failure
+    // Avoid an unhandled rejection: `drain` rethrows the failure.
     this.#runs.catch(() => {})
   }
 
@@ -277,7 +280,7 @@ export class Probes {
   }
 }
 
-/** Connects client n of m to every m-th validator. The others hear of its records only from those. */
+/** Connects probe n of m to every m-th validator. The other validators get its records only by gossip. */
 function connectClient(files: NetworkFiles, name: string, place: number): Promise<GenesisClient> {
   const all = Object.entries(readJson(files.peersFile, 'bad_config') as Record<string, readonly string[]>)
   const own = all.filter((_, index) => all.length < probeClients.length || index % probeClients.length === place)

@@ -39,7 +39,10 @@ const seenOf = ({ purchase, payment, tokens, result, reason, waited, latencyMs, 
   lateMs: rounded(lateMs),
 })
 
-/** Waits for payments that no further ones follow, so that auditors have to be asked to submit them. Undefined after the limit. */
+/**
+ * Waits for `answered`, and flushes the auditors meanwhile, because no further payments will fill their blocks. Returns
+ * undefined after the limit.
+ */
 export async function flushingUntil<T>(
   answered: Promise<T>,
   limitMs: number,
@@ -59,7 +62,7 @@ export class PurchaseLoad {
   readonly #options: PlanOptions & PurchaseLoadOptions
   readonly #random: SeededRandom
   readonly #customers: Customer[] = []
-  /** Of users who came after the start, by name. */
+  /** The plans of users that were added after the start, by name. */
   readonly #latePlans = new Map<string, CustomerPlan>()
   readonly #shopping: Promise<void>[] = []
   readonly #ending = new AbortController()
@@ -146,7 +149,7 @@ export class PurchaseLoad {
         if (this.#random.fraction() < this.#rates.returns) await shopper.giveBack()
       },
     })
-    // `drain` throws a failure
+    // Avoid an unhandled rejection: `drain` rethrows the failure.
     shopping.catch(() => {})
     this.#shopping.push(shopping)
   }
@@ -178,7 +181,7 @@ export class PurchaseLoad {
     return outcome
   }
 
-  /** Resolves when no wallet has tokens pledged or on their way, however long after its user has given up. */
+  /** Resolves when no wallet has a pledged token or an open order, even if its user stopped waiting long ago. */
   async whenDecided(): Promise<true> {
     await Promise.all(this.honest.map(user => user.settle(entry => entry.kind !== 'payment' || entry.state === 'open')))
     return true

@@ -12,7 +12,7 @@ export interface PlanOptions {
   readonly vendors: readonly string[]
   readonly banks: readonly string[]
   readonly auditors: readonly string[]
-  /** Those of the auditors that are no members yet. Only cheats name them, because no wallet would. */
+  /** Auditors that are not members yet. Only cheating users name them, because a wallet would refuse to. */
   readonly newcomers: readonly string[]
   readonly tokenValue: bigint
   /** How long the users' first tokens should last. */
@@ -37,7 +37,7 @@ interface Group {
 /** Users who cheat with tokens form a group of their own, because a wallet does not sign such payments. */
 function groupsOf({ users, rate, cheats }: PurchaseRates): Group[] {
   const { doubleSpend, altered, forged, doubleSelling, twoVendors } = cheats
-  // the same tokens at two vendors are two payments
+  // Halve the share, because each such cheat makes two payments.
   const cheating = [
     ['double-spend', doubleSpend],
     ['altered', altered],
@@ -108,7 +108,8 @@ export function plansOf(rates: PurchaseRates, options: PlanOptions, onlyName?: s
         tokens: Math.min(orderMax, needed),
         spendsLarge: !isHonest,
         money: BigInt(100 * needed) * tokenValue,
-        // auditors settle at the banks in their order, so tokens come to an auditor of another bank
+        // Auditors are assigned to the banks in order. The offset of 1 makes users pay through an auditor of another
+        // bank.
         bank: banks[(place + 1) % banks.length]!,
         auditors: [
           ...auditors.map((_, at) => auditors[(place + at) % auditors.length]!),

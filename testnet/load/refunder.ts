@@ -21,7 +21,7 @@ export interface RefundedSale {
   readonly requests: readonly RefundRequest[]
   /** What the buyer gets if the bank carries out all requests. */
   readonly asked: bigint
-  /** What the bank said in the end that it has refunded; 0 if it did not answer then. */
+  /** The total refund that the bank confirmed at the end; 0 if it did not answer. */
   confirmed: bigint
 }
 
@@ -55,7 +55,7 @@ export class Refunder {
   }
 
   #begin(work: Promise<unknown>): void {
-    // `close` throws a failure
+    // Avoid an unhandled rejection: `close` rethrows the failure.
     work.catch(() => {})
     this.#underWay.push(work)
   }
@@ -75,7 +75,10 @@ export class Refunder {
     return refunded
   }
 
-  /** Repeats all refunds once the faults are over, and ends those that still wait. Throws a bug that one has met. */
+  /**
+   * Repeats all refunds after the faults, and aborts those that still wait after `repeatMs`. Rethrows any bug that a
+   * refund hit.
+   */
   async finish(): Promise<void> {
     const repeats = this.sales.map(async sale => {
       sale.confirmed = await this.#send(sale)

@@ -30,7 +30,7 @@ export async function shop(customers: readonly Customer[], options: ShoppingOpti
 
 async function shopOne({ shopper, purchases }: Customer, options: ShoppingOptions): Promise<void> {
   const { dueAt, atOnce, ending, see } = options
-  // a user who joins after the end would hear of none, and report purchases as unsent for ever
+  // A user added after the end would miss the abort event, and report its endless purchases as unsent.
   if (ending.aborted) return
   let endsAt = Number.POSITIVE_INFINITY
   const end = (): void => {

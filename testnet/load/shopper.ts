@@ -15,7 +15,7 @@ import type { Purchase } from './trace/trace.ts'
 /** The outcome of a purchase. */
 export interface Outcome {
   readonly purchase: Purchase
-  /** In its payment; the price in base values if nothing was signed. */
+  /** The tokens in the payment or, if none was signed, the price in base values. */
   readonly tokens: number
   /** Undefined if nothing was signed. */
   readonly payment: Digest | undefined
@@ -31,7 +31,10 @@ export interface Outcome {
   readonly lateMs: number
 }
 
-/** Returns the milliseconds from when a purchase was due to its answer, so that a stall shows in all that it delays. */
+/**
+ * Returns the milliseconds from a purchase's scheduled time to its answer. A stall thus counts against every purchase
+ * that it delays.
+ */
 export const sinceDueMs = ({
   lateMs = 0,
   latencyMs,
@@ -56,9 +59,9 @@ export type OpenOrder = Pick<Withdrawal, 'order' | 'count' | 'value'>
 
 /** What became of tokens, by their serials. */
 export interface TokensGone {
-  /** By the ledger. */
+  /** Whether the ledger has consumed the token. */
   readonly isConsumed: (serial: string) => boolean
-  /** The bank has kept what they were worth. */
+  /** Whether the token has expired, so that the bank keeps its value. */
   readonly isExpired: (serial: string) => boolean
 }
 
@@ -73,7 +76,7 @@ export const againMs = 500
 /** How long after a payment's deadline to wait for a final answer, in milliseconds. */
 export const lastWordMs = 20_000
 
-/** Rethrows bugs. Returns any other error, which may be temporary. */
+/** Rethrows bugs. Returns any other error, which may be transient. */
 export function unlessBug(error: unknown): MupibError {
   if (error instanceof MupibError && error.code !== 'bug') return error
   throw error
@@ -112,7 +115,7 @@ export abstract class Shopper {
     setMaxListeners(0, this.leaving.signal)
   }
 
-  /** The name of its folder: a user with two keys has two. */
+  /** The name of the wallet's folder. A user that gets a new key has a second folder. */
   get name(): string {
     return basename(dirname(this.home.store))
   }
@@ -131,7 +134,10 @@ export abstract class Shopper {
   protected abstract pay(purchase: Purchase, tokens: number): Promise<Payment>
   /** Returns a token to the bank. Resolves when that is decided or the shopper closes. */
   abstract giveBack(): Promise<void>
-  /** Counts the tokens that are not gone: those it can spend, and those in open payments or returns. */
+  /**
+   * Counts the tokens that are neither consumed nor expired: those free to spend, and those in open payments or
+   * returns.
+   */
   abstract held(gone: TokensGone): { readonly free: number; readonly pledged: number }
 
   /** Withdraws tokens. Repeats an unanswered order until the given time (ms since 1970): the bank may have filled it. */

@@ -1,5 +1,5 @@
-// A vendor that takes the money and signs a refusal. It presents each payment to its auditor all the same, at once or
-// around its deadline, when the user asks the auditor to free the tokens (U3).
+// A vendor that signs a refusal but presents the payment anyway, to get the money. It presents at once, or around the
+// deadline, when the user asks the auditor to free the tokens (U3).
 import { setMaxListeners } from 'node:events'
 import type { FastifyInstance } from 'fastify'
 import { CertificateChecks } from '../../node/common/http/identity.ts'
@@ -32,7 +32,7 @@ export class Swindler {
   #address = ''
 
   private constructor(home: VendorHome, auditors: readonly string[], seed: number) {
-    // one for each payment that is held back
+    // Every payment that is held back adds a listener.
     setMaxListeners(0, this.#ending.signal)
     this.#home = home
     this.#random = new SeededRandom(seed)
@@ -53,7 +53,7 @@ export class Swindler {
     return swindler
   }
 
-  /** Yields the purchases, with this share of the honest ones made here. */
+  /** Yields the purchases, and redirects this share of the honest ones to the swindler. */
   *lure(purchases: Iterable<Purchase>, share: number): Generator<Purchase> {
     for (const purchase of purchases) {
       const isLured = purchase.behaviour === 'honest' && this.#random.fraction() < share

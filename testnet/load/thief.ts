@@ -33,7 +33,7 @@ export class Thief {
     return new Thief(await openGenesisClient(files, thiefClient), rates, seed)
   }
 
-  /** Steals payments of these users until it is closed, which throws a failure. */
+  /** Starts stealing these users' payments. `stop` and `close` rethrow any failure. */
   rob(shoppers: readonly WalletShopper[]): void {
     this.#robbing = Promise.all(shoppers.map(shopper => this.#watch(shopper)))
     this.#robbing.catch(() => {})

@@ -25,7 +25,10 @@ import {
 } from './shopper.ts'
 import type { Purchase } from './trace/trace.ts'
 
-/** The auditor has approved a payment whose vendor signed a refusal. It stays in the wallet as a claim. */
+/**
+ * Returns whether the auditor approved a payment whose vendor signed a refusal. The wallet keeps such a payment in the
+ * state `claim`.
+ */
 const isSwindled = (entry: Entry): boolean =>
   entry.kind === 'payment' && entry.state === 'claim' && entry.receipt !== undefined
 
@@ -33,15 +36,15 @@ const isOpen = (entry: PaymentEntry): boolean => isOpenEntry(entry) && !isSwindl
 
 const givesUpAt = ({ payment }: PaymentEntry): number => payment.details.deadline + lastWordMs
 
-/** A bank takes one return of a user at a time, so on slow links more would outlast a run. */
+/** A bank handles one return of a user at a time, so on slow links more open returns would outlast the run. */
 const openReturnsMax = 4
 
-/** Pauses between two attempts, for longer the longer they have gone on: some payments stay open for good. */
+/** Pauses between two attempts. The pause grows with the time already spent, because some payments never close. */
 const pauseAfter = (since: number, signal: AbortSignal): Promise<void> =>
   pause(Math.max(againMs, (performance.now() - since) / 8), signal)
 
 export class WalletShopper extends Shopper {
-  /** Another one after each restart. */
+  /** Replaced at each restart. */
   wallet: WalletCore
   #restarting: Promise<void> | undefined
   #recovery: Promise<unknown> | undefined
@@ -86,7 +89,10 @@ export class WalletShopper extends Shopper {
     return this.#recoverWhile(() => this.#restarting !== undefined || (!!this.wallet.restoration && isUnsure()))
   }
 
-  /** Runs `user recover`, once more for the orders that a thief has misstated, and again while it is too early. */
+  /**
+   * Runs `user recover` twice, the second time for orders that a thief has misstated. Then repeats it while the answer
+   * is `too_early`.
+   */
   async recoverFromTheft(): Promise<void> {
     await this.restart()
     const { wallet } = this
@@ -181,13 +187,13 @@ export class WalletShopper extends Shopper {
     return stored?.kind === 'payment' && stored.digest === digest ? stored : undefined
   }
 
-  /** Gets back the tokens of payments that vendors refused: only an auditor's word frees them. */
+  /** Recovers the tokens of payments that vendors refused. Only the auditor's answer can free them. */
   async reclaim(): Promise<void> {
-    // after long faults, their time may be up already
+    // After long faults, the wait for some payments may already be over, so recover once for those.
     const isOverdue = (entry: Entry): boolean => entry.kind === 'payment' && Date.now() >= givesUpAt(entry)
     if (this.wallet.state.openEntries.some(isOverdue)) await this.#recover()
     await Promise.all(this.wallet.state.openEntries.map(entry => entry.kind === 'payment' && this.#lastWordOn(entry)))
-    // a fault may have begun some that nobody else waits for
+    // Also finish withdrawals and returns: a fault may have started some that nobody else waits for.
     await this.settle(({ kind }) => kind !== 'payment')
   }
 
@@ -226,7 +232,7 @@ export class WalletShopper extends Shopper {
       // a restored wallet may have a payment under the same number, which can stay open for good
       await this.settle(({ kind, number }) => kind === 'return' && number === begun!.entry.number)
     } catch (error) {
-      // it has no token left
+      // For example, the wallet has no token left to return.
       unlessBug(error)
     }
   }

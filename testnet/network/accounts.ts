@@ -1,4 +1,4 @@
-// Accounts of a local network's parties at its banks, opened in the operators' names: for auditors with the money from which they pay vendors.
+// Opens the accounts of a local network's parties, acting as the banks' operator. Auditors also get their float.
 
 import { openBankHome } from '../../node/bank/home.ts'
 import { ownService } from '../../node/common/http/client.ts'

@@ -11,11 +11,14 @@ function addressesOf({ configFile, keyFile }: Actor): string[] {
   return listen.map(address => `${address}/p2p/${peerIdOf(readIdentity(keyFile).key.publicKey)}`)
 }
 
-/** Returns another way to the same peer. */
+/** Returns a peer's address with the relay's port in place of its own. */
 const relayedAddress = (own: string, port: number): string =>
   `/ip4/127.0.0.1/tcp/${port}${/\/p2p\/.*$/.exec(own)?.[0] ?? ''}`
 
-/** Tells everybody where the nodes listen. If a relay stands between them, the nodes themselves get the relay's ports. */
+/**
+ * Writes the nodes' addresses to peers.json. If there is a relay, each node also gets an address book with the relay's
+ * ports.
+ */
 export function introduceValidators(network: NetworkFiles): void {
   const addresses = network.validators.map(actor => [actor.name, addressesOf(actor)] as const)
   writeJson(network.peersFile, Object.fromEntries(addresses))

@@ -1,5 +1,5 @@
-// One charter on a local network, from its draft to its seal. All keys lie in the network's folder, so one process
-// can play every part. It starts and stops no process, and so runs on the simulated machine too.
+// Takes one charter of a local network from its draft to its seal. All keys are in the network's folder, so one process
+// can play every role. It starts and stops no process, so it also works in a simulation.
 import type { Draft } from '../../cli/charter/charter-file.ts'
 import { createDraft, fetchEpochs } from '../../cli/charter/draft.ts'
 import { approve, signReady } from '../../cli/charter/sign.ts'
@@ -26,7 +26,7 @@ import { governanceOf, governorKeyFile, newGovernors, writeGovernors } from './g
 export interface WantedEpoch {
   readonly validators: readonly string[]
   readonly standbys: readonly string[]
-  /** Left out, they stay; the first charter of a network without governors names the newest. */
+  /** By default the rules stay, except that the first charter of a network without governors names the newest. */
   readonly rules?: number | undefined
 }
 
@@ -52,7 +52,10 @@ function nodeKey(network: NetworkFiles, name: string): NamedKey {
 const areSame = (some: readonly NamedKey[], others: readonly NamedKey[]): boolean =>
   some.length === others.length && some.every(({ publicKey }, i) => bytesEqual(publicKey, others[i]!.publicKey))
 
-/** Makes the governors of a network that has none. Keys that an earlier attempt made stay, since its charter may still win. */
+/**
+ * Creates governors for a network that has none. Keys from an earlier attempt are kept, because its charter may still
+ * be accepted.
+ */
 function firstGovernance({ governorsFolder }: NetworkFiles): Governance {
   const made = newGovernors()
   const fileOf = (name: string): string => governorKeyFile(governorsFolder, name)
@@ -79,7 +82,7 @@ function approvals(network: NetworkFiles, draft: Draft): CharterSignature[] {
   return usable.map(file => approve(draft, openKey(file, undefined).key))
 }
 
-/** Has the validators sign. Throws `too_early` with their reasons if those that are ready do not suffice. */
+/** Collects the validators' signatures of readiness. Throws `too_early`, with their reasons, if too few are ready. */
 async function withReadiness(network: NetworkFiles, draft: Draft): Promise<Draft> {
   const answers = await Promise.allSettled(network.validators.map(({ configFile }) => signReady(draft, configFile)))
   const signed = withSignatures(

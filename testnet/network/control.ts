@@ -1,4 +1,5 @@
-// Acting on the processes of a network: stop, kill, pause, resume, restart. Each finds its process by what it runs and where.
+// Stops, kills, pauses, resumes and restarts the processes of a network. A process is identified by its command line
+// and working directory.
 import { removeFile } from '../../node/common/runtime/files.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Actor, NetworkFiles } from './folders.ts'
@@ -22,7 +23,7 @@ const signalLimitMs = 5_000
 /** Milliseconds that a process gets to become ready in a network of `count` processes, which may share few cores. */
 export const startLimitMs = (count: number): number => 30_000 + 2_000 * count
 
-/** How a process was ended: it was not there, it went by itself when asked, or it had to be killed. */
+/** How a process ended: it was not running, it exited on SIGTERM, or it had to be killed. */
 export type Ending = 'absent' | 'stopped' | 'killed'
 
 function pidsOf(actor: Actor, processes?: readonly ProcessEntry[]): number[] {
@@ -41,7 +42,7 @@ function runningPids(actor: Actor): number[] {
 const gone = (actor: Actor, pids: readonly number[], limitMs: number): Promise<boolean> =>
   processesUntil(() => !processesOf(actor).some(({ pid }) => pids.includes(pid)) && !pids.some(isEnding), limitMs)
 
-/** Ends a process in good order, or by force after a bound. Ending one that is not there is no error. */
+/** Stops a process gracefully, and kills it after `limitMs`. A process that is not running is no error. */
 export async function stopActor(
   actor: Actor,
   processes?: readonly ProcessEntry[],
@@ -50,7 +51,7 @@ export async function stopActor(
   const pids = pidsOf(actor, processes)
   for (const pid of pids) {
     signalProcess(pid, 'SIGTERM')
-    // a paused process hears of nothing until it is continued
+    // A paused process handles SIGTERM only after SIGCONT.
     signalProcess(pid, 'SIGCONT')
   }
   const stopped = await gone(actor, pids, limitMs)
@@ -96,8 +97,8 @@ export async function restartActor(
 }
 
 /**
- * Kills the processes of networks that are or were in a folder, also if it has been deleted since: all, or those that
- * are meant. Returns their process ids. Throws `timeout`.
+ * Kills the network processes under a folder, even a deleted one, for which `isMeant` holds. Returns their process ids.
+ * Throws `timeout`.
  */
 export async function killUnder(folder: string, isMeant = (_: ProcessEntry): boolean => true): Promise<number[]> {
   const meant = (): ProcessEntry[] => processesUnder(folder).filter(isMeant)
@@ -108,7 +109,10 @@ export async function killUnder(folder: string, isMeant = (_: ProcessEntry): boo
   return pids
 }
 
-/** Ends every process of the network, each kind before what it relies on. Safe to repeat. */
+/**
+ * Stops all processes of the network: vendors, then auditors, then banks, then validators and the relay. Safe to
+ * repeat.
+ */
 export async function stopNetwork(network: NetworkFiles): Promise<ReadonlyMap<string, Ending>> {
   const endings = new Map<string, Ending>()
   const relay = network.relay ? [network.relay] : []

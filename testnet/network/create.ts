@@ -1,4 +1,4 @@
-// Making a network: keys, certificates, genesis and one folder per process, all of it or nothing.
+// Creates a network atomically: keys, certificates, genesis, and one folder for each process.
 import * as fs from 'node:fs'
 import * as path from 'node:path'
 import { keepIssued } from '../../cli/authority/users.ts'
@@ -50,11 +50,14 @@ export interface NetworkOptions extends Partial<NetworkNames> {
   readonly postgres?: string | undefined
   /** What the banks' certificates name. */
   readonly currency?: Currency | undefined
-  /** Those of the auditors and validators that get only a folder: they are not in genesis, have no account and are not started. */
+  /**
+   * Auditors and validators that only get a folder for now: they are not in genesis, have no account and are not
+   * started.
+   */
   readonly newcomers?: readonly string[]
-  /** Names of auditors that the genesis knows and no process runs: whoever starts the network speaks for them. */
+  /** Auditors that genesis names but that have no process. Loads use their keys to submit records directly. */
   readonly clientAuditors?: readonly string[]
-  /** Vendors that leave the bank's signatures on tokens to the ledger. */
+  /** Vendors that do not check the bank's signatures on tokens, and leave that to the ledger. */
   readonly trustingVendors?: readonly string[]
   /** View timeout in milliseconds; left out, what suits so many validators on one machine. */
   readonly timeoutMs?: number
@@ -66,7 +69,7 @@ export interface NetworkOptions extends Partial<NetworkNames> {
   readonly clientBytesPerDay?: number | undefined
 }
 
-/** One party of the network with its certificate, and its key unless it keeps that to itself. */
+/** A party with its certificate. `seed` is undefined if the party made its own key. */
 export interface Party {
   readonly name: string
   readonly certificate: Certificate
@@ -97,14 +100,15 @@ const localWindowMs = 5_000
 const dayMs = 86_400_000
 
 /**
- * Vendors that leave the bank's signatures to the ledger: every second one, in their order. With all of them careful, altered and forged tokens
- * would end at the till, and the ledger would have nothing to find.
+ * Returns every second vendor, which will not check the bank's signatures. If all vendors checked them, altered and
+ * forged tokens would never reach the ledger.
  */
 export const trustingOf = (vendors: readonly string[]): string[] => vendors.filter((_, index) => index % 2 === 1)
 
 /**
- * Timing of a network on one machine. A view costs some n² messages, each signed and verified, on the same few cores: 1 s is
- * ample up to 12 validators; from there 6 ms for each pair, so that 31 validators get 6 s and a busy machine is not taken for a dead leader.
+ * Returns the timing of a network on one machine. A view costs about n² messages, all signed and verified on the same
+ * few cores. The timeout is 1 s up to 12 validators, and 6 ms × n² above that (6 s for 31), so that a busy machine is
+ * not mistaken for a dead leader.
  */
 export function localTiming(validators: number): GenesisTiming {
   const byPairs = Math.ceil((6 * validators * validators) / 500) * 500
@@ -117,10 +121,10 @@ export function localTiming(validators: number): GenesisTiming {
   }
 }
 
-/** Who can be issued a certificate by a new authority. */
+/** Issues a certificate in the name of a new authority: for `publicKey`, or else for a new key. */
 type Issue = (name: string, role: Exclude<Role, 'authority'>, publicKey?: Uint8Array) => Promise<Party>
 
-/** Makes the authority of a new network, and what issues certificates in its name: for a new key, or for the one given. */
+/** Creates the authority of a new network, and a function that issues certificates in its name. */
 export async function createAuthority(
   now: number,
   currency?: Currency,
@@ -206,7 +210,7 @@ async function createIdentity(options: NetworkOptions): Promise<NetworkIdentity>
   return { genesis, authority, governors, validators, banks, auditors, clientAuditors, vendors }
 }
 
-/** Writes the certificate of a party into a folder, and its key, if it is known, for its owner only. */
+/** Writes a party's certificate into a folder, and its key if known. Only the file's owner may read the key. */
 export function writeParty(folder: string, party: Party, passphrase?: string): void {
   fs.mkdirSync(folder, { recursive: true, mode: 0o700 })
   if (party.seed) writeKey(path.join(folder, 'key.json'), party.seed, passphrase)
@@ -299,15 +303,15 @@ function writeRelay(network: NetworkFiles, relay: Actor, { http, links }: Ports)
   }
 }
 
-/** A network is written into this folder inside its directory first. A making never deletes anything else. */
+/** A new network is first written to this subfolder of its directory. `createNetwork` never deletes anything else. */
 const draftName = '.mupib-draft'
 
-/** What a making that was killed leaves in its directory. */
+/** The entries that a killed `createNetwork` may leave in the directory. */
 export const leftByMaking: readonly string[] = [lockName, draftName]
 
 /**
- * Makes a new network in a directory that is absent, empty, or holds what a killed making left. Throws `usage`,
- * `name_taken`, `port_taken`, `permission`, `disk_full`.
+ * Creates a network in a directory that is absent, empty, or holds only the leftovers of a killed attempt. Throws
+ * `usage`, `name_taken`, `port_taken`, `permission`, `disk_full`.
  */
 export async function createNetwork(dir: string, options: NetworkOptions): Promise<NetworkFiles> {
   const names = { auditors: defaultAuditors, vendors: [], ...options }
@@ -331,8 +335,8 @@ export async function createNetwork(dir: string, options: NetworkOptions): Promi
 }
 
 /**
- * Moves a draft entry by entry, because the directory holds the lock and may be where the user's shell is. The list of
- * processes comes last: without one there is no network.
+ * Moves the draft's entries one by one. The directory cannot be replaced, because it holds the lock and may be a
+ * shell's working directory. network.json moves last, because its presence marks a complete network.
  */
 function moveIntoPlace(draft: NetworkFiles, network: NetworkFiles): void {
   for (const name of fs.readdirSync(draft.dir))

@@ -1,4 +1,5 @@
-// One runner at a time works on a folder; whoever finds its lock free knows that the runner is gone.
+// A lock that lets only one runner at a time work on a folder. If the lock is free, the last runner has exited or
+// released it.
 import * as fs from 'node:fs'
 import * as path from 'node:path'
 import { Level } from 'level'
@@ -7,13 +8,14 @@ import { toMupibError } from '../../node/common/runtime/errors.ts'
 /** Name of the lock in its folder. */
 export const lockName = '.runner'
 
-/** Gives the folder back. Safe to call after the folder was removed. */
+/** Releases the lock. Safe to call after the folder was removed. */
 export type Unlock = () => Promise<void>
 
 /** True if a runner has ever worked on the folder. */
 export const wasLocked = (folder: string): boolean => fs.existsSync(path.join(folder, lockName))
 
-// Opening a database a second time in one process fails, and loses the lock against other processes (POSIX record locks).
+// The folders that this process has locked. Opening a database twice in one process would fail, and also release its
+// lock against other processes (POSIX record locks).
 const lockedHere = new Set<string>()
 
 /**

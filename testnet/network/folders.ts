@@ -9,7 +9,7 @@ import { limits } from '../../proto/limits.ts'
 import { isName } from '../../proto/records.ts'
 import type { AdversaryOptions } from './byzantine/custom.ts'
 
-/** Those of a network that have a key and a certificate. */
+/** The kinds of process that have a key and a certificate. */
 export type PartyKind = 'validator' | 'bank' | 'auditor' | 'vendor'
 export type ActorKind = PartyKind | 'relay' | 'client'
 
@@ -38,25 +38,25 @@ export const governorNames: readonly string[] = ['governor-1', 'governor-2', 'go
 /** Names of the processes that a network is made of. */
 export interface NetworkNames {
   readonly validators: readonly string[]
-  /** Left out, there is one, called `bank`. Auditors and vendors name one after the other as their own. */
+  /** By default there is one, called `bank`. Auditors and vendors are assigned to the banks in rotation. */
   readonly banks?: readonly string[]
-  /** The first one is the users' own. */
+  /** Users pay through the first one by default. */
   readonly auditors: readonly string[]
   readonly vendors: readonly string[]
   /** True where a relay stands between the validators: see docs/design/tooling.md#the-relay. */
   readonly relay?: boolean
   /** Validators that misbehave on purpose, and how. */
   readonly byzantine?: Byzantine
-  /** What those draw their chance from. */
+  /** The seed of the adversaries' randomness. */
   readonly seed?: number
 }
 
-/** An adversary that is none of ours, or behaves well at first. */
+/** An adversary with options, custom code or a delayed start. */
 export interface Misbehaviour {
   /** A name, or a file with built code; its path is relative to the network's folder. */
   readonly adversary: string
   readonly options?: AdversaryOptions
-  /** Until the file `beginFileIn` is there. */
+  /** If true, the validator is honest until the file at `beginFileIn` exists. */
   readonly later?: boolean
 }
 
@@ -87,7 +87,7 @@ export interface NetworkFiles {
   readonly vendors: readonly Actor[]
   /** What forwards between the validators, if there is one. */
   readonly relay: Actor | undefined
-  /** What all of this follows from. */
+  /** The names from which all other fields are derived. */
   readonly names: Required<NetworkNames>
   /** Validators first, then banks, auditors and vendors, and the relay, which has no key, at the end. */
   readonly actors: readonly Actor[]
@@ -115,7 +115,7 @@ function actorAt(dir: string, name: string, kind: ActorKind, own: string, comman
   }
 }
 
-/** Tells a validator that behaved well, whose folder this is, to misbehave from now on. */
+/** Returns the file in a validator's folder whose creation tells a delayed adversary to start misbehaving. */
 export const beginFileIn = (folder: string): string => path.join(folder, 'misbehave')
 
 function validatorAt(root: string, name: string, { byzantine, seed }: Required<NetworkNames>): Actor {
@@ -137,7 +137,9 @@ function validatorAt(root: string, name: string, { byzantine, seed }: Required<N
   return actorAt(root, name, 'validator', folder, ['testnet', 'byzantine', ...config, ...lies])
 }
 
-/** A user of the network whose channels a process runs by itself (testnet/load/channels/client-process.ts). */
+/**
+ * Returns the actor of a user that runs its channels in a process of its own (testnet/load/channels/client-process.ts).
+ */
 export function clientActor({ dir }: Pick<NetworkFiles, 'dir'>, name: string): Actor {
   const folder = path.join('users', name)
   return actorAt(dir, name, 'client', folder, ['testnet', 'channel-client', '--dir', folder])
@@ -184,7 +186,7 @@ export function networkFiles(dir: string, given: NetworkNames): NetworkFiles {
   }
 }
 
-/** A validator's own address book where a relay stands between the validators: it names the relay's ports. Relative to the network. */
+/** Returns the path, relative to the network, of a validator's address book with the relay's ports. */
 export const peersFileBehindRelay = (validator: string): string => path.join('relay', 'peers', `${validator}.json`)
 
 /** Where the relay keeps its ports. */
@@ -264,7 +266,10 @@ export function withValidators(network: NetworkFiles, validators: readonly strin
   return networkFiles(network.dir, names)
 }
 
-/** Writes a JSON file whole or not at all, in a form for people. A config that names a database is for its owner only. */
+/**
+ * Writes an indented JSON file atomically. A config with a `postgres` URL may hold a password, so only its owner may
+ * read it.
+ */
 export function writeJson(file: string, content: unknown): void {
   writeAtomic(file, `${toJson(content, 2)}\n`, 'postgres' in Object(content) ? 0o600 : undefined)
 }

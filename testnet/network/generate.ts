@@ -25,7 +25,7 @@ import { heapFlags } from './heap-flags.ts'
 /** A member of the new network; without a public key, its key is made here. */
 export type Founder = Omit<Member, 'publicKey'> & { readonly publicKey?: Uint8Array }
 
-/** Validators show their pages on loopback, so far above the port for other nodes. */
+/** A validator serves HTTP on loopback, at its peer-to-peer port plus this offset. */
 const pagesAbove = 1_000
 
 /** Where the folder of a member is expected on its host. */
@@ -49,7 +49,10 @@ export function foundersOn(hostList: string): Founder[] {
 const authorityFolder = 'authority'
 const governorsFolder = 'governors'
 
-/** A member's folder has its name. It must not be the authority's or the governors', nor pass for one of the files that commands look for. */
+/**
+ * A member's folder is named after the member, so the name must not clash with the authority's or the governors'
+ * folder, or with a JSON file.
+ */
 const isReserved = (name: string): boolean =>
   [authorityFolder, governorsFolder].includes(name) || name.endsWith('.json')
 
@@ -146,7 +149,7 @@ export interface GeneratedNetwork {
     readonly key: boolean
   }[]
   readonly authority: string
-  /** `folder` is there for those whose keys were made here. */
+  /** `folder` is set for governors whose keys were made here. */
   readonly governors: readonly { readonly name: string; readonly folder?: string }[]
   readonly threshold: number
   /** The most by which banks and auditors together can make each validator's store grow in a day. */

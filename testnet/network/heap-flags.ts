@@ -8,8 +8,8 @@ export const heapFlags: readonly string[] = [
   // With 16 MiB for young objects from the start, most of a record's objects are garbage before the collector would copy them.
   '--min-semi-space-size=16',
   '--max-semi-space-size=16',
-  // The heaps are small, so helper threads cost more processor time than they take off the main thread.
+  // The heaps are small, so GC helper threads cost more processor time than they save the main thread.
   '--single-threaded-gc',
-  // V8 would take a process that waits for the network to be idle, and shrink a heap that the next burst needs.
+  // Otherwise V8 would treat a process that waits for the network as idle, and shrink a heap that the next burst needs.
   '--no-memory-reducer',
 ]

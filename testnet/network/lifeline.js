@@ -1,5 +1,5 @@
-// Preloaded into processes that must not outlive whoever started them (node --import): their input is a pipe whose other end closes with that
-// process, however it ends. Plain JavaScript, since it comes before what strips types.
+// Preloaded (node --import) into processes that must not outlive their parent. Their stdin is a pipe that closes when
+// the parent exits, however it exits. This is plain JavaScript, because it runs before type stripping is set up.
 const killAfterMs = 10_000
 
 function end() {
@@ -8,5 +8,5 @@ function end() {
 }
 
 process.stdin.on('error', end).on('end', end).resume()
-// not what keeps a process alive
+// The pipe must not keep the process alive.
 process.stdin.unref()

@@ -1,4 +1,4 @@
-// Reading the logs of a network's processes as one, once or as they grow: lines of all processes in the order of their times.
+// Merges the logs of a network's processes in order of time, and optionally follows them as they grow.
 import * as fs from 'node:fs'
 import { type ErrorCode, errorCodes } from '../../proto/errors.ts'
 import type { Actor } from './folders.ts'
@@ -24,7 +24,7 @@ function bytesFrom(file: string, offset: number, end = Number.POSITIVE_INFINITY)
 const sizeOf = (file: string): number => (fs.existsSync(file) ? fs.statSync(file).size : 0)
 
 const logTailBytes = 16 * 1024
-/** Enough for the time of the first line, which tells one log from the next. */
+/** The bytes by which a rotated log is recognized. They include the time of the first line. */
 const logHeadBytes = 256
 
 /** Returns the last lines of a log, oldest first. */
@@ -57,7 +57,7 @@ function logReader({ name, logFile }: Actor): () => LogLine[] {
 
 type Fields = Readonly<Record<string, unknown>>
 
-/** Undefined of a line that is none of ours, such as a stack trace. */
+/** Parses a JSON log line. Returns undefined for other lines, such as a stack trace. */
 function fieldsOf(text: string): Fields | undefined {
   try {
     const fields: unknown = JSON.parse(text)
@@ -87,7 +87,9 @@ export function inOrder(lines: readonly LogLine[]): LogLine[] {
 
 const levelNames: Readonly<Record<string, string>> = { 40: 'WARNING ', 50: 'ERROR ', 60: 'FATAL ' }
 
-/** Shortens digests and lists, but no words: they say what went wrong, and what to do. */
+/**
+ * Shortens long values without spaces, such as digests and lists. Sentences stay whole, because they explain errors.
+ */
 const valueText = (value: unknown): string => {
   const text = typeof value === 'string' ? value : JSON.stringify(value)
   return text.length > 48 && !text.includes(' ') ? `${text.slice(0, 12)}…` : text
@@ -120,14 +122,15 @@ export async function readLogs(
   const before = actors.flatMap(actor => lastLogLines(actor, count).map(text => ({ process: actor.name, text })))
   inOrder(before).forEach(onLine)
   if (!follow || follow.aborted) return
-  // a change of one file is a reason to look at all of them: their lines come out together, in order
+  // When one file changes, read all of them, so that their new lines come out in order of time.
   const read = (): void => inOrder(readers.flatMap(reader => reader())).forEach(onLine)
   const watchers = actors.map(actor => fs.watch(actor.folder, read))
   await new Promise<void>(resolve => follow.addEventListener('abort', () => resolve(), { once: true }))
   for (const watcher of watchers) watcher.close()
 }
 
-// A program that refuses to start says why as {"error": {"code", "message", "hint"}} on its last line.
+// Returns the last error in these log lines. A program that refuses to start logs {"error": {"code", "message",
+// "hint"}} last.
 export function errorInLog(
   lines: readonly string[],
 ): { code: ErrorCode; message: string; hint: string | undefined } | undefined {

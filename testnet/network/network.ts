@@ -1,4 +1,5 @@
-// Bringing a network up: its folders made if they are missing, its processes started together, each awaited by what it reports.
+// Brings a network up: creates its folders if they are missing, starts its processes, and waits until each reports that
+// it is ready.
 
 import * as fs from 'node:fs'
 import * as path from 'node:path'
@@ -32,7 +33,10 @@ import { listProcesses, processesOf } from './process-table.ts'
 import { ownNetwork, type StartedProcess, startProcess } from './start-process.ts'
 import { killStrays } from './strays.ts'
 
-/** How to bring a network up. One that was made before keeps what it has; other parties and auditors' settings are refused. */
+/**
+ * Options for bringing a network up. An existing network keeps its parties and auditor settings, and options that
+ * differ are refused.
+ */
 export interface UpOptions extends Omit<NetworkOptions, 'validators' | 'banks' | 'auditors' | 'vendors'> {
   /** How many validators. */
   readonly validators?: number
@@ -77,7 +81,7 @@ export interface RunningNetwork {
 export type Progress = (line: string) => void
 
 const defaultValidators = 4
-/** Its ports and sockets grow with the square of this; what is larger is for measuring, not for breaking. */
+/** The relay's ports and sockets grow with the square of the number of validators, so larger networks get no relay. */
 export const relayedValidatorsMax = 31
 
 /** Names of so many parties of a kind, numbered from 1; the first bank and the first auditor have no number. */
@@ -102,10 +106,13 @@ function networkOptions({ validators, banks, auditors, vendors, relay, clients, 
   }
 }
 
-/** Is there while a runner lives that the network's processes are to end with. */
+/** This file marks a network whose processes must exit with the command that runs it. */
 const attachedFile = ({ dir }: NetworkFiles): string => path.join(dir, '.attached')
 
-/** Takes a network's folder for this process alone; its ports are released with it. Throws `already_running`, and `usage` if something else is in it. */
+/**
+ * Locks a network's folder. Unlocking also releases its ports. Throws `already_running`, or `usage` if the folder holds
+ * other files.
+ */
 async function takeFolder(dir: string): Promise<Unlock> {
   if (!networkExists(dir)) checkFree(dir, leftByMaking)
   const unlock = await lockFolder(dir)
@@ -113,7 +120,7 @@ async function takeFolder(dir: string): Promise<Unlock> {
     throw new MupibError('already_running', `another command runs the network in ${dir}`, {
       hint: `end that one, or stop the network with "mupib testnet down --dir ${quoted(dir)}"`,
     })
-  // of a network whose folder was deleted while it ran
+  // Processes may remain from a network whose folder was deleted while it ran.
   if (!networkExists(dir)) await killStrays(dir)
   return () => {
     releasePorts(path.resolve(dir))
@@ -131,7 +138,7 @@ async function openOrCreate(dir: string, options: UpOptions, progress: Progress)
   }
   const network = openNetwork(dir)
   checkSameOptions(network, options)
-  // its runner was killed: what other commands had started for it is still there
+  // The network's last runner was killed, and processes that other commands started for it may still be running.
   if (fs.existsSync(attachedFile(network))) await stopNetwork(network)
   fs.rmSync(attachedFile(network), { force: true })
   const processes = listProcesses()
@@ -209,7 +216,7 @@ async function startAll(
       keepPorts(actor, started.run)
       progress(`${actor.name}: ready at ${started.run.multiaddrs[0] ?? started.run.http} (process ${started.run.pid})`)
     } catch (error) {
-      // one that cannot start ends the start of all others
+      // If one process cannot start, abort the start of all others.
       abort.abort(error)
       throw error
     }
@@ -241,7 +248,7 @@ function reportOf(network: NetworkFiles, processes: ReadonlyMap<string, StartedP
   }
 }
 
-/** Starts services and tells everybody if they answer. */
+/** Starts services, and writes their addresses to services.json. */
 export async function startServices(
   network: NetworkFiles,
   services: readonly Actor[],
@@ -254,7 +261,7 @@ export async function startServices(
     addresses[started.actor.name] = started.run.http
     onStarted(started)
   })
-  // read only now, because others may have joined meanwhile
+  // Read the file only now, because other services may have been added meanwhile.
   editConfig(network.servicesFile, () => addresses)
 }
 
@@ -302,7 +309,10 @@ export function onScratchNetwork<T>(
   })
 }
 
-/** Returns whom the authority has revoked or ended, if its folder tells. No validator would answer such a member, or say why. */
+/**
+ * Returns the parties that the authority's folder lists as revoked or removed. They are not started, because validators
+ * would ignore such a member without saying why.
+ */
 function deadParties({ dir, banks, auditors, vendors }: NetworkFiles, progress: Progress): Actor[] {
   try {
     const members = registeredMembers(openAuthorityHome({ dir }))
@@ -326,7 +336,7 @@ async function withAccounts(network: NetworkFiles, parties: readonly Actor[], pr
       await openAccounts(network, [party])
       living.push(party)
     } catch (error) {
-      // an expired certificate has the same code, and can be renewed
+      // An expired certificate gives the same code. Report that as an error, since it can be renewed.
       const isExpired = readCertificateFile(party.certificateFile).facts.notAfter <= Date.now()
       if (isExpired || !(error instanceof MupibError) || error.code !== 'certificate_dead') throw error
       progress(`${party.name}: left out, because ${error.message}`)
@@ -349,7 +359,8 @@ async function startNetwork(
   const onStarted = (started: StartedProcess): void => void processes.set(started.actor.name, started)
   const { ino } = fs.statSync(network.dir)
   const stop = async (): Promise<void> => {
-    // the folder was renamed, and another network has its name; the own processes end with their owner
+    // Our folder was renamed, and another network now has its path, so do not stop that one. Our processes exit with
+    // this one.
     if (networkExists(network.dir) && fs.statSync(network.dir).ino !== ino) return unlock()
     // vendors may have joined meanwhile
     await stopNetwork(networkExists(network.dir) ? openNetwork(network.dir) : network)

@@ -1,15 +1,16 @@
-// Ports that stay a network's while one of its processes is down (docs/design/tooling.md#processes-of-a-local-network).
+// Reserves blocks of ports, so that a network keeps a port while its process is down
+// (docs/design/tooling.md#processes-of-a-local-network).
 import { randomInt } from 'node:crypto'
 import type * as net from 'node:net'
 import { MupibError } from '../../proto/errors.ts'
 import { holdPort } from './hold-port.ts'
 
 /**
- * Above the ports that browsers refuse. Below CometBFT's, and those that Linux, macOS and Windows hand out by
- * themselves. Not round, so that a range which somebody chose by hand rarely looks like a block.
+ * The range lies above the ports that browsers refuse, and below CometBFT's and the ephemeral ports of Linux, macOS and
+ * Windows. Its bounds are not round, so that ports chosen by hand rarely look like a block.
  */
 const [lowest, end] = [10_243, 26_627]
-/** The first port of a block is its lock: whoever listens there has the others. */
+/** A block's first port is its lock: the process that listens on it owns the other ports. */
 const blockSize = 32
 const blocks = (end - lowest) / blockSize
 
@@ -23,7 +24,10 @@ const occupy = (port: number): Promise<net.Server | undefined> =>
     throw error
   })
 
-/** Takes a block unless any of its ports is in use: a detached network has nobody to hold its lock. */
+/**
+ * Takes a block unless any of its ports is in use. The lock alone is not enough, because no process holds it for a
+ * detached network.
+ */
 async function takeBlock(owner: string, first: number): Promise<number[] | undefined> {
   const lock = await occupy(first)
   if (!lock) return undefined
@@ -45,7 +49,7 @@ export async function reservePorts(owner: string, count: number): Promise<number
   const ports: number[] = []
   const takeFrom = (unused: number[] = []) => ports.push(...unused.splice(0, count - ports.length))
   for (const block of held.values()) if (block.owner === owner) takeFrom(block.unused)
-  // from anywhere, so that a stopped network is likely to find its own free again
+  // Start at a random block, so that a stopped network's ports are likely to be still free when it restarts.
   const start = randomInt(blocks)
   for (let tried = 0; ports.length < count; tried++) {
     if (tried === blocks)
@@ -60,7 +64,7 @@ export async function reservePorts(owner: string, count: number): Promise<number
 /** Reserves again what `reservePorts` once returned, and ignores other ports. Returns false if somebody else has any. */
 export async function reserveAgain(owner: string, ports: readonly number[]): Promise<boolean> {
   releasePorts(owner)
-  // a vendor that joined while another was down may have got the same port
+  // Two processes may have the same port, if a vendor joined while another was down.
   if (new Set(ports).size < ports.length) return false
   for (const first of ports.map(port => port - 1)) {
     if (first < lowest || first >= end || (first - lowest) % blockSize !== 0 || ports.includes(first)) continue

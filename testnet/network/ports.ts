@@ -104,7 +104,7 @@ export function keepPorts(actor: Actor, run: RunInfo): void {
 }
 
 function writePorts(network: NetworkFiles, ports: NetworkPorts): void {
-  // A copy of this network may be what listens at the old addresses. Its processes have the same keys.
+  // Clear the old addresses, because a copy of this network, with the same keys, may be listening on them.
   const behindRelay = network.relay ? network.validators.map(({ name }) => peersFileBehindRelay(name)) : []
   for (const file of [network.peersFile, ...behindRelay]) writeJson(path.resolve(network.dir, file), {})
   const services = Object.entries(readJson(network.servicesFile, 'bad_config') as object)

@@ -1,5 +1,5 @@
-// Which processes of this machine belong to a network: told by what they run and where, so that a process id that the system gave
-// to somebody else is never signalled, and a process that no file names any more is still found.
+// Finds a network's processes by their command line and working directory. Unlike a pid file, this never signals a
+// reused process id, and still finds a process whose files were deleted.
 import { execFileSync, spawnSync } from 'node:child_process'
 import * as fs from 'node:fs'
 import * as path from 'node:path'
@@ -47,8 +47,8 @@ function procEntry(pid: number): ProcessEntry | undefined {
 const procState = (pid: number): string | undefined => procFields(pid)[0]
 
 /**
- * True while a process that ends may still hold files, sockets and disks: its memory goes first, and with it its command line, by which it is
- * known; its first thread may be gone before the others. Always false if there is no /proc.
+ * Returns whether an exiting process may still hold files, sockets or disks. Its command line vanishes first, so it
+ * drops out of `listProcesses` early, and its main thread may end before the others. Always false without /proc.
  */
 export function isEnding(pid: number): boolean {
   try {
@@ -107,7 +107,10 @@ export const canonical = (file: string): string => {
   }
 }
 
-/** The folders whose config a process may have been started with, wherever they are by now: a service also takes the network's folder. */
+/**
+ * Returns the folders from which a process may have read its config. There are several, because a service's `--dir` may
+ * also be the network's folder.
+ */
 function foldersOf({ mupib, workingDir }: ProcessEntry, kind: string): string[] {
   const config = optionOf(mupib, '--config')
   if (config !== undefined) return [path.resolve(workingDir, path.dirname(config))]
@@ -134,13 +137,13 @@ export function processesOf(actor: Actor, processes: readonly ProcessEntry[] = l
   return processes.filter(entry => isOf(entry, actor))
 }
 
-/** What processes of a network are started with, as against commands that end by themselves. */
+/** The subcommands of long-running network processes, as opposed to commands that exit by themselves. */
 const lasting = ['serve', 'start', 'relay', 'byzantine', 'dishonest-vendor', 'channel-client']
 
 /** The processes of networks that were started in a folder or below it, also if it has been deleted since. */
 export function processesUnder(folder: string): ProcessEntry[] {
   const { dir, base } = path.parse(path.resolve(folder))
-  // what was deleted has no real path, but its parent has one
+  // Resolve only the parent, because a deleted folder has no real path.
   const root = path.join(canonical(dir), base)
   return listProcesses().filter(
     entry =>
@@ -165,7 +168,8 @@ export function signalProcess(pid: number, signal: NodeJS.Signals): boolean {
   return false
 }
 
-// The system reports the end (or the pause) of a process only to its parent, which may be a runner long gone: so this asks again and again.
+// The polling interval. Polling is needed because the system reports a process's exit or pause only to its parent,
+// which may have exited.
 const checkMs = 15
 
 /** Resolves true when a condition on processes holds, false when the limit (milliseconds) passes first. */

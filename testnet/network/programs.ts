@@ -1,4 +1,5 @@
-// What processes of a local network run beside the programs of its parties: the relay, validators that misbehave. Nobody types these.
+// Hidden commands that a local network runs besides its parties: the relay, adversaries and channel clients. Users do
+// not type them.
 import { Option } from 'commander'
 import { type Command, wholeNumber } from '../../cli/terminal/program.ts'
 import { dishonestVendors } from '../load/dishonest/index.ts'

@@ -1,4 +1,5 @@
-// Starting one process of a network: detached, its output in its log, and awaited by the run.json that it writes when it is ready.
+// Starts one process of a network, detached and with its output in its log. The process is ready when it has written
+// its run.json.
 import { type ChildProcess, spawn } from 'node:child_process'
 import * as fs from 'node:fs'
 import type * as net from 'node:net'
@@ -36,7 +37,7 @@ export interface Launch {
 const lifeline = new URL('lifeline.js', import.meta.url).href
 const ownedNetworks = new Set<string>()
 
-/** From now on, the network's processes that this one starts end with it, whatever ends it. */
+/** Makes the network's processes that this process starts from now on exit when it exits, however it exits. */
 export const ownNetwork = (dir: string): void => void ownedNetworks.add(dir)
 
 function startFailure(actor: Actor, reason: string, fallback: ErrorCode, lines: readonly string[]): MupibError {
@@ -87,7 +88,7 @@ export async function startProcess(
     throw toMupibError(error)
   }
   const logStart = fs.fstatSync(log).size
-  // the watcher is there before the process: nothing it writes can be missed
+  // Start watching before the spawn, so that no write of the process is missed.
   const watcher = fs.watch(actor.folder)
   const child = spawn(...commandOf(actor, launch), {
     cwd: actor.dir,

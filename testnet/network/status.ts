@@ -13,7 +13,10 @@ import type { LinkRule, LinkState } from './relay/rules.ts'
 /** Milliseconds that a process gets to answer for its status. */
 const answerLimitMs = 2_000
 
-/** One process; what follows `state` is the process's own word and there only while it answers. */
+/**
+ * The status of one process. Fields that are not declared here come from the process itself, and are present only if it
+ * answers.
+ */
 export interface ActorStatus {
   readonly name: string
   /** `dead`: no such process; `reason` has its last error. `starting`: not ready yet. `paused`: stopped by a signal. `silent`: it runs but does not answer. */
@@ -39,7 +42,7 @@ export interface NetworkStatus {
   readonly auditors: readonly ActorStatus[]
   readonly vendors: readonly ActorStatus[]
   readonly relay?: ActorStatus
-  /** In the highest view that more validators have reached than may lie. */
+  /** The leader of the highest view that more than f validators report, so that liars alone cannot raise it. */
   readonly leader?: string
   /** Links that are broken or slow, in each direction; absent if no relay tells of them. */
   readonly links?: readonly LinkRule[]
@@ -79,7 +82,9 @@ async function actorStatus(actor: Actor, processes: readonly ProcessEntry[]): Pr
   }
 }
 
-/** Returns the status of a node that describes the epoch as most do. Nodes that lag or lie may describe it otherwise. */
+/**
+ * Returns the status of a node that agrees with the most others about the epoch. Nodes that lag or lie may disagree.
+ */
 function mostTold(nodes: readonly ActorStatus[]): ActorStatus | undefined {
   const telling = nodes.filter(
     ({ epoch, validators, standbys }) => Number.isSafeInteger(epoch) && [validators, standbys].every(Array.isArray),
@@ -91,7 +96,7 @@ function mostTold(nodes: readonly ActorStatus[]): ActorStatus | undefined {
   return telling[counts.indexOf(Math.max(...counts))]
 }
 
-/** @param nodes all of them; in the order of genesis, if they do not tell who the validators are */
+/** @param nodes all nodes, in the order of genesis; that order is used if no node reports the current validators */
 export function leaderIn(nodes: readonly ActorStatus[]): string | undefined {
   const names = (mostTold(nodes)?.validators as string[] | undefined) ?? nodes.map(({ name }) => name)
   const validators = nodes.filter(({ name }) => names.includes(name))

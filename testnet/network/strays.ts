@@ -1,12 +1,13 @@
-// Processes that have lost their network. Those of other networks, and those that an operator runs, are none.
+// Kills stray processes, whose network was deleted. Processes of other networks, and those that an operator runs, are
+// left alone.
 import * as path from 'node:path'
 import { killUnder } from './control.ts'
 import { wasLocked } from './folder-lock.ts'
 import { canonical, homeOf } from './process-table.ts'
 
 /**
- * Kills the processes in or below a folder without network.json whose own files are gone, and those of a network that
- * was made in this very folder. Returns their process ids. Throws `timeout`.
+ * For a folder without network.json: kills the processes under it whose config was deleted, and those of a network that
+ * was created in this very folder. Returns their process ids. Throws `timeout`.
  */
 export function killStrays(folder: string): Promise<number[]> {
   const root = canonical(folder)

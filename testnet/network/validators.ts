@@ -90,7 +90,7 @@ async function withNewNode(network: NetworkFiles, name: string): Promise<Network
       actorConfig('validator', path.relative(folder, network.dir), listening, options, name),
     )
   })
-  // The network must be able to start as soon as its list has the node.
+  // Write the relay's files first: once network.json lists the node, the network must be able to start.
   if (grown.relay) {
     writeJson(path.join(network.dir, peersFileBehindRelay(name)), {})
     editConfig(grown.relay.configFile, () => ({ validators: grown.names.validators }))

@@ -38,7 +38,7 @@ export async function makeVendor(
   const [port] = await reservePorts(network.dir, 1)
   const listening = { http: { host: '127.0.0.1', port: port! } }
   const addresses = readJson(network.servicesFile, 'bad_config') as Record<string, string>
-  // one without an address has not joined yet
+  // An auditor without an address has not joined yet.
   const auditors = network.names.auditors.filter(auditor => auditor in addresses)
   const config = actorConfig('vendor', shared, listening, { auditors, trustingVendors }, name)
   writeJson(configFile, { ...(config as object), ...own })
@@ -62,7 +62,10 @@ export async function addVendors(
   return inTurn(network.dir, () => addInTurn(network.dir, names, trusting, progress))
 }
 
-/** Runs work that changes the network's list of processes. Two commands at once would each write the list as they had read it. */
+/**
+ * Runs `work`, which changes network.json, under a lock. Without it, two concurrent commands would overwrite each
+ * other's change.
+ */
 export async function inTurn<T>(dir: string, work: () => Promise<T>): Promise<T> {
   // A lock cannot be waited for, only tried.
   const lock = () => lockFolder(path.join(openNetwork(dir).dir, '.joining'))
@@ -94,12 +97,12 @@ async function addInTurn(
     await makeWhole(actor.folder, folder =>
       makeVendor(grown, { ...actor, folder, configFile: path.join(folder, 'config.json') }, trusting),
     )
-    // before it runs, so that it can be found and stopped whatever happens to this process
+    // List the vendor before starting it, so that it can be found and stopped even if this process dies.
     writeNetworkFile(grown)
   }
   const addresses = readJson(grown.servicesFile, 'bad_config') as Record<string, string>
   const processes = listProcesses()
-  // one whose start was interrupted may run, but nobody was told if it answers
+  // Also restart a vendor that runs but has no address in services.json: its start was interrupted.
   const idle = names
     .map(name => actorNamed(grown, name))
     .filter(actor => addresses[actor.name] === undefined || processesOf(actor, processes).length === 0)

@@ -1,4 +1,4 @@
-// Code that knows nothing of a simulated world, for the test of its build.
+// Ordinary code that is unaware of the simulation, for testing the simulated build.
 import { randomBytes, randomInt } from 'node:crypto'
 import { createServer } from 'node:http'
 import { connect, Server } from 'node:net'
@@ -14,7 +14,7 @@ export { noiseCrypto } from '../../node/common/p2p/noise-crypto.ts'
 export { openLevelDatabase } from '../../node/common/storage/level-database.ts'
 export { Scheduler } from './scheduler.ts'
 
-/** Waits in every way, and tells what it saw. */
+/** Uses every kind of timer and random source, and returns the results. */
 export async function wander(): Promise<unknown[]> {
   const elapsed = performance.now()
   await pause(3_600_000)
@@ -47,7 +47,7 @@ export function streamTwoParts(onBytes: (bytes: Buffer) => void): void {
   }).listen(at, () => connect(at).on('data', onBytes).write('GET / HTTP/1.1\r\nHost: a\r\n\r\n'))
 }
 
-/** Writes a megabyte at a time to somebody who reads all the while. */
+/** Writes one megabyte at a time to a server that keeps reading. */
 export function sendMegabytes(count: number, onBytes: (bytes: Buffer) => void): void {
   const at = { port: 8080 }
   new Server({}, socket => socket.on('data', onBytes)).listen(at, () => {
@@ -56,7 +56,7 @@ export function sendMegabytes(count: number, onBytes: (bytes: Buffer) => void): 
   })
 }
 
-/** Gives up a connection before it stands, and does not listen for errors, like libp2p when it stops. */
+/** Aborts a connection while it is still connecting, without an error listener, as libp2p does when it stops. */
 export function giveUpDialling(onClose: () => void): void {
   const dialling = new AbortController()
   connect({ port: 8080, signal: dialling.signal }).on('close', onClose)
@@ -80,7 +80,7 @@ export function endIdleServer(count: number, how: 'close' | 'die', onClose: (con
     }, 10 + connection)
 }
 
-/** Lets a server die, and writes to it once its end has arrived. Reports the events of the socket. */
+/** Kills a server, and writes to it after its FIN has arrived. Reports the client socket's events. */
 export function writeToTheDead(onEvent: (name: string) => void): void {
   const at = { port: 8080, allowHalfOpen: true }
   const scheduler = currentScheduler()!
@@ -110,7 +110,7 @@ export async function strainStore(folder: string) {
   return { isOvertaken, ends, isKept: (await open()).has(Uint8Array.of(3)) }
 }
 
-/** Begins three writes at once. Tells how many rows show at first, and then as each writer goes on. */
+/** Starts three writes at once. Returns how many rows are visible at first, and then as each write resolves. */
 export async function writeThree(folder: string): Promise<number[]> {
   const store = await openLevelDatabase(folder, { genesisHash: new Uint8Array(32) })
   const keys = [1, 2, 3].map(blockKey)

@@ -1,4 +1,5 @@
-// The simulated build: our sources and their libraries as they are, in one file, with what they ask of the world outside replaced.
+// The simulated build: bundles our unchanged sources and their libraries into one file, and replaces their I/O, clocks
+// and randomness.
 import { createHash } from 'node:crypto'
 import * as fs from 'node:fs'
 import * as os from 'node:os'
@@ -10,9 +11,9 @@ import { MupibError } from '../../proto/errors.ts'
 
 /** A change of a source file, by which a bug is planted. */
 export interface Patch {
-  /** From the project's folder on: `node/ledger/execute.ts`. */
+  /** Relative to the project's root, such as `node/ledger/execute.ts`. */
   readonly file: string
-  /** Stands there exactly once. */
+  /** The text to replace. It must occur exactly once in the file. */
   readonly find: string
   readonly replace: string
 }
@@ -28,7 +29,7 @@ const everywhere: Readonly<Record<string, string>> = {
   'timers/promises': 'timers-promises.ts',
 }
 
-/** Others, and modules of ours, for our sources alone. */
+/** Modules that are replaced only where our own sources import them. */
 const forOurs: Readonly<Record<string, string>> = {
   child_process: 'child-process.ts',
   fs: 'fs.ts',
@@ -51,17 +52,17 @@ const forOurs: Readonly<Record<string, string>> = {
   'testnet/search/run.ts': 'no-simulation.ts',
 }
 
-/** What has the globals. */
+/** Files whose exports replace Node's globals. */
 const injected = ['globals.ts', 'abort-signal.ts', 'crypto-global.ts', 'process.ts']
 
-/** Other ways to them, by which libraries go, and what stands in an injected file instead. */
+/** Property paths by which libraries reach globals, each with the injected name that replaces it. */
 const define = { 'AbortSignal.any': 'anySignal', 'AbortSignal.timeout': 'timeoutSignal', 'globalThis.crypto': 'crypto' }
 
 const replaceModules: Plugin = {
   name: 'replace-modules',
   setup: ({ onResolve }) =>
     onResolve({ filter: /./ }, ({ path: name, importer, resolveDir }) => {
-      // what stands in for a module may build on it
+      // A replacement may import the real module that it replaces.
       if (importer.startsWith(folder)) return undefined
       const module = name.startsWith('.') ? path.relative(root, path.join(resolveDir, name)) : name.replace('node:', '')
       const replacement = everywhere[module] ?? (isOwnSource(importer) ? forOurs[module] : undefined)
@@ -69,22 +70,23 @@ const replaceModules: Plugin = {
     }),
 }
 
-// in parts, since this file is built as well
+// Written in parts, because this file is bundled too, and the whole text would be replaced.
 export const metaUrl = ['import', 'meta', 'url'].join('.')
 
-/** Reads our own sources, with bugs planted in them, and notes in what state each of them was. */
+/** Loads our own sources, applies the patches, and records a stamp of each file in `stamps`. */
 function ownSources(patches: readonly Patch[], stamps: Stamps): Plugin {
   return {
     name: 'own-sources',
     setup: ({ onLoad }) =>
       onLoad({ filter: /\.([jt]s|json)$/ }, ({ path: file }) => {
         if (!isOwnSource(file)) return undefined
-        // before the content: a change in between makes the build stale, never wrong
+        // Stamp the file before reading it. An edit in between then causes a rebuild, instead of a stale build that
+        // looks fresh.
         stamps[file] = stampOf(file)
         const source = patches
           .filter(patch => path.join(root, patch.file) === file)
           .reduce(plant, fs.readFileSync(file, 'utf8'))
-        // files beside a source are looked for where the source is
+        // Keep each module's original URL, so that it still finds the files beside it.
         const contents = source.replaceAll(metaUrl, JSON.stringify(pathToFileURL(file).href))
         return { contents, loader: 'default' }
       }),
@@ -100,12 +102,12 @@ function plant(source: string, { file, find, replace }: Patch): string {
   return parts.join(replace)
 }
 
-/** Reading where each line comes from takes longer than a short run. */
+/** Source maps are only for debugging, because loading them takes longer than a short run. */
 const isDebugged = process.env.MUPIB_DEBUG !== undefined
 
 type Stamps = Record<string, string | undefined>
 
-// an installed package usually belongs to root
+// An installed package usually belongs to root, so its builds go to the user's cache.
 const outdir = isInstalled
   ? path.join(process.env.XDG_CACHE_HOME || path.join(os.homedir(), '.cache'), 'mupib')
   : path.join(buildFolder, 'simulated')
@@ -121,7 +123,7 @@ function publish(name: string, contents: string | Uint8Array): string {
 
 const hashOf = (content: string | Uint8Array): string => createHash('sha256').update(content).digest('hex').slice(0, 16)
 
-/** The file that was built before, while every source is as it was then. */
+/** Returns an earlier build's file, if none of its sources has changed since. */
 function freshBuild(name: string): string | undefined {
   try {
     const kept = JSON.parse(fs.readFileSync(path.join(outdir, `${name}.json`), 'utf8')) as {
@@ -135,7 +137,10 @@ function freshBuild(name: string): string | undefined {
   }
 }
 
-/** Removes builds of sources that have changed, 10 MB each. Another process may be about to load one of the last hour. */
+/**
+ * Removes outdated builds, which take 10 MB each. Keeps those of the last hour, which another process may be about to
+ * load.
+ */
 function removeStaleBuilds(): void {
   const files = fs
     .readdirSync(outdir)

@@ -3,24 +3,28 @@ import { domainPrefix } from '../../proto/crypto/hash.ts'
 import { currentLife } from './scheduler.ts'
 
 /**
- * Milliseconds of a processor for a packet that is received or sent, with all that a process does because of it, signatures included. Those
- * are not counted one by one: what is kept from an earlier run in the same process would make the next one faster.
+ * The processor time charged for a packet that is received or sent, in milliseconds. It covers all work that the packet
+ * causes, including signatures. Charging each signature would break determinism, because caches from an earlier run in
+ * the same process save some checks.
  */
 const costsMs = { packet: 0.12, kilobyte: 0.06, check: 0.12 } as const
 
-/** Charges the process that runs for a packet. */
+/** Charges the current process for a packet. */
 export const chargePacket = (bytes: number): void =>
   currentLife()?.work(costsMs.packet + (bytes / 1_000) * costsMs.kilobyte)
 
 /** A slow machine's milliseconds for checking a BLS signature or lock; a fast one needs a third. */
 const pairingMs = 100
 
-/** Charges the process that runs for checking a BLS signature or lock. */
+/** Charges the current process for checking a BLS signature or lock. */
 export const chargePairing = (): void => currentLife()?.work(pairingMs)
 
 const insideRecords = [domainPrefix('tokenSignature'), domainPrefix('payloadSignature')]
 
-/** Charges a validator for checking a token's or a holder's signature. Honest load causes next to none, so packets do not cover them. */
+/**
+ * Charges a validator for checking a token's or a holder's signature. Honest load causes almost no such checks, so the
+ * cost of a packet does not include them.
+ */
 export function chargeCheck(message: Uint8Array): void {
   const life = currentLife()
   if (!life?.party.name.startsWith('validators/')) return

@@ -1,4 +1,4 @@
-// What is to happen in a simulated world: a binary heap by time, ties in the order in which events were scheduled.
+// The pending events of a simulation: a binary heap ordered by time, and then by the order of scheduling.
 
 /** A task at a time. Clearing `run` cancels it. */
 export interface QueuedEvent<Owner> {
@@ -25,7 +25,7 @@ export class EventQueue<Owner> {
     return event
   }
 
-  /** Puts back an event that was taken; it stays before those of the same time that were added after it. */
+  /** Inserts an event with its original `order`, so a postponed event still precedes newer events of the same time. */
   put(event: QueuedEvent<Owner>): void {
     const heap = this.#heap
     let index = heap.push(event) - 1

@@ -10,13 +10,16 @@ import { freeSignals } from './replaced/abort-signal.ts'
 import { freeHttp } from './replaced/http.ts'
 import { currentLife, Scheduler } from './scheduler.ts'
 
-/** How long a run may take beside its phases until it is given up, in milliseconds of virtual time. */
+/** The virtual milliseconds that a run may take beyond its phases before it is aborted. */
 const othersMs = 240_000
 
 interface SimulatedOptions extends EngineOptions {
-  /** For the chance of the machine and its processes, where that is not to follow from the seed of load and faults. */
+  /**
+   * A separate seed for the randomness of the machine and its processes. Defaults to the seed of the load and the
+   * faults.
+   */
   readonly worldSeed?: number
-  /** After so many events the run is given up: somebody is busy without end. */
+  /** The run is aborted after this many events, which catches endless loops. */
   readonly eventsMax?: number
   /** Gets the engine's progress and the logs of all processes as they happen, each line with its virtual time. */
   readonly trace?: ((line: string) => void) | undefined
@@ -68,7 +71,8 @@ export const runSimulated = async (manifest: Manifest, options: SimulatedOptions
   if (failure) throw failure.error
   if (!result)
     throw new Error(`the experiment does not end in ${Math.round(scheduler.now)} ms and ${scheduler.events} events`)
-  // chance from outside would change these, and perhaps no time or length
+  // Add all digests to the trace hash: unseeded randomness would change them, even if it changed no time or packet
+  // length.
   for (const [digest] of toJson(result.history).matchAll(/[0-9a-f]{64}/g)) scheduler.note(digest)
   return {
     ...result,

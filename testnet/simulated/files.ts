@@ -1,13 +1,16 @@
-// The files of a simulated machine, in memory. What was written is there after the end of its process.
+// The in-memory file system of a simulated machine. Files outlive the process that wrote them.
 import * as path from 'node:path'
 import { perWorld } from './scheduler.ts'
 
-/** A store that a file stands for: it is copied and removed with it. */
+/** An in-memory store that is attached to a file, and is copied and removed with that file. */
 export interface Attachment {
   copy(): Attachment
 }
 
-/** Counts across worlds, because they share what modules have cached about files. */
+/**
+ * Inode numbers are unique across simulations, because modules keep their caches of files from one simulation to the
+ * next.
+ */
 let inodes = 0
 
 export class File {
@@ -139,7 +142,7 @@ export class Files {
     if (parent instanceof Folder && parent.entries.delete(path.basename(place))) this.changed(place)
   }
 
-  /** Tells whoever watches the folder. */
+  /** Notifies the watchers of the file's folder. */
   changed(place: string): void {
     for (const watcher of this.#watchers.get(path.dirname(place)) ?? []) watcher(path.basename(place))
   }
@@ -152,5 +155,5 @@ export class Files {
   }
 }
 
-/** The files of the world that runs. */
+/** Returns the files of the current simulation. */
 export const worldFiles = perWorld(() => new Files())

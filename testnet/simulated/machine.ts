@@ -1,4 +1,4 @@
-// The machine on which all processes of a simulated world run: their table, and how they begin, hear signals, and end.
+// The processes of a simulated machine: the process table, and how processes start, receive signals and exit.
 import { EventEmitter } from 'node:events'
 import { worldFiles } from './files.ts'
 import { currentLife, type Life, perWorld, type Scheduler } from './scheduler.ts'
@@ -7,7 +7,7 @@ import { currentLife, type Life, perWorld, type Scheduler } from './scheduler.ts
 export type ProcessEnd = readonly [exitCode: number | null, signal: NodeJS.Signals | null]
 
 export interface ProcessOptions {
-  /** Whose clock it has. */
+  /** The party whose clock the process uses. */
   readonly party: string
   /** Node with its options, and after the program's file the program's own arguments. */
   readonly commandLine: readonly string[]
@@ -78,7 +78,7 @@ class ProcessTable {
   readonly #running = new Map<number, SimulatedProcess>()
   readonly #byLife = new WeakMap<Life, SimulatedProcess>()
   #lastPid = 0
-  /** Hears what any process writes to a file as its output. */
+  /** Called with everything that any process writes to its log file. */
   onLog: ((party: string, text: string) => void) | undefined
 
   constructor(scheduler: Scheduler) {
@@ -107,7 +107,7 @@ class ProcessTable {
   }
 }
 
-/** All processes of the world that runs. */
+/** Returns the process table of the current simulation. */
 export const processTable = perWorld(scheduler => new ProcessTable(scheduler))
 
 /** The process whose event runs; undefined outside of one. */

@@ -1,5 +1,6 @@
-// Virtual time for simulated worlds: one queue of events, run one after the other, each on behalf of one life of one party. The real code of
-// a party runs inside these events, and what it awaits goes on inside them, so that it is always known who is running.
+// Virtual time for simulations: one queue of events, run one at a time. Each event belongs to a life, which is one
+// process of a party from its start to its end. The party's real code runs inside its events, and so do the
+// continuations of what it awaits, so the scheduler always knows which process is running.
 import { setImmediate } from 'node:timers'
 import { Random } from '../../consensus/random.ts'
 import { EventQueue, type QueuedEvent } from './event-queue.ts'
@@ -10,7 +11,8 @@ export const epochMs = 1_780_272_000_000
 /** An event of a party's life, or of the world itself. Clearing `run` cancels it. */
 export type ScheduledEvent = QueuedEvent<Life | undefined>
 
-// What runs now, and for whom: the code under test asks for the time, or for chance, without saying who it is.
+// The running scheduler and life. They are global, because the code under test asks for time and randomness without
+// identifying itself.
 let running: Scheduler | undefined
 let runningLife: Life | undefined
 
@@ -20,10 +22,10 @@ export const currentLife = (): Life | undefined => runningLife
 /** The scheduler whose events run now; undefined outside of `run`. */
 export const currentScheduler = (): Scheduler | undefined => running
 
-/** Chance for whoever's event runs now; undefined outside of `run`. */
+/** Returns the random source of the running life, or else of the world. Undefined outside of `run`. */
 export const currentRandom = (): Random | undefined => runningLife?.random ?? running?.random
 
-/** Something of which each simulated world has its own, made when the world that runs first asks for it. */
+/** Returns a getter for a value of which each simulation has its own. The value is created on first use. */
 export function perWorld<T>(create: (scheduler: Scheduler) => T): () => T {
   return () => {
     if (!running) throw new Error('no simulated world is running')
@@ -54,14 +56,16 @@ export class Party {
     return this.life
   }
 
-  /** What this machine takes for the time, in milliseconds since 1970. */
+  /** The party's wall clock, in milliseconds since 1970. */
   get wallMs(): number {
     const { offsetMs, driftRate, since } = this.#wall
     const { now } = this.scheduler
     return epochMs + now + offsetMs + driftRate * (now - since)
   }
 
-  /** Sets the clock wrong by so many milliseconds, and by `driftRate` more for each one that passes. Timers do not notice. */
+  /**
+   * Offsets the wall clock by `offsetMs`, plus `driftRate` for each millisecond from now on. Timers are not affected.
+   */
   setClock(offsetMs: number, driftRate = 0): void {
     this.#wall = { offsetMs, driftRate, since: this.scheduler.now }
   }
@@ -72,9 +76,9 @@ export class Life {
   readonly party: Party
   /** 1 for the party's first. */
   readonly number: number
-  /** Chance of this process alone. */
+  /** This process's own random source. */
   readonly random: Random
-  /** Hears of errors that nobody caught; without it they end the run. */
+  /** Handles uncaught errors. Without a handler, they end the run. */
   onError: ((error: unknown) => void) | undefined
   /** Writes that it has begun and that are not on the disk. */
   writing = 0
@@ -111,30 +115,33 @@ export class Life {
     for (const run of this.#atEnd.splice(0)) run()
   }
 
-  /** Ends the process after so many more steps: before the next one, or in between later ones. */
+  /** Lets the process make `steps` more writes and sends, and kills it just before the next. */
   endAfter(steps: number): void {
     this.#stepsLeft = steps
   }
 
-  /** Ends the process right after so many more packets that overtake a write: what they promise may be lost with it. */
+  /**
+   * Lets `packets` more packets leave while a write is pending, and kills the process right after the next. What that
+   * packet promised may then be lost.
+   */
   endAfterOvertaking(packets: number): void {
     this.#overtakingLeft = packets
   }
 
-  /** Told of every packet that has left. */
+  /** Called after each packet that the process sends. */
   sent(): void {
     if (this.writing === 0) return
     this.#overtakingLeft -= 1
     if (this.#overtakingLeft < 0) this.end()
   }
 
-  /** Told before everything that leaves a trace outside of the process: a write, a packet. */
+  /** Called before each externally visible action: a write or a send. */
   step(): void {
     this.#stepsLeft -= 1
     if (this.#stepsLeft < 0) this.end()
   }
 
-  /** Calls back once the process has ended: what belongs to it goes with it. */
+  /** Calls `run` when the process has ended, to release its resources. */
   onEnd(run: () => void): void {
     if (this.#isAlive) this.#atEnd.push(run)
     else run()
@@ -173,7 +180,7 @@ export class Life {
     if (done !== undefined) this.#busyUntil = done
   }
 
-  /** True if an event must wait: the process is suspended, and keeps it, or busy. */
+  /** Returns true if the event must wait. A suspended process holds it until `resume`, and a busy one postpones it. */
   defers(event: ScheduledEvent): boolean {
     if (this.#held) this.#held.push(event)
     else if (this.#busyUntil > event.at) this.party.scheduler.postpone(event, this.#busyUntil)
@@ -190,27 +197,36 @@ export interface RunOptions {
   readonly eventsMax?: number
 }
 
-/** Why a run ended: the predicate held, the time was over, nothing was left to happen, or too much had happened. */
+/** Why a run ended: `isDone` held, `until` was reached, the queue was empty, or `eventsMax` was reached. */
 export type RunEnd = 'done' | 'time' | 'idle' | 'events'
 
-/** What an event may cause before the next one begins: promises alone, or also streams and other parts of Node that need a turn of its loop. */
+/**
+ * What the scheduler lets finish between two events: only promises, or also streams and other parts of Node that need a
+ * turn of the event loop.
+ */
 export type Settlements = 'promises' | 'streams'
 
-// Three times as fast, but other code of the process gets no turn.
+// `promises` is three times as fast, but gives the real event loop no turn.
 const settle = {
   promises: (resolve: () => void): void => process.nextTick(resolve),
   streams: (resolve: () => void): void => void setImmediate(resolve),
 }
-/** After so many events the process gets a turn in any case: messages and signals wait for it. */
+/** The real event loop gets a turn at least once in this many events, so that messages and signals are handled. */
 const eventsPerTurn = 1_000
 
 /** Time, chance and processors of one simulated world: everything in it follows from the seed. */
 export class Scheduler {
-  /** Chance of the world itself. */
+  /** The random source for events that belong to no process. */
   readonly random: Random
-  /** What `perWorld` has made. In a WeakMap, every world would outlive V8's quick collections, and be copied twice. */
+  /**
+   * The values that `perWorld` has created. In a WeakMap, each world would survive V8's minor collections, and be
+   * copied twice.
+   */
   readonly parts = new Map<unknown, unknown>()
-  /** The longest read of a store's scan. Most take far less, but some let a synced write or a request overtake them. */
+  /**
+   * The longest time that one read of a scan takes. Most reads are far quicker, but a slow one lets a synced write or a
+   * request overtake it.
+   */
   readMsMax = 4
   readonly #seed: number
   readonly #settling: Settlements
@@ -230,12 +246,18 @@ export class Scheduler {
     this.random = this.fork('world')
   }
 
-  /** True milliseconds since the beginning. For the process that runs: also the time that its work in this event has taken. */
+  /**
+   * Virtual milliseconds since the start, without clock faults. For the running process, this includes the work charged
+   * in the current event.
+   */
   get now(): number {
     return runningLife?.party.scheduler === this ? Math.max(this.#now, runningLife.busyUntil) : this.#now
   }
 
-  /** Every 97th seed has real signatures: a prime, because the last digits choose the kind of schedule. */
+  /**
+   * Every 97th seed uses real signatures. The period is prime, because a seed's last digits choose the kind of
+   * schedule.
+   */
   get signsWithHashes(): boolean {
     return this.#seed % 97 !== 0
   }
@@ -254,12 +276,12 @@ export class Scheduler {
     return this.#events
   }
 
-  /** Two runs of the same seed in which anything differs have different ones. */
+  /** The trace hash, by which two runs of one seed are compared. */
   get hash(): string {
     return (this.#hash >>> 0).toString(16).padStart(8, '0')
   }
 
-  /** Chance for one purpose; what others draw does not change it. */
+  /** Returns an independent random source for one purpose. Draws from other sources do not affect it. */
   fork(purpose: string): Random {
     let seed = (this.#seed ^ Math.floor(this.#seed / 2 ** 32)) | 0
     for (let i = 0; i < purpose.length; i++) seed = Math.imul(seed ^ purpose.charCodeAt(i), 0x01000193)
@@ -273,12 +295,15 @@ export class Scheduler {
     return party
   }
 
-  /** Runs a task after so many true milliseconds, unless its process has ended by then. Those of the world itself belong to none. */
+  /**
+   * Runs a task after `ms` virtual milliseconds, unless `life` has ended by then. Tasks of the world itself have no
+   * life.
+   */
   after(ms: number, life: Life | undefined, run: () => void): ScheduledEvent {
     return this.#queue.add(this.now + ms, life, run)
   }
 
-  /** Has an event that could not run when it was due run later, before those that are scheduled after it for the same time. */
+  /** Reschedules an event that could not run when due. It keeps its place before newer events of the same time. */
   postpone(event: ScheduledEvent, at: number): void {
     event.at = at
     this.#queue.put(event)
@@ -318,7 +343,7 @@ export class Scheduler {
     }
   }
 
-  /** Runs an event, and everything that was waiting for it, to where nothing more happens without another event. */
+  /** Runs an event, and resolves once all the continuations that it triggered have run. */
   #perform({ at, owner, run }: ScheduledEvent): Promise<void> {
     this.#events += 1
     this.#mix(Math.floor(at * 1000))

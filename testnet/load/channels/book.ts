@@ -33,7 +33,7 @@ export const booksAt = (bank: Operator): ChannelBooks => ({
   reputation: key => bank('GET', `/reputation/${key}`),
 })
 
-/** Reads the store of a stopped one. */
+/** Reads the store of a stopped bank. */
 export const booksIn = (context: Context): ChannelBooks => ({
   async status(channel) {
     const status = context.channels.file(channel)?.status

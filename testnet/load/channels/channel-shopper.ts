@@ -36,7 +36,7 @@ export type ChannelSeen =
   | { readonly type: 'over' }
 
 const retryMs = 300
-/** Longer than a wallet relies on an offer and on its news of members. */
+/** How long a user keeps retrying, in milliseconds. It outlasts a wallet's caches of offers and of members. */
 const patienceMs = 15_000
 /** A bank's answers after which an opening is not tried again. */
 const neverOpened: readonly string[] = [
@@ -49,7 +49,7 @@ const neverOpened: readonly string[] = [
   'wrong_network',
   'too_late',
 ]
-/** Answers after which a claim is not carried again. */
+/** Error codes after which a claim is not submitted again. */
 const neverTaken: readonly string[] = [
   'bad_proof',
   'bad_signature',
@@ -69,7 +69,7 @@ export class ChannelShopper {
   readonly #order: ChannelOrder
   readonly #see: (seen: ChannelSeen) => void
   readonly #signal: AbortSignal
-  /** Gets the claim with which a dishonest rule ends the channel in which it is paying. */
+  /** Resolves with the claim by which a dishonest client ends its current channel. */
   #cheated = withResolvers<ChannelClaim>()
 
   constructor(home: WalletHome, order: ChannelOrder, see: (seen: ChannelSeen) => void, signal: AbortSignal) {
@@ -85,7 +85,7 @@ export class ChannelShopper {
   /** Resolves when all channels are over; rejects when the signal aborts. */
   async run(): Promise<void> {
     const known = (await this.#repeatWith(({ store }) => store.channels()))!
-    // it may have died before it told of the last
+    // Report all stored channels again, because the last process may have died before it reported the newest.
     for (const channel of known) this.#tell(channel)
     for (const { channel, state } of known.length > 0 ? await this.#show(known.length) : [])
       if (state !== 'settled' && state !== 'lapsed') await this.#use(channel, false)
@@ -96,7 +96,9 @@ export class ChannelShopper {
     this.#see({ type: 'over' })
   }
 
-  /** Asks again for a while if nobody has answered for a draft, which may be open. */
+  /**
+   * Lists the client's channels. Retries for a while if a draft's status is unknown, because that channel may be open.
+   */
   async #show(stored: number): Promise<ClientChannelShown[]> {
     for (const isTired = tiring(); ; await pause(retryMs, undefined, { signal: this.#signal })) {
       const gaps: string[] = []
@@ -141,12 +143,13 @@ export class ChannelShopper {
   #open(channel: Digest, isNew: boolean): Promise<ClientChannelShown | undefined> {
     let attempts = isNew ? 0 : 1
     const byBank = this.#refusal(channel, neverOpened, 'bank')
-    // only the till finds fault with terms that were made for it
+    // Only the till refuses with `channel_terms`.
     const byTill = this.#refusal(channel, ['channel_terms'], this.#order.till)
     return this.#repeatWith(
       channels =>
         (attempts++ === 0 ? channels.begin(channel) : channels.resume(channel)).catch(error => {
-          // this till may never serve it, but the channel is open and has to end
+          // The till may never serve this channel. If it is open on the ledger, go on anyway, because it must be
+          // closed.
           const { code, fields } = unlessBug(error)
           const isUnserved = code === 'refused' || (fields.fault ?? code) === 'certificate_dead'
           if (isUnserved && channels.store.certified(channel)) return channels.shown(channel)
@@ -156,7 +159,10 @@ export class ChannelShopper {
     )
   }
 
-  /** A cheat submits its claim while its stream is up, or the till would drop the work that is meant to keep it busy. */
+  /**
+   * Pays in a channel. A cheating client submits its claim while its session is still up; otherwise the till would drop
+   * the work that is meant to keep it busy.
+   */
   async #pay(channels: WalletChannels, channel: Digest): Promise<void> {
     const { rate, ahead } = this.#order.load
     const options = { rate, ahead, count: undefined, seconds: undefined, out: undefined }
@@ -181,7 +187,7 @@ export class ChannelShopper {
         const { store, ledger } = channels
         const other = (await store.channels()).find(one => one !== channel)
         if (!other) return
-        // it has stored none if the till's own claim settled that channel first
+        // The client has stored no claim if the till's claim settled that channel first.
         const claim = store.progress(other)?.claim ?? {
           form: 'client',
           index: 0,
@@ -211,7 +217,7 @@ export class ChannelShopper {
   /** Repeats a call until it succeeds. Returns undefined after a failure that is final. Throws bugs. */
   async #repeat<T>(work: () => Promise<T>, isFinal: IsFinal = () => false): Promise<T | undefined> {
     for (;;) {
-      // a command hears only of the interrupts that come while it runs
+      // Check the signal here, because a command notices only interrupts that arrive while it runs.
       this.#signal.throwIfAborted()
       try {
         return await work()
@@ -227,7 +233,7 @@ export class ChannelShopper {
     return this.#repeat(() => withChannels(this.#whose, work), isFinal)
   }
 
-  /** Gives up at one of these codes, and writes it down. */
+  /** Returns a test that treats these error codes as final, and records each such refusal. */
   #refusal(channel: Digest, codes: readonly string[], by: string): IsFinal {
     return ({ code }) => {
       if (codes.includes(code)) this.#denied(channel, by, code)
@@ -235,7 +241,10 @@ export class ChannelShopper {
     }
   }
 
-  /** Returns the same rule, but writes down units and the till's refusals, and passes a cheat's claim on. */
+  /**
+   * Wraps a client's rule, to record units and the till's refusals, and to resolve `#cheated` with a cheating client's
+   * claim.
+   */
   #watched(rule: ClientRule): ClientRule {
     return (context, before, event) => {
       const { channel } = context

@@ -28,7 +28,7 @@ export function runChannelClient(folder: string): Promise<void> {
       await new ChannelShopper(home, order, see, signal).run()
       await aborted(signal)
     } catch (error) {
-      // the next start continues
+      // An interrupt is no error: the next start resumes the channels.
       if (!signal.aborted) throw error
     } finally {
       removeRunFile(runFile)

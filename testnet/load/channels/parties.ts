@@ -26,7 +26,10 @@ export const groupOf = (load: ChannelRates): ChannelGroup => ({
   clients: Array.from({ length: load.count + load.crowd }, (_, at) => `client-${at + 1}`),
 })
 
-/** A crowd always has a full turn of locks waiting, and pays for longer than most channels last. */
+/**
+ * The settings of crowd clients. They always have a full batch of locks waiting at the till, and pay for longer than
+ * most channels last.
+ */
 const ofCrowd = { client: 'honest', suite: 'bls', rate: 100, ahead: 32, payments: 64 } as const
 
 /** Returns how a group's client pays, by its place in the group. The crowd comes last. */

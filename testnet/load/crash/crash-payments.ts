@@ -1,5 +1,5 @@
-// kill -9 under load: users shop, and bank, auditor, vendors and wallets are killed and started again at moments that a seed draws. Afterwards
-// every open thing is taken up, and the books, the tokens and the deliveries are counted.
+// kill -9 under load. While users shop, bank, auditor, vendors and wallets are killed and restarted at moments drawn
+// from a seed. Afterwards, open payments are finished, and books, tokens and deliveries are checked.
 import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import * as path from 'node:path'
@@ -26,7 +26,7 @@ export interface CrashOptions {
 export interface CrashResult {
   readonly kills: Readonly<Record<string, number>>
   readonly purchases: number
-  /** What does not hold; empty where everything does. */
+  /** The checks that failed; empty if all passed. */
   readonly faults: readonly string[]
 }
 
@@ -38,7 +38,7 @@ const purseTokens = 100_000
 /** One life of a wallet's process. */
 interface ShopperProcess {
   readonly child: ChildProcess
-  /** What it holds once it was told to stop. Rejects if it ends before. */
+  /** The wallet's final report, which it sends when told to stop. Rejects if the process exits before that. */
   readonly report: Promise<ShopperReport>
 }
 
@@ -60,7 +60,7 @@ function startShopper({ usersFolder, vendors }: NetworkFiles, name: string, seed
 
 async function killShopper({ child, report }: ShopperProcess): Promise<void> {
   const gone = once(child, 'exit')
-  // one that has ended by itself has failed, and its report says why
+  // If the process has already exited, it has failed, and `report` rejects with the reason.
   if (!child.kill('SIGKILL')) await report
   await gone
 }
@@ -78,7 +78,7 @@ export async function crashPayments(
     const victims = [files.bank, ...files.auditors, ...files.vendors].map(({ name }) => name).concat(users)
     for (let count = 1; count <= options.kills; count++) {
       signal.throwIfAborted()
-      // the moment is the experiment: nobody waits on this pause
+      // The pause randomizes the moment of the kill. It does not wait for anything.
       await pause(random.integer(0, pauseMsMax))
       const victim = random.pick(victims)
       kills[victim] = (kills[victim] ?? 0) + 1

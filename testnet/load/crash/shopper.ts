@@ -33,7 +33,7 @@ function* purchases(user: string): Generator<Purchase> {
 
 const ending = new AbortController()
 process.on('message', () => ending.abort())
-// without its parent, it would go on trying for ever
+// Exit with the parent, or this process would retry for ever.
 process.on('disconnect', () => process.exit())
 if (!process.connected) process.exit()
 const shopper = await WalletShopper.open(openWalletHome(folder), options)

@@ -1,4 +1,4 @@
-// Bad lock: the payment in the middle is good in every way but that its lock opens nothing.
+// Bad lock: the client corrupts the lock of the channel's middle payment, which is otherwise valid.
 
 import { encodePayment, type Payment } from '../../../proto/channel/payment.ts'
 import { sign, signatureBytes } from '../../../proto/crypto/keys.ts'

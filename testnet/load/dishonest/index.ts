@@ -28,7 +28,7 @@ export const dishonestVendors = {
 } as const satisfies Record<string, DishonestVendor>
 export type VendorBehaviour = 'honest' | keyof typeof dishonestVendors
 
-/** Vendors that have each claim carried only after a whole dispute window. */
+/** Vendors that submit each claim only after a whole dispute window has passed. */
 export const lateVendors: ReadonlySet<VendorBehaviour> = new Set<VendorBehaviour>(['claims-late'])
 
 /** Clients that submit the opening of a settled channel again, through an auditor, and its claim for their next channel. */

@@ -1,4 +1,5 @@
-// Lying vendor: it takes the payment after the middle, serves nothing for it, and claims all payments of the channel with the last w that it has.
+// Lying vendor: it takes the payment after the middle one and delivers nothing for it. It then claims all of the
+// channel's payments, with the last hash-chain word that it holds.
 import { heldIndex } from '../../../node/till/channels/vendor-rules.ts'
 import { signClose } from '../../../proto/channel/claims.ts'
 import { type DishonestVendor, turningPoint } from './behaviour.ts'

@@ -1,5 +1,6 @@
-// Replayed channel: with its first payment in each channel, the client sends the last one of the channel before. It sends its close right
-// behind its last payment, in the hope that the till signs before it has counted that. It is also one of `replayingClients`.
+// Replayed channel: along with its first payment in each channel, the client resends the last payment of the previous
+// channel. It also sends its close right after its last payment, hoping that the till signs before counting that
+// payment. `replayingClients` adds further replays.
 import type { Payment } from '../../../proto/channel/payment.ts'
 import type { DishonestClient } from './behaviour.ts'
 
@@ -7,7 +8,7 @@ export const replayedChannel: DishonestClient = honest => {
   let last: Payment | undefined
   return (context, state, event) => {
     const step = honest(context, state, event)
-    // that the vendor refuses what it knows to be old does not keep it from paying
+    // Keep paying although the vendor refuses the replayed payment.
     const effects = step.effects.filter(effect => effect.type !== 'fault' || effect.reason !== 'wrong_channel')
     if (event.type === 'pay' && step.state.isAnswered) {
       if (last && last.channel !== context.channel)

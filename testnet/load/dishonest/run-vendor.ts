@@ -1,5 +1,5 @@
-// A till that cheats in its channels, as a process: the behaviours of the simulation around the till that everybody runs. What it claims it has carried
-// once; the till itself goes on with what is honest.
+// Runs the real till as a process, with a dishonest wrapper around its channel rules. Each of the wrapper's claims is
+// submitted once, directly; the till's own claims stay honest.
 
 import type { Output } from '../../../cli/terminal/output.ts'
 import { serveVendor } from '../../../cli/till/serve.ts'

@@ -1,5 +1,5 @@
-// Stolen w: whoever has stolen a w that the vendor was paid with tries to make money of it, beside a vendor who serves as it should: with a key of
-// its own, and, as a vendor, in another channel.
+// Stolen word: the vendor delivers honestly, but a hash-chain word that it was paid with is misused twice. A thief
+// claims it with its own key, and the vendor claims it in another channel.
 import { heldIndex } from '../../../node/till/channels/vendor-rules.ts'
 import { type ChannelClaim, signClose } from '../../../proto/channel/claims.ts'
 import { type Digest, sha256 } from '../../../proto/crypto/hash.ts'

@@ -1,6 +1,6 @@
-// Stretched turns: the client sends as many payments at once as it may, each followed by a close that is none, for which
-// a till has to finish what it has begun. Once three units have come it closes alone at 0, and hopes that the till is
-// still in that turn when the dispute window ends.
+// Stretched turns: the client sends as many payments at once as it may, each followed by an invalid close that forces
+// the till to finish its pending checks. After three units have arrived, it closes alone at index 0, hoping that the
+// till is still busy when the dispute window ends.
 import type { ClientEffect } from '../../../node/wallet/channels/client-rules.ts'
 import { zeroDigest } from '../../../proto/crypto/hash.ts'
 import type { DishonestClient } from './behaviour.ts'
@@ -16,7 +16,7 @@ export const stretchedTurns: DishonestClient = honest => {
   const held: ClientEffect[] = []
   return (context, before, event) => {
     if (before.phase === 'open' && before.served >= 3) return closeAt(context, before, 0)
-    // an honest client would give up
+    // Ignore the till's refusals, at which an honest client would give up.
     if (event.type === 'received' && event.message.type === 'refused') return { state: before, effects: [] }
     const { state, effects } = honest(context, before, event)
     if (event.type !== 'pay') return { state, effects }

@@ -1,4 +1,4 @@
-// Vanishing client: once half of its units have arrived, it says nothing more on its stream, and it never closes.
+// Vanishing client: once half of its units have arrived, it goes silent, and it never closes the channel.
 import { type DishonestClient, turningPoint } from './behaviour.ts'
 
 export const vanishingClient: DishonestClient = honest => (context, state, event) => {

@@ -1,4 +1,5 @@
-// Vanishing vendor: it takes the payment after the middle and serves nothing for it, and says nothing any more, to anybody.
+// Vanishing vendor: it takes the payment after the middle one, delivers nothing for it, and then sends no more messages
+// or claims.
 import { heldIndex } from '../../../node/till/channels/vendor-rules.ts'
 import { type DishonestVendor, turningPoint } from './behaviour.ts'
 

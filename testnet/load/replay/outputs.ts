@@ -25,7 +25,7 @@ function checkProofsFolder(folder: string, networkDir: string): string[] {
   const proofs = verdictKinds.map(verdict => proofFileIn(folder, verdict))
   if (statOf(folder)) {
     proofs.forEach(outputFile)
-    // only a genesis file beside proofs is taken for the copy that an earlier replay left
+    // Overwrite a genesis file only if proofs lie beside it, which marks it as the copy from an earlier replay.
     const ownKind = proofs.some(statOf) ? genesisKind : undefined
     if (!hasGenesis(folder, genesisFileIn(networkDir))) guardedFile(genesisFileIn(folder), ownKind)
   }

@@ -32,7 +32,10 @@ function statementOf({ exitCode, output, errors }: ProgramResult): string {
   return errors.trim().split('\n').at(-1) ?? ''
 }
 
-/** Takes one proof of each verdict kind that occurred and has `mupib verify` check it: a process with the genesis file and nothing else. */
+/**
+ * Fetches one proof for each verdict that occurred, and checks it with `mupib verify`, in a process that has only the
+ * genesis file.
+ */
 async function checkProofs(
   blocks: readonly DecidedBlock[],
   { auditor, files }: Market,
@@ -74,7 +77,8 @@ export async function runTrace(
   signal: AbortSignal,
 ): Promise<ReplaySummary> {
   const { files } = network
-  // inside the network's directory: a network that is only there for this replay takes it along, however the replay ends
+  // Temporary proofs go into the network's directory, so a scratch network's removal cleans them up however the replay
+  // ends.
   const proofsDir = options.proofsDir ?? fs.mkdtempSync(path.join(files.dir, 'proofs-'))
   let customers: readonly Customer[] = []
   try {

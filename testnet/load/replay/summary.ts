@@ -30,9 +30,9 @@ export interface ProofCheck {
   readonly serial: string
   /** Where it is kept, if it is. */
   readonly file?: string
-  /** `mupib verify` said so, in a process of its own. */
+  /** Whether `mupib verify` accepted the proof, in a separate process. */
   readonly holds: boolean
-  /** What it says is proved, or why nothing is. */
+  /** What the proof shows, or why it was rejected. */
   readonly statement: string
 }
 
@@ -58,7 +58,7 @@ export interface ReplaySummary {
   readonly delivered: { readonly atOnce: number; readonly afterWaiting: number }
   readonly rejected: number
   readonly rejectedBy: Readonly<Record<string, number>>
-  /** Purchases that nobody answered or that were never sent, by why. */
+  /** Purchases that were never answered or never sent, by reason. */
   readonly unanswered: Readonly<Record<string, number>>
   /** From the user's call to the delivery, in milliseconds. */
   readonly latency: { readonly p50Ms: number | null; readonly p99Ms: number | null }
@@ -74,7 +74,7 @@ export interface ReplaySummary {
     readonly verdictP50Ms: number | null
     readonly verdictP99Ms: number | null
   }
-  /** What must not happen with this trace, but has. */
+  /** Violations of what the trace implies, such as a token that was consumed twice. */
   readonly faults: readonly string[]
   readonly books: BooksSummary
   /** Who cheated, as the auditor and the validators can prove it. */
@@ -125,7 +125,7 @@ const percentilesOf = (timesMs: readonly number[]): ReplaySummary['latency'] => 
   p99Ms: roundedOrNull(percentile(timesMs, 0.99)),
 })
 
-/** Holds verdicts and deliveries to what the trace says that each user has done. */
+/** Compares verdicts and deliveries with each user's behaviour in the trace, and returns the violations. */
 function faultsOf(outcomes: readonly Outcome[], tokens: readonly DecidedToken[]): string[] {
   const consumed = tokens.filter(({ use }) => use === 'consumed')
   const invalid = new Set(tokens.filter(({ verdict }) => verdict !== '11').map(({ payload }) => payload))

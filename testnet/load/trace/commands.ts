@@ -25,7 +25,7 @@ interface TraceOptions {
   readonly slots?: number
 }
 
-/** Options of one model alone; given with the other they would be ignored in silence. */
+/** The options that only one model has. They are refused with the other model, which would ignore them. */
 const ownOptions = {
   day: ['purchases'],
   paper: ['frequency', 'cost', 'q', 'per', 'slots'],

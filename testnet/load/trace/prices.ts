@@ -5,7 +5,7 @@ import { type Currency, parseMajor } from '../../../proto/money.ts'
 import { refuse } from './table.ts'
 
 export interface PriceOptions {
-  /** Nothing in a file can tell the unit, because spreadsheets save 20.00 as 20. */
+  /** The unit of the prices. It cannot be inferred from the file, because spreadsheets save 20.00 as 20. */
   readonly prices?: 'minor' | 'major'
   /** Gives major units their decimals; without it they have two. */
   readonly currency?: Currency | undefined
@@ -21,7 +21,10 @@ function readMinor(text: string, line: number): bigint {
   return /^[0-9]{1,19}$/.test(text) ? BigInt(text) : 0n
 }
 
-/** A comma is a decimal point only in a file whose separator is another. More digits than decimals may be thousands. */
+/**
+ * Parses a price in major units. A comma is a decimal point only if it is not the file's separator. Extra digits after
+ * the point are refused, because the point may be a thousands separator.
+ */
 function readMajor(text: string, line: number, delimiter: string, decimals: number): bigint {
   const pointed = delimiter === ',' ? text : text.replace(',', '.')
   try {

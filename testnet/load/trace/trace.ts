@@ -39,7 +39,7 @@ export const traceLimits = {
 const layout: Layout = {
   required: ['time', 'user', 'vendor', 'item', 'price'],
   optional: ['behaviour'],
-  // or the column would be ignored, and every cheat replayed as an honest purchase
+  // Without this synonym, the column would be ignored, and every cheat replayed as an honest purchase.
   synonyms: new Map([['behavior', 'behaviour']]),
   rowsMax: traceLimits.purchases,
   rowsName: 'purchases',
@@ -162,5 +162,5 @@ export const purchaseRow = ({ time, user, vendor, item, price, behaviour, double
 /** The trace as CSV; `parseTrace` of it gives the same purchases. */
 export const formatTrace = (purchases: readonly Purchase[]): string => csv(purchases.map(purchaseRow))
 
-/** Returns whether the user does nothing wrong in a purchase. In a replay, it is the vendor who cheats. */
+/** Returns whether the user is honest in a purchase. With the behaviour `replay`, only the vendor cheats. */
 export const isHonestUser = ({ behaviour }: Purchase): boolean => behaviour === 'honest' || behaviour === 'replay'

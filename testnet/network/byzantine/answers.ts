@@ -1,4 +1,5 @@
-// Lies of an adversary in the form in which validators ask each other: its answers are made on what was decoded, and encoded again.
+// Lets an adversary lie in its answers to other validators' fetch requests: decodes the honest answer, passes it to the
+// adversary, and encodes the result.
 import type { Answer, Ask, Machine } from '../../../consensus/machine.ts'
 import type { HeldVotes } from '../../../consensus/types.ts'
 import type { FetchAnswer } from '../../../node/validator/replica/fault-injection.ts'
@@ -20,7 +21,7 @@ import type { FetchRequest, FetchResponse, HeldVotesBytes } from '../../../proto
 type Chain = Extract<Answer, { type: 'chain' }>
 type Range = Extract<FetchResponse, { type: 'range' }>
 
-/** What a validator answers whose machine lies when it is asked; undefined for one that does not. */
+/** Returns the fetch handler of an adversary, or undefined if it does not alter answers. */
 export function answersOf(machine: Machine): FetchAnswer | undefined {
   if (!machine.answer) return undefined
   return (request, honest, from) => responseOf(machine.answer!(askOf(request), answerOf(honest), from), honest)
@@ -82,7 +83,7 @@ const heldVotesBytes = ({ view, votes, proposal }: HeldVotes): HeldVotesBytes =>
   proposal: proposal && encodeProposal(proposal),
 })
 
-// An outcome is not sent with its block: the next header holds it, and the proof that of the last one.
+// A block is sent without its outcome. The next block's header has it, and the proof has that of the last block.
 function chainOf({ blocks, proof }: Range): Chain {
   const decoded = blocks.map(({ block }) => decodeBlock(block))
   const outcomeAfter = (index: number): string =>

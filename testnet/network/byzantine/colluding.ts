@@ -1,10 +1,10 @@
-// A leader that also has a member's key. Now and then its proposal names a record that nobody else has seen and that no block can hold, and it
-// hands that record to whoever asks.
+// A Byzantine leader that also has a member's key. Some of its proposals name a record that no other node has seen and
+// that no block may hold. It serves that record to any node that asks.
 import { type Wrap, withInputs } from '../../../consensus/adversaries/wrap.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'
 import type { SignedRecord } from '../../../proto/records.ts'
 
-/** Adds this to what an adversary does that tells no other lies when it is asked. */
+/** Adds this behaviour to an adversary. It replaces the adversary's `answer`, so the adversary must not have one. */
 export const colluding =
   (wrap: Wrap, sign: () => SignedRecord): Wrap =>
   (machine, context) => {

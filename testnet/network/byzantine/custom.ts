@@ -1,4 +1,4 @@
-// Adversaries that are none of ours, and those that behave well at first.
+// Loads custom adversaries from bundled code, and delays the start of an adversary's misbehaviour.
 import { createRequire } from 'node:module'
 import { compileFunction } from 'node:vm'
 import type { Wrap } from '../../../consensus/adversaries/wrap.ts'
@@ -6,17 +6,17 @@ import type { Machine } from '../../../consensus/machine.ts'
 import type { Effect } from '../../../consensus/types.ts'
 import { MupibError } from '../../../proto/errors.ts'
 
-/** What an experiment sets of an adversary in a file; times are in milliseconds. */
+/** The options that an experiment passes to a custom adversary. Times are in milliseconds. */
 export type AdversaryOptions = Readonly<Record<string, string | number | boolean>>
 
 /** Name that the built code gives to the exports of its file. */
 export const exportsName = 'adversary'
-/** Name that it has for the URL of its modules, from which our sources find packages. */
+/** The variable that replaces the module URL in the bundle. Our sources use that URL to find packages. */
 export const urlName = 'mupibUrl'
 
-/** The adversary that the default export of built code makes of these options. Throws `bad_input`. */
+/** Runs bundled code, and calls its default export with `options` to get the adversary. Throws `bad_input`. */
 export function customAdversary(code: string, options: AdversaryOptions): Wrap {
-  // at once, unlike an import: a simulated world waits for nothing outside of it
+  // Compile synchronously instead of importing, because a simulation cannot wait for real I/O.
   const run = compileFunction(`${code}\nreturn ${exportsName}.default`, ['require', urlName])
   const make: unknown = run(createRequire(import.meta.url), import.meta.url)
   if (typeof make !== 'function')

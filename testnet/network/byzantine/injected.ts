@@ -8,7 +8,7 @@ import type { Effect } from '../../../consensus/types.ts'
 import type { InjectedMachineFor } from '../../../node/validator/replica/fault-injection.ts'
 import { answersOf } from './answers.ts'
 
-/** With the same seed and accomplices, all adversaries of a network split the others alike. */
+/** Adversaries with the same seed and accomplices divide the honest validators into the same sides. */
 export function injectedOf(
   adversary: AdversaryName | Wrap,
   seed: number,
@@ -33,13 +33,17 @@ export function injectedOf(
   }
 }
 
-/** Peers hold its lies, which its core never signed. Hearing of them, the core would suspend itself and lie no more (rule 8c). */
+/**
+ * Hides held votes from the core. Peers hold the adversary's lies, which the core never signed. If it saw them, it
+ * would suspend itself and stop lying (rule 8c).
+ */
 const neverSuspended = (machine: Machine): Machine =>
   withInputs(machine, input => (input.type === 'heldVotes' ? { ...input, held: undefined } : input))
 
 /**
- * Two cores under one key may both have the same block final, or two different ones at a height; the node below has one ledger. What
- * one core has abandoned the other may still need.
+ * Filters the effects of an adversary that runs two cores under one key. Both may commit at the same height, but the
+ * node has one ledger, so only the first commit counts. `abandon` is dropped, because the other core may still need the
+ * block.
  */
 function committingOnce(machine: Machine, height: number): Machine {
   let done = height

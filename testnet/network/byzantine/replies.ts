@@ -7,7 +7,7 @@ import type { ErrorCode } from '../../../proto/errors.ts'
 import { decodeRecordVerdict, encodeRecordVerdict } from '../../../proto/verdict.ts'
 import type { ClientMessage, RecordAnswer } from '../../../proto/wire/client-messages.ts'
 
-/** Refusals on which a client would give a record up, stop, or wait. */
+/** Refusals that make a client drop a record, stop, or wait. */
 const refusals: readonly ErrorCode[] = [
   'certificate_dead',
   'unknown_signer',
@@ -19,21 +19,24 @@ const refusals: readonly ErrorCode[] = [
 
 const dayMs = 86_400_000
 
-/** Other bytes, and the right ones without their signature. */
+/** Returns two forgeries of a record: one with altered bytes, and one without its signature. */
 const forgeriesOf = (record: Uint8Array | undefined): (Uint8Array | undefined)[] => [
   record?.map(byte => byte ^ 1),
   record?.subarray(0, -signatureBytes),
 ]
 
-/** Feigns to be far behind, so that a client does not catch up. It still confirms sequences, so that the client starts. */
+/**
+ * Pretends to be far behind, to keep a client from catching up. It still confirms sequences, so that the client can
+ * start.
+ */
 export const laggingReplies: ClientReply = honest => {
   if (honest.type === 'status') return { ...honest, status: { ...honest.status, height: 0 } }
   return honest.type === 'answer' || honest.type === 'followed' ? undefined : honest
 }
 
 /**
- * Returns a validator's false replies. A client asks a validator last once it has sent a false proof, so half of all
- * liars tell only lies that cannot be shown up.
+ * Returns a validator's false replies. A client deprioritizes a validator that has sent a false proof, so half of the
+ * liars tell only lies that cannot be disproved.
  */
 export function lyingReplies(random: Random): ClientReply {
   const forges = random.chance(0.5)
@@ -71,7 +74,7 @@ export function lyingReplies(random: Random): ClientReply {
 
   return honest => {
     if (random.chance(0.25)) return undefined
-    // a validator that says nothing at all is soon asked last
+    // Sometimes answer honestly, because a client soon deprioritizes a validator that never does.
     if (random.chance(0.25)) return honest
     if (random.chance(0.75)) return random.pick(liesFor(honest))
     return { type: 'error', code: random.pick(refusals), message: 'a lie', hint: undefined, retryAfterMs: dayMs }

@@ -18,13 +18,13 @@ import { injectedOf } from './injected.ts'
 import { laggingReplies, lyingReplies } from './replies.ts'
 
 export interface ByzantineOptions {
-  /** One of ours by name, or the file with the built code of another one. */
+  /** The name of a built-in adversary, or the path of a custom adversary's bundle. */
   readonly adversary: string
-  /** Of one in a file, or `lags` of a lying peer. */
+  /** A custom adversary's options, or `lags` for the lying peer. */
   readonly options: AdversaryOptions
-  /** Behaves well until the file is there that says so. */
+  /** If true, the validator is honest until the file at `beginFileIn` exists. */
   readonly later?: boolean
-  /** The same for all adversaries of a network: they split the others alike. */
+  /** All adversaries of a network share this seed, so that they divide the honest validators into the same sides. */
   readonly seed: number
   /** Names of the other validators that misbehave. */
   readonly accomplices: readonly string[]

@@ -1,4 +1,4 @@
-// Wrong clocks on purpose: each process of a local network but the relay has a clock of its own, set through a file in its folder.
+// Clock faults. Every process of a local network except the relay has its own clock, set through a file in its folder.
 import * as fs from 'node:fs'
 import * as path from 'node:path'
 import { toMupibError } from '../../../node/common/runtime/errors.ts'
@@ -20,7 +20,7 @@ const preload = new URL('preload.js', import.meta.url).href
 
 const hasClock = ({ kind }: Actor): boolean => kind !== 'relay'
 
-/** Arguments of node that give a process in the network's folder its clock; they come before the program. Makes the file through which it is set. */
+/** Returns the Node arguments that preload a process's own clock, and creates its clock file if that is missing. */
 export function clockArguments(actor: Actor): string[] {
   if (!hasClock(actor)) return []
   if (statOf(actor.clockFile) === undefined) fs.writeFileSync(actor.clockFile, '{}\n')
@@ -28,8 +28,8 @@ export function clockArguments(actor: Actor): string[] {
 }
 
 /**
- * Sets a process's clock against the machine's, whatever it was before; `{}` sets it right. It stays so when the process is started
- * again. Throws `usage` for the relay, and `refused` if the process runs without a clock of its own.
+ * Sets a process's clock relative to the machine's, replacing any earlier shift; `{}` resets it. The shift survives
+ * restarts. Throws `usage` for the relay, and `refused` if the process was started without its own clock.
  */
 export function setClock(actor: Actor, { offsetMs = 0, driftRate = 0 }: ClockShift): void {
   if (!hasClock(actor)) throw new MupibError('usage', `${actor.name} asks for no time`)
@@ -38,7 +38,7 @@ export function setClock(actor: Actor, { offsetMs = 0, driftRate = 0 }: ClockShi
       hint: `"mupib testnet restart ${actor.name}" starts it with one`,
     })
   try {
-    // in place: the process watches this very file
+    // Write in place: the process watches this file, and would miss a rename.
     fs.writeFileSync(actor.clockFile, `${toJson({ offsetMs, driftRate, since: Date.now() })}\n`)
   } catch (error) {
     throw toMupibError(error)

@@ -1,6 +1,7 @@
-// Preloaded into the processes of a local network (node --import): their wall clock goes wrong by as much as clock.json says, which is
-// watched. Timers and the monotonic clock stay right, as on a machine whose time is set wrongly. Plain JavaScript, since it comes before
-// what strips types. The file is written in place: whoever replaced it would not be heard.
+// Preloaded into the processes of a local network (node --import), to shift their wall clock as clock.json says. Timers
+// and the monotonic clock are not affected, as on a machine whose time is set wrongly. This is plain JavaScript,
+// because it runs before type stripping is set up. clock.json must be written in place, because the watcher would miss
+// a replaced file.
 import * as fs from 'node:fs'
 
 const file = new URL(import.meta.url).searchParams.get('file') ?? ''
@@ -24,7 +25,7 @@ function read() {
     since = Number(told.since ?? 0)
     isTrue = offsetMs === 0 && driftRate === 0
   } catch {
-    // half written: the other half comes with the next change
+    // The file is half written. The rest of the write triggers another read.
   }
 }
 
@@ -36,7 +37,7 @@ Object.setPrototypeOf(ShiftedDate, TrueDate)
 Object.defineProperties(ShiftedDate, {
   name: { value: 'Date' },
   length: { value: TrueDate.length },
-  // one prototype for both, so that dates made before are dates still
+  // Share the prototype, so that `instanceof Date` also holds for dates created earlier.
   prototype: { value: TrueDate.prototype },
   now: { value: now, writable: true, configurable: true },
 })
@@ -44,6 +45,6 @@ TrueDate.prototype.constructor = ShiftedDate
 TrueDate.now = now
 globalThis.Date = ShiftedDate
 
-// not what keeps a process alive
+// The watcher must not keep the process alive.
 fs.watch(file, { persistent: false }, read)
 read()

@@ -1,4 +1,4 @@
-// Speaking to the relay of a network: what holds on its links, and what shall hold.
+// A client of the relay's control API, which reads and sets the rules of links.
 import { quoted } from '../../../cli/terminal/advice.ts'
 import { type CallLimits, call } from '../../../node/common/http/client.ts'
 import { readRunFile } from '../../../node/common/runtime/run-file.ts'
@@ -14,7 +14,7 @@ export class RelayClient {
   readonly #http: string
   readonly #limits: CallLimits
 
-  /** `http`: if the relay answers, such as http://127.0.0.1:40000. */
+  /** `http` is the relay's control URL, such as http://127.0.0.1:40000. */
   constructor(http: string, limits: CallLimits = {}) {
     this.#http = http
     this.#limits = limits
@@ -34,7 +34,10 @@ export class RelayClient {
     return new RelayClient(run.http, limits)
   }
 
-  /** Does the same for a person who waits. Experiments wait longer, because they load the machine on purpose. */
+  /**
+   * Like `of`, but with a short timeout for interactive commands. Experiments wait longer, because they load the
+   * machine on purpose.
+   */
   static byHand(network: NetworkFiles): RelayClient {
     return RelayClient.of(network, { limitMs: byHandLimitMs })
   }
@@ -44,7 +47,7 @@ export class RelayClient {
     return this.#call('GET', '/links')
   }
 
-  /** Puts rules on these directions, at one moment, in place of those that they had; other directions keep theirs. `{}` mends one. */
+  /** Replaces the rules of these directions, all at once. Other directions keep theirs, and `{}` heals a direction. */
   async set(rules: readonly LinkRule[]): Promise<void> {
     await this.#call('PUT', '/links', rules)
   }
@@ -54,7 +57,7 @@ export class RelayClient {
     await this.#call('PUT', '/validators', validators)
   }
 
-  /** Takes all rules away; what waited is sent at once. */
+  /** Removes all rules. Bytes that were held back are sent at once. */
   async heal(): Promise<void> {
     await this.#call('DELETE', '/links')
   }

@@ -1,5 +1,6 @@
-// One direction of one connection: hands bytes from a socket to another, at once or as the rules of its link say. The order is kept, the
-// end of the stream and its reset travel as bytes do, and what is held is bounded: beyond that the sender is not read from.
+// One direction of one connection: forwards bytes from one socket to another, under the rules of its link. Bytes, the
+// end of the stream and a reset all keep their order. The buffer is bounded: when it is full, the flow stops reading
+// from the sender.
 import type * as net from 'node:net'
 import { lossDelayMs } from './loss.ts'
 
@@ -10,11 +11,11 @@ export interface Treatment {
   readonly bytesPerSecond: number | undefined
   /** Share of the packets that are sent again. */
   readonly lossRate: number
-  /** Nothing is handed on. */
+  /** If true, no bytes are forwarded. */
   readonly waits: boolean
 }
 
-/** What the flows of one direction have in common: its bandwidth, its luck, its count. */
+/** The state that all flows of one direction share: their rules, bandwidth, random source and byte count. */
 export interface Lane {
   treatment: Treatment
   /** Monotonic milliseconds until which its bandwidth is taken. */
@@ -28,7 +29,7 @@ type Item = { at: number } & ({ readonly type: 'bytes'; readonly bytes: Buffer }
 
 /** Bytes that a flow holds at most: what a link of 16 MB/s has under way in 250 ms. */
 const heldBytesMax = 4 * 1024 * 1024
-/** What a router has room for, however slow its line. */
+/** The smallest buffer, as in a router, however slow the link is. */
 const heldBytesMin = 64 * 1024
 /** Milliseconds that bytes wait at most in front of a slow line. */
 const queueMsMax = 250
@@ -44,9 +45,9 @@ function heldMost({ waits, bytesPerSecond, delayMs, jitterMs }: Treatment): numb
 }
 
 /**
- * Sends RST now, whatever waits to be written. `resetAndDestroy` alone ends the stream in good order first; an error that comes
- * meanwhile resets a socket that is shutting down, which libuv refuses, and Node then keeps the handle for ever. One that is ending already, or
- * not connected yet, is closed without RST.
+ * Sends RST now, dropping unwritten bytes. `resetAndDestroy` alone first ends the stream gracefully. An error during
+ * that would reset a socket that is shutting down, which libuv refuses, and Node would leak the handle. A socket that
+ * is already ending, or not yet connected, is closed without RST.
  */
 export function resetSocket(socket: net.Socket): void {
   const isEnding = socket.writableEnded && !socket.writableFinished
@@ -75,7 +76,7 @@ export class Flow {
       this.#hasEnded = true
       this.#hold({ type: 'end', at: 0 })
     })
-    // closed without an end: lost, and the other side is to see the same
+    // The source closed without ending its stream, so pass a reset on to the other side.
     source.on('close', () => {
       if (!this.#hasEnded) this.#hold({ type: 'reset', at: 0 })
     })
@@ -86,7 +87,10 @@ export class Flow {
     sink.on('close', () => this.#drop())
   }
 
-  /** The lane treats its bytes otherwise than before; what is held goes as if it had come now, but no later than it would have. */
+  /**
+   * Reschedules the buffered items after the lane's rules have changed, as if they had just arrived. Without a
+   * bandwidth limit, no item leaves later than it would have.
+   */
   retreat(): void {
     const { bytesPerSecond } = this.#lane.treatment
     this.#lastAt = 0
@@ -176,7 +180,7 @@ export class Flow {
     this.#isSinkFull = !this.#sink.write(bytes)
   }
 
-  // Nobody is left to hand anything to; the source is read on, so that its end is noticed.
+  // Drops the buffer once the sink has closed. The source is still read, so that its end is noticed.
   #drop(): void {
     clearTimeout(this.#timer)
     this.#queue.length = 0

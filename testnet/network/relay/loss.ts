@@ -1,13 +1,13 @@
-// Lost packets as programs on both ends of a TCP connection notice them: what was lost comes later, and everything behind it waits.
+// Models packet loss as programs see it over TCP: a lost packet arrives late, and delays everything behind it.
 
 /** Bytes of a packet on an Ethernet. */
 const packetBytes = 1_448
 /** Milliseconds until TCP sends again what nobody has acknowledged (Linux's least and most). Each further loss doubles them. */
 const timeoutMs = { least: 200, most: 120_000 } as const
-/** Packets that have to arrive behind a lost one to tell the sender of it at once (RFC 5681). */
+/** The packets that must arrive after a lost one to trigger a fast retransmit (RFC 5681). */
 const tellingPackets = 3
 
-/** How much later the last byte of so many arrives because packets were lost, in milliseconds. `random` is uniform in [0, 1). */
+/** Returns the milliseconds by which packet loss delays the last of `bytes` bytes. `random` is uniform in [0, 1). */
 export function lossDelayMs(bytes: number, lossRate: number, roundTripMs: number, random: () => number): number {
   const packets = Math.max(1, Math.ceil(bytes / packetBytes))
   let longest = 0

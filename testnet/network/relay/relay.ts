@@ -1,18 +1,18 @@
-// Stands between the validators of a network: one loopback port for each ordered pair (from, to), forwarded to `to`'s own address. Rules
-// for from → to hold for the bytes that flow so, whoever of the two dialled.
+// A TCP proxy between the validators of a network. Each ordered pair (from, to) has a loopback port that forwards to
+// `to`'s own address. The rules for from → to apply to bytes in that direction, whichever validator dialled.
 import * as net from 'node:net'
 import { MupibError } from '../../../proto/errors.ts'
 import { Flow, type Lane, resetSocket, type Treatment } from './flow.ts'
 import type { Direction, LinkRule, LinkRules, LinkState } from './rules.ts'
 
-/** Ports by who dials and whom: ports[from][to]. */
+/** The port on which `from` dials `to` is ports[from][to]. */
 export type LinkPorts = Readonly<Record<string, Readonly<Record<string, number>>>>
 
 export interface RelayOptions {
   readonly validators: readonly string[]
   /** Ports to listen on; the system chooses those that are not named. */
   readonly ports: LinkPorts
-  /** Where a validator listens itself, as of now; undefined while nobody knows. */
+  /** Returns the address on which a validator currently listens, or undefined if it is not known yet. */
   addressOf(validator: string): { readonly host: string; readonly port: number } | undefined
   /** Uniform in [0, 1). */
   readonly random: () => number
@@ -36,7 +36,7 @@ interface LinkLane extends Lane, Direction {
   flapping: Flapping | undefined
   readonly server: net.Server
   port: number
-  /** Those that `from` dialled. */
+  /** The connections that `from` dialled. */
   readonly connections: Set<Connection>
 }
 
@@ -206,7 +206,7 @@ export class Relay {
     this.#lanes.set(from, lanes.set(to, lane))
     server.on('connection', socket => this.#connect(lane, socket))
     await new Promise<void>((resolve, reject) => {
-      // later ones are connections that could not be accepted: whoever dialled sees it
+      // Errors after `listen` has succeeded are failed accepts. They are ignored, because the dialler sees them.
       server.on('error', error =>
         reject(
           (error as NodeJS.ErrnoException).code === 'EADDRINUSE'
@@ -223,7 +223,7 @@ export class Relay {
   }
 
   #connect(lane: LinkLane, dialler: net.Socket): void {
-    // what went wrong is seen by the close that follows
+    // Ignore errors: the `close` event that follows handles them.
     dialler.on('error', () => {})
     const reverse = this.#reverse(lane)
     const address = isCut(lane) && isCut(reverse) ? undefined : this.#options.addressOf(lane.to)

@@ -1,4 +1,5 @@
-// What can be put on the links between validators, one direction at a time, and the sets of rules by which networks are broken.
+// The rules that can be put on each direction of a link between validators, and helpers that build partitions from
+// them.
 import { MupibError } from '../../../proto/errors.ts'
 import { groupBy } from '../../shared/lists.ts'
 
@@ -8,7 +9,7 @@ export interface Direction {
   readonly to: string
 }
 
-/** What one direction of a link does to its bytes; nothing of it is a link without faults. They combine. */
+/** The faults of one direction of a link. Rules can be combined, and `{}` is a healthy link. */
 export interface LinkRules {
   /** Milliseconds that every byte takes longer. */
   readonly delayMs?: number
@@ -19,7 +20,10 @@ export interface LinkRules {
   readonly lossRate?: number
   /** Both directions cut: connections are destroyed and new ones refused. One alone: its bytes wait, as if every packet were lost. */
   readonly cut?: boolean
-  /** Bytes wait and nothing is closed: both directions are a half-open connection, one is a one-way loss. What waited comes when it ends. */
+  /**
+   * Holds bytes back without closing the connection, and delivers them when the rule ends. In both directions this is a
+   * half-open connection; in one, a one-way loss.
+   */
   readonly stalled?: boolean
   /** Cut and mended by turns, for so many milliseconds each, beginning with the cut. */
   readonly flap?: { readonly downMs: number; readonly upMs: number }

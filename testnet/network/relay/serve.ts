@@ -15,7 +15,10 @@ import type { Direction, LinkRule } from './rules.ts'
 
 interface RelayHome {
   readonly validators: readonly string[]
-  /** The validators' own addresses, read at each connection: one that moved is found. */
+  /**
+   * The file with the validators' own addresses. It is read for each connection, so the relay finds a validator that
+   * has moved.
+   */
   readonly peersFile: string
   /** The ports of the links, kept so that a restart has them again. */
   readonly portsFile: string

@@ -1,4 +1,5 @@
-// `AbortSignal.any` of the simulated build: Node's own, remembered so that a world can be forgotten.
+// `AbortSignal.any` of the simulated build: calls Node's own, and tracks the signals so that `freeSignals` can release
+// them.
 import { getEventListeners } from 'node:events'
 
 const joined: AbortSignal[] = []
@@ -9,7 +10,10 @@ export function anySignal(signals: AbortSignal[]): AbortSignal {
   return signal
 }
 
-/** Call this when a world is over. Node holds such a signal while anybody listens, and killed processes never stop. */
+/**
+ * Call this when a simulation is over. Node keeps a combined signal in memory while it has listeners, and killed
+ * processes never remove theirs.
+ */
 export function freeSignals(): void {
   for (const signal of joined.splice(0))
     for (const listener of getEventListeners(signal, 'abort'))

@@ -1,5 +1,5 @@
-// proto/locks/bls.ts of the simulated build. Signatures are hashes over the public key and the message, and a check takes
-// its time on the virtual clock: real ones would make a busy till slower to simulate than to run.
+// proto/locks/bls.ts of the simulated build. A signature is a hash of the public key and the message, and a check costs
+// only virtual time. With real pairings, a busy till would be slower to simulate than to run.
 import { createHash } from 'node:crypto'
 import { bytesEqual } from '../../../proto/bytes.ts'
 import { type LockedStep, type LockSuite, messageBytes } from '../../../proto/locks/lock-suite.ts'

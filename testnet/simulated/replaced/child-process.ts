@@ -1,4 +1,4 @@
-// node:child_process of the simulated build: whoever starts `mupib …` gets a simulated process that runs the same command line.
+// node:child_process of the simulated build: spawning `mupib …` starts a simulated process with the same command line.
 import { EventEmitter } from 'node:events'
 import * as path from 'node:path'
 import { main } from '../../../cli/main.ts'
@@ -35,7 +35,7 @@ class Child extends EventEmitter {
     super()
     const clockFile = clockFileOf(given, cwd)
     const parent = currentLife()
-    // whoever starts a process may close the files that it writes to at once
+    // Resolve the descriptors now, because the parent may close them right after the spawn.
     const files = stdio.slice(1).map(target => (typeof target === 'number' ? openFile(target) : undefined))
     this.#process = processTable().start({
       party: clockFile ? path.relative(cwd, path.dirname(clockFile)) : `command ${processTable().nextPid}`,
@@ -108,7 +108,7 @@ export const spawn = (_file: string, given: readonly string[], options: SpawnOpt
 
 type Callback = (error: Error) => void
 
-/** Other programs than ours are not there. */
+/** Always fails with ENOENT: the simulated machine has no programs but mupib. */
 export function execFile(file: string, ...rest: unknown[]): void {
   const callback = rest.at(-1) as Callback
   queueMicrotask(() => callback(Object.assign(new Error(`spawn ${file} ENOENT`), { code: 'ENOENT' })))

@@ -15,7 +15,10 @@ type Place = string | URL
 
 const placeOf = (place: Place): string => resolve(typeof place === 'string' ? place : fileURLToPath(place))
 
-/** The simulated files and the path there; undefined for the project's own, and outside of a simulated world. */
+/**
+ * Returns the simulated file system and the path in it. Undefined for the project's own files, and outside a
+ * simulation.
+ */
 function simulated(given: Place): { readonly files: Files; readonly place: string } | undefined {
   const place = placeOf(given)
   return currentScheduler() && !place.startsWith(root) ? { files: worldFiles(), place } : undefined

@@ -1,5 +1,5 @@
-// What the simulated build puts in the place of Node's clock and timers, for our code and for libraries: those of the party whose event runs.
-// Outside of a simulated world, while modules load, they are the real ones.
+// The simulated build's replacements for Node's clock and timers, in our code and in libraries. They use the clock of
+// the party whose event is running. Outside a simulation, such as while modules load, they use the real ones.
 import { currentLife, currentScheduler, epochMs, type ScheduledEvent, type Scheduler } from '../scheduler.ts'
 
 const RealDate = globalThis.Date
@@ -79,7 +79,7 @@ class Timer {
   }
 }
 
-// as Node does it: what is no time that a timer can wait is one millisecond
+// As in Node, a delay that is out of range or not a number becomes one millisecond.
 function timerMs(ms: unknown): number {
   const wait = Number(ms)
   return wait >= 1 && wait < 2 ** 31 ? Math.trunc(wait) : 1
@@ -104,7 +104,7 @@ export function setImmediate(run: Task, ...parts: unknown[]): Timer | NodeJS.Imm
   return scheduler ? new Timer(scheduler, 0, () => run(...parts)) : globalThis.setImmediate(run, ...parts)
 }
 
-/** Ends a timer of either kind. */
+/** Clears a simulated or a real timer. */
 function clear(timer: unknown): void {
   if (timer instanceof Timer) timer.close()
   else globalThis.clearTimeout(timer as NodeJS.Timeout)

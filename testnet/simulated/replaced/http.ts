@@ -16,7 +16,7 @@ function tracked(socket: Duplex): Duplex {
   return socket.once('close', () => unclosed.delete(socket))
 }
 
-/** Closes a server that is still open. Those of a run that broke off never are. */
+/** Functions that close the servers still open. An aborted run never closes its servers itself. */
 const closers = new Set<() => void>()
 
 /**
@@ -28,13 +28,17 @@ export function freeHttp(): void {
   for (const socket of unclosed) {
     socket.parser?.remove()
     socket.parser?.close()
-    // or a socket that closes after this would put its dead parser into Node's pool, for the next world to use
+    // Otherwise a socket that closes later would return its dead parser to Node's pool, and the next simulation would
+    // use it.
     socket.parser = null
   }
   unclosed.clear()
 }
 
-/** Node's agent, one for each process: those of a simulated world share the modules that hold it. */
+/**
+ * Gives each simulated process its own HTTP agent. The processes share their modules, so they would otherwise share
+ * connections.
+ */
 export class Agent extends real.Agent {
   readonly #settings: real.AgentOptions
   readonly #ofLife = new WeakMap<Life, SimulatedAgent>()
@@ -99,7 +103,8 @@ function closeInOrder(server: real.Server): void {
 /** Node's server, which gets its connections from the simulated TCP. */
 export function createServer(options: real.ServerOptions, listener?: real.RequestListener): real.Server {
   if (!currentScheduler()) return real.createServer(options, listener)
-  // Node looks for slow senders in real time: then how fast a run is would decide who is cut off
+  // Disable Node's check for slow senders. It runs in real time, so the machine's speed would decide which connections
+  // are cut.
   const server = real.createServer({ ...options, connectionsCheckingInterval: 2 ** 31 - 1 }, listener)
   server.prependListener('request', (_, response) => keepChunksApart(response))
   closeInOrder(server)
@@ -107,7 +112,7 @@ export function createServer(options: real.ServerOptions, listener?: real.Reques
   const close = server.close.bind(server)
   accepting.on('error', error => server.emit('error', error))
   accepting.on('listening', () => server.emit('listening'))
-  // its own watch over connections would go on in real time
+  // Close the real server when its process ends, or its connection timer would keep running in real time.
   const end = (): void => {
     if (closers.delete(end)) close(() => {})
   }

@@ -1,5 +1,5 @@
-// node/common/storage/level-database.ts of the simulated build: stores in memory, each of which a file in its folder stands for. Scans and writes take
-// a moment, and a process that ends during a batch leaves all of it or nothing.
+// node/common/storage/level-database.ts of the simulated build. A store lives in memory, attached to a file in its
+// folder. Scans and writes take virtual time, and a crash during a batch keeps either all of it or none.
 
 import type { Random } from '../../../consensus/random.ts'
 import { type Database, verifyValues, type WriteOp } from '../../../node/common/storage/database.ts'
@@ -28,7 +28,7 @@ export class StoredDatabase implements Attachment {
   owner: Life | undefined
   batches = 0
   isDamaged = false
-  /** Whether the last write must survive a power loss; it can still be taken back, as by a disk that lied. */
+  /** Whether the last write must survive a power loss. `tear` can still undo it, like a disk that lied about a sync. */
   #isSynced = true
 
   constructor(genesisHash: Uint8Array, rows = createMemoryDatabase()) {
@@ -47,7 +47,7 @@ export class StoredDatabase implements Attachment {
     if (this.#isSynced) void this.rows.write([], { sync: true })
   }
 
-  /** What was not synced is gone, or all but the first of it. */
+  /** Drops the unsynced writes, although the oldest of them may survive. */
   losePower(random: Random): void {
     this.#settle()
     this.rows.crash(random.below(3))
@@ -98,7 +98,7 @@ class OpenDatabase implements LevelDatabase {
   /** The batch that is begun and not on the disk. */
   #underWay: Write | undefined
   #failure: MupibError | undefined
-  /** The write whose sync failed, if the next process will find it all the same. */
+  /** A write whose sync failed, but which the next process will find on disk anyway. */
   #unconfirmed: Write['ops'] | undefined
   #closed: Promise<void> | undefined
 
@@ -122,7 +122,10 @@ class OpenDatabase implements LevelDatabase {
     return this.get(key) !== undefined
   }
 
-  /** As on LevelDB, the rows are those from when it began, and it takes one read to get them and one to find their end. */
+  /**
+   * As in LevelDB, a scan sees the rows as of its start. It takes one read to get the rows, and another to find their
+   * end.
+   */
   async *iterate(options: Parameters<Database['iterate']>[0]): AsyncIterable<[Uint8Array, Uint8Array]> {
     this.#assertOpen()
     let count = 0
@@ -151,7 +154,10 @@ class OpenDatabase implements LevelDatabase {
     })
   }
 
-  /** Joins all waiting writes, as the real store does up to 8 MiB. The first writer then goes on while the others' memory is behind their rows. */
+  /**
+   * Joins all waiting writes into one batch, as the real store does up to 8 MiB. So the first writer resumes while the
+   * other writers' rows are already stored, but their in-memory state is not yet updated.
+   */
   #writeWaiting(): void {
     const scheduler = currentScheduler()!
     const joined = this.#waiting.splice(0)

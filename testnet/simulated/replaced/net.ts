@@ -13,7 +13,7 @@ export * from 'node:net'
 
 /** How long a packet takes, in milliseconds. */
 const latencyMs = { least: 0.05, most: 0.3 }
-/** Bytes that the machine holds for a process that does not read them, before whoever sends has to wait. */
+/** The receive buffer of a socket, in bytes. When it is full, the sender must wait. */
 const heldBytesMax = 1024 * 1024
 const firstPort = 20_000
 
@@ -25,7 +25,7 @@ interface Address {
 
 const addressOf = (port: number): Address => ({ address: '127.0.0.1', family: 'IPv4', port })
 
-/** Who listens where. */
+/** The listening servers by port, and the next free port. */
 class Ports {
   readonly listeners = new Map<number, Server>()
   #next = firstPort
@@ -49,7 +49,9 @@ export function disturbPackets(parties: readonly string[], fault: PacketFault): 
 const isAmong = (parties: readonly string[], life: Life | undefined): boolean =>
   life !== undefined && parties.includes(life.party.name)
 
-/** Draws by how many milliseconds faults delay a packet between these two; undefined if they lose it. */
+/**
+ * Draws the delay that faults add to a packet between two processes, in milliseconds. Undefined if the packet is lost.
+ */
 function drawLateMs(ends: readonly (Life | undefined)[]): number | undefined {
   const { random } = currentScheduler()!
   let ms = 0
@@ -143,7 +145,10 @@ export class Socket extends Duplex {
     return this
   }
 
-  /** The code of a process that was killed runs on to the end of its event, but nothing leaves any more. */
+  /**
+   * Sends a packet, unless the process was killed: its code runs on to the end of the current event, but must have no
+   * effect.
+   */
   #send(packet: Packet): void {
     if (!currentScheduler() || !this.#peer) return
     if (packet !== 'reset') this.#life?.step()
@@ -200,7 +205,7 @@ export class Socket extends Duplex {
       this.once('connect', () => this._write(chunk, _encoding, done))
       return
     }
-    // which versions of Node write at the end of a message; no packet carries it
+    // Some versions of Node write an empty chunk at the end of a message. Send no packet for it.
     if (chunk.length === 0) {
       done()
       return
@@ -228,7 +233,7 @@ export class Socket extends Duplex {
     this.connecting = false
     this.unref()
     if (this.#idleTimer) this.#idleTimer.run = undefined
-    // the peer of a socket that was closed in good order sees no more than the end
+    // After an orderly close, the peer sees only the end of the stream, and no reset.
     const isOver = this.writableFinished && !this.#isReset && this.#held.length === 0
     if (!isOver) this.#send(this.#isReset || this.#held.length > 0 || error ? 'reset' : 'end')
     this.#isGone ||= this.#life?.isAlive !== false
@@ -324,14 +329,14 @@ export class Server extends EventEmitter {
     return this
   }
 
-  /** Takes a connection that somebody made to a port; the process hears of it when it runs next. */
+  /** Accepts a connection. The listening process gets the `connection` event when it next runs. */
   accept(client: Socket, port: number): void {
     const socket = new Socket({ allowHalfOpen: this.#allowHalfOpen }, this.#life)
     socket.localPort = port
     socket.join(client, client.localPort)
     client.join(socket, port)
     currentScheduler()!.after(0, this.#life, () => {
-      // as the kernel does with its backlog when a server closes
+      // If the server has closed meanwhile, drop the connection, as the kernel does with its backlog.
       if (!this.listening) return void socket.destroy()
       this.#sockets.add(socket)
       socket.once('close', () => {

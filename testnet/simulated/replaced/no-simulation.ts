@@ -1,4 +1,4 @@
-// What starts simulations, in the simulated build, which simulates nothing itself.
+// Stubs for the modules that start simulations. A simulated process cannot start another simulation.
 import { MupibError } from '../../../proto/errors.ts'
 
 export function simulatedEngine(): never {

@@ -1,4 +1,5 @@
-// node:crypto and the global `crypto` of the simulated build: what is random follows from the seed, for each process apart.
+// node:crypto and the global `crypto` of the simulated build. Each process has its own random stream, derived from the
+// seed.
 
 import * as real from 'node:crypto'
 import { currentRandom } from '../scheduler.ts'
@@ -33,7 +34,8 @@ export function randomUUID(): string {
   return bytes.toString('hex').replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-')
 }
 
-// Reading a key costs as much as a signature, and the few keys of a world are read over and over.
+// Parsed keys are cached: parsing costs as much as a signature, and a simulation parses the same few keys again and
+// again.
 
 type KeyInput = { readonly key: unknown } | real.KeyObject
 

@@ -1,5 +1,5 @@
-// node/common/p2p/noise-crypto.ts of the simulated build: a handshake with hashes for keys, and messages that only a tag
-// locks. A tenth of the processor time was spent on ciphers that nobody here could break either.
+// node/common/p2p/noise-crypto.ts of the simulated build. Keys are hashes, and messages are sent in clear with a tag.
+// Real ciphers would take a tenth of the processor time, and no simulated adversary attacks them.
 import { createHash } from 'node:crypto'
 import type * as real from '@chainsafe/libp2p-noise'
 import { randomBytes } from './node-crypto.ts'
@@ -19,7 +19,10 @@ const hash = (...parts: readonly Uint8Array[]): Uint8Array => {
 
 const keyPair = (privateKey: Uint8Array): real.KeyPair => ({ privateKey, publicKey: hash(privateKey) })
 
-/** Depends on all but the content, so that a packet that is out of order or of another network is refused. */
+/**
+ * The tag depends on key, nonce and associated data, so a packet out of order or from another network is refused. It
+ * ignores the content.
+ */
 function tagOf(nonce: Uint8Array, data: Uint8Array, key: Uint8Array): Uint8Array {
   const tag = new Uint8Array(tagBytes)
   for (const part of [key, nonce, data]) for (let at = 0; at < part.length; at++) tag[at % tagBytes]! ^= part[at]!
@@ -35,7 +38,7 @@ export const noiseCrypto: Crypto = {
   },
   generateX25519KeyPair: () => keyPair(new Uint8Array(randomBytes(32))),
   generateX25519KeyPairFromSeed: keyPair,
-  /** Both sides get the same. */
+  /** Sorting the two public keys gives both sides the same secret. */
   generateX25519SharedKey: (privateKey, publicKey) =>
     hash(...[hash(privateKey.subarray()), publicKey.subarray()].sort(Buffer.compare)),
   chaCha20Poly1305Encrypt: (plaintext: Bytes, nonce, data, key) => {

@@ -1,4 +1,5 @@
-// testnet/network/port-blocks.ts of the simulated build: a simulated machine never hands out a port twice, so it may choose.
+// testnet/network/port-blocks.ts of the simulated build. Every port is 0, so the machine chooses it; it never reuses a
+// port.
 import type * as real from '../../network/port-blocks.ts'
 
 export const reservePorts: typeof real.reservePorts = async (_owner, count) => Array(count).fill(0)

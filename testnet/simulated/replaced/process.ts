@@ -1,4 +1,5 @@
-// The global `process` of the simulated build: that of the simulated process whose event runs, and Node's own for everything else.
+// The global `process` of the simulated build. It describes the simulated process whose event is running, and falls
+// back to Node's own.
 import type { EventEmitter } from 'node:events'
 import real from 'node:process'
 import { currentProcess, processTable } from '../machine.ts'
@@ -33,7 +34,7 @@ function kill(pid: number, signal: NodeJS.Signals | 0 = 'SIGTERM'): true {
   return true
 }
 
-/** What Node makes of a command line: its own options do not show. */
+/** Returns `process.argv` for a command line, which leaves out Node's own options. */
 function programArguments(commandLine: readonly string[] | undefined): readonly string[] | undefined {
   const program = commandLine?.findIndex(argument => argument.endsWith('mupib.js'))
   return program === undefined ? undefined : ['node', ...commandLine!.slice(program)]

@@ -1,5 +1,6 @@
-// proto/crypto/sodium.ts of the simulated build. Most simulated worlds sign with hashes over the public key and the message: a
-// forger who knows no better is found out as well, and half of the processor time was spent on signatures.
+// proto/crypto/sodium.ts of the simulated build. In most simulations a signature is a hash of the public key and the
+// message. That still catches our forgers, who do not exploit it, and real signatures would take half of the processor
+// time.
 import { LRUCache } from 'lru-cache'
 import { bytesEqual, toLatin1 } from '../../../proto/bytes.ts'
 import { sodium as installed, type Sodium } from '../../../proto/crypto/sodium.ts'
@@ -23,7 +24,8 @@ function hashedSignature(message: Uint8Array, publicKey: Uint8Array): Buffer {
     b = Math.imul(b ^ (b >>> 13) ^ a, 0x21f0aaad)
     hashed.writeInt32LE(a ^ (b >>> 16), i)
   }
-  // a record's last byte tells a signature of its own from a shared one, as Ed25519 leaves its top bits free
+  // Clear the top bits of the last byte, as Ed25519 does. Records use them to tell a single signature from a shared
+  // one.
   hashed[63]! &= 15
   return hashed
 }

@@ -1,4 +1,4 @@
-// testnet/experiments/runner/store-files.ts of the simulated build: damage to stores that are no files.
+// testnet/experiments/runner/store-files.ts of the simulated build: damages in-memory stores.
 import type { Damage, FileType } from '../../experiments/runner/store-files.ts'
 import type { SeededRandom } from '../../shared/random.ts'
 import { storeIn } from './level-database.ts'

@@ -5,10 +5,16 @@ import { currentRandom } from '../../scheduler.ts'
 
 export { disturbPackets } from '../net.ts'
 
-/** Packets that may overtake writes before one is the last: a process that keeps the order of both has few of them. */
+/**
+ * The bound on how many packets may overtake a write before the kill. It is low, because a process that writes before
+ * it sends has few such packets.
+ */
 const overtakingMax = 3
 
-/** Every other time it ends where somebody was told something that may not be on the disk. */
+/**
+ * Kills a process after `steps` more writes and sends. Half of the time it is killed instead right after a packet that
+ * overtook a write, when a peer may know something that is not on disk.
+ */
 export function endBetweenSteps(pid: number, steps: number): void {
   const victim = processTable().get(pid)
   victim?.life.onEnd(() => victim.end(null, 'SIGKILL'))
