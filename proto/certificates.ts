@@ -32,7 +32,7 @@ export interface Certificate {
   readonly facts: CertificateFacts
   readonly role: Role
   readonly name: string
-  /** The subject of the certificate that it claims to be issued by. */
+  /** The subject that it names as its issuer. */
   readonly issuer: string
   /** The person's earlier public keys, as hex. Trust belongs to the person, not to the key. */
   readonly replacedKeys: readonly string[]

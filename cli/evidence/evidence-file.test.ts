@@ -8,8 +8,8 @@ import type { TestNetwork } from '../../node/testing/client.ts'
 import { Scene } from '../../node/testing/parties/evidence.ts'
 import { writeHome } from '../../node/testing/parties/homes.ts'
 import { zeroDigest } from '../../proto/crypto/hash.ts'
-import type { Claim } from '../../proto/evidence/claims.ts'
 import { parseEvidence } from '../../proto/evidence/evidence-file.ts'
+import type { Accusation } from '../../proto/evidence/kinds.ts'
 import { createFinding, verifyEvidence } from '../../proto/evidence/verify.ts'
 import { createGenesis, genesisToJson } from '../../proto/genesis.ts'
 import { genesisContent } from '../../proto/testing/fixtures.ts'
@@ -50,11 +50,15 @@ describe('evidence', () => {
     const [a, b] = scene.issue(2)
     const [first, second] = [scene.pay([a!, b!]), scene.pay([b!])]
     scene.decide([first])
-    const spent: Claim = { kind: 'double_spending', first, second, proof: scene.decide([second])(0, 0) }
-    const stolen: Claim = { kind: 'stolen_payload', presentation: scene.present(scene.cinema, first), payment: first }
+    const spent: Accusation = { kind: 'double_spending', first, second, proof: scene.decide([second])(0, 0) }
+    const stolen: Accusation = {
+      kind: 'stolen_payload',
+      presentation: scene.present(scene.cinema, first),
+      payment: first,
+    }
     const { genesis } = scene.ledger
-    for (const claim of [spent, stolen]) {
-      const { json, verified } = createFinding(claim, [scene.alice.certificate, scene.cinema.certificate], genesis)
+    for (const accusation of [spent, stolen]) {
+      const { json, verified } = createFinding(accusation, [scene.alice.certificate, scene.cinema.certificate], genesis)
       let refused = 0
       for (let at = 130; at < json.length; at += Math.ceil(json.length / 25)) {
         const changed = json.slice(0, at) + (json[at] === '7' ? '8' : '7') + json.slice(at + 1)

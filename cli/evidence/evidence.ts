@@ -13,8 +13,8 @@ import { decodeProposal, decodeVote, faultsTolerated } from '../../proto/chain.t
 import type { Epochs } from '../../proto/charter/epochs.ts'
 import type { Digest } from '../../proto/crypto/hash.ts'
 import { MupibError } from '../../proto/errors.ts'
-import type { Evidence, VerifiedEvidence } from '../../proto/evidence/claims.ts'
 import { evidenceFormat, evidenceId, evidenceToJson, parseEvidence } from '../../proto/evidence/evidence-file.ts'
+import type { Evidence, VerifiedEvidence } from '../../proto/evidence/kinds.ts'
 import { verifyEvidence } from '../../proto/evidence/verify.ts'
 import { type Genesis, genesisHash } from '../../proto/genesis.ts'
 import { proving } from '../../proto/proof.ts'
@@ -70,12 +70,12 @@ function fileOf(network: Digest, { type, guilty, first, second, kind, number }: 
  * only their word.
  */
 function accused(evidence: Evidence, epochs: Epochs): Omit<EvidenceItem, 'id'> {
-  const { claim } = evidence
-  if (claim.kind === 'number_reuse') {
-    const member = epochs.genesis.members.find(({ certificate }) => certificate.fingerprint === claim.signer)
+  const { accusation } = evidence
+  if (accusation.kind === 'number_reuse') {
+    const member = epochs.genesis.members.find(({ certificate }) => certificate.fingerprint === accusation.signer)
     return {
-      kind: claim.kind,
-      guilty: member?.name ?? claim.signer,
+      kind: accusation.kind,
+      guilty: member?.name ?? accusation.signer,
       role: member?.role ?? 'client',
       charged: false,
       proved: false,
@@ -87,10 +87,10 @@ function accused(evidence: Evidence, epochs: Epochs): Omit<EvidenceItem, 'id'> {
 
 /** Adds the charters that name an accused validator, so that genesis alone checks the file. Throws `bad_proof`. */
 function withCharters(evidence: Evidence, epochs: Epochs): Evidence {
-  const { claim } = evidence
-  if (claim.kind !== 'two_votes' && claim.kind !== 'two_proposals') return evidence
-  const { view } = proving(claim.kind, () =>
-    claim.kind === 'two_votes' ? decodeVote(claim.first) : decodeProposal(claim.first).block.header,
+  const { accusation } = evidence
+  if (accusation.kind !== 'two_votes' && accusation.kind !== 'two_proposals') return evidence
+  const { view } = proving(accusation.kind, () =>
+    accusation.kind === 'two_votes' ? decodeVote(accusation.first) : decodeProposal(accusation.first).block.header,
   )
   const charters = epochs.chartersFor(epochOfView(view))
   return charters.length > 0 ? { ...evidence, charters } : evidence

@@ -10,8 +10,8 @@ import { decodeTerms } from '../../proto/channel/terms.ts'
 import { Epochs } from '../../proto/charter/epochs.ts'
 import type { Digest } from '../../proto/crypto/hash.ts'
 import { MupibError } from '../../proto/errors.ts'
-import type { Claim } from '../../proto/evidence/claims.ts'
 import { parseEvidence } from '../../proto/evidence/evidence-file.ts'
+import type { Accusation } from '../../proto/evidence/kinds.ts'
 import { statementsIn, vendorCertificateIn } from '../../proto/evidence/material.ts'
 import { createFinding, verifyEvidence } from '../../proto/evidence/verify.ts'
 import { toJson } from '../../proto/formatting.ts'
@@ -142,7 +142,7 @@ const vendorCertificatesIn = (files: readonly string[]): Certificate[] =>
  * Reads a client's misconduct in a channel, as reported to a bank or shown by a till: the terms, with two payments or the ledger's
  * answer.
  */
-function misconductIn(kind: MisconductKind | 'contested_close', file: string, genesis: Genesis): Claim {
+function misconductIn(kind: MisconductKind | 'contested_close', file: string, genesis: Genesis): Accusation {
   const [shown] = [readFile(file)].flat() as ({ readonly misconduct?: unknown } | null)[]
   const { terms: given, material, charters } = (shown?.misconduct ?? shown ?? {}) as Record<string, unknown>
   if (material === undefined) throw new MupibError('bad_input', `${file} shows no misconduct in a channel`)
@@ -155,11 +155,11 @@ function misconductIn(kind: MisconductKind | 'contested_close', file: string, ge
     }
     const misconduct = decodeMisconduct(bytes)
     if (misconduct.kind !== kind) throw new MupibError('bad_input', `it holds ${misconduct.kind}`)
-    return { terms, ...misconduct } as Claim
+    return { terms, ...misconduct } as Accusation
   })
 }
 
-function claimOf(kind: MadeKind, inputs: Inputs, genesis: Genesis): Claim {
+function accusationOf(kind: MadeKind, inputs: Inputs, genesis: Genesis): Accusation {
   switch (kind) {
     case 'double_selling': {
       const first = readStatement('presentation', inputs.presentation!)
@@ -195,10 +195,10 @@ function claimOf(kind: MadeKind, inputs: Inputs, genesis: Genesis): Claim {
 export function makeEvidence(kind: string, inputs: Inputs, genesisFile: string, out: string): MadeEvidence {
   const made = checkInputs(formerKinds.get(kind) ?? kind, inputs)
   const genesis: Genesis = readGenesis(genesisFile)
-  const claim = claimOf(made, inputs, genesis)
+  const accusation = accusationOf(made, inputs, genesis)
   const beside = made === 'double_selling' ? vendorCertificatesIn([inputs.presentation!, inputs.other!]) : []
   const certificates = [...(inputs.certificate ?? []).map(readCertificateFile), ...beside]
-  const { id, json } = createFinding(claim, certificates, genesis)
+  const { id, json } = createFinding(accusation, certificates, genesis)
   // parsed again, as everybody else will read it
   const { guilty, statement } = verifyEvidence(parseEvidence(json), genesis)
   writeAtomic(out, `${toJson(JSON.parse(json), 2)}\n`)

@@ -27,9 +27,9 @@ it('names the certifying epoch, and with the charters tells whether it has ended
 })
 
 it('lets retired keys pass for no later epoch', () => {
-  const claimed = proofToJson(createProof(certifiedBy({ ...epochs.at(0)!, number: 1 }, answer), network))
-  expect(verifyText(claimed, genesis).result.epoch).toBe(0)
-  expect(() => verifyText(claimed, genesis, { charters })).toThrow(badProof)
+  const forged = proofToJson(createProof(certifiedBy({ ...epochs.at(0)!, number: 1 }, answer), network))
+  expect(verifyText(forged, genesis).result.epoch).toBe(0)
+  expect(() => verifyText(forged, genesis, { charters })).toThrow(badProof)
 })
 
 it('names the validator that had the index in the epoch of two votes', () => {
@@ -42,7 +42,11 @@ it('names the validator that had the index in the epoch of two votes', () => {
     } as const
     return encodeVote(signVote(network, ballot, 0, keyOf('w0')))
   })
-  const evidence = { network, certificates: [], claim: { kind: 'two_votes', first: first!, second: second! } } as const
+  const evidence = {
+    network,
+    certificates: [],
+    accusation: { kind: 'two_votes', first: first!, second: second! },
+  } as const
   const text = evidenceToJson({ ...evidence, charters })
   expect(JSON.parse(text).format).toBe('mupib-evidence/2')
   expect(verifyText(text, genesis).result).toMatchObject({ guilty: { name: 'w0' } })

@@ -7,7 +7,7 @@ import { verifyMisconduct } from '../channel/misconduct.ts'
 import { type ChannelTerms, channelDigest } from '../channel/terms.ts'
 import { short } from '../formatting.ts'
 import { fail, verifyProof } from '../proof.ts'
-import type { ClaimOf, VerifiedEvidence } from './claims.ts'
+import type { AccusationOf, VerifiedEvidence } from './kinds.ts'
 import type { Guilty, Verifier } from './verifier.ts'
 
 /** Returns the client, with a name if there is a certificate for the key. */
@@ -21,7 +21,7 @@ function clientOf({ certificates }: Verifier, { client }: ChannelTerms): Guilty 
 
 function guiltOf(
   verifier: Verifier,
-  { kind, terms }: ClaimOf<ChannelClaimKind>,
+  { kind, terms }: AccusationOf<ChannelKind>,
   what: (channel: string) => string,
 ): VerifiedEvidence {
   if (terms.network !== verifier.network) fail('the channel is of another network')
@@ -30,7 +30,7 @@ function guiltOf(
   return { kind, guilty, charged: false, statement, payload: undefined }
 }
 
-type ChannelClaimKind = 'conflicting_payments' | 'bad_lock' | 'contested_close'
+type ChannelKind = 'conflicting_payments' | 'bad_lock' | 'contested_close'
 
 /**
  * Two signed payments with the same index and different content, or a payment whose lock does not open the one
@@ -38,11 +38,11 @@ type ChannelClaimKind = 'conflicting_payments' | 'bad_lock' | 'contested_close'
  */
 export function channelMisconduct(
   verifier: Verifier,
-  claim: ClaimOf<'conflicting_payments' | 'bad_lock'>,
+  accusation: AccusationOf<'conflicting_payments' | 'bad_lock'>,
 ): VerifiedEvidence {
-  const { kind, terms, first, second } = claim
+  const { kind, terms, first, second } = accusation
   const { index } = second
-  const verified = guiltOf(verifier, claim, channel =>
+  const verified = guiltOf(verifier, accusation, channel =>
     kind === 'conflicting_payments'
       ? `signed two different payments ${index} of channel ${channel}`
       : `signed payment ${index} of channel ${channel} with a lock that does not open the payment before it`,
@@ -53,14 +53,15 @@ export function channelMisconduct(
 }
 
 /** The client claimed fewer payments than the vendor then proved. */
-export function contestedClose(verifier: Verifier, claim: ClaimOf<'contested_close'>): VerifiedEvidence {
-  const { channel } = verifyProof(claim.proof, verifier.epochs).record
-  if (channel?.channel !== channelDigest(claim.terms)) return fail('the proof is not about the channel of these terms')
+export function contestedClose(verifier: Verifier, accusation: AccusationOf<'contested_close'>): VerifiedEvidence {
+  const { channel } = verifyProof(accusation.proof, verifier.epochs).record
+  if (channel?.channel !== channelDigest(accusation.terms))
+    return fail('the proof is not about the channel of these terms')
   const { contestedAt, index } = channel
   if (contestedAt === undefined) return fail('nobody contested how the channel was closed')
   return guiltOf(
     verifier,
-    claim,
+    accusation,
     name => `closed channel ${name} at payment ${contestedAt}, and the vendor proved ${index} payments`,
   )
 }

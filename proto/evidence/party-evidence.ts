@@ -8,7 +8,7 @@ import { fail } from '../proof.ts'
 import { isGivenUp, isRepeat, type Presentation, type SignedStatement, storeLost } from '../statements.ts'
 import { isoTime } from '../time.ts'
 import { verifyPayload } from '../token.ts'
-import type { ClaimOf, VerifiedEvidence } from './claims.ts'
+import type { AccusationOf, VerifiedEvidence } from './kinds.ts'
 import {
   certifiedToken,
   certifiedTransaction,
@@ -39,28 +39,33 @@ const uncharged = (
  * be a thief's then, and only the ledger knows which, so the sentence names both.
  */
 function againstAuditor(
-  claim: Parameters<typeof uncharged>[0],
+  accusation: Parameters<typeof uncharged>[0],
   [one, other]: readonly [Certificate, Certificate],
   payload: VerifiedEvidence['payload'],
   what: string,
 ): VerifiedEvidence {
-  if (isSameParty(one, other)) return uncharged(claim, other, payload, what)
+  if (isSameParty(one, other)) return uncharged(accusation, other, payload, what)
   const earlier = one.facts.notBefore <= other.facts.notBefore ? one : other
   const keys = [one, other].map(({ facts }) => short(toHex(facts.publicKey))).join(' and ')
   const doubt = 'this holds against the name, and either key may have been stolen or never admitted'
-  return uncharged(claim, earlier, payload, `${what}, with two keys, ${keys}: ${doubt}`)
+  return uncharged(accusation, earlier, payload, `${what}, with two keys, ${keys}: ${doubt}`)
 }
 
 /** Two presentations of one payment; an honest vendor never signs both. */
-export function doubleSelling(verifier: Verifier, claim: ClaimOf<'double_selling'>): VerifiedEvidence {
-  const [first, second] = claim.presentations
+export function doubleSelling(verifier: Verifier, accusation: AccusationOf<'double_selling'>): VerifiedEvidence {
+  const [first, second] = accusation.presentations
   const [vendor, again] = [signerOf(verifier, first, 'vendor'), signerOf(verifier, second, 'vendor')]
   if (!isSameParty(vendor, again)) fail('the presentations are of two vendors')
   const { payload, auditor } = first.statement
   if (second.statement.payload !== payload) fail('the presentations are of two payments')
   if (isRepeat(first.statement, second.statement)) fail('the second presentation only repeats the first')
   const to = auditor === second.statement.auditor ? `to ${auditor}` : `to ${auditor} and to ${second.statement.auditor}`
-  return uncharged(claim, vendor, payload, `presented payment ${short(payload)} in two ways, ${to}: double selling`)
+  return uncharged(
+    accusation,
+    vendor,
+    payload,
+    `presented payment ${short(payload)} in two ways, ${to}: double selling`,
+  )
 }
 
 /** Returns the vendor that presented the payment beside the presentation. */
@@ -78,32 +83,37 @@ function presenterOf(
   return vendor
 }
 
-export function stolenPayload(verifier: Verifier, claim: ClaimOf<'stolen_payload'>): VerifiedEvidence {
-  const { presentation, payment } = claim
+export function stolenPayload(verifier: Verifier, accusation: AccusationOf<'stolen_payload'>): VerifiedEvidence {
+  const { presentation, payment } = accusation
   const vendor = presenterOf(verifier, presentation, payment)
   if (!isHolderSigned(verifier, payment)) fail('the holder did not sign the payment: that would be a forgery')
   if (payment.details.vendor === vendor.name) fail(`the payment names ${vendor.name}`)
   const { payload } = presentation.statement
-  return uncharged(claim, vendor, payload, `presented payment ${short(payload)}, which is to ${payment.details.vendor}`)
+  return uncharged(
+    accusation,
+    vendor,
+    payload,
+    `presented payment ${short(payload)}, which is to ${payment.details.vendor}`,
+  )
 }
 
-export function forgery(verifier: Verifier, claim: ClaimOf<'forgery'>): VerifiedEvidence {
-  if ('presentation' in claim) {
-    const vendor = presenterOf(verifier, claim.presentation, claim.payment)
-    if (isHolderSigned(verifier, claim.payment)) fail('the holder did sign the payment')
-    const { payload } = claim.presentation.statement
-    return uncharged(claim, vendor, payload, `presented payment ${short(payload)}, which its holder did not sign`)
+export function forgery(verifier: Verifier, accusation: AccusationOf<'forgery'>): VerifiedEvidence {
+  if ('presentation' in accusation) {
+    const vendor = presenterOf(verifier, accusation.presentation, accusation.payment)
+    if (isHolderSigned(verifier, accusation.payment)) fail('the holder did sign the payment')
+    const { payload } = accusation.presentation.statement
+    return uncharged(accusation, vendor, payload, `presented payment ${short(payload)}, which its holder did not sign`)
   }
-  const { transaction, auditor, proved } = certifiedTransaction(verifier, claim.proof)
+  const { transaction, auditor, proved } = certifiedTransaction(verifier, accusation.proof)
   const { payload, signature } = transaction
   // the digest names the auditor, so a signature for another auditor's payment fails as well
   if (verifyPayload(payload, proved.record.user!.key, signature)) fail('the holder did sign the payment')
   const what = `put payment ${short(payload)} into a block, which its holder had not signed for it`
-  return uncharged(claim, auditor(), payload, what)
+  return uncharged(accusation, auditor(), payload, what)
 }
 
-export function expiredInQueue(verifier: Verifier, claim: ClaimOf<'expired_in_queue'>): VerifiedEvidence {
-  const { authorization, payment, proof } = claim
+export function expiredInQueue(verifier: Verifier, accusation: AccusationOf<'expired_in_queue'>): VerifiedEvidence {
+  const { authorization, payment, proof } = accusation
   const { answer, payload, time } = authorization.statement
   const signer = signerOf(verifier, authorization, 'auditor')
   const { transaction, auditor, verdict, token, proved } = certifiedToken(verifier, proof, payment)
@@ -113,7 +123,12 @@ export function expiredInQueue(verifier: Verifier, claim: ClaimOf<'expired_in_qu
   if (verdict.reason !== 'expired') fail(`the token did not expire (${verdict.reason})`)
   if (time > token.group.expiry) fail('the authorization was signed after the token had expired')
   const what = `took token ${serialOf(verifier, token)} at ${isoTime(time)} and let it expire at ${isoTime(token.group.expiry)}`
-  return againstAuditor(claim, [signer, auditor()], payload, `${what}, before its block of ${isoTime(proved.time)}`)
+  return againstAuditor(
+    accusation,
+    [signer, auditor()],
+    payload,
+    `${what}, before its block of ${isoTime(proved.time)}`,
+  )
 }
 
 /**
@@ -121,9 +136,12 @@ export function expiredInQueue(verifier: Verifier, claim: ClaimOf<'expired_in_qu
  * Consuming tokens that were given up breaks the authorization whatever its date, because the auditor wrote that date
  * itself.
  */
-export function brokenAuthorization(verifier: Verifier, claim: ClaimOf<'broken_authorization'>): VerifiedEvidence {
-  if ('authorizations' in claim) return contradictoryAuthorizations(verifier, claim)
-  const { authorization, proof } = claim
+export function brokenAuthorization(
+  verifier: Verifier,
+  accusation: AccusationOf<'broken_authorization'>,
+): VerifiedEvidence {
+  if ('authorizations' in accusation) return contradictoryAuthorizations(verifier, accusation)
+  const { authorization, proof } = accusation
   const { answer, payload, time } = authorization.statement
   const signer = signerOf(verifier, authorization, 'auditor')
   const { transaction, auditor, proved } = certifiedTransaction(verifier, proof)
@@ -135,7 +153,7 @@ export function brokenAuthorization(verifier: Verifier, claim: ClaimOf<'broken_a
     fail('the authorization follows the block, which consumed nothing by the payment')
   const ruled = `signed ${answer.replace('_', ' ')} for payment ${short(payload)} at ${isoTime(time)}`
   return againstAuditor(
-    claim,
+    accusation,
     [signer, auditor()],
     payload,
     `${ruled} and put it into a block of ${isoTime(proved.time)}`,
@@ -144,9 +162,9 @@ export function brokenAuthorization(verifier: Verifier, claim: ClaimOf<'broken_a
 
 function contradictoryAuthorizations(
   verifier: Verifier,
-  claim: Extract<ClaimOf<'broken_authorization'>, { authorizations: unknown }>,
+  accusation: Extract<AccusationOf<'broken_authorization'>, { authorizations: unknown }>,
 ): VerifiedEvidence {
-  const [first, second] = claim.authorizations
+  const [first, second] = accusation.authorizations
   const [auditor, again] = [signerOf(verifier, first, 'auditor'), signerOf(verifier, second, 'auditor')]
   if (auditor.name !== again.name) fail('the authorizations are of two auditors')
   const { payload } = first.statement
@@ -157,5 +175,5 @@ function contradictoryAuthorizations(
   if (!given.includes('approved') || !given.some(isGivenUp))
     fail(`the authorizations do not contradict each other (${given.join(', ')})`)
   const words = given.map(answer => answer.replace('_', ' ')).join(' and ')
-  return againstAuditor(claim, [again, auditor], payload, `signed ${words} for payment ${short(payload)}`)
+  return againstAuditor(accusation, [again, auditor], payload, `signed ${words} for payment ${short(payload)}`)
 }

@@ -6,15 +6,15 @@ import { fail } from '../proof.ts'
 import { isoTime } from '../time.ts'
 import type { LooseToken } from '../token.ts'
 import { verifyPayload, verifyToken } from '../token.ts'
-import type { ClaimOf, VerifiedEvidence } from './claims.ts'
+import type { AccusationOf, VerifiedEvidence } from './kinds.ts'
 import { certifiedToken, digestOf, guiltyOf, hashesOf, partyOf, serialOf, userOf, type Verifier } from './verifier.ts'
 
 /**
  * The holder signed both payments, which share a token. The ledger charged the second because the first (a payment or
  * a return) had consumed it. If an auditor had given up the first, the user can answer with `broken_authorization`.
  */
-export function doubleSpending(verifier: Verifier, claim: ClaimOf<'double_spending'>): VerifiedEvidence {
-  const { kind, first, second, proof } = claim
+export function doubleSpending(verifier: Verifier, accusation: AccusationOf<'double_spending'>): VerifiedEvidence {
+  const { kind, first, second, proof } = accusation
   const { transaction, verdict, token, proved } = certifiedToken(verifier, proof, second)
   const { firstUse } = verdict
   if (verdict.verdict !== '10' || !firstUse) return fail(`the token is no duplicate (${verdict.verdict})`)
@@ -45,8 +45,8 @@ function signerOfToken(verifier: Verifier, token: LooseToken): Certificate {
 }
 
 /** The validators found no such token published: none with this serial, or a different one. */
-export function bankUnpublished(verifier: Verifier, claim: ClaimOf<'bank_unpublished'>): VerifiedEvidence {
-  const { kind, payment, proof } = claim
+export function bankUnpublished(verifier: Verifier, accusation: AccusationOf<'bank_unpublished'>): VerifiedEvidence {
+  const { kind, payment, proof } = accusation
   const { verdict, token, transaction } = certifiedToken(verifier, proof, payment)
   if (verdict.reason !== 'unpublished' && verdict.reason !== 'other_published')
     fail(`the validators did not miss its publication (${verdict.reason})`)
@@ -56,8 +56,8 @@ export function bankUnpublished(verifier: Verifier, claim: ClaimOf<'bank_unpubli
   return { kind, guilty: guiltyOf(bank), charged: verdict.charged, statement, payload: transaction.payload }
 }
 
-export function bankTwoTokens(verifier: Verifier, claim: ClaimOf<'bank_two_tokens'>): VerifiedEvidence {
-  const { kind, first, second } = claim
+export function bankTwoTokens(verifier: Verifier, accusation: AccusationOf<'bank_two_tokens'>): VerifiedEvidence {
+  const { kind, first, second } = accusation
   const serials = [first, second].map(({ group, index }) => `${group.bank}-${group.publication}-${index}`)
   if (serials[0] !== serials[1]) fail('the tokens have two serials')
   if (hashesOf(verifier, first).token === hashesOf(verifier, second).token) fail('one token twice')

@@ -1,4 +1,4 @@
-// Checks shared by all claims: certificates against genesis, statements against certificates, verdicts against the
+// Checks shared by all accusations: certificates against genesis, statements against certificates, verdicts against the
 // validators' signatures, payments against the digest that names them.
 
 import { bytesEqual, bytesOfHex, toHex } from '../bytes.ts'

@@ -8,8 +8,8 @@ import { zeroDigest } from '../crypto/hash.ts'
 import { createRootCertificate, issueCertificate } from '../issuing.ts'
 import { createProof } from '../proof.ts'
 import { digestOfName, keyOf, start } from '../testing/fixtures.ts'
-import type { Claim } from './claims.ts'
 import { evidenceId, evidenceToJson, parseEvidence } from './evidence-file.ts'
+import type { Accusation } from './kinds.ts'
 import { createFinding, verifyEvidence } from './verify.ts'
 
 let scene: Scene
@@ -27,18 +27,18 @@ const certificates = () => {
   return [alice, kiosk, cinema, auditor, otherAuditor].map(({ certificate }) => certificate)
 }
 
-/** Creates a file of the claim, reads it again, and returns what it proves. */
-function judge(claim: Claim) {
+/** Creates a file of the accusation, reads it again, and returns what it proves. */
+function judge(accusation: Accusation) {
   const { genesis } = scene.ledger
-  const { id, json, verified } = createFinding(claim, certificates(), genesis)
+  const { id, json, verified } = createFinding(accusation, certificates(), genesis)
   const read = parseEvidence(json)
   expect([evidenceToJson(read), evidenceId(read)]).toEqual([json, id])
   expect(verifyEvidence(read, genesis)).toEqual(verified)
   return verified
 }
 
-function refuse(claim: Claim, why: RegExp): void {
-  expect(() => judge(claim)).toThrow(
+function refuse(accusation: Accusation, why: RegExp): void {
+  expect(() => judge(accusation)).toThrow(
     expect.objectContaining({ code: 'bad_proof', message: expect.stringMatching(why) }),
   )
 }
@@ -51,7 +51,7 @@ describe('vendors', () => {
     const { kiosk, cinema } = scene
     const payment = scene.pay(scene.issue(2))
     const first = scene.present(kiosk, payment)
-    const sold = (second: typeof first): Claim => ({ kind: 'double_selling', presentations: [first, second] })
+    const sold = (second: typeof first): Accusation => ({ kind: 'double_selling', presentations: [first, second] })
     expect(judge(sold(scene.present(kiosk, payment, { auditor: 'other-auditor' })))).toEqual(as('kiosk', 'vendor'))
     expect(judge(sold(scene.present(kiosk, payment, { time: 1 }))).statement).toMatch(
       /kiosk presented .*double selling/,
@@ -81,13 +81,13 @@ describe('vendors', () => {
     const certificate = await issueCertificate({ ...request, publicKey: key.publicKey })
     const framed = { ...scene.kiosk, key, certificate }
     const payment = scene.pay(scene.issue(1))
-    const claim: Claim = {
+    const accusation: Accusation = {
       kind: 'double_selling',
       presentations: [scene.present(framed, payment), scene.present(framed, payment, { time: 1 })],
     }
-    refuse(claim, /is not in the evidence/)
-    expect(() => createFinding(claim, [certificate], scene.ledger.genesis)).toThrow(/no root certificate issued/)
-    expect(() => createFinding({ ...claim }, [scene.alice.certificate], scene.ledger.genesis)).toThrow(
+    refuse(accusation, /is not in the evidence/)
+    expect(() => createFinding(accusation, [certificate], scene.ledger.genesis)).toThrow(/no root certificate issued/)
+    expect(() => createFinding({ ...accusation }, [scene.alice.certificate], scene.ledger.genesis)).toThrow(
       /not in the evidence/,
     )
   })
@@ -95,7 +95,7 @@ describe('vendors', () => {
   it('that present a payment to another stole it', () => {
     const { kiosk, cinema, network } = scene
     const payment = scene.pay(scene.issue(2))
-    const stolen = (parts: object = {}): Claim => ({
+    const stolen = (parts: object = {}): Accusation => ({
       kind: 'stolen_payload',
       presentation: scene.present(cinema, payment),
       payment,
@@ -118,19 +118,19 @@ describe('vendors', () => {
     const { kiosk, network } = scene
     const payment = scene.pay(scene.issue(1))
     const bad = forged(payment, network)
-    const claim = (of: typeof payment, beside = of): Claim => ({
+    const accusation = (of: typeof payment, beside = of): Accusation => ({
       kind: 'forgery',
       presentation: scene.present(kiosk, of),
       payment: beside,
     })
-    expect(judge(claim(bad))).toEqual(as('kiosk', 'vendor'))
-    refuse(claim(payment), /did sign/)
-    refuse(claim(payment, bad), /not the one that the vendor presented/)
+    expect(judge(accusation(bad))).toEqual(as('kiosk', 'vendor'))
+    refuse(accusation(payment), /did sign/)
+    refuse(accusation(payment, bad), /not the one that the vendor presented/)
     const otherHolder = payment.tokens.map(token => ({
       ...token,
       group: { ...token.group, holder: keyOf('mallory').publicKey },
     }))
-    refuse(claim(payment, { ...payment, tokens: otherHolder }), /another payment/)
+    refuse(accusation(payment, { ...payment, tokens: otherHolder }), /another payment/)
   })
 })
 
@@ -140,7 +140,7 @@ describe('users', () => {
     const [first, second, unrelated] = [scene.pay([a!, b!]), scene.pay([c!, b!]), scene.pay([a!])]
     scene.decide([first])
     const proof = scene.decide([second])(0, 1)
-    const spent = (parts: object = {}): Claim => ({ kind: 'double_spending', first, second, proof, ...parts })
+    const spent = (parts: object = {}): Accusation => ({ kind: 'double_spending', first, second, proof, ...parts })
     expect(judge(spent())).toEqual(as('alice', 'user', true))
     refuse(spent({ first: unrelated }), /another payment/)
     refuse(spent({ second: first }), /verdict is about another payment/)
@@ -161,8 +161,10 @@ describe('users', () => {
     const invented = { ...token!, index: 77, group: { ...token!.group, holder: scene.kiosk.key.publicKey } }
     const [first, second] = [scene.pay([token!, invented]), scene.pay([token!])]
     scene.decide([first])
-    const claim = { kind: 'double_spending', first, second, proof: scene.decide([second])(0, 0) } as const
-    expect(createFinding(claim, [scene.alice.certificate], scene.ledger.genesis).verified.guilty.name).toBe('alice')
+    const accusation = { kind: 'double_spending', first, second, proof: scene.decide([second])(0, 0) } as const
+    expect(createFinding(accusation, [scene.alice.certificate], scene.ledger.genesis).verified.guilty.name).toBe(
+      'alice',
+    )
   })
 
   it('are charged without the certificate of the auditor, which may be newer than genesis', async () => {
@@ -174,15 +176,20 @@ describe('users', () => {
     const [first, second] = [scene.pay([token!]), scene.pay([token!])]
     scene.decide([first])
     const proof = scene.decide([second], false, renewed.certificate.facts.fingerprint)(0, 0)
-    const claim: Claim = { kind: 'double_spending', first, second, proof }
-    expect(createFinding(claim, [alice.certificate], ledger.genesis).verified).toEqual(as('alice', 'user', true))
+    const accusation: Accusation = { kind: 'double_spending', first, second, proof }
+    expect(createFinding(accusation, [alice.certificate], ledger.genesis).verified).toEqual(as('alice', 'user', true))
   })
 
   it('are not charged for a repeat, nor for tokens of a rejected payment', () => {
     const [a, b] = scene.issue(2)
     const [once, more] = [scene.pay([a!]), scene.pay([a!])]
     scene.decide([once])
-    const repeated: Claim = { kind: 'double_spending', first: more, second: once, proof: scene.decide([once])(0, 0) }
+    const repeated: Accusation = {
+      kind: 'double_spending',
+      first: more,
+      second: once,
+      proof: scene.decide([once])(0, 0),
+    }
     refuse(repeated, /a repeat/)
     refuse({ ...repeated, first: once }, /a repeat/)
     const rejected = scene.pay([b!, altered(b!)])
@@ -196,17 +203,17 @@ describe('users', () => {
 describe('banks', () => {
   it('that sign a token and publish none or another are guilty; a token that they did not sign is not theirs', () => {
     const [hidden] = scene.issue(1, { published: false, publication: 7 })
-    const claim = (token = hidden!, reading = 0): Claim => {
+    const accusation = (token = hidden!, reading = 0): Accusation => {
       const payment = scene.pay([token])
       return { kind: 'bank_unpublished', payment, proof: scene.decide([payment])(0, reading) }
     }
-    expect(judge(claim())).toEqual(as('bank', 'bank'))
-    refuse(claim(altered(hidden!)), /did not sign the token/)
+    expect(judge(accusation())).toEqual(as('bank', 'bank'))
+    refuse(accusation(altered(hidden!)), /did not sign the token/)
     const [shown] = scene.issue(1)
-    refuse(claim(shown!), /did not miss its publication \(valid\)/)
+    refuse(accusation(shown!), /did not miss its publication \(valid\)/)
     const [twin] = scene.issue(1, { published: false, publication: shown!.group.publication, issuedAt: Date.now() - 1 })
-    expect(judge(claim(twin!)).statement).toMatch(/published another one/)
-    const two = (first = shown!, second = twin!): Claim => ({ kind: 'bank_two_tokens', first, second })
+    expect(judge(accusation(twin!)).statement).toMatch(/published another one/)
+    const two = (first = shown!, second = twin!): Accusation => ({ kind: 'bank_two_tokens', first, second })
     expect(judge(two())).toEqual(as('bank', 'bank'))
     refuse(two(shown!, shown!), /one token twice/)
     refuse(two(shown!, hidden!), /two serials/)
@@ -222,7 +229,7 @@ describe('auditors', () => {
     const authorization = scene.rule(auditor, payment, 'approved')
     vi.setSystemTime(Date.now() + 5_000)
     const proof = scene.decide([payment])(0, 0)
-    const expired = (parts: object = {}): Claim => ({
+    const expired = (parts: object = {}): Accusation => ({
       kind: 'expired_in_queue',
       authorization,
       payment,
@@ -266,8 +273,8 @@ describe('auditors', () => {
     const authorization = scene.rule(auditor, payment, 'not_queued')
     vi.setSystemTime(Date.now() + 1_000)
     const proof = scene.decide([payment])(0)
-    const broken = (parts: object = {}): Claim =>
-      ({ kind: 'broken_authorization', authorization, proof, ...parts }) as Claim
+    const broken = (parts: object = {}): Accusation =>
+      ({ kind: 'broken_authorization', authorization, proof, ...parts }) as Accusation
     expect(judge(broken())).toEqual(as('auditor', 'auditor'))
     // the payment was consumed and then given up, so the holder would spend the tokens again and be charged
     expect(judge(broken({ authorization: scene.rule(auditor, payment, 'declined', Date.now() + 9_000) }))).toEqual(
@@ -291,8 +298,8 @@ describe('auditors', () => {
     const next = await identify({ genesis, ledger: scene.ledger } as TestNetwork, 'auditor', 'auditor', keyOf('next'))
     const payment = scene.pay(scene.issue(1))
     const authorization = scene.rule(next, payment, 'declined')
-    const claim: Claim = { kind: 'broken_authorization', authorization, proof: scene.decide([payment])(0) }
-    expect(createFinding(claim, [auditor.certificate, next.certificate], genesis).verified).toMatchObject({
+    const accusation: Accusation = { kind: 'broken_authorization', authorization, proof: scene.decide([payment])(0) }
+    expect(createFinding(accusation, [auditor.certificate, next.certificate], genesis).verified).toMatchObject({
       guilty: { role: 'auditor', name: 'auditor' },
       statement: expect.stringContaining('with two keys'),
     })
@@ -302,7 +309,7 @@ describe('auditors', () => {
     const { auditor, otherAuditor } = scene
     const payment = scene.pay(scene.issue(1))
     const deliver = scene.rule(auditor, payment, 'approved')
-    const two = (second: typeof deliver, first = deliver): Claim => ({
+    const two = (second: typeof deliver, first = deliver): Accusation => ({
       kind: 'broken_authorization',
       authorizations: [first, second],
     })
@@ -326,7 +333,7 @@ function proposal(content: string, key = keyOf('validator-1'), view = 5): Uint8A
 describe('validators', () => {
   it('sign one vote of a kind and one proposal in a view; a number used twice is only told', () => {
     const vote: Scene['vote'] = (...of) => scene.vote(...of)
-    const votes = (first: Uint8Array, second: Uint8Array): Claim => ({ kind: 'two_votes', first, second })
+    const votes = (first: Uint8Array, second: Uint8Array): Accusation => ({ kind: 'two_votes', first, second })
     expect(judge(votes(vote('notarize', 'a'), vote('notarize', 'b')))).toEqual(as('validator-2', 'validator'))
     expect(judge(votes(vote('finalize', 'a'), vote('nullify', '')))).toEqual(as('validator-2', 'validator'))
     refuse(votes(vote('notarize', 'a'), vote('nullify', '')), /do not contradict/)
@@ -336,7 +343,7 @@ describe('validators', () => {
     const unsigned = vote('notarize', 'b')
     unsigned[unsigned.length - 1]! ^= 1
     refuse(votes(vote('notarize', 'a'), unsigned), /did not sign/)
-    const proposals = (second: Uint8Array): Claim => ({ kind: 'two_proposals', first: proposal('a'), second })
+    const proposals = (second: Uint8Array): Accusation => ({ kind: 'two_proposals', first: proposal('a'), second })
     expect(judge(proposals(proposal('b')))).toEqual(as('validator-1', 'validator'))
     refuse(proposals(proposal('a')), /one block/)
     refuse(proposals(proposal('b', keyOf('validator-0'))), /leader/)

@@ -5,14 +5,16 @@ import type { Digest } from '../crypto/hash.ts'
 import { type Genesis, genesisHash } from '../genesis.ts'
 import { proving } from '../proof.ts'
 import { channelMisconduct, contestedClose } from './channel-evidence.ts'
-import type { Claim, ClaimKind, ClaimOf, Evidence, VerifiedEvidence } from './claims.ts'
 import { evidenceId, evidenceToJson } from './evidence-file.ts'
+import type { Accusation, AccusationKind, AccusationOf, Evidence, VerifiedEvidence } from './kinds.ts'
 import { brokenAuthorization, doubleSelling, expiredInQueue, forgery, stolenPayload } from './party-evidence.ts'
 import { bankTwoTokens, bankUnpublished, doubleSpending } from './token-evidence.ts'
 import { numberReuse, twoProposals, twoVotes } from './validator-evidence.ts'
 import { createVerifier, type Verifier } from './verifier.ts'
 
-const judges: { readonly [K in ClaimKind]: (verifier: Verifier, claim: ClaimOf<K>) => VerifiedEvidence } = {
+const judges: {
+  readonly [K in AccusationKind]: (verifier: Verifier, accusation: AccusationOf<K>) => VerifiedEvidence
+} = {
   double_selling: doubleSelling,
   stolen_payload: stolenPayload,
   double_spending: doubleSpending,
@@ -31,14 +33,14 @@ const judges: { readonly [K in ClaimKind]: (verifier: Verifier, claim: ClaimOf<K
 
 /** Returns what evidence proves. Throws `bad_proof` with the reason if it is not valid. */
 export function verifyEvidence(evidence: Evidence, known: Genesis | Epochs): VerifiedEvidence {
-  const { network, certificates, claim, charters = [] } = evidence
-  const judge = judges[claim.kind] as (verifier: Verifier, claim: Claim) => VerifiedEvidence
+  const { network, certificates, accusation, charters = [] } = evidence
+  const judge = judges[accusation.kind] as (verifier: Verifier, accusation: Accusation) => VerifiedEvidence
   return proving('evidence', () =>
-    judge(createVerifier(network, certificates, epochsOf(known).extendedBy(charters)), claim),
+    judge(createVerifier(network, certificates, epochsOf(known).extendedBy(charters)), accusation),
   )
 }
 
-/** A valid claim, as stored and passed on. */
+/** A valid accusation, as stored and passed on. */
 export interface Finding {
   /** SHA-256 of the canonical JSON. */
   readonly id: Digest
@@ -48,14 +50,14 @@ export interface Finding {
 }
 
 /**
- * Creates evidence from a claim, with the certificates of those who signed and of an accused user; those in genesis
- * may be omitted. Throws `bad_proof` if the claim is not valid, because nobody is accused without proof.
+ * Creates evidence from an accusation, with the certificates of those who signed and of an accused user; those in genesis
+ * may be omitted. Throws `bad_proof` if the accusation is not valid, because nobody is accused without proof.
  */
-export function createFinding(claim: Claim, certificates: readonly Certificate[], genesis: Genesis): Finding {
+export function createFinding(accusation: Accusation, certificates: readonly Certificate[], genesis: Genesis): Finding {
   const known = new Set(genesis.members.map(member => member.certificate.fingerprint))
   const needed = new Map(
     certificates.filter(({ facts }) => !known.has(facts.fingerprint)).map(({ facts, der }) => [facts.fingerprint, der]),
   )
-  const evidence = { network: genesisHash(genesis), certificates: [...needed.values()], claim }
+  const evidence = { network: genesisHash(genesis), certificates: [...needed.values()], accusation }
   return { id: evidenceId(evidence), json: evidenceToJson(evidence), verified: verifyEvidence(evidence, genesis) }
 }

@@ -1,8 +1,8 @@
 // `mupib-evidence/1` and `/2`: who cheated.
 
 import { type Epochs, epochsOf } from '../charter/epochs.ts'
-import type { VerifiedEvidence } from '../evidence/claims.ts'
 import { parseEvidence } from '../evidence/evidence-file.ts'
+import type { VerifiedEvidence } from '../evidence/kinds.ts'
 import { verifyEvidence } from '../evidence/verify.ts'
 import type { Genesis } from '../genesis.ts'
 import { verifyProof } from '../proof.ts'
@@ -17,7 +17,7 @@ export function verifyEvidenceFile(
   const { genesis } = epochsOf(known)
   const evidence = readForm(parseEvidence, text, file)
   const verified = verifyEvidence(evidence, known)
-  const certified = 'proof' in evidence.claim && { epoch: verifyProof(evidence.claim.proof, known).epoch }
+  const certified = 'proof' in evidence.accusation && { epoch: verifyProof(evidence.accusation.proof, known).epoch }
   const { guilty, charged } = verified
   const lines = [
     ['proved', verified.statement],

@@ -422,5 +422,5 @@ it('a vendor cannot hide behind findings that prove nothing', async () => {
   const payment = user.pay(user.tokens, { vendor: 'cinema', auditor: 'auditor-2' })
   for (const time of [1, 2]) await present(user, payment, second, cinema, presentationOf(payment, cinema, { time }))
   const found = (await findings(second)).filter(piece => !before.includes(piece))
-  expect(found.map(piece => parseEvidence(piece).claim.kind)).toEqual(['double_selling'])
+  expect(found.map(piece => parseEvidence(piece).accusation.kind)).toEqual(['double_selling'])
 }, 60_000)

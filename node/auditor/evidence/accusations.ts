@@ -1,10 +1,10 @@
-// Turns the auditor's findings into evidence that anybody can check. A finding whose claim does not hold yields
+// Turns the auditor's findings into evidence that anybody can check. A finding whose accusation does not hold yields
 // nothing. Evidence that needs another auditor's part waits until that auditor answers.
 
 import { parseCertificate } from '../../../proto/certificates.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'
 import { MupibError } from '../../../proto/errors.ts'
-import type { Claim } from '../../../proto/evidence/claims.ts'
+import type { Accusation } from '../../../proto/evidence/kinds.ts'
 import { paymentIn, statementsIn, vendorCertificateIn } from '../../../proto/evidence/material.ts'
 import { createFinding } from '../../../proto/evidence/verify.ts'
 import { statementFromJson } from '../../../proto/payment/authorization.ts'
@@ -134,9 +134,9 @@ export class Accusations {
     if (finding.kind === 'invalid_tokens') return this.#ofVerdict(finding, listing)
     const { network } = this.#context.home
     const { payment, presentation, vendorCertificate } = materialOf(finding.presented, network)
-    const accuse = (claim: Claim, ...more: Uint8Array[]): Made => ({
+    const accuse = (accusation: Accusation, ...more: Uint8Array[]): Made => ({
       ...none,
-      evidence: this.#prove(claim, [vendorCertificate, ...more]),
+      evidence: this.#prove(accusation, [vendorCertificate, ...more]),
     })
     switch (finding.kind) {
       case 'stolen_payload':
@@ -146,15 +146,15 @@ export class Accusations {
       case 'double_selling': {
         const before = statementFromJson('presentation', finding.other)
         const stored = this.#context.store.payments.presented(finding.payload)
-        const claim = { kind: 'double_selling', presentations: [before, presentation] } as const
-        return accuse(claim, ...(stored ? [stored.vendorCertificate] : []))
+        const accusation = { kind: 'double_selling', presentations: [before, presentation] } as const
+        return accuse(accusation, ...(stored ? [stored.vendorCertificate] : []))
       }
       case 'wrong_auditor': {
         // The vendor sold it twice if the auditor named by the payment has it too.
         const there = await this.#shownBy(payment.auditor, finding.payload, listing)
         if (!there) return owed
-        const claim = { kind: 'double_selling', presentations: [there.presentation, presentation] } as const
-        return accuse(claim, there.vendorCertificate)
+        const accusation = { kind: 'double_selling', presentations: [there.presentation, presentation] } as const
+        return accuse(accusation, there.vendorCertificate)
       }
     }
   }
@@ -204,11 +204,11 @@ export class Accusations {
   }
 
   /** Makes evidence against a member, once its certificate is known here. */
-  #against(signer: Digest, claim: Claim, more: readonly Uint8Array[] = []): Made {
+  #against(signer: Digest, accusation: Accusation, more: readonly Uint8Array[] = []): Made {
     const { genesis, members } = this.#context.home
     const first = genesis.members.find(({ certificate }) => certificate.fingerprint === signer)
     const certificate = first?.certificateDer ?? members.admittedCertificate(signer)
-    return certificate ? { ...none, evidence: this.#prove(claim, [certificate, ...more]) } : owed
+    return certificate ? { ...none, evidence: this.#prove(accusation, [certificate, ...more]) } : owed
   }
 
   /** Makes one piece of evidence for each of a few other payments that had consumed tokens of this one. */
@@ -234,7 +234,7 @@ export class Accusations {
         isComplete = false
         continue
       }
-      const claim = {
+      const accusation = {
         kind: 'double_spending',
         first: first.payment,
         second: stored.payment,
@@ -242,7 +242,7 @@ export class Accusations {
       } as const
       // Limit the pieces made, not the attempts: the user chooses the tokens, and could begin with earlier uses that
       // nobody can show.
-      if (evidence.push(...this.#prove(claim, [stored.certificate])) >= firstUsesMax) return { ...none, evidence }
+      if (evidence.push(...this.#prove(accusation, [stored.certificate])) >= firstUsesMax) return { ...none, evidence }
     }
     return { evidence, isComplete }
   }
@@ -285,11 +285,11 @@ export class Accusations {
     }
   }
 
-  /** Returns the evidence, or nothing if the claim does not hold. */
-  #prove(claim: Claim, certificates: readonly Uint8Array[]): string[] {
+  /** Returns the evidence, or nothing if the accusation does not hold. */
+  #prove(accusation: Accusation, certificates: readonly Uint8Array[]): string[] {
     const { certificate, genesis } = this.#context.home
     try {
-      return [createFinding(claim, [certificate, ...certificates.map(der => parseCertificate(der))], genesis).json]
+      return [createFinding(accusation, [certificate, ...certificates.map(der => parseCertificate(der))], genesis).json]
     } catch (error) {
       if (error instanceof MupibError) return []
       throw error

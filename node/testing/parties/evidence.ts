@@ -4,7 +4,7 @@ import { bytesOfHex, concatBytes } from '../../../proto/bytes.ts'
 import { encodeVote, signVote, type VoteKind } from '../../../proto/chain.ts'
 import { type Digest, zeroDigest } from '../../../proto/crypto/hash.ts'
 import type { SigningKey } from '../../../proto/crypto/keys.ts'
-import type { ClaimOf } from '../../../proto/evidence/claims.ts'
+import type { AccusationOf } from '../../../proto/evidence/kinds.ts'
 import { type HolderPayment, type PresentedPayment, paymentDigest } from '../../../proto/payment/payment.ts'
 import { createProof, type VerdictProof } from '../../../proto/proof.ts'
 import { signRecord } from '../../../proto/records.ts'
@@ -151,8 +151,8 @@ export class Scene {
     return signStatement(statement, by.key)
   }
 
-  /** Returns a claim with two presentations of one payment by the same vendor. */
-  sold(): ClaimOf<'double_selling'> {
+  /** Returns an accusation with two presentations of one payment by the same vendor. */
+  sold(): AccusationOf<'double_selling'> {
     const payment = this.pay(this.issue(1))
     const { kiosk } = this
     return {

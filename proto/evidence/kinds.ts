@@ -1,5 +1,5 @@
-// Kinds of misconduct, as claims that anybody can check: the signed messages and certified verdicts on which each rests, and how they stand in a
-// file. Bytes are lower-case hex. docs/reference/evidence.md says what each proves and what it cannot.
+// Kinds of accusation: the signed messages and certified verdicts on which each rests, and how they stand in a file.
+// Bytes are lower-case hex. docs/reference/evidence.md says what each proves and what it cannot.
 
 import { toHex } from '../bytes.ts'
 import { decodePayment, encodePayment } from '../channel/payment.ts'
@@ -29,7 +29,7 @@ import {
 import type { LooseToken } from '../token.ts'
 import type { Guilty } from './verifier.ts'
 
-/** How a part of a claim stands in a file. */
+/** How a part of an accusation stands in a file. */
 interface Part<T> {
   write(value: T): unknown
   read(field: JsonField, network: Digest): T
@@ -140,35 +140,35 @@ const kinds = {
   contested_close: [{ terms, proof }],
 } as const satisfies Readonly<Record<string, readonly Parts[]>>
 
-export type ClaimKind = keyof typeof kinds
+export type AccusationKind = keyof typeof kinds
 type Values<P> = P extends unknown ? { readonly [Name in keyof P]: P[Name] extends Part<infer T> ? T : never } : never
-export type ClaimOf<K extends ClaimKind> = {
+export type AccusationOf<K extends AccusationKind> = {
   [Kind in K]: { readonly kind: Kind } & Values<(typeof kinds)[Kind][number]>
 }[K]
-export type Claim = ClaimOf<ClaimKind>
+export type Accusation = AccusationOf<AccusationKind>
 
-export const claimKinds = Object.keys(kinds) as readonly ClaimKind[]
+export const accusationKinds = Object.keys(kinds) as readonly AccusationKind[]
 
-/** The parts of a claim, or of its file, by what is there. */
-export function partsOf(kind: ClaimKind, given: object): Parts {
+/** The parts of an accusation, or of its file, by what is there. */
+export function partsOf(kind: AccusationKind, given: object): Parts {
   const ways: readonly Parts[] = kinds[kind]
   return ways.find(parts => (given as Record<string, unknown>)[Object.keys(parts)[0]!] !== undefined) ?? ways[0]!
 }
 
-/** A claim with everything needed to check it against a genesis file. */
+/** An accusation with everything needed to check it against a genesis file. */
 export interface Evidence {
   /** Genesis hash. */
   readonly network: Digest
-  /** DER of certificates that the claim needs and genesis does not contain. */
+  /** DER of certificates that the accusation needs and genesis does not contain. */
   readonly certificates: readonly Uint8Array[]
-  readonly claim: Claim
-  /** The charters that name an accused validator, unless genesis does. A proof in the claim carries its own. */
+  readonly accusation: Accusation
+  /** The charters that name an accused validator, unless genesis does. A proof in the accusation carries its own. */
   readonly charters?: readonly Uint8Array[]
 }
 
-/** What a valid claim proves. */
+/** What a valid accusation proves. */
 export interface VerifiedEvidence {
-  readonly kind: ClaimKind
+  readonly kind: AccusationKind
   readonly guilty: Guilty
   /** True if some of its tokens count in the user's γ. */
   readonly charged: boolean
