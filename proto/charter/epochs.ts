@@ -123,6 +123,8 @@ export class Epochs implements Certifiers {
     const { view } = decodeHeader(answer.header)
     if (proved.digest !== signed.digest || proved.verdict.refusal) fail('the answer does not accept this charter')
     if (epochOfView(view) !== present.number) fail(`the charter was not accepted in epoch ${present.number}`)
+    // Whoever signs the certificate also chooses the header's view, so retired keys would pass the check above.
+    if (proved.epoch !== present.number) fail(`the charter was not certified in epoch ${present.number}`)
     const fault = approvalFault(signed.record, present, proved.time, check)
     if (fault) fail(`charter ${charter.epoch} is not valid: ${fault}`)
     const outcome = outcomeOf(answer.verdictRoot, answer.stateRoot, answer.historyRoot)
