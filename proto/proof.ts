@@ -46,13 +46,7 @@ export const proofFormat = 'mupib-proof/1'
 /** The format of a proof that carries charters. */
 export const charteredProofFormat = 'mupib-proof/2'
 
-/**
- * A proof. In its file (JSON) bytes and digests are lower-case hex: `format` "mupib-proof/1" · `network` genesis hash
- * · `header`, `verdictRoot`, `stateRoot`, `historyRoot` of the record's block · `record` {`leaf`, `index`, `count`,
- * `path`} · `transaction` {`leaf`, `path`}, `token` (position in the transaction), if the proof is about one ·
- * `finality` what proves the block final with these roots (`encodeFinality`) · in format 2, `charters` from epoch 1 to
- * that of the certificate (`encodeCertifiedCharter`).
- */
+/** A proof. docs/reference/proofs.md specifies its file and its checks, so a change here is a change there. */
 export interface VerdictProof {
   readonly network: Digest
   readonly header: Uint8Array
