@@ -68,8 +68,8 @@ export function outcomeAnswer(
   switch (outcome.kind) {
     case 'paid': {
       const { response } = outcome
-      const gone = 'this call is paid, but its response was a stream, was interrupted or is no longer stored'
-      if (!response) return errorAnswer(410, new MupibError('response_gone', gone), headers)
+      const message = 'this call is paid, but its response was a stream, was interrupted or is no longer stored'
+      if (!response) return errorAnswer(410, new MupibError('response_gone', message), headers)
       const paid = paidHeaders(seller, call!, outcome, response.headers['cache-control'])
       return { ...response, headers: { ...response.headers, ...paid } }
     }

@@ -14,16 +14,27 @@ export interface StoredResponse {
   readonly body: Uint8Array
 }
 
-/** A payment that the paywall has accepted for a call. */
-export interface Claim {
+/** Marks a payment that the paywall has accepted for a call, so that it runs a handler at most once. */
+export interface Marker {
   /** SHA-256 of the buyer's secret. */
   readonly secret: Digest
   /** `paying`: the payment is presented first, and the handler has not begun. `run`: it has begun. */
   readonly stage: 'paying' | 'run'
   /** Whether the payment had less than half of the route's timeout left. If it expires, that is the buyer's doing (PW5). */
-  readonly isHasty?: boolean
+  readonly hasShortDeadline?: boolean | undefined
   /** Why the payment will never be presented, if that is known. */
   readonly failure?: string
+}
+
+const markerJson = codec.json<Omit<Marker, 'hasShortDeadline'> & { readonly isHasty?: boolean | undefined }>()
+
+/** Stores keep `hasShortDeadline` under the name that their format has for it. */
+const markerCodec: Codec<Marker> = {
+  encode: ({ stage, hasShortDeadline, ...rest }) => markerJson.encode({ stage, isHasty: hasShortDeadline, ...rest }),
+  decode(row) {
+    const { isHasty: hasShortDeadline, ...rest } = markerJson.decode(row)
+    return { ...rest, hasShortDeadline }
+  },
 }
 
 const responseCodec: Codec<StoredResponse> = {
@@ -37,9 +48,9 @@ const responseCodec: Codec<StoredResponse> = {
 const payment = column.hex(32)
 
 const tables = {
-  claim: table(0x57, [payment], codec.json<Claim>()),
-  /** By the time at which a claim may be deleted, and its payment. */
-  claimByEnd: table(0x58, [column.number, payment], codec.flag),
+  marker: table(0x57, [payment], markerCodec),
+  /** By the time at which a marker may be deleted, and its payment. */
+  markerByEnd: table(0x58, [column.number, payment], codec.flag),
   response: table(0x59, [payment], responseCodec),
   /** By the time at which a response was stored, and its payment: its size. */
   responseByTime: table(0x5a, [column.number, payment], codec.number),
@@ -69,18 +80,18 @@ export class CallStore {
     till.signal.addEventListener('abort', () => clearInterval(timer))
   }
 
-  claim(digest: Digest): Claim | undefined {
-    return tables.claim.get(this.#database, [digest])
+  marker(digest: Digest): Marker | undefined {
+    return tables.marker.get(this.#database, [digest])
   }
 
   response(digest: Digest): StoredResponse | undefined {
     return tables.response.get(this.#database, [digest])
   }
 
-  /** Stores a claim with a sync. It stays at least until the payment's deadline, after which the till refuses the payment. */
-  putClaim(digest: Digest, claim: Claim, deadline: number): Promise<void> {
+  /** Stores a marker with a sync. It stays at least until the payment's deadline, after which the till refuses the payment. */
+  putMarker(digest: Digest, marker: Marker, deadline: number): Promise<void> {
     const end = deadline + this.#till.home.genesis.timing.driftMs + this.#keepMs
-    return this.#write([tables.claim.put([digest], claim), tables.claimByEnd.put([end, digest], true)], true)
+    return this.#write([tables.marker.put([digest], marker), tables.markerByEnd.put([end, digest], true)], true)
   }
 
   /** Stores a response. Without `sync`, the next synced write makes it durable, such as that of its sale. */
@@ -95,7 +106,7 @@ export class CallStore {
   sweep(): Promise<void> {
     const sweepAll = async (): Promise<void> => {
       while (await this.#sweepResponses());
-      while (await this.#sweepClaims());
+      while (await this.#sweepMarkers());
     }
     return this.#sweeping.run('sweep', () => sweepAll().catch(this.#till.failStop.stop))
   }
@@ -116,9 +127,9 @@ export class CallStore {
     return freed > 0
   }
 
-  async #sweepClaims(): Promise<boolean> {
-    const ended = await tables.claimByEnd.list(this.#database, { before: [Date.now()], limit: sweptAtOnce })
-    const deletions = ended.flatMap(({ key }) => [tables.claimByEnd.delete(key), tables.claim.delete([key[1]])])
+  async #sweepMarkers(): Promise<boolean> {
+    const ended = await tables.markerByEnd.list(this.#database, { before: [Date.now()], limit: sweptAtOnce })
+    const deletions = ended.flatMap(({ key }) => [tables.markerByEnd.delete(key), tables.marker.delete([key[1]])])
     if (ended.length > 0) await this.#write(deletions, false)
     return ended.length > 0
   }

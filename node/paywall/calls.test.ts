@@ -33,7 +33,7 @@ async function seller(own = {}) {
     /** Makes the till die at a write for a call, counted from now. */
     dieAt(write: number, reaches: boolean) {
       const dying = dyingAt(database, write, reaches)
-      // The tables of sales and of calls. The till also notes what it hears of members, at times of its own.
+      // The tables of sales and of calls. The till also notes what it learns of members, at times of its own.
       const isOfCall = ({ key }) => [0x50, 0x51, 0x57, 0x59].includes(key[0])
       self.store.write = (ops, options) => (ops.some(isOfCall) ? dying : database).write(ops, options)
     },
@@ -74,7 +74,7 @@ describe('a paid call', () => {
     },
   )
 
-  // The writes of a call: claim, response, sale, the auditor's answer.
+  // The writes of a call: marker, response, sale, the auditor's answer.
   it.each([
     [1, false, '200 paid', 1],
     [1, true, '402 not_charged interrupted', 0],
@@ -99,7 +99,7 @@ describe('a paid call', () => {
     if (repeat.ok) expect(await repeat.text()).toBe('run 1')
   })
 
-  // The writes of a call that settles first: claim, sale, the auditor's answer, the claim of its run, response.
+  // The writes of a call that settles first: marker, sale, the auditor's answer, the marker of its run, response.
   it.each([
     [1, true, '200 paid', 1],
     [2, true, '200 paid', 1],
@@ -182,8 +182,8 @@ describe('a paid call', () => {
   it('with a deadline too short for the handler makes its buyer settle first (PW5)', async () => {
     const kiosk = await seller()
     kiosk.work = request => new Promise(resolve => request.payment.signal.addEventListener('abort', () => resolve(200)))
-    const hasty = await shop.pay(`${kiosk.url}/a`, {}, { deadline: Date.now() + 1_500 })
-    expect(summaryOf(hasty)).toBe('504 not_charged deadline_passed')
+    const late = await shop.pay(`${kiosk.url}/a`, {}, { deadline: Date.now() + 1_500 })
+    expect(summaryOf(late)).toBe('504 not_charged deadline_passed')
     kiosk.work = async () => 500
     expect(summaryOf(await shop.pay(`${kiosk.url}/a`))).toBe('500 paid')
   })
@@ -210,7 +210,7 @@ describe('a paid call', () => {
   it.each([
     ['/a', '402 not_charged interrupted', []],
     ['/first', '200 paid', ['asked']],
-  ])('to %s whose buyer leaves while its claim is written is followed by %s', async (path, summary, expected) => {
+  ])('to %s whose buyer leaves while its marker is written is followed by %s', async (path, summary, expected) => {
     const { till } = await seller()
     const [bodies, requests] = [[], []]
     const wall = paywall(till, { '/a': 1, '/first': { price: 1, settleFirst: true } })
@@ -218,11 +218,11 @@ describe('a paid call', () => {
     const url = await shop.listen((request, response) => requests.push(request) && app(request, response))
     const { send } = await shop.prepare(url + path, { method: 'POST', body: 'asked' })
     const { store } = sellerOf(till).calls
-    const putClaim = store.putClaim.bind(store)
-    store.putClaim = async (digest, claim, deadline) => {
+    const putMarker = store.putMarker.bind(store)
+    store.putMarker = async (digest, marker, deadline) => {
       const { socket } = requests[1]
-      if (claim.stage === 'run' && !socket.destroyed) await once(socket.destroy(), 'close')
-      await putClaim(digest, claim, deadline)
+      if (marker.stage === 'run' && !socket.destroyed) await once(socket.destroy(), 'close')
+      await putMarker(digest, marker, deadline)
     }
     await expect(send()).rejects.toThrow('fetch failed')
     expect([summaryOf(await send()), bodies]).toEqual([summary, expected])
@@ -286,7 +286,7 @@ describe('the store of responses', () => {
     expect([await (await calls[2].send()).text(), kiosk.runs]).toEqual(['run 3', 3])
   })
 
-  it('forgets responses and claims with age, and still runs no payment twice (PW2)', async () => {
+  it('forgets responses and markers with age, and still runs no payment twice (PW2)', async () => {
     const kiosk = await seller({ responses: { keepSeconds: 100 } })
     const { store } = sellerOf(kiosk.till).calls
     const [paid, failed] = [await shop.prepare(`${kiosk.url}/a`), await shop.prepare(`${kiosk.url}/a`)]
@@ -297,7 +297,7 @@ describe('the store of responses', () => {
     expect(summaryOf(await paid.send())).toBe('200 paid')
     vi.setSystemTime(Date.now() + 200_000)
     await store.sweep()
-    expect(digests.flatMap(digest => store.claim(digest) ?? store.response(digest) ?? [])).toEqual([])
+    expect(digests.flatMap(digest => store.marker(digest) ?? store.response(digest) ?? [])).toEqual([])
     expect(summaryOf(await paid.send())).toBe('410 paid')
     expect([summaryOf(await failed.send()), kiosk.runs]).toEqual(['402 payment_refused deadline_passed', 2])
   })

@@ -1,6 +1,6 @@
-// The life of a paid call, whatever server it came through: check, claim, run the handler, store, present, answer.
+// The life of a paid call, whatever server it came through: check, mark, run the handler, store, present, answer.
 // PW1 A payment is taken only for the request that its item names, and at that request's price.
-// PW2 A payment's claim is on disk before its handler begins, and a claimed payment never runs a handler again.
+// PW2 A payment's marker is on disk before its handler begins, and a marked payment never runs a handler again.
 // PW3 A payment is presented only after its handler has succeeded in time, and its response is stored. The exceptions
 //    are streams, which are presented on their status line, and calls that settle first.
 // PW4 A response leaves only once the auditor has approved its payment.
@@ -19,7 +19,7 @@ import { atMost } from '../common/runtime/timers.ts'
 import { withResolvers } from '../common/runtime/with-resolvers.ts'
 import type { SaleAnswer } from '../till/json.ts'
 import type { CallSupport } from '../till/till.ts'
-import { CallStore, type Claim, type StoredResponse } from './call-store.ts'
+import { CallStore, type Marker, type StoredResponse } from './call-store.ts'
 
 /** What the seller asks for one request. */
 export interface Ask {
@@ -51,6 +51,7 @@ type Warn = (message: string, cause: unknown) => void
 /** Runs the application's handler. Never rejects. */
 export type Handler = () => Promise<Produced>
 
+/** Whether the buyer is charged: with `paid` it is, with `pending` it still may be, and with the others it is not. */
 export type Outcome =
   /** Without a response, this was a stream, or the response is no longer stored. */
   | { readonly kind: 'paid'; readonly answer: SaleAnswer; readonly response?: StoredResponse | undefined }
@@ -89,7 +90,7 @@ export class Calls {
       if (state !== 'refused') return
       const { answer, reason } = authorization?.statement ?? {}
       const isBadPayment = answer === 'declined' && reason !== 'deadline_passed'
-      if (isBadPayment || this.store.claim(digest)?.isHasty) this.#distrust(toHex(given.payment.holder))
+      if (isBadPayment || this.store.marker(digest)?.hasShortDeadline) this.#distrust(toHex(given.payment.holder))
     })
   }
 
@@ -122,9 +123,9 @@ export class Calls {
     this.#busy.set(call.digest, done.promise)
     try {
       this.#checkRunning()
-      const claim = this.store.claim(call.digest)
-      if (claim) return await this.#repeat(call, ask, claim, handler)
-      // The claim has aged out, or the buyer gave the payment to the till itself.
+      const marker = this.store.marker(call.digest)
+      if (marker) return await this.#repeat(call, ask, marker, handler)
+      // The marker has aged out, or the buyer gave the payment to the till itself.
       if (this.#till.sales.find(call.digest)) return await this.#verdict(call, undefined)
       return await this.#first(call, ask, handler)
     } finally {
@@ -141,46 +142,52 @@ export class Calls {
     return this.#till.sales.checkCall(call.digest, call).then(() => undefined, reasonOf)
   }
 
-  /** Presents a payment that `refusalOf` has passed, without a handler. Throws if the result is unknown. */
-  async settle(call: Call): Promise<Outcome> {
-    return (await this.#present(call)) ?? this.#verdict(call, undefined)
+  /** Presents a payment that `refusalOf` has passed, and waits a while for the verdict. Throws if the result is unknown. */
+  async present(call: Call, response?: StoredResponse): Promise<Outcome> {
+    return (await this.#handToTill(call)) ?? this.#verdict(call, response)
   }
 
   async #first(call: Call, ask: Ask, handler: Handler): Promise<Outcome> {
     const reason = await this.refusalOf(call, ask)
     if (reason) return { kind: 'refused', reason }
     if (ask.settlesFirst || performance.now() < (this.#distrusted.get(call.user) ?? 0)) {
-      await this.#claim(call, { stage: 'paying' })
+      await this.#mark(call, { stage: 'paying' })
       return this.#payThenRun(call, ask, handler)
     }
     const { details, tokens } = call.payment
     const expiresAt = Math.min(details.deadline, ...tokens.map(({ group }) => group.payBy))
-    await this.#claim(call, { stage: 'run', isHasty: expiresAt - Date.now() < ask.timeoutSeconds * 500 })
+    const hasShortDeadline = expiresAt - Date.now() < ask.timeoutSeconds * 500
+    await this.#mark(call, { stage: 'run', hasShortDeadline })
     if (ask.hasLeft?.()) return this.#giveUp(call, 'interrupted')
     const produced = await atMost(Math.max(0, details.deadline - Date.now()), handler())
     this.#checkRunning()
     if (!produced) return this.#giveUp(call, 'deadline_passed')
     const { status, response, isAwaited } = produced
     if (status >= 400) return this.#giveUp(call, 'handler_failed')
-    if (response) await this.store.putResponse(call.digest, response, false)
-    let outcome = (await this.#present(call)) ?? (await this.#verdict(call, response))
-    // No repeat could fetch a stream, so it is held back for as long as its buyer waits.
-    while (outcome.kind === 'pending' && !response && isAwaited?.())
+    if (response === undefined) return this.#presentStream(call, isAwaited)
+    await this.store.putResponse(call.digest, response, false)
+    return this.present(call, response)
+  }
+
+  /** No repeat could fetch a stream, so it is held back for as long as its buyer waits. */
+  async #presentStream(call: Call, isAwaited: Produced['isAwaited']): Promise<Outcome> {
+    let outcome = await this.present(call)
+    while (outcome.kind === 'pending' && isAwaited?.())
       outcome = await pause(100).then(() => this.#verdict(call, undefined))
     return outcome
   }
 
   async #payThenRun(call: Call, ask: Ask, handler: Handler): Promise<Outcome> {
-    const outcome = await this.settle(call)
+    const outcome = await this.present(call)
     if (outcome.kind !== 'paid') return outcome
     // The buyer has paid for one run, which is kept for its repeat.
     if (ask.hasLeft?.()) return { kind: 'pending' }
     // The item does not cover headers, so a repeat could ask with them for more than it has paid.
     if (call.payment.details.price < ask.price) return outcome
-    await this.#claim(call, { stage: 'run' })
+    await this.#mark(call, { stage: 'run' })
     // The buyer may also leave during that write.
     if (ask.hasLeft?.()) {
-      await this.#claim(call, { stage: 'paying' })
+      await this.#mark(call, { stage: 'paying' })
       return { kind: 'pending' }
     }
     const response = (await atMost(paidRunMs, handler()))?.response
@@ -189,17 +196,18 @@ export class Calls {
   }
 
   /** Goes on where an earlier request with this payment ended, perhaps with a crash. */
-  async #repeat(call: Call, ask: Ask, claim: Claim, handler: Handler): Promise<Outcome> {
-    if (claim.secret !== sha256Hex(call.secret)) return { kind: 'refused', reason: 'wrong_secret' }
-    if (claim.failure) return { kind: 'not_charged', reason: claim.failure }
-    if (claim.stage === 'paying') return this.#payThenRun(call, ask, handler)
+  async #repeat(call: Call, ask: Ask, marker: Marker, handler: Handler): Promise<Outcome> {
+    if (marker.secret !== sha256Hex(call.secret)) return { kind: 'refused', reason: 'wrong_secret' }
+    if (marker.failure) return { kind: 'not_charged', reason: marker.failure }
+    if (marker.stage === 'paying') return this.#payThenRun(call, ask, handler)
     const response = this.store.response(call.digest)
-    if (!response && !this.#till.sales.find(call.digest)) return { kind: 'not_charged', reason: 'interrupted' }
-    return (await this.#present(call)) ?? this.#verdict(call, response)
+    // A stream leaves a sale and no response. With neither, the handler was interrupted before it had succeeded.
+    const hasSucceeded = response !== undefined || this.#till.sales.find(call.digest) !== undefined
+    return hasSucceeded ? this.present(call, response) : { kind: 'not_charged', reason: 'interrupted' }
   }
 
   /** Hands the payment to the till, which presents it. Returns an outcome only if the till no longer takes it. */
-  async #present(call: Call): Promise<Outcome | undefined> {
+  async #handToTill(call: Call): Promise<Outcome | undefined> {
     const reason = await this.#till.sales.takeCall(call.digest, call).then(() => undefined, reasonOf)
     return reason === undefined ? undefined : this.#giveUp(call, reason)
   }
@@ -217,13 +225,13 @@ export class Calls {
   async #giveUp(call: Call, reason: string): Promise<Outcome> {
     // A buyer who sets short deadlines would have the handler work for nothing, like one who is declined.
     const hasExpired = reason === 'deadline_passed' || reason === 'pay_by_passed'
-    if (hasExpired && this.store.claim(call.digest)?.isHasty) this.#distrust(call.user)
-    await this.#claim(call, { stage: 'run', failure: reason })
+    if (hasExpired && this.store.marker(call.digest)?.hasShortDeadline) this.#distrust(call.user)
+    await this.#mark(call, { stage: 'run', failure: reason })
     return { kind: 'not_charged', reason }
   }
 
-  #claim({ digest, secret, payment }: Call, claim: Omit<Claim, 'secret'>): Promise<void> {
-    return this.store.putClaim(digest, { ...claim, secret: sha256Hex(secret) }, payment.details.deadline)
+  #mark({ digest, secret, payment }: Call, marker: Omit<Marker, 'secret'>): Promise<void> {
+    return this.store.putMarker(digest, { ...marker, secret: sha256Hex(secret) }, payment.details.deadline)
   }
 
   #distrust(user: string): void {

@@ -85,7 +85,7 @@ export async function publicTill(till: TillCore, options: PublicOptions = {}): P
   const announce = (sale: StoredSale): void => {
     if (sale.state !== 'delivered') return
     const { number, payment, time, user, item, price } = saleToJson(sale)
-    const via = seller.calls.store.claim(payment) ? 'paywall' : 'till'
+    const via = seller.calls.store.marker(payment) ? 'paywall' : 'till'
     // An exception in a listener belongs to the application, and must not pass through the till.
     void listening.promise.then(() =>
       events.emit('sale', { number, payment, time, user, item, price: Number(price), via }),

@@ -42,7 +42,7 @@ export class Seller {
   readonly home: TillHome
   readonly calls: Calls
   readonly warn: NonNullable<TillOptions['onWarning']>
-  /** The largest token that the vendor's bank issues; undefined while the bank has not said. */
+  /** The largest token that the vendor's bank issues; undefined while the bank has not answered. */
   tokenValueMax: bigint | undefined
   /** What the terms of all calls share. */
   readonly vendorTerms: Pick<Terms, 'vendor' | 'certificate' | 'auditors'>
@@ -102,7 +102,7 @@ export class Seller {
   }
 
   /** Returns the content of PAYMENT-RESPONSE. Without a call, the payment could not be read. */
-  paymentResponseOf(call: Call | undefined, outcome: Outcome, isGone = false): PaymentResponse {
+  paymentResponseOf(call: Call | undefined, outcome: Outcome, lacksResponse = false): PaymentResponse {
     const { receipt, authorization, reason } = {
       ...('answer' in outcome ? outcome.answer : {}),
       ...('reason' in outcome ? { reason: outcome.reason } : {}),
@@ -117,7 +117,7 @@ export class Seller {
         ...(receipt ? { receipt } : {}),
         ...(authorization ? { authorization } : {}),
         ...(reason ? { reason } : {}),
-        ...(isGone ? { responseGone: true } : {}),
+        ...(lacksResponse ? { responseGone: true } : {}),
       },
     }
   }

@@ -6,7 +6,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http'
 export interface TillOptions {
   /** Which vendor, if the folder is that of a network. */
   readonly vendor?: string
-  /** Hears what the operator should know, such as an exception in a handler. By default it goes to `console.warn`. */
+  /** Is told what the operator should know, such as an exception in a handler. By default it goes to `console.warn`. */
   readonly onWarning?: (message: string, cause?: unknown) => void
 }
 

@@ -48,7 +48,7 @@ export function facilitator(till: Till): Facilitator {
     },
     async settle(payment, requirements) {
       const { call, reason } = await check(payment, requirements)
-      return seller.paymentResponseOf(call, reason ? { kind: 'refused', reason } : await seller.calls.settle(call!))
+      return seller.paymentResponseOf(call, reason ? { kind: 'refused', reason } : await seller.calls.present(call!))
     },
   }
 }
@@ -101,9 +101,10 @@ function resultOf(
   outcome: Outcome,
   settlesFirst: boolean,
 ): SettleResult {
-  const isGone = outcome.kind === 'paid' && !isAdmitted && (settlesFirst || !outcome.response)
-  const result = seller.paymentResponseOf(call, outcome, isGone)
-  return isGone ? { ...result, success: false, errorReason: 'response_gone' } : result
+  if (outcome.kind !== 'paid' || isAdmitted) return seller.paymentResponseOf(call, outcome)
+  const canRepeat = outcome.response !== undefined && !settlesFirst
+  if (canRepeat) return seller.paymentResponseOf(call, outcome)
+  return { ...seller.paymentResponseOf(call, outcome, true), success: false, errorReason: 'response_gone' }
 }
 
 /** Their server only logs what a hook throws, and goes on. So every error has to become an abort. */
