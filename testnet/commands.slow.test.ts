@@ -1,4 +1,5 @@
-// The commands as people run them, each a process: a network brought up, replayed on, broken and reaped; bad input told in one line.
+// Runs the commands as processes, as users do: starting a network, replaying a trace, breaking it and cleaning up. Bad
+// input gives a one-line error.
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import * as fs from 'node:fs'
@@ -135,7 +136,7 @@ test(
     const ended = exitOf(runner)
     runner.kill('SIGKILL')
     await ended
-    // the runner's own processes end with it, and what other commands started for its network is stopped by the next one
+    // The runner's own processes exit with it. Those that other commands started remain until the next `up` stops them.
     const startedByOthers = ['bank', ...openNetwork(dir).vendors.slice(defaultVendors)].length
     await eventually(() => expect(processesUnder(dir)).toHaveLength(startedByOthers), failureLimitMs)
     // another program may get one of its ports meanwhile
@@ -159,7 +160,7 @@ test(
     await succeed('--dir', dir, 'testnet', 'restart', 'v1')
     for (const name of ['vendor-1', 'auditor'])
       await succeed('--dir', dir, 'authority', 'revoke', name, '--reason', 'x')
-    // its bank tells it
+    // The auditor learns of its revocation from its bank.
     const { logFile } = openNetwork(dir).auditor
     await eventually(() => expect(fs.readFileSync(logFile, 'utf8')).toContain('revoked this key'), failureLimitMs)
     const status = async () => (await mupib('--dir', dir, 'testnet', 'status', '--no-json')).output
@@ -170,7 +171,7 @@ test(
       const { exitCode, errors } = await mupib(...up, '--detach')
       return [exitCode, errors.match(/\S+(?=: left out)/g)]
     }
-    // the bank knows of these as well
+    // Even if the authority's records are damaged, the bank knows of the revocations.
     const damaged = path.join(dir, 'authority', 'records', 'revocation-3.json')
     fs.writeFileSync(damaged, '{')
     const byBank = await leftOut()

@@ -1,4 +1,4 @@
-// The commands `testnet …`: options in, results out; what they do stands in the files that they call.
+// The `testnet …` commands. This file parses options and prints results; the files that it calls do the work.
 import * as path from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { Option } from 'commander'
@@ -48,7 +48,8 @@ function reportText(report: NetworkReport & { readonly console?: string }): stri
 
 const restartedCheckMs = 200
 
-// In the foreground: stays until Ctrl-C or until nothing runs any more, tells when a process ends meanwhile, and stops the rest.
+// Keeps a network in the foreground until Ctrl-C, or until all its processes have exited. Reports each exit, and stops
+// the rest at the end.
 async function stayUp(network: RunningNetwork, output: Output, signal: AbortSignal): Promise<void> {
   const { actors } = network.files
   const ends = [...network.processes.values()].map(async ({ actor, ended }) => {
@@ -57,7 +58,7 @@ async function stayUp(network: RunningNetwork, output: Output, signal: AbortSign
   })
   output.progress('the network is up; Ctrl-C stops it')
   await Promise.race([aborted(signal), Promise.all(ends)])
-  // what another command has restarted runs as well, and nothing tells this process of its end
+  // Another command may have restarted a process. That one is not our child, so poll for its exit.
   const isRunning = (processes = listProcesses()): boolean => actors.some(one => processesOf(one, processes).length > 0)
   while (!signal.aborted && isRunning()) await pause(restartedCheckMs)
   output.progress('stopping')

@@ -17,7 +17,7 @@ const listed = (text: string): string[] =>
     .map(name => name.trim())
     .filter(name => name !== '')
 
-/** The client takes long to load, and `testnet status` is in the same group. */
+/** The relay's client is imported late: it is slow to load, and `testnet status` would otherwise load it too. */
 const relayOf = async (network: NetworkFiles): Promise<RelayClient> =>
   (await import('./network/relay/client.ts')).RelayClient.byHand(network)
 
@@ -98,7 +98,7 @@ function addDelay(testnet: Command): void {
     })
 }
 
-/** What else is broken about these links stays as it is. */
+/** Sets the delay of these directions, and keeps their other rules. */
 export async function addDelayTo(
   relay: RelayClient,
   directions: readonly Direction[],

@@ -1,4 +1,4 @@
-// The commands that look at a running network: what its processes say of themselves, and their logs.
+// The commands that inspect a running network: the status and the logs of its processes.
 import { progressColumns, shown } from '../cli/node/status-text.ts'
 import { table } from '../cli/terminal/output.ts'
 import { type Command, wholeNumber } from '../cli/terminal/program.ts'
@@ -14,7 +14,7 @@ import { pause } from './shared/waiting.ts'
 const watchEveryMs = 1_000
 const clearScreen = '\u001b[2J\u001b[H'
 
-/** States of which a process cannot tell itself, as people say them. */
+/** Display names for the states that a process cannot report itself. */
 const stateTexts = new Map(Object.entries({ dead: 'down', silent: 'unreachable' }))
 
 const reasonText = ({ reason, clock, state }: ActorStatus): string => {

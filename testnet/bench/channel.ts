@@ -23,7 +23,7 @@ const payments = limits.channelPayments
 /** Leaves most of the channel to the measurement. */
 const warmUpPaymentsMax = payments / 8
 
-/** Restarts a vendor with another number of locks to check together. Returns the process id. */
+/** Restarts a vendor with a new `lockBatch`, the number of locks that it checks together. Returns the process id. */
 async function restartWith(till: Actor, lockBatch: number): Promise<number> {
   editConfig<{ channels: object }>(till.configFile, ({ channels }) => ({ channels: { ...channels, lockBatch } }))
   return (await restartActor(till)).run.pid

@@ -12,7 +12,10 @@ import { onScratchNetwork, type Progress } from '../network/network.ts'
 import type { BenchOptions, BenchRow } from './row.ts'
 
 const vendor = 'till'
-/** Together just under half of a till's room. Beyond that, it takes only a few channels of each client. */
+/**
+ * Together, these clients fill just under half of a till's limit on channels. Beyond half, a till accepts only a few
+ * channels from each client.
+ */
 const clients = 9
 const channelsOfClientMax = 64
 const pollMs = 100
@@ -31,8 +34,8 @@ async function openPaid(wallet: WalletChannels, until: number, signal: AbortSign
 }
 
 /**
- * Resolves when the till knows that a channel is settled. Throws `bug` unless it got its payment. The wallets could
- * wait without polling, but each would check the news of all channels, which takes longer than the claims.
+ * Polls the till until a channel is settled. Throws `bug` unless the till got its payment. Waiting in the wallets would
+ * distort the result: each would check the updates of all channels, which takes longer than the claims.
  */
 async function claimed(till: Operator, channel: Digest, signal: AbortSignal): Promise<void> {
   for (;;) {

@@ -1,4 +1,4 @@
-// The benchmark against CometBFT, with a script in its place.
+// Tests the CometBFT benchmark, with a shell script in place of `cometbft`.
 import { writeFileSync } from 'node:fs'
 import * as path from 'node:path'
 import { expect, onTestFinished, test, vi } from 'vitest'

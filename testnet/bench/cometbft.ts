@@ -1,5 +1,5 @@
-// CometBFT's example application under the same load, to hold this ledger against. The application checks nothing and keeps
-// its state in memory, so it shows what consensus, networking and storing blocks cost by themselves.
+// Runs CometBFT's example application under the same load, as a baseline for this ledger. The application checks
+// nothing and keeps its state in memory, so it shows the bare cost of consensus, networking and storing blocks.
 import { execFile, spawn } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
@@ -14,10 +14,13 @@ import { type Measured, measure } from './load/bench-network.ts'
 import { tokensPerBlock } from './load/block-load.ts'
 import type { Contender } from './throughput.ts'
 
-/** Bytes of a token block of this size in mupib; a transaction here has as many. */
+/** The size of a benchmark's token block in mupib. CometBFT gets transactions of the same size. */
 export const transactionBytes = 9_371
 
-/** Settings that favour it: no pauses, no second check, no index, no stored results, quick gossip. By key, in any section of its file. */
+/**
+ * Settings that favour CometBFT: no pauses, no recheck, no index, no stored results, quick gossip. Each key is replaced
+ * in every section of config.toml.
+ */
 const settings: Readonly<Record<string, string>> = {
   proxy_app: '"kvstore"',
   timeout_commit: '"0s"',
@@ -114,7 +117,7 @@ class PeerLoad {
 
   async #submit(): Promise<void> {
     const key = `key${this.#firstHeight}-${this.#count++}`
-    // its store would compress a pattern to nothing, unlike signatures
+    // Use random bytes: CometBFT's store would compress a pattern, which it could not do with signatures.
     const value = randomBytes(Math.ceil((transactionBytes * 3) / 4)).toString('base64url')
     const tx = Buffer.from(`${key}=${value}`.slice(0, transactionBytes)).toString('base64')
     this.#sent.set(key, performance.now())
@@ -122,14 +125,14 @@ class PeerLoad {
     for (;;) {
       const taken = await this.#rpc.call<{ code: number }>(host, 'broadcast_tx_async', { tx })
       if (taken?.code === 0 || this.#isOver) return
-      // its pool is full
+      // The node's mempool is full, or the node did not answer. Retry.
       await pause(20)
     }
   }
 
   /**
-   * Runs until the signal aborts or so many are decided. It asks only how many transactions each block has: sending them
-   * would burden the node.
+   * Runs until the signal aborts or `most` transactions are decided. It polls only each block's number of transactions,
+   * because fetching them would slow the node down.
    */
   async run(inFlight: number, signal: AbortSignal, most = Number.POSITIVE_INFINITY): Promise<void> {
     this.#firstHeight = ((await this.#rpc.height()) ?? 0) + 1
@@ -150,7 +153,10 @@ class PeerLoad {
     await Promise.all(submitting)
   }
 
-  /** Reads the blocks that were seen between two times of performance.now(). Returns each transaction's milliseconds. */
+  /**
+   * Returns the latency, in milliseconds, of each transaction in the blocks seen between two times of
+   * performance.now().
+   */
   async latencies(from: number, to: number): Promise<number[]> {
     const latenciesMs: number[] = []
     for (const [height, seenAt] of this.#seenAt) {
@@ -160,7 +166,7 @@ class PeerLoad {
       for (const tx of found.block.data.txs ?? []) {
         const [key] = Buffer.from(tx.slice(0, 40), 'base64').toString().split('=')
         const sentAt = this.#sent.get(key!)
-        // one that is in two blocks counts once
+        // A transaction that is in two blocks counts once.
         if (this.#sent.delete(key!)) latenciesMs.push(seenAt - sentAt!)
       }
     }
@@ -169,7 +175,7 @@ class PeerLoad {
   }
 }
 
-/** Runs one of its commands. Throws `usage` if it is not on the PATH. */
+/** Runs a `cometbft` command. Throws `usage` if it fails, such as when the program is not on the PATH. */
 export async function runCometbft(...args: string[]): Promise<void> {
   try {
     await promisify(execFile)('cometbft', args)
@@ -225,7 +231,10 @@ function contenderAt(rpc: Rpc, nodes: number, startMeasuring: () => () => Measur
       signal.throwIfAborted()
       return holds()
     })
-  /** A load replaces each transaction that it sees in a block, so none of an earlier load may be left. */
+  /**
+   * Waits until all mempools are empty. A load replaces each transaction that it sees in a block, so leftovers of an
+   * earlier load would inflate it.
+   */
   const idle = async (): Promise<void> => {
     for (let node = 0; node < nodes; node++)
       await until(async () => (await rpc.call<Pool>(hostOf(node), 'num_unconfirmed_txs', {}))?.total === '0')

@@ -1,4 +1,5 @@
-// The commands `bench` and `channel bench`. What they measure is loaded when it is measured: `channel pay` starts without it.
+// The commands `bench` and `channel bench`. Each benchmark is imported only when it runs, so that `channel pay` starts
+// quickly.
 
 import { mkdirSync } from 'node:fs'
 import * as path from 'node:path'

@@ -1,4 +1,4 @@
-// What a fully loaded network pays for being watched in the browser: its rate and processor time with the console and without.
+// Measures the console's overhead on a fully loaded network: throughput and processor time, with and without it.
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { availableParallelism } from 'node:os'
@@ -14,13 +14,15 @@ import { BlockLoad } from './load/block-load.ts'
 import type { BenchOptions, BenchRow } from './row.ts'
 
 const users = 64
-/** Few, so that little is signed beforehand: a validator works more than half as long on them as on a hundred. */
+/**
+ * Small blocks need less signing beforehand, and still cost a validator more than half as much as blocks of 100 tokens.
+ */
 const tokensPerBlock = 5
 const blocksPerSecondMax = 1_000
 const blocksInFlight = 128
-/** Before each turn, until a new console is compiled and settled. */
+/** The warm-up before each turn, in which V8 compiles a new console's code. */
 const settleSeconds = 6
-/** As the page does. */
+/** The page polls at the same interval. */
 const askEveryMs = 500
 
 interface OpenConsole {
@@ -28,7 +30,7 @@ interface OpenConsole {
   close(): Promise<void>
 }
 
-/** Opens the console of a network in a process of its own, and asks it what a page asks. */
+/** Starts a network's console as a separate process, and polls it as the page would. */
 async function watchNetwork(dir: string, signal: AbortSignal): Promise<OpenConsole> {
   const child = spawn(process.execPath, [programFile, 'testnet', 'console', '--json', '--dir', dir], {
     stdio: ['ignore', 'pipe', 'ignore'],
@@ -49,7 +51,7 @@ async function watchNetwork(dir: string, signal: AbortSignal): Promise<OpenConso
       await pause(askEveryMs)
     }
   })()
-  // `close` throws a failure
+  // Avoid an unhandled rejection: `close` rethrows the failure.
   asking.catch(() => {})
   return {
     pid: child.pid!,
@@ -67,7 +69,7 @@ export async function benchConsole(
   progress: Progress,
   signal: AbortSignal,
 ): Promise<BenchRow[]> {
-  // in this order, a machine that becomes faster or slower favours neither
+  // This symmetric order cancels out a machine that gets steadily faster or slower.
   const turns = [false, true, true, false]
   const turnSeconds = options.seconds / turns.length
   return onBenchNetwork(options.validators, progress, signal, async bench => {
@@ -111,7 +113,7 @@ export async function benchConsole(
       rate('tokens finalized, watched in the console', watched),
       {
         operation: "the console's own processor time",
-        // the share of a network that has the machine for itself, even if this one has not
+        // Relative to all cores, which is the console's share if the network has the machine to itself.
         value: rounded((watched.ofConsole / watched.seconds / availableParallelism()) * 100, 2),
         unit: '% of the machine',
         detail: `${rounded((watched.ofConsole / watched.seconds) * 100)} % of a core`,

@@ -1,4 +1,4 @@
-// A channel between its two ends in one process, by the same rules as over a stream, in which each party's calls are counted as they are made.
+// Runs both ends of a channel in one process, with the real rules, and counts each party's cryptographic operations.
 
 import { channelLimits } from '../../node/common/channel/limits.ts'
 import { type ClientMessage, encodeMessage, type VendorMessage } from '../../node/common/channel/messages.ts'
@@ -52,19 +52,19 @@ export const countedCalls = [
   'locked signatures made',
   'locked signatures verified',
   'locks made',
-  /** Of a suite that cannot check a lock, its length alone is. */
+  /** If a suite cannot verify locks, only a lock's length is checked. */
   'locks verified',
   'locked signatures opened',
   /**
-   * Hashes of the payment chain, w_{i-1} of w_i, and of its anchors. Not counted are those inside a signature or a lock (one H for each lock of
-   * `xor`), and digests of what is signed.
+   * Hashes of the payment chain (w_{i-1} from w_i) and of its anchors. This excludes hashes inside a signature or a
+   * lock (one for each `xor` lock), and the digests of signed messages.
    */
   'chain hashes',
 ] as const
 export type CountedCall = (typeof countedCalls)[number]
 export type Counts = Readonly<Record<CountedCall, number>>
 
-/** Counts of one party, and everything that it computes with, wrapped so that each call counts if it is made. */
+/** One party's counters, and wrappers around its cryptographic functions that count each call. */
 class Counter {
   readonly #counts = Object.fromEntries(countedCalls.map(call => [call, 0])) as Record<CountedCall, number>
 
@@ -92,7 +92,7 @@ class Counter {
     },
   }
 
-  /** Every signature asks for the secret once. */
+  /** Counts signatures by wrapping `secret`, which each signature calls once. */
   key({ publicKey, secret }: SigningKey): SigningKey {
     return {
       publicKey,
@@ -149,7 +149,7 @@ const must = (holds: boolean, otherwise: string): void => {
   if (!holds) throw new Error(otherwise)
 }
 
-/** Terms that client, vendor and bank signed, each after checking what it is given to check. */
+/** Has client, vendor and bank check and sign a channel's terms. Returns the contexts of client and vendor. */
 function agree(
   counters: Readonly<Record<Party, Counter>>,
   suite: LockSuiteName,
@@ -255,7 +255,7 @@ export class CountedChannel {
     must(this.#clientState.served === before + count, 'not every payment was taken and served')
   }
 
-  /** The joint close, and the vendor opens every locked signature, that of payment 0 included. */
+  /** Closes the channel jointly. The vendor then opens every locked signature, including that of payment 0. */
   release(): void {
     this.#tellClient({ type: 'close' })
     must(this.#clientState.phase === 'closed', 'the channel did not close')
@@ -297,7 +297,7 @@ export class CountedChannel {
   }
 }
 
-/** A unit without content: what is sold is no cost of the channel. */
+/** Units are empty, because the content sold is not a cost of the channel. */
 const nothing = new Uint8Array(0)
 
 function eventOf(message: ClientMessage): VendorEvent {

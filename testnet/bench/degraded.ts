@@ -1,4 +1,5 @@
-// What a network is worth when one of its validators is dead for good: its rate before and after, and whether views still wait for the dead.
+// Measures a network with one validator permanently dead: its throughput before and after, and whether views still wait
+// for the dead leader.
 
 import { rounded } from '../../cli/terminal/statistics.ts'
 import { killActor } from '../network/control.ts'
@@ -9,10 +10,10 @@ import { readMetrics } from './metrics.ts'
 import type { BenchOptions, BenchRow } from './row.ts'
 import { blocksFor } from './throughput.ts'
 
-/** Seconds after the death within which the others get over it; they are not measured. */
+/** The time that the survivors get to adapt after the kill. It is not measured. */
 const recoverySeconds = 5
 
-/** Measuring longer says nothing more, and every second takes tokens that are signed before. */
+/** A longer measurement adds no information, and each second needs tokens that must be signed beforehand. */
 const secondsMax = 10
 
 const blocksInFlight = 64

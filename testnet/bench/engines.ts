@@ -1,4 +1,5 @@
-// How far to trust the simulator's clock: one experiment without faults in both engines, with more and more validators.
+// Checks how realistic the simulator's timing is, by running one fault-free experiment on both engines with growing
+// numbers of validators.
 import { availableParallelism } from 'node:os'
 import { percentile, rounded } from '../../cli/terminal/statistics.ts'
 import { eventsOf } from '../experiments/checkers/inquiry.ts'

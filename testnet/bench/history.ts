@@ -1,5 +1,5 @@
-// What a long history costs: throughput, store and memory by the number of tokens that the ledger knows. Each length has
-// a network of its own. They get the same load in short turns, because a machine's speed changes within a minute.
+// Measures throughput, store size and memory against the number of published tokens. Each length of history has its own
+// network. The networks take short turns under the same load, because a machine's speed varies within a minute.
 import { randomFillSync } from 'node:crypto'
 import { percentile, rounded } from '../../cli/terminal/statistics.ts'
 import { unlessAborted } from '../../node/common/runtime/interrupt.ts'
@@ -20,7 +20,7 @@ const tokensPerTurn = 80_000
 const turnSeconds = 2
 const megabyte = 1_000_000
 
-/** Tokens that nobody will spend. To the ledger, a hash of nothing is like any other. */
+/** Yields random hashes for tokens that are never spent. The ledger cannot tell them from real ones. */
 function* unspent(tokens: number): Generator<Uint8Array> {
   for (let left = tokens; left > 0; left -= limits.publicationTokens)
     yield randomFillSync(new Uint8Array(Math.min(left, limits.publicationTokens) * 32))
@@ -49,7 +49,7 @@ async function takeTurns(
       await unlessAborted(signal, load.ended)
       rates[at]!.push((load.decided * tokensPerBlock) / end().seconds)
     }
-    // a store may still be compacting in the next one's turn, so that is not always the same one
+    // Vary the order, because a store may still be compacting during the next network's turn, and slow that one down.
     order.push(...order.splice(1).reverse())
   }
   return rates

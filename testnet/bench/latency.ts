@@ -11,7 +11,7 @@ import { assertAllValid, onBenchNetwork } from './load/bench-network.ts'
 import { BlockLoad } from './load/block-load.ts'
 import { type BenchOptions, type BenchRow, latencyRows } from './row.ts'
 
-/** So many are prepared: one at a time, an idle network decides fewer. */
+/** Records are prepared for this rate, which a network does not reach when it gets one at a time. */
 const recordsPerSecondMax = 150
 const tokensPerBlock = 100
 const users = 8
@@ -46,7 +46,10 @@ export async function benchLatency(
   })
 }
 
-/** Submits each block when it is due, answered or not. Latencies count from then, so a stall shows in all that it delays. */
+/**
+ * Submits each block on schedule, without waiting for answers. Latency counts from the scheduled time, so a stall
+ * counts against every block that it delays.
+ */
 async function submitSteadily(
   client: LedgerClient,
   blocks: readonly Uint8Array[],

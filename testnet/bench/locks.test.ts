@@ -1,15 +1,17 @@
-// What each party computes for a channel, counted in channels that ran: a rule that comes to cost another signature shows here.
+// Counts each party's cryptographic operations in real channels, so that a rule change that adds a signature fails
+// here.
 import { describe, expect, it } from 'vitest'
 import { type Counts, countedCalls } from './counted-channel.ts'
 import { measureFlatness, measurePhases } from './locks.ts'
 
-/** Those that are not named are none. */
+/** Fills in 0 for the operations that are not named. */
 const counts = (named: Partial<Counts>): Counts =>
   Object.fromEntries(countedCalls.map(call => [call, named[call] ?? 0])) as Counts
 
 const expected = (n: number, isVerifiable: boolean) => ({
   setup: {
-    // terms and payment 0; the chain is computed down to its anchor, and once more if its client begins to read it
+    // The client signs the terms and payment 0. It computes the chain once down to its anchor, and again when it starts
+    // to pay.
     client: counts({
       'signatures made': 2,
       'signatures verified': 1,
@@ -31,7 +33,8 @@ const expected = (n: number, isVerifiable: boolean) => ({
       'signatures made': 1,
       'signatures verified': 1,
       'locked signatures opened': n,
-      // the released one at the close and as the chain opens; where locks are not checked, all that opened besides
+      // The released signature is verified at the close and when the chain opens. A suite that cannot verify locks also
+      // verifies each opened one.
       'locked signatures verified': isVerifiable ? 2 : n + 2,
     }),
     bank: counts({}),

@@ -24,7 +24,7 @@ interface PhaseCost {
   readonly counts: Readonly<Record<Party, Counts>>
 }
 
-/** Processor time, not time on the wall: nothing here waits, and what else the machine does must not count. */
+/** Measures processor time rather than wall time, so that other load on the machine does not count. */
 const timed = <T>(run: () => T): { readonly ms: number; readonly result: T } => {
   const before = process.cpuUsage()
   const result = run()
@@ -35,7 +35,9 @@ const timed = <T>(run: () => T): { readonly ms: number; readonly result: T } => 
 const less = (after: Counts, before: Counts | undefined): Counts =>
   Object.fromEntries(countedCalls.map(call => [call, after[call] - (before?.[call] ?? 0)])) as Counts
 
-/** What `run` costs a channel; without one before, all that the channel has cost since it was agreed on. */
+/**
+ * Returns what `run` costs. If `channel` is undefined, `run` creates it, and everything that it has cost so far counts.
+ */
 function costOf(channel: CountedChannel | undefined, run: () => CountedChannel): [CountedChannel, PhaseCost] {
   const [bytes, before] = [channel?.bytes ?? 0, channel?.counts()]
   const { ms, result } = timed(run)
@@ -71,7 +73,7 @@ const described = (counts: Counts): string => {
 
 /** Rows of one suite beside the paper's, and each party's calls. */
 function phaseRows(suite: LockSuiteName): BenchRow[] {
-  // the first channel pays for tables and compilation, the median of the next ones is shown
+  // A warm-up channel absorbs the cost of tables and compilation. The rows show the median of the later rounds.
   const rounds = suite === 'bls' ? 3 : 9
   measurePhases(suite, paperPayments, 'warm')
   const runs = Array.from({ length: rounds }, (_, round) => measurePhases(suite, paperPayments, `${suite} ${round}`))
@@ -98,7 +100,7 @@ function phaseRows(suite: LockSuiteName): BenchRow[] {
   return [...times, ...calls]
 }
 
-/** Where the last payments of channels are measured: channels of a power of ten of payments, as long as the suite's speed allows. */
+/** The longest channel measured in each suite, in payments. Slower suites get shorter channels. */
 const longest = { xor: 10_000, schnorr: 100_000, bls: 100 } as const satisfies Record<LockSuiteName, number>
 /** Payments that a mean is taken of: fewer if they are slow. */
 const samplesOf = { xor: 1_000, schnorr: 1_000, bls: 20 } as const satisfies Record<LockSuiteName, number>
@@ -111,7 +113,7 @@ interface PaymentCost {
   readonly payments: number
 }
 
-/** Payments between two looks at what else the process is asked to do. */
+/** The event loop gets a turn after this many payments, so that an interrupt is noticed. */
 const turnPayments = 1_000
 
 async function payOn(channels: readonly CountedChannel[], count: number, signal: AbortSignal): Promise<void> {
@@ -133,8 +135,8 @@ function measureWindow(channels: readonly CountedChannel[], window: number, labe
 }
 
 /**
- * Cost of the last payments in channels of 10, 100, … up to `paymentsMax` payments, all of which are made; the longest also tells of its start and
- * its middle. Each cost is the mean of `samples` payments. Ends early if the signal is aborted.
+ * Yields the cost of the last payments in channels of 10, 100, … up to `paymentsMax` payments, and of the first and
+ * middle ones in the longest channel. Each cost is the mean of `samples` payments. Ends early if the signal aborts.
  */
 export async function* measureFlatness(
   suite: LockSuiteName,

@@ -1,4 +1,4 @@
-// This ledger and another in turns, so that a machine that becomes faster or slower favours neither.
+// Benchmarks this ledger and another in alternating rounds, so that changes in the machine's speed affect both alike.
 
 import { percentile, rounded } from '../../cli/terminal/statistics.ts'
 import { unlessAborted } from '../../node/common/runtime/interrupt.ts'
@@ -12,9 +12,12 @@ import { type Contender, fullLoad, measureThroughput, mebibytes, perMillion, typ
 
 const rounds = 5
 const inFlight = [256, 64, 1]
-/** V8 compiles a function after so many calls, not after so many seconds. Seconds would leave a slow machine cold. */
+/**
+ * The warm-up is a number of blocks, because V8 optimizes a function after a number of calls. A fixed time would leave
+ * a slow machine cold.
+ */
 const warmUp = { blocks: 8_000, inFlight: 64 }
-/** Seconds of each load before it counts: its first blocks all come at once. */
+/** The unmeasured start of each load, in seconds, while its first blocks all arrive at once. */
 const rampSeconds = 3
 
 /** What one ledger did between its start and its end. */
@@ -30,7 +33,10 @@ interface Figures {
   readonly medianMs: number
   /** Of the validators alone. */
   readonly cpuSecondsPerMillionTokens: number
-  /** The same with the client. Ours sends to every validator and checks proofs; CometBFT's nodes gossip instead. */
+  /**
+   * The same, including the client. Our client sends to every validator and checks proofs, whereas CometBFT's nodes
+   * gossip.
+   */
   readonly allCpuSecondsPerMillionTokens: number
 }
 
@@ -160,7 +166,7 @@ export async function benchAgainstCometbft(
   await runCometbft('version')
   return onBenchNetwork(validators, progress, signal, async bench => {
     const { preparedPerSecond } = fullLoad
-    // one at a time, a network decides less than a quarter as many
+    // With one block in flight, a network decides less than a quarter of its full load.
     const fullLoads = sum(inFlight.map(count => Math.min(1, count / 4)))
     const loadSeconds = warmUp.blocks / preparedPerSecond + fullLoads * (rampSeconds + seconds)
     // signing takes longer than a round, so all rounds get the same blocks

@@ -24,13 +24,14 @@ interface Pricing {
 }
 
 /**
- * Returns how many base values a user orders at a time. Few, and unlike the others', so that every measurement has its
- * share of orders. Without denominations, a high price takes so many tokens that a user orders for fewer purchases.
+ * Returns how many base values a user orders at a time. Orders are small and differ between users, so that withdrawals
+ * are spread over every measurement. Without denominations, a high price needs many tokens, so an order covers fewer
+ * purchases.
  */
 const purseOf = (user: number, { price, denominations }: Pricing): number =>
   denominations ? (40 + 2 * user) * price : Math.max(200 + 10 * user, 3 * price)
 
-/** Yields a user's purchases without end. Their times number the purchases of all users. */
+/** Yields a user's purchases without end. `time` is the purchase's index among those of all users. */
 function* purchases(user: number, price: bigint): Generator<Purchase> {
   for (let place = user; ; place += users) {
     const vendor = vendors[place % vendors.length]!
@@ -41,7 +42,7 @@ function* purchases(user: number, price: bigint): Generator<Purchase> {
 const plansOf = ({ tokenValue, files }: Market, pricing: Pricing): CustomerPlan[] =>
   Array.from({ length: users }, (_, user) => ({
     name: `user-${user + 1}`,
-    // each measurement brings its own
+    // `buyFor` supplies the purchases for each measurement.
     purchases: [],
     isHonest: true,
     auditors: [files.auditors[user % files.auditors.length]!.name],
@@ -76,7 +77,8 @@ async function buyFor(
   signal.throwIfAborted()
   const failed = outcomes.find(({ result }) => result !== 'delivered')
   if (failed) throw new MupibError('refused', `a purchase ended as ${failed.result}: ${failed.reason ?? 'no answer'}`)
-  // a rate counts what ended in time, but latencies must include those that a stall has held up
+  // Throughput counts only purchases that ended in time. Latencies must also include those that a stall delayed past
+  // the end.
   return { delivered: outcomes.slice(first, rate === undefined ? last : undefined), measured }
 }
 

@@ -24,7 +24,7 @@ import type { BenchRow } from './row.ts'
 /** As many token blocks as a ledger block has under full load. */
 const blocksPerUser = 32
 const tokensPerUser = blocksPerUser * tokensPerBlock
-/** What the default retention of 45 days leaves of a history of two and a half years. */
+/** The share of tokens that the default retention of 45 days keeps, of a history of two and a half years. */
 const liveShare = 1 / 20
 const dayMs = 86_400_000
 const MiB = 2 ** 20
@@ -63,7 +63,7 @@ async function buildHistory(
   }
 }
 
-/** Makes the process print the most memory that it has had as its last line, on systems that tell. */
+/** A preload that prints /proc/self/status at exit, where that exists. It includes the process's peak memory. */
 const tellPeak = `data:text/javascript,import fs from 'node:fs'
 process.on('exit', () => fs.existsSync('/proc/self') && console.error(fs.readFileSync('/proc/self/status', 'utf8')))`
 

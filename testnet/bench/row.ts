@@ -7,7 +7,7 @@ import { csv } from '../../node/common/runtime/csv.ts'
 export interface BenchOptions {
   /** How long it measures; some do so more than once. */
   readonly seconds: number
-  /** Seconds of load before that. Programs are compiled while they run, and reach their speed only then. */
+  /** Seconds of load before the measurement, in which V8 optimizes the programs. */
   readonly warmUp: number
   readonly validators: number
   /** Processes among which the users of `purchases` are divided; default 1. */

@@ -6,7 +6,7 @@ import type { BenchOptions, BenchRow } from './row.ts'
 
 type Bench = (options: BenchOptions, progress: Progress, signal: AbortSignal) => Promise<BenchRow[]>
 
-// loaded when they run: their names alone are wanted by every help
+// Each benchmark is imported only when it runs, because every help text needs this list of names.
 const benches: Readonly<Record<string, Bench>> = {
   throughput: async (...run) => (await import('./throughput.ts')).benchThroughput(...run),
   cometbft: async (...run) => (await import('./peer.ts')).benchAgainstCometbft(...run),
@@ -31,7 +31,7 @@ const benches: Readonly<Record<string, Bench>> = {
 
 export const benchNames: readonly string[] = Object.keys(benches)
 
-/** Run only by name: they take gigabytes of disk, a program that few have, or a picture of their own. */
+/** These run only when named, because they need gigabytes of disk or an extra program, or draw their own picture. */
 export const onRequest: readonly string[] = ['history', 'cometbft', 'engines', 'postgres']
 
 /** These kill a validator, and wait for verdicts of the others. */
@@ -49,7 +49,7 @@ const ignoring: Readonly<Record<keyof BenchOptions, readonly string[]>> = {
   warmUp: ['cometbft', 'idle', 'engines', 'sync-live', 'sizes', 'console', 'locks', 'claims', 'crypto'],
 }
 
-/** Throws `usage` if an option was given that a benchmark does not read, lest its figure be reported under that option. */
+/** Throws `usage` for an option that the benchmark ignores, so that nobody attributes the result to that option. */
 export function checkGiven(name: string, isGiven: (option: string) => boolean): void {
   for (const [option, names] of Object.entries(ignoring))
     if (isGiven(option) && names.includes(name))

@@ -14,7 +14,10 @@ import { BlockLoad, prepareBlocks, tokensPerBlock } from './load/block-load.ts'
 import { extendOffline } from './load/offline-ledger.ts'
 import type { BenchOptions, BenchRow } from './row.ts'
 
-/** So many tokens are decided, whatever the time: a store compacts what it has written. */
+/**
+ * The load is a fixed number of tokens for each requested second, however long it takes, because compaction makes a
+ * store's size depend on how much was written.
+ */
 const tokensPerSecond = 10_000
 const blocksInFlight = 64
 
@@ -36,7 +39,8 @@ async function prunedBytes(files: NetworkFiles, time: number): Promise<number> {
 
 /** Rows: bytes per token of records, stores and traffic. */
 export async function benchSizes(options: BenchOptions, progress: Progress, signal: AbortSignal): Promise<BenchRow[]> {
-  // Long enough for the slowest machine, and short enough that the idle blocks up to then take little space.
+  // Tokens must stay valid until the slowest machine has spent them, but expire soon enough that the idle blocks until
+  // then take little space.
   const expiryMs = (300 + 10 * options.seconds) * 1_000
   const measure = async (bench: BenchNetwork): Promise<BenchRow[]> => {
     const blocks = await prepareBlocks(bench, options.seconds, tokensPerSecond, progress)

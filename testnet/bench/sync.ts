@@ -1,4 +1,5 @@
-// How fast a validator that was away catches up, next to the rate at which the others went on without it.
+// Measures how fast a validator catches up after downtime, compared with the rate at which the others decided without
+// it.
 
 import { nodeEvents } from '../../cli/terminal/node-events.ts'
 import { rounded } from '../../cli/terminal/statistics.ts'
@@ -15,7 +16,7 @@ import { blocksFor, fullLoad } from './throughput.ts'
 
 const { blocksInFlight } = fullLoad
 
-/** Resolves when the validator at this address has the final block of a height, which may move. */
+/** Resolves when the validator at `http` has reached `height()`, which may grow meanwhile. */
 async function reachHeight(http: string, height: () => number, signal: AbortSignal): Promise<void> {
   const stop = new AbortController()
   try {
@@ -63,7 +64,7 @@ export async function benchSync(options: BenchOptions, progress: Progress, signa
   })
 }
 
-/** Rows: how long it takes to draw level with others that go on, at one small block after another. Throws `timeout`. */
+/** Rows: how long a validator takes to catch up while the others keep deciding small blocks. Throws `timeout`. */
 export function benchSyncLive(
   { seconds, validators }: BenchOptions,
   progress: Progress,

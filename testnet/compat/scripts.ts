@@ -8,7 +8,7 @@ import { exhaustiveCases } from '../search/consensus/twins.ts'
 export interface Translation {
   /** Arguments of `mupib`, for each command in turn. */
   readonly commands: readonly (readonly string[])[]
-  /** The script failed if it found a planted bug, whereas a search then succeeds. */
+  /** True if the old script failed when it found a planted bug. Today's search succeeds in that case. */
   readonly failsOnFind?: boolean
 }
 
@@ -57,7 +57,7 @@ function campaign({ seeds: count, from = '1', minutes = count ? undefined : '1',
 
 function twins({ sampled, from = '1', twins, case: chosen, bug, jobs }: Given): Translation {
   if (twins && !sampled) throw new MupibError('usage', '--twins goes with --sampled')
-  // without a number of twins, the first seeds stand for the exhaustive cases
+  // Without `--twins`, the search's first seeds are the exhaustive cases, so sampled seeds start after them.
   const offset = sampled && !twins ? exhaustiveCases : 0
   const all = sampled ? seedRange(from, sampled, offset) : `0-${exhaustiveCases - 1}`
   const options = { twins: twins ?? true, seeds: chosen ? seedRange(chosen, '1', offset) : all, bug, jobs }
@@ -97,10 +97,10 @@ export function translate(script: ScriptName, args: readonly string[]): Translat
   }
 }
 
-/** With this code a script of the simulator said that nothing was put to the test. */
+/** The exit code with which the old `sim` scripts reported an inconclusive run. */
 const formerUnknown = 3
 
-/** Returns the code with which the script ended where today's command ends with `code`. */
+/** Converts the exit code of today's command to that of the old script. */
 export function formerExitCode(script: ScriptName, { failsOnFind }: Translation, code: number): number {
   if (failsOnFind && code === exitCodes.done) return exitCodes.refused
   if (failsOnFind && code === exitCodes.refused) return exitCodes.done

@@ -23,7 +23,7 @@ import { runProgram } from '../shared/run-program.ts'
 import { openScratch, type Scratch } from '../shared/scratch.ts'
 import { openNetworkConsole } from './open.ts'
 
-/** Stands before a validator and changes one byte of every certificate that it shows. */
+/** Starts a proxy for a validator that changes one byte of every finality certificate. */
 async function startLiar(validator: string): Promise<{ url: string; close(): void }> {
   const bent = (text: string): string =>
     text.replace(/("finality":"[0-9a-f]*)([0-9a-f])"/, (_, before, digit) => `${before}${digit === '0' ? '1' : '0'}"`)
@@ -41,7 +41,7 @@ async function startLiar(validator: string): Promise<{ url: string; close(): voi
   return { url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`, close }
 }
 
-/** Asks as the page does. */
+/** Calls the console's API as the page does. */
 async function ask<T>(server: ConsoleServer, path: string, body?: unknown): Promise<T> {
   const { origin, hash } = new URL(server.url)
   const headers = { authorization: `Bearer ${hash.slice(1)}`, 'content-type': 'application/json' }
@@ -202,7 +202,7 @@ describe.skipIf(!chromium)(`the console in Chromium${chromiumNote}`, () => {
         error: { code: 'not_found' },
       })
     } finally {
-      // or its page would go on asking, and complain
+      // Leave the page first, or it would keep polling the closed console and log errors.
       await browser.goto(server.url)
       await deceived.close()
       liar.close()
@@ -276,7 +276,7 @@ describe.skipIf(!chromium)(`the console in Chromium${chromiumNote}`, () => {
     expect(browser.complaints).toEqual([])
   })
 
-  // last, because a search tries addresses that are not there
+  // This test runs last, because a search requests addresses that do not exist, which the browser logs as errors.
   test('finds users whose names look like a block or a token', async () => {
     const users = ['77777', 'bob-1-2']
     const trace = path.join(scratch.folder, 'names.csv')

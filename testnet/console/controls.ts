@@ -1,4 +1,5 @@
-// The controls of the console: each breaks or mends the network as the command of the same name does, and is noted as a step.
+// The console's controls. Each breaks or heals the network like the command of the same name, and is recorded as a
+// step.
 import type { FastifyInstance } from 'fastify'
 import * as z from 'zod'
 import type { Now } from '../../cli/console/api.ts'
@@ -33,7 +34,7 @@ export type Control = z.infer<typeof control>
 export class Controls {
   readonly #dir: string
   readonly #steps = new Steps()
-  /** Two tabs may ask at once. */
+  /** Serializes controls, because two browser tabs may send them at once. */
   readonly #turn = new Mutex()
   #isChecking = false
 
@@ -56,7 +57,10 @@ export class Controls {
     api.get('/steps', () => ({ experiment: this.#steps.experiment(this.#network) }))
   }
 
-  /** Adds what only the machine knows: which processes stand still, and what was broken by hand. */
+  /**
+   * Adds to the page's state what validators cannot report themselves: which of them are paused, and which faults the
+   * user has injected.
+   */
   amend(now: Now): Now {
     if (!this.#isChecking && this.#steps.open().length > 0) void this.#noticeMended()
     const isUnclear = now.validators.some(({ state }) => state === 'silent')
@@ -69,7 +73,7 @@ export class Controls {
     return { ...now, validators, faults: this.#steps.faults() }
   }
 
-  /** Ends the steps that somebody has mended with a command. */
+  /** Ends the steps whose fault the user has undone from the command line. */
   async #noticeMended(): Promise<void> {
     const steps = this.#steps
     const notice = async (): Promise<void> => {
@@ -83,7 +87,7 @@ export class Controls {
       if (links.every(({ rules }) => Object.keys(rules).length === 0)) for (const key of ofLinks) steps.end(key)
     }
     this.#isChecking = true
-    // the relay may be away, and is asked again with the next look
+    // Ignore errors: the relay may be down, and the page's next poll asks again.
     await this.#turn.run(notice).catch(() => {})
     this.#isChecking = false
   }
@@ -102,14 +106,14 @@ export class Controls {
         const { nodes: some, ms } = asked
         const all = this.#network.validators.map(({ name }) => name)
         const relay = RelayClient.byHand(this.#network)
-        // one delay at a time, as in the steps
+        // A new delay replaces the previous one on all links, because the steps record only one delay at a time.
         await addDelayTo(relay, directionsOf(all), some.length === 0 ? ms : 0, 0)
         if (some.length > 0) await addDelayTo(relay, directionsBetween(some, all), ms, 0)
         const links = some.length === 0 ? 'all' : { of: some }
         return steps.begin('delay', `${names || 'all links'} ${ms} ms late`, { delay: { links, by: `${ms}ms` } })
       }
       default:
-        // one that is dead already must not spare the others
+        // Act on every node, even if the action fails for one that is already dead.
         return shutDown(...asked.nodes.map(name => () => this.#onProcess(asked, name)))
     }
   }

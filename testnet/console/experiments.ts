@@ -1,4 +1,5 @@
-// Experiments from the page: what ships, starting one as a process of its own, watching it, and opening reports.
+// The console's routes for experiments: list the shipped ones, start one as a process, show its progress, and serve
+// reports.
 import { type ChildProcess, spawn } from 'node:child_process'
 import { createHmac, randomBytes } from 'node:crypto'
 import * as fs from 'node:fs'
@@ -11,12 +12,12 @@ import { createFolder, defaultParent, runFiles } from '../experiments/folder.ts'
 import { shippedExperiments, shippedNames } from '../experiments/library.ts'
 import { programFile } from '../network/process-table.ts'
 
-/** A run that left a report, is on its way there, or failed. */
+/** A run that is in progress, has left a report, or has failed. */
 export interface ExperimentRun {
   /** Its folder. */
   readonly name: string
   readonly isRunning: boolean
-  /** What it said last, if there is no report. */
+  /** The run's last line of progress, if it has no report. */
   readonly progress: string
   /** Address of its report; empty if there is none. */
   readonly report: string
@@ -30,15 +31,18 @@ export interface ExperimentList {
 
 const wanted = z.strictObject({ name: z.string(), engine: z.enum(['simulated', 'real']) })
 const runsShown = 30
-/** As the report itself says; the browser also keeps it apart from this page. */
+/** The report's own content security policy, plus `sandbox`, which isolates it from the console's page. */
 const reportPolicy = "default-src 'none'; style-src 'unsafe-inline'; img-src data:; sandbox"
 
 export class Experiments {
-  /** A report opens in a tab of its own, which sends no secret: its address holds one that is good for this report only. */
+  /**
+   * The key for report tickets. A report opens in a new tab, which cannot send the console's secret, so its URL has a
+   * ticket for that report only.
+   */
   readonly #key = randomBytes(32)
   #process: ChildProcess | undefined
   #folder = ''
-  /** Reading them takes a third of a second, and the page asks every second. */
+  /** A cache of the shipped experiments. Reading them takes a third of a second, and the page polls every second. */
   #shipped: ExperimentList['shipped'] | undefined
   #progress = ''
 
@@ -66,7 +70,7 @@ export class Experiments {
     })
   }
 
-  /** Ends the one that runs; it cleans up after itself. */
+  /** Stops the running experiment, which cleans up after itself. */
   close(): void {
     this.#process?.kill('SIGTERM')
   }

@@ -10,7 +10,7 @@ import { Experiments } from './experiments.ts'
 
 const page = new URL('./page/main.tsx', import.meta.url)
 
-/** Opens it on loopback; its address holds the secret that it needs. */
+/** Opens the console on loopback. Its URL contains the secret that its API requires. */
 export function openNetworkConsole(network: NetworkFiles): Promise<ConsoleServer> {
   const { dir, genesisFile } = network
   const validators = network.validators.map(({ name, runFile }) => ({ name, http: () => readRunFile(runFile)?.http }))

@@ -1,4 +1,5 @@
-// What somebody broke by hand, and when it was mended: shown beside its effects, and written as an experiment file that repeats it.
+// Records the faults that the user injects in the console, and when they end. The page shows them, and can save them as
+// an experiment file.
 import { stringify } from 'yaml'
 import type { Fault } from '../../cli/console/api.ts'
 import type { NetworkFiles } from '../network/folders.ts'
@@ -7,7 +8,7 @@ import type { NetworkFiles } from '../network/folders.ts'
 export type GivenFault = Readonly<Record<string, unknown>>
 
 interface Step extends Fault {
-  /** What a later step ends: `kill v2`, `links`. */
+  /** Identifies what is broken, such as `process v2` or `partition`, so that a later step can end it. */
   readonly key: string
   readonly given: GivenFault
 }
@@ -18,13 +19,13 @@ const timeText = (ms: number): string => `${Math.max(0, Math.round(ms))}ms`
 export class Steps {
   #steps: readonly Step[] = []
 
-  /** Notes that something broke; what has the same key ends with it. */
+  /** Records the start of a fault, and ends any open step with the same key. */
   begin(key: string, text: string, given: GivenFault): void {
     this.end(key)
     this.#steps = [...this.#steps, { key, text, given, from: Date.now() }].slice(-stepsMax)
   }
 
-  /** Notes that it is mended. */
+  /** Records the end of the fault with this key. */
   end(key: string): void {
     const now = Date.now()
     this.#steps = this.#steps.map(step => (step.key === key && step.to === undefined ? { ...step, to: now } : step))
@@ -35,7 +36,7 @@ export class Steps {
     return this.#steps.filter(({ to }) => to === undefined).map(({ key }) => key)
   }
 
-  /** Notes what was over at once. */
+  /** Records a momentary fault. */
   once(text: string, given: GivenFault): void {
     this.begin(text, text, given)
     this.end(text)
@@ -45,7 +46,7 @@ export class Steps {
     return this.#steps.map(({ text, from, to }) => ({ text, from, ...(to === undefined ? {} : { to }) }))
   }
 
-  /** The text of an experiment with the same faults at the same distances. */
+  /** Returns an experiment file with the same faults and the same timing. */
   experiment({ names: { validators, auditors, byzantine } }: NetworkFiles): string {
     const start = this.#steps[0]?.from ?? Date.now()
     const end = Math.max(Date.now(), ...this.#steps.map(({ to }) => to ?? 0))

@@ -1,4 +1,5 @@
-// Every experiment that ships in one report: each with its own runs, and one that an engine gives in part spoils nothing.
+// Tests the report of all shipped experiments: each gets its own runs, and one that an engine supports only in part
+// does not fail the whole.
 import { expect, test } from 'vitest'
 import { allReport } from './all.ts'
 import { findExperiment } from './library.ts'

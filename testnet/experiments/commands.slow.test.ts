@@ -28,7 +28,7 @@ const experiment = (...args: string[]) => {
   return within(words.join(' '), runProgram(words))
 }
 
-/** A new process spends most of a short simulation on compiling. */
+/** Runs the command in this process, because a new one would spend most of a short simulation on compiling. */
 const here = (...args: string[]) => runHere('experiment', ...args, '--quiet')
 
 const errorOf = (errors: string): unknown => JSON.parse(errors.trim().split('\n').at(-1)!).error

@@ -1,4 +1,5 @@
-// The pages on experiments say what the code does: keys, faults by engine, rules, adversaries, and examples that can be read.
+// Checks the pages on experiments against the code: keys, faults by engine, rules, adversaries, and that the examples
+// parse.
 import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import * as z from 'zod'

@@ -1,4 +1,5 @@
-// The experiments that ship: each can be read, says what it is about, fits both engines' time, and together they try every fault.
+// Tests the shipped experiments: each parses, describes itself and fits both engines' time, and together they cover
+// every fault.
 import * as fs from 'node:fs'
 import * as os from 'node:os'
 import * as path from 'node:path'

@@ -1,4 +1,4 @@
-// Purchases at their times: whatever was due is told of, once, also when it could not be made.
+// Tests scheduled purchases: each one that was due is reported exactly once, even if it could not be made.
 import { expect, test } from 'vitest'
 import { pause } from '../shared/waiting.ts'
 import { type Customer, shop } from './shop.ts'

@@ -57,7 +57,7 @@ const visibleOptions = (command: Command): Option[] => command.options.filter(({
 const optionLine = (option: Option): string =>
   `${code(option.flags)}: ${meaningOf(option, machineDefaults[option.long ?? ''])}`
 
-/** Lists a command. An option that is the last one `described` under its flag is only named. */
+/** Formats a command. If an option was last described with the same text, it is only named, under "as above". */
 function commandItem(command: Command, described: Map<string, string>): string {
   const operands = command.registeredArguments
   const lines = operands

@@ -1,4 +1,4 @@
-// What each key of each config file means. pages.test.ts holds the keys and the defaults to the real readers.
+// The meaning of each key of each config file. pages.test.ts checks the keys and defaults against the real readers.
 import { channelLimits } from '../../node/common/channel/limits.ts'
 import { defaultLimits } from '../../proto/genesis.ts'
 import { limits } from '../../proto/limits.ts'

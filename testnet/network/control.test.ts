@@ -1,4 +1,5 @@
-// Finding and ending processes: by their command line and nothing else, the deaf and the paused included.
+// Tests finding and stopping processes by their command line alone, including paused ones and those that ignore
+// SIGTERM.
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import * as fs from 'node:fs'
@@ -31,7 +32,7 @@ afterEach(() => {
 
 const idle = 'setInterval(() => {}, 1e6)'
 
-/** A process with the command line of an actor, which says a word when it has come so far. */
+/** Starts a process with an actor's command line, and waits until it has run `code`. */
 async function bystander(command: readonly string[], code = idle, cwd = path.join(home, 'net')): Promise<ChildProcess> {
   const child = spawn(process.execPath, ['-e', `${code};console.log('up')`, 'mupib.js', ...command], {
     cwd,
@@ -127,7 +128,7 @@ test.skipIf(process.platform !== 'linux')('a process that was killed has let go 
   const listening = path.join(home, 'listening')
   const listen = `require('net').createServer().listen(${steadyPort}, '127.0.0.1', function () {
     require('fs').writeFileSync(${JSON.stringify(listening)}, '') })`
-  // takes a while to give back, and until then files and sockets stay open
+  // Freeing this much memory takes a while, and the process's files and sockets stay open until then.
   const memory = 'globalThis.held = Array.from({ length: 8 }, () => Buffer.alloc(64 << 20, 1))'
   await bystander(actor.command, `${listen};${memory}`)
   await eventually(() => expect(fs.existsSync(listening)).toBe(true))
@@ -179,7 +180,7 @@ describe.skipIf(process.platform !== 'linux')('a process is found', () => {
     const validator = await bystander(['node', 'start', '--config', 'config.json'], idle, validators[0]!.folder)
     const service = await bystander(['--dir=net', 'bank', 'serve'], idle, home)
     expect(found(dir)).toEqual([[validator.pid], [service.pid]])
-    // commands about it are not it
+    // A command that only mentions the service is not the service.
     await bystander(['--dir', 'net', 'testnet', 'restart', 'bank', 'serve'], idle, home)
     expect(found(dir)).toEqual([[validator.pid], [service.pid]])
     expect(processesOf({ ...bank, folder: path.join(home, 'elsewhere') })).toEqual([])

@@ -1,4 +1,4 @@
-// Who has no business on the network, and who behaves badly on it: refused or cut off, while the network goes on as if nothing were.
+// Tests that validators refuse strangers and disconnect misbehaving peers, while the network keeps deciding.
 
 import { randomBytes } from 'node:crypto'
 import * as path from 'node:path'

@@ -80,7 +80,7 @@ test(
     await load.more(8, 'verdicts of four')
     await killActor(network.actor(dead!))
     const views = await Promise.all(survivors.map(name => network.get<{ view: number }>(name, '/status')))
-    // it may have voted one view ahead of them
+    // The dead validator may have voted one view ahead of the survivors.
     const lastVoted = Math.max(...views.map(({ view }) => view)) + 1
     const endsOfItsViews = async (name: string): Promise<string[]> => {
       const ends: string[] = []

@@ -73,7 +73,7 @@ test(
         })
     const users = [...new Set(purchases.map(({ user }) => user))]
     for (const user of users) expect(real(user)).toEqual(expected(user))
-    // the trace is one that has something to say: users are caught, and wait
+    // Check that the trace is meaningful: some users are caught, and some purchases wait.
     expect(simulated.answers.some(({ gamma }) => gamma > 0)).toBe(true)
     expect(new Set(simulated.answers.map(({ answer }) => answer)).size).toBe(3)
   },

@@ -41,7 +41,10 @@ function runWithFileLimit(actor: Actor, limitKiB: number): Promise<ProgramResult
   return runToEnd('bash', ['-c', limited, process.execPath, programFile, ...actor.command], options)
 }
 
-/** Has verdicts made without v4, so that the votes of all others count. One that comes too late is not kept. */
+/**
+ * Gets verdicts without v4, so that every other validator's votes are needed and stored. A vote that arrives after the
+ * quorum is not kept.
+ */
 async function needVotesOfOthers(load: Load): Promise<void> {
   await stopActor(network.actor('v4'))
   await load.more(8, 'verdicts without v4')

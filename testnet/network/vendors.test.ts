@@ -1,4 +1,4 @@
-// Vendors that join a running network.
+// Tests vendors that join a running network.
 import * as fs from 'node:fs'
 import * as os from 'node:os'
 import * as path from 'node:path'

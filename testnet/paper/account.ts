@@ -1,5 +1,6 @@
-// One user's account at a simulated auditor: the auditor's own rules, trust and risk. The ledger is a rule of three lines: a token spent again is a
-// duplicate that is charged, every other one is valid, consumed unless its transaction is pending in a block that holds an invalid one.
+// One user's account at a simulated auditor, using the real auditor's rules for trust and risk. The ledger is reduced
+// to one rule: a reused token is a duplicate and is charged to the user. Every other token is valid, and is consumed
+// unless its payment is pending in a block with an invalid token.
 
 import {
   createUserState,
@@ -20,7 +21,10 @@ import { spentAgainCount } from '../load/trace/double-spend.ts'
 /** A purchase as the account keeps it. */
 export interface AccountPurchase {
   readonly tokens: number
-  /** Of these, spent again or bad in another way: the ledger will find them invalid, and charge them. */
+  /**
+   * How many of the tokens are reused, altered or forged. The ledger will find them invalid and charge them to the
+   * user.
+   */
   readonly invalid: number
   answer: 'approved' | 'declined' | undefined
   hasWaited: boolean
@@ -64,12 +68,17 @@ export class Account {
     return this.#trustState
   }
 
-  /** The most tokens that were ever delivered for and not yet decided: what the auditor could have lost at once. */
+  /**
+   * The most tokens that were ever accepted for delivered goods but not yet decided. The auditor could have lost that
+   * many at once.
+   */
   get largestExposure(): number {
     return this.#largestExposure
   }
 
-  /** Presents a payment of so many tokens, of which `doubleSpends` are to be spent again, and `bad` are altered or forged. */
+  /**
+   * Presents a payment of `tokens` tokens. Up to `doubleSpends` of them are reused, and `bad` are altered or forged.
+   */
   buy(tokens: number, doubleSpends: number, bad = 0): AccountPurchase {
     const invalid = bad + spentAgainCount(this.#spent, doubleSpends, tokens)
     const purchase: AccountPurchase = { tokens, invalid, answer: undefined, hasWaited: false, reason: undefined }
@@ -82,7 +91,7 @@ export class Account {
     return purchase
   }
 
-  /** Lets the ledger decide what awaits a verdict, and what follows from it, until nothing does. */
+  /** Decides the open block, and every block that follows from it, until none is open. */
   decide(onBlock: (block: DecidedBlock) => void): void {
     for (let block = this.#state.block; block; block = this.#state.block) onBlock(this.#decideBlock(block))
   }

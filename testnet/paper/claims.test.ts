@@ -1,4 +1,4 @@
-// The claims engine: that it tells true from false from undecided, on values that are known.
+// Tests on known values that statements are judged true, false or undecided correctly.
 import { describe, expect, test } from 'vitest'
 import { SeededRandom } from '../shared/random.ts'
 import { type Claim, type FigureSamples, judge } from './claims.ts'

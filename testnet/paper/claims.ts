@@ -1,5 +1,6 @@
-// What the first paper's section 7.2 claims of a figure, as statements about differences over seeds. A claim is a set of comparisons that all
-// have to come out above 0; together they are tested at 95 % (Bonferroni), so a claim with many of them is not the likelier to pass or fail.
+// Tests the statements that the first paper's section 7.2 makes about its figures. A statement is a set of comparisons,
+// each a difference over seeds whose mean must be above 0. They are tested together at 95 % (Bonferroni), so many
+// comparisons do not raise the chance of a false result.
 import { estimate, meanOf } from './statistics.ts'
 
 /** Values of one series: for each place on the x axis one value per seed, the seeds in the same order everywhere. */
@@ -11,14 +12,17 @@ export interface Samples {
 /** A statement about a figure. Series and places are named as the figure has them; without `series`, all of them. */
 export type Claim = {
   readonly text: string
-  /** It is about how far the means are from 0, whatever their signs. */
+  /** If true, the statement compares absolute values. */
   readonly isOfSize?: boolean
 } & (
   | { readonly kind: 'falls' | 'rises'; readonly series?: readonly string[]; readonly margin?: number }
-  /** At every place, or at those from one on. */
+  /** One series is above another at every x, or from `from` on. */
   | { readonly kind: 'above'; readonly higher: string; readonly lower: string; readonly from?: number }
   | { readonly kind: 'negative'; readonly series?: readonly string[] }
-  /** Loses more from the first place to a later one than the other does; in proportion: to its own mean at the first. */
+  /**
+   * One series drops more than another between the first x and `to`. If `isProportional`, each drop is relative to the
+   * series' first mean.
+   */
   | {
       readonly kind: 'falls faster'
       readonly faster: string
@@ -26,13 +30,13 @@ export type Claim = {
       readonly to: number
       readonly isProportional?: boolean
     }
-  /** One place of one series against all others. */
+  /** The series `at` has its extreme at `x`, compared with all other points of the series in `among`. */
   | { readonly kind: 'highest' | 'lowest'; readonly at: string; readonly x: number; readonly among: readonly string[] }
-  /** Every other place against the last one. */
+  /** Every point of a series is above, or below, its last point. */
   | { readonly kind: 'above last' | 'below last'; readonly series: readonly string[] }
-  /** At no place further from the first one's mean than by this share of it. */
+  /** No point differs from the first point's mean by more than `share` of that mean. */
   | { readonly kind: 'level'; readonly series?: readonly string[]; readonly share: number }
-  /** At every place that both have (from one on), below the series of that name in another figure. */
+  /** Each series is below its partner in another figure, at every x that both have, or from `from` on. */
   | {
       readonly kind: 'below figure'
       readonly figure: number
@@ -41,7 +45,7 @@ export type Claim = {
     }
 )
 
-/** A figure's values, as claims need them. */
+/** A figure's values, as statements need them. */
 export interface FigureSamples {
   readonly xs: readonly number[]
   readonly series: readonly Samples[]
@@ -51,7 +55,7 @@ export interface FigureSamples {
 interface Comparison {
   readonly where: string
   readonly differences: readonly number[]
-  /** A difference that cannot be larger than this is as good as none. */
+  /** If the difference's interval lies wholly at or below this margin, the comparison fails. */
   readonly margin: number
 }
 
@@ -59,17 +63,17 @@ export type ClaimOutcome = 'holds' | 'does not hold' | 'not decided'
 
 export interface JudgedClaim {
   readonly text: string
-  /** True if it is shown to hold; false if it does not, or where these seeds do not decide it. */
+  /** True if the statement is shown to hold. False if it does not hold, or if these seeds do not decide it. */
   readonly holds: boolean
   readonly outcome: ClaimOutcome
   readonly comparisons: number
-  /** The comparison that speaks most against the claim, with the interval of its difference. */
+  /** The comparison that speaks most against the statement, with the interval of its difference. */
   readonly weakest: { readonly where: string; readonly mean: number; readonly low: number; readonly high: number }
 }
 
 const familyError = 0.05
 
-/** Judges a claim; `figureOf` gives the values of another figure. */
+/** Judges a statement. `figureOf` returns the values of another figure. */
 export function judge(claim: Claim, samples: FigureSamples, figureOf: (figure: number) => FigureSamples): JudgedClaim {
   const comparisons = comparisonsOf(claim, claim.isOfSize ? sizesOf(samples) : samples, figureOf)
   const confidence = 1 - familyError / comparisons.length

@@ -1,4 +1,5 @@
-// Figures from settings to files: the same bytes from the same seeds, claims that can fail, pictures that stand alone.
+// Figures from settings to files: the same bytes from the same seeds, statements that can fail, pictures that stand
+// alone.
 import { readFileSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
 import { drawChart } from '../shared/chart.ts'

@@ -1,4 +1,5 @@
-// Runs figures: every setting once, however many figures need it, then series, claims and picture of each.
+// Runs the paper's figures. Each setting runs once, even if several figures need it; each figure then gets its series
+// and its judged statements.
 import { csv } from '../../node/common/runtime/csv.ts'
 import { runOnCores } from '../shared/worker-pool.ts'
 import { type ClaimOutcome, type FigureSamples, type JudgedClaim, judge } from './claims.ts'
@@ -11,7 +12,7 @@ import type { RunOrder } from './worker.ts'
 export interface FigurePoint {
   readonly x: number
   readonly mean: number
-  /** null if one seed alone does not give it. */
+  /** Null if there is only one seed. */
   readonly ci95: readonly [number, number] | null
 }
 
@@ -35,7 +36,7 @@ export interface FigureReport {
 }
 
 export interface FigureRun {
-  /** Left out, what each figure has. */
+  /** Defaults to each figure's own number of seeds. */
   readonly seeds?: number
   readonly slots: number
   readonly onProgress?: (line: string) => void
@@ -45,7 +46,7 @@ export interface FigureRun {
 export const figureNamed = (name: FigureName): Figure =>
   [...figures, earlyFigure].find(({ figure }) => figure === name)!
 
-/** A figure with those that its claims compare it with. */
+/** Returns a figure and the figures that its statements compare it with. */
 const withCompared = (figure: Figure): Figure[] => [
   figure,
   ...figure.claims.flatMap(claim => (claim.kind === 'below figure' ? [figureNamed(claim.figure)] : [])),
@@ -74,7 +75,7 @@ export async function runFigures(wanted: readonly Figure[], run: FigureRun): Pro
     series: settingsOf(figure).map((settings, at) => {
       const { of } = measures[measureOf(figure, at)]
       const valuesOf = (setting: Setting): number[] =>
-        // another figure may have asked for more
+        // Use only the first seeds, because another figure may have needed more of this setting.
         byKey
           .get(keyOf(setting))!
           .slice(0, run.seeds ?? figure.seeds)
@@ -118,7 +119,7 @@ function reportOf(
   }
 }
 
-/** How many claims came out in which way. */
+/** Counts the statements by outcome. */
 export function countOutcomes(reports: readonly FigureReport[]): Record<ClaimOutcome, number> {
   const counts: Record<ClaimOutcome, number> = { holds: 0, 'does not hold': 0, 'not decided': 0 }
   for (const { outcome } of reports.flatMap(({ claims }) => claims)) counts[outcome]++

@@ -1,5 +1,6 @@
-// Figures 3 to 12 of the first paper as settings and claims (section 7.2), in data. Where the paper is silent on a value, it is chosen here:
-// rates swept from 0.01 to 0.5, figure 10's ten costs, and the assumption under which figures 7 and 8 fall with the users.
+// Figures 3 to 12 of the first paper, as settings and statements (section 7.2). Where the paper gives no value, this
+// file chooses one: rates from 0.01 to 0.5, figure 10's ten costs, and the assumption under which figures 7 and 8 fall
+// as users are added.
 import type { Claim } from './claims.ts'
 import type { Measure } from './measures.ts'
 import type { Setting } from './setting.ts'
@@ -12,12 +13,12 @@ export interface FigureSeries {
   readonly label?: string
   /** Series of one panel share a picture; the others stand beside it. */
   readonly panel?: string
-  /** Where it is not the figure's. */
+  /** Overrides the figure's measure. */
   readonly measure?: Measure
   readonly change: Partial<Setting>
 }
 
-/** The paper's number, or `early` for the comparison that the paper has not. */
+/** The figure's number in the paper, or `early` for our own figure on checking early. */
 export type FigureName = number | 'early'
 
 export interface Figure {
@@ -29,14 +30,14 @@ export interface Figure {
   readonly base: Partial<Setting>
   readonly series: readonly FigureSeries[]
   readonly claims: readonly Claim[]
-  /** Seeds unless others are asked for: fewer if a run takes long, or has many users over whom it averages already. */
+  /** The default number of seeds. It is lower if a run is slow, or already averages over many users. */
   readonly seeds: number
   /** Panels whose values span powers of ten. */
   readonly logarithmic?: readonly string[]
 }
 
 const rates = [0.01, 0.02, 0.05, 0.1, 0.15, 0.2, 0.3, 0.4, 0.5] as const
-/** At q = 0 every model stays at W0: there curves begin, and nothing is compared. */
+/** At q = 0 every model stays at W0, so the curves start there, but no statement compares that point. */
 const ratesFromZero = [0, ...rates] as const
 const firstRate = rates[0]
 const costs = [1, 5, 10, 15, 20, 25] as const
@@ -81,7 +82,7 @@ const order = (suffix = '', where = '', from?: number): Claim[] =>
     ...(from === undefined ? {} : { from }),
   }))
 
-/** "Decreases rapidly, moderately, slowly": what is lost from the first value to another. */
+/** The paper's "decreases rapidly, moderately, slowly", tested as each model's drop from the first value to `to`. */
 const speeds = (to: number, between: string, suffix = '', isProportional = false): Claim[] =>
   (
     [
@@ -98,7 +99,7 @@ const speeds = (to: number, between: string, suffix = '', isProportional = false
   }))
 
 const ownUsers = 'independent users, q = 0.2'
-// with Table 2's q = 0.2 ninety users that share one W are blocked within the first slot
+// This panel uses q = 0.01: with Table 2's q = 0.2, ninety users that share one W are blocked within the first slot.
 const sharedUsers = 'one W for all, q = 0.01'
 const usersPanels: readonly (readonly [string, Partial<Setting>])[] = [
   [ownUsers, { sharing: 'own', doubleSpendRate: 0.2 }],
@@ -110,7 +111,7 @@ const figure7Series = inPanels(
 )
 const figure8Series = inPanels(models, usersPanels)
 
-/** A difference between two numbers of users that is less than this share is none. */
+/** A change by less than this share between two numbers of users counts as no change. */
 const usersMargin = 0.02
 
 const usersClaims = (series: readonly FigureSeries[]): Claim[] => [
@@ -161,7 +162,8 @@ const riskClaims = (direction: 'falls' | 'rises', along: string): Claim[] =>
     ),
   ])
 
-// The paper says "varied": once over the range of costs of its figure 4, once going on from figure 9's two.
+// The paper says only that the costs are "varied". We try two sets: the range of its figure 4, and one that continues
+// figure 9's two costs.
 const tenCosts = [1, 4, 6, 9, 12, 14, 17, 20, 22, 25] as const
 const tenLargerCosts = [10, 15, 20, 25, 30, 35, 40, 45, 50, 55] as const
 const costsSmall = 'costs 1 to 25'
@@ -208,7 +210,7 @@ const earlySeries: readonly FigureSeries[] = earlyPanels.flatMap(([panel, measur
   models.map(({ name, change }) => ({ name: `${name}, ${panel}`, label: name, panel, measure, change })),
 )
 
-/** Beyond the paper: a queue is checked when it reaches a share of W, holding nobody. */
+/** Not in the paper: the auditor submits a queue when it reaches a share of W, without making any payment wait. */
 export const earlyFigure: Figure = {
   figure: 'early',
   title: 'Checking a queue early, at a share of W',

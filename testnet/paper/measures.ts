@@ -3,7 +3,7 @@ import type { RunResult } from './setting.ts'
 
 const perHundred = (count: number, purchases: number): number => (purchases === 0 ? 0 : (100 * count) / purchases)
 
-/** Purchases that were not refused out of hand because their user is blocked. */
+/** Returns the number of purchases, except those refused because their user is blocked. */
 const taken = ({ purchases, blocked }: RunResult): number => purchases - blocked
 
 export const measures = {

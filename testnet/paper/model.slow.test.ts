@@ -63,7 +63,7 @@ describe('Proposition 2', () => {
     const corrected = printed - withholding * tokens * (1 - probability) ** payments
     expect(low).toBeLessThan(corrected)
     expect(high).toBeGreaterThan(corrected)
-    // the printed form leaves it out, and is refuted where such blocks are not rare
+    // The paper's printed form omits that term, and is refuted where such blocks are common.
     if (probability < 0.2) expect(low > printed || high < printed).toBe(true)
   })
 })

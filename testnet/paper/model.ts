@@ -38,12 +38,12 @@ class Tally {
     this.#risk += risk
   }
 
-  /** `accountSlots`: over how many ends of a slot W is averaged. */
+  /** `accountSlots` is the number of accounts times the number of slots, over which W is averaged. */
   result(accountSlots: number, withholdingBp: number): RunResult {
     const count = (is: (purchase: AccountPurchase) => boolean): number => this.#purchases.filter(is).length
     const delivered = (hasWaited: boolean): number =>
       count(purchase => purchase.answer === 'approved' && purchase.hasWaited === hasWaited)
-    // what is still queued at the end has been paid for too
+    // Include payments still queued at the end, because the auditor has paid for them too.
     const approved = this.#purchases.filter(({ answer }) => answer === 'approved')
     const { grossLoss } = blockRisk(approved, { tokenValue: 1n, withholdingBp })
     const risk = Number(this.#risk) / 10_000
@@ -69,7 +69,7 @@ class Tally {
 export function runSetting(setting: Setting, slots: number, seed: number): RunResult {
   const tally = new Tally()
   const users = Array.from({ length: setting.users }, (_, user) => new PurchaseDraws(setting, seed, user))
-  // users that have nothing in common can be run one after the other
+  // Users with separate accounts are independent, so they can run one after the other.
   const groups = setting.sharing === 'shared' ? [users] : users.map(user => [user])
   for (const group of groups) {
     const account = new Account(rulesOf(setting))

@@ -13,7 +13,7 @@ const varied: Readonly<Record<Varied, { readonly label: string; readonly scale: 
   earlyBp: { label: 'share of W (%); 100 is the paper’s', scale: 0.01 },
 }
 
-/** How a setting reads under a title; what a series or the axis varies stands there instead. */
+/** The text of each setting in a chart's subtitle. Settings that a series or the x axis varies are left out. */
 const settingTexts: readonly (readonly [keyof Setting, (setting: Setting) => string])[] = [
   ['model', ({ model }) => `${model} model`],
   ['initialBlockSize', ({ initialBlockSize }) => `W0 = ${initialBlockSize}`],

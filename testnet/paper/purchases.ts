@@ -1,15 +1,18 @@
-// The first paper's purchase model (section 7.1): in every slot of time each user buys with a fixed probability one product of one vendor,
-// and each of its tokens, or each whole transaction in one of its tokens, is a double spend with probability q.
+// The first paper's purchase model (section 7.1). In each time slot, each user buys one product of one vendor with a
+// fixed probability. With probability q, each token is a double spend; or, in the other reading, each transaction has
+// one double-spent token.
 import { SeededRandom } from '../shared/random.ts'
 
 export interface PurchaseModel {
   /** Probability that a user buys in a slot (f). */
   readonly frequency: number
-  /** What each vendor's product costs, in tokens; a buyer goes to each of them alike. */
+  /** The cost of each vendor's product, in tokens. A buyer chooses a vendor uniformly. */
   readonly costs: readonly number[]
   /** q. */
   readonly doubleSpendRate: number
-  /** What q counts: every token, or transactions of which then one token is spent again (Proposition 2). */
+  /**
+   * Whether q is the probability for each token, or for each transaction, which then reuses one token (Proposition 2).
+   */
   readonly per: 'token' | 'transaction'
 }
 
@@ -19,7 +22,7 @@ export interface DrawnPurchase {
   readonly user: number
   readonly vendor: number
   readonly tokens: number
-  /** Tokens that the buyer would spend again, had enough of them been spent before. */
+  /** How many tokens the buyer wants to reuse. It reuses fewer if it has not spent that many yet. */
   readonly doubleSpends: number
 }
 

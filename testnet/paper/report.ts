@@ -1,4 +1,4 @@
-// What `simulate run` reports: means over seeds, with the intervals of those that claims are about.
+// The report of `simulate run`: means over seeds, with confidence intervals for the mean W and the mean risk.
 import { runSetting } from './model.ts'
 import type { RunResult, Setting } from './setting.ts'
 import { intervalOf, meanOf } from './statistics.ts'
@@ -8,7 +8,7 @@ export interface RunReport extends RunResult {
   readonly setting: Setting
   readonly slots: number
   readonly seeds: number
-  /** 95 % intervals of the mean W and of the mean risk; null of one seed. */
+  /** 95 % intervals of the mean W and of the mean risk; null if there is only one seed. */
   readonly ci95: readonly [number, number] | null
   readonly riskCi95: readonly [number, number] | null
   /** Of all purchases that were not refused because W was 0. */

@@ -11,7 +11,10 @@ export interface Setting extends PurchaseModel {
   readonly sharing: 'own' | 'shared'
   /** ρ in basis points. */
   readonly withholdingBp: number
-  /** Share of W in basis points at which a queue is checked earlyBp, holding nobody; 10,000 is the paper's behaviour. */
+  /**
+   * The share of W, in basis points, at which a queue is submitted early without making any payment wait. 10,000 is the
+   * paper's behaviour.
+   */
   readonly earlyBp: number
 }
 
@@ -48,6 +51,6 @@ export interface RunResult {
   /** Purchases that had to wait for a verdict, whatever it was. */
   readonly waited: number
   readonly rejected: number
-  /** Of these, refused out of hand because W was 0. */
+  /** The rejected purchases that were refused because W was 0. */
   readonly blocked: number
 }

@@ -20,7 +20,7 @@ export function estimate(values: readonly number[], confidence = 0.95): Estimate
   return { mean, low: mean - half, high: mean + half }
 }
 
-/** The 95 % interval of the mean; null if one value alone does not give it. */
+/** Returns the 95 % interval of the mean, or null for fewer than two values. */
 export function intervalOf(values: readonly number[]): readonly [number, number] | null {
   const { low, high } = estimate(values)
   return Number.isFinite(low) ? [low, high] : null
@@ -50,7 +50,10 @@ function studentCumulative(t: number, freedom: number): number {
   return 1 - incompleteBeta(freedom / (freedom + t * t), freedom / 2, 0.5) / 2
 }
 
-/** The regularized incomplete beta function by its continued fraction (Abramowitz and Stegun 26.5.8), from the side if it converges. */
+/**
+ * The regularized incomplete beta function by its continued fraction (Abramowitz and Stegun 26.5.8), evaluated on the
+ * side where it converges.
+ */
 function incompleteBeta(x: number, a: number, b: number): number {
   if (x <= 0) return 0
   if (x >= 1) return 1

@@ -1,4 +1,4 @@
-// A figure's picture: lines with their intervals as bands or single runs as dots, a legend and axis labels, as an SVG that opens by itself.
+// Draws a chart as a standalone SVG: lines, intervals as bands or single runs as dots, a legend and axis labels.
 import * as Plot from '@observablehq/plot'
 import { drawPlot, escapeText, shortNumbers } from './drawing.ts'
 
@@ -39,7 +39,7 @@ export interface Chart {
   /** What was held fixed. */
   readonly subtitle: string
   readonly xLabel: string
-  /** Places that are named on the x axis, if they are not to be chosen by themselves. */
+  /** The ticks of the x axis, with their labels. By default they are chosen automatically. */
   readonly xTicks?: readonly { readonly x: number; readonly name: string }[]
   readonly marks?: readonly ChartMark[]
   readonly panels: readonly ChartPanel[]
@@ -58,14 +58,14 @@ const panelWidths = [720, 500] as const
 const panelsPerRow = 2
 const panelHeight = 360
 const rowGap = 14
-/** Room for half of the first and the last name. */
+/** Padding for the outer halves of the first and the last tick label. */
 const namedInset = 32
 const headHeight = 72
 const sideMargins = 100
 /** What was broken is named above the plot, in rows of this height. */
 const markRowHeight = 15
 const markColour = '#a33c00'
-/** A line through more points has dots only where it would not be seen. */
+/** A line with more points than this gets dots only for isolated points, which would otherwise be invisible. */
 const dottedMax = 32
 const panelTitleY = 14
 const fontFamily = 'Helvetica, Arial, sans-serif'
@@ -112,7 +112,7 @@ function drawPanel(
   width: number,
 ): string {
   const rows = series.flatMap(({ label, points }) => points.map(point => ({ ...point, label })))
-  // on a logarithmic axis an interval that reaches 0 has no place
+  // A logarithmic axis cannot show an interval that reaches 0.
   const bands = rows.filter(({ y, low }) => Number.isNaN(y) || (low !== null && (!isLogarithmic || low > 0)))
   const dots = series.flatMap(one => (one.dots ?? []).map(dot => ({ ...dot, label: one.label })))
   const ticks = xTicks
@@ -172,7 +172,9 @@ function dotted({ label, points }: ChartSeries): (ChartPoint & { readonly label:
     .map(point => ({ ...point, label }))
 }
 
-/** Names of marks, each in the first row above the plot in which it has room; `scale` is in pixels. */
+/**
+ * Assigns each mark's label to the first row above the plot that has room for it. `scale` is in pixels per unit of x.
+ */
 function placed(events: readonly ChartMark[], scale: number): (ChartMark & { readonly row: number })[] {
   const freeFrom: number[] = []
   return events
@@ -186,7 +188,7 @@ function placed(events: readonly ChartMark[], scale: number): (ChartMark & { rea
     })
 }
 
-/** Shading for what lasted, a line for what did not, and their names. */
+/** Draws lasting events as shaded areas and momentary ones as lines, with their labels. */
 const marksIn = (events: readonly ChartMark[], named: ReturnType<typeof placed>): Plot.Markish[] => [
   Plot.rectX(
     events.filter(({ from, to }) => to > from),

@@ -1,4 +1,4 @@
-// What pictures have in common: plots drawn without a browser, as the inside of an SVG, and text that stays text.
+// Helpers for all charts: rendering a plot to SVG without a browser, and escaping text.
 import * as Plot from '@observablehq/plot'
 import { parseHTML } from 'linkedom'
 
@@ -10,7 +10,7 @@ export const escapeText = (text: string): string =>
 export function drawPlot(options: Plot.PlotOptions): string {
   const { document } = parseHTML('<html><body></body></html>')
   const svg = Plot.plot({ ...options, document })
-  // its style sheet is for a page, and sizes the picture as that; as part of a picture it needs none
+  // Remove Plot's style sheet, which sizes the plot for a page. Here the plot is embedded in another SVG.
   svg.querySelector('style')?.remove()
   return svg.innerHTML
 }

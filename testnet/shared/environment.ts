@@ -1,4 +1,4 @@
-// What measured something: the program with its state, and the machine. Every report says it.
+// Describes where a measurement was made: the program's version and commit, and the machine. Every report includes it.
 import { execFileSync } from 'node:child_process'
 import { existsSync, readFileSync } from 'node:fs'
 import * as os from 'node:os'
@@ -7,7 +7,7 @@ import { root } from '../../cli/built.js'
 
 export interface Environment {
   readonly mupib: string
-  /** Of the sources; undefined where they are no repository. */
+  /** The commit of the sources; undefined outside a git repository. */
   readonly commit: string | undefined
   /** Files of the repository differ from that commit. */
   readonly isChanged: boolean | undefined
@@ -30,7 +30,7 @@ function git(...words: readonly string[]): string | undefined {
 
 let sources: Pick<Environment, 'mupib' | 'commit' | 'isChanged'> | undefined
 
-/** As they were when this process asked first. */
+/** Reads the version and the git state of the sources. `environment` caches the result for the life of the process. */
 function sourcesOf(): NonNullable<typeof sources> {
   const { version } = JSON.parse(readFileSync(path.join(root, 'package.json'), 'utf8')) as { version: string }
   const isRepository = existsSync(path.join(root, '.git'))

@@ -1,4 +1,5 @@
-// Folders for networks that are gone after their run. What a killed run leaves in them is cleaned up by the next one.
+// Temporary folders for networks that are removed after their run. The next run cleans up what a killed run left
+// behind.
 import { execFileSync } from 'node:child_process'
 import * as fs from 'node:fs'
 import * as os from 'node:os'
@@ -10,8 +11,8 @@ import { lockFolder, type Unlock, wasLocked } from '../network/folder-lock.ts'
 const prefix = 'mupib-'
 
 /**
- * Marks a folder as made here: its name and its lock do not, because a user's network may have both. The marker names
- * its folder, so that a copy which somebody keeps under another name is safe.
+ * The marker of a scratch folder. Name and lock are not enough to identify one, because a user's network may have both.
+ * The marker includes the folder's name, so a copy under another name is never removed.
  */
 const markerOf = (folder: string): string => path.join(folder, `.scratch-${path.basename(folder)}`)
 
@@ -25,7 +26,7 @@ export interface Scratch {
 export async function openScratch(purpose: string): Promise<Scratch> {
   await reapAbandoned()
   const folder = fs.mkdtempSync(path.join(os.tmpdir(), `${prefix}${purpose}-`))
-  // nobody else tries the lock of a folder without a marker
+  // The lock is free, because no other run tries a folder that has no marker yet.
   const unlock = (await lockFolder(folder))!
   fs.writeFileSync(markerOf(folder), '')
   return { folder, remove: () => removeLocked(folder, unlock) }
@@ -47,7 +48,9 @@ export async function inScratch<T>(purpose: string, work: (folder: string) => Pr
   }
 }
 
-/** Ends the processes, unmounts the disks and removes the folders of runs whose own process is gone. */
+/**
+ * Cleans up after runs whose process has died: kills their processes, unmounts their disks and removes their folders.
+ */
 export async function reapAbandoned(): Promise<void> {
   const folders = fs.readdirSync(os.tmpdir()).filter(name => name.startsWith(prefix))
   for (const folder of folders.map(name => path.join(os.tmpdir(), name))) {

@@ -23,7 +23,7 @@ export function whenPassed(start: number, milliseconds: number, signal: AbortSig
 export const pause = (milliseconds: number, signal?: AbortSignal): Promise<void> =>
   whenPassed(performance.now(), milliseconds, signal ?? new AbortController().signal).catch(() => {})
 
-/** Asks again and again about what no event tells. Returns true when the condition holds, false if the limit passes first. */
+/** Polls a condition for which there is no event. Returns true when it holds, or false if the limit passes first. */
 export async function holdsWithin(
   limitMs: number,
   everyMs: number,
@@ -37,7 +37,10 @@ export async function holdsWithin(
   return true
 }
 
-/** Does work for each item, so many at once. Begins no more after a failure, and throws it when the rest is through. */
+/**
+ * Runs `work` for each item, `atOnce` at a time. After a failure it starts no more, and throws the first failure once
+ * the running ones have finished.
+ */
 export async function forAll<T>(
   items: readonly T[],
   work: (item: T) => Promise<unknown>,

@@ -1,4 +1,4 @@
-// Work on all cores of the machine: one process for each, which answers every order that it is sent.
+// Spreads work over all cores, with one worker process for each. A worker answers every order that it receives.
 import { type ChildProcess, type ForkOptions, fork } from 'node:child_process'
 import * as os from 'node:os'
 import { fileURLToPath } from 'node:url'
@@ -9,7 +9,7 @@ import { MupibError } from '../../proto/errors.ts'
 
 const root = new URL('../..', import.meta.url)
 
-/** Starts a TypeScript file as a process to exchange messages with: what was built of it if that is fresh. */
+/** Forks a TypeScript file with an IPC channel. Uses the file's build instead, if that is up to date. */
 export function forkTypeScript(file: URL, args: readonly string[], options: ForkOptions): ChildProcess {
   const built = freshBuild(file.href.slice(root.href.length))
   if (built) return fork(fileURLToPath(built), [...args], options)
@@ -17,8 +17,8 @@ export function forkTypeScript(file: URL, args: readonly string[], options: Fork
   return fork(fileURLToPath(file), [...args], { ...options, execArgv })
 }
 
-// Every core is busy, so helper threads of the collector only get in the way. With room for young objects, most of a
-// short task is garbage before it is copied, unless V8 has decided to create some of its objects as old ones.
+// V8 flags for workers. All cores are busy, so GC helper threads would only compete for them. With a large young
+// generation, most of a short task's objects die before they are copied, provided that V8 does not pretenure them.
 const workerFlags = [
   '--single-threaded-gc',
   '--min-semi-space-size=64',
@@ -36,7 +36,7 @@ const startWorker = (file: URL): ChildProcess =>
 export interface CoreWork<Order, Answer> {
   /** The next order; undefined once there is none left. */
   next(): Order | undefined
-  /** Told of each answer, with the number of the order (0 first) that it answers. */
+  /** Called with each answer and the index of its order. */
   onAnswer(answer: Answer, number: number): void
   /** Processes at most; one for each core where left out. */
   readonly jobs?: number
@@ -45,8 +45,8 @@ export interface CoreWork<Order, Answer> {
 }
 
 /**
- * Has orders answered on all cores, handed out one by one as workers come free. `file` is a program that answers on its `message` events.
- * Workers are gone when it settles; rejects with the signal's reason if that aborts.
+ * Hands out orders one by one to workers on all cores. `file` is a program that answers its `message` events. All
+ * workers are killed when the promise settles. Rejects with the signal's reason if that aborts.
  */
 export async function streamOnCores<Order, Answer>(file: URL, work: CoreWork<Order, Answer>): Promise<void> {
   const { jobs = os.availableParallelism(), signal } = work
@@ -96,7 +96,7 @@ export async function streamOnCores<Order, Answer>(file: URL, work: CoreWork<Ord
   }
 }
 
-/** The answers to the orders, in their order; told after each how many there are. See streamOnCores. */
+/** Returns the answers in the order of `orders`, and reports the number done after each. See `streamOnCores`. */
 export async function runOnCores<Order, Answer>(
   file: URL,
   orders: readonly Order[],

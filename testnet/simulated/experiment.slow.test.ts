@@ -1,4 +1,4 @@
-// Experiments in a simulated world: one seed gives one history, every fault is given, and every rule holds.
+// Tests simulated experiments: one seed gives one history, every fault is injected, and every rule holds.
 
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -35,7 +35,7 @@ const broken = (seen: EngineRun): string[] =>
 describe('an experiment in a simulated world', () => {
   let first: EngineRun
 
-  // the programs are built for it, and it may be the first run of its process
+  // This first run may have to build the programs, so it gets a long timeout.
   beforeAll(async () => {
     first = await run({})
   }, 120_000)

@@ -19,7 +19,7 @@ type Options = ReadonlyMap<string, string>
 
 const numbersOf = (text: string | undefined): number[] | undefined => text?.split(',').map(Number)
 
-/** A network that does nothing by chance. */
+/** A deterministic network for scenarios, without jitter or random faults. */
 class Stage implements World {
   readonly scheduler = new Scheduler(1, 'promises')
   readonly genesis: Genesis
@@ -28,12 +28,12 @@ class Stage implements World {
   readonly words = new Words()
   readonly charters = new Charters()
   readonly backups = new Map<string, ReturnType<Validator['backup']>>()
-  /** Messages for which one of these says true are lost. */
+  /** A message is dropped if one of these predicates returns true. */
   readonly losses: ((from: number, to: number, message: Message) => boolean)[] = []
   readonly #records = new Map<string, SignedRecord>()
   readonly #banks: readonly Bank[]
   readonly #liar: string | undefined
-  /** Validators by what they did, and when. */
+  /** The lines of the trace, each with the validators that produced it. */
   #lines = new Map<string, Set<number>>()
   #endsAt = 0
 
@@ -68,7 +68,8 @@ class Stage implements World {
   }
 
   observe({ index }: Validator, observed: Observed, to?: number): void {
-    // Honest validators tell one what they have told all: answers, and what a new link begins with.
+    // Skip an honest validator's messages to a single peer. They only repeat its broadcasts, in answers and on new
+    // links.
     const isRepeated = to !== undefined && String(index) !== this.#liar
     const text = isRepeated ? undefined : this.words.of(observed)
     if (text === undefined) return
@@ -141,7 +142,7 @@ const ends = (stage: Stage, links: readonly string[]): (readonly [Validator, Val
   })
 
 const commands: Readonly<Record<string, Command>> = {
-  /** submit r1 r2 to=0,2: these validators (all) get the records. */
+  /** submit r1 r2 to=0,2: gives the records to these validators, by default to all. */
   submit(stage, names, options) {
     const to = numbersOf(options.get('to'))
     for (const validator of stage.validators)
@@ -151,7 +152,10 @@ const commands: Readonly<Record<string, Command>> = {
           stage.scheduler.after(0, validator.life, () => validator.take(bytes, false))
         }
   },
-  /** charter c1 validators=0,1,4 [standbys=2] [rekeyed=1] [to=0]: these validators (all) get a charter that follows their epoch. */
+  /**
+   * charter c1 validators=0,1,4 [standbys=2] [rekeyed=1] [to=0]: gives a charter for the next epoch to the validators
+   * in `to`, by default to all.
+   */
   charter(stage, [name = ''], options) {
     const list = (option: string): number[] => numbersOf(options.get(option)) ?? []
     const receivers = stage.validators.filter(
@@ -162,7 +166,7 @@ const commands: Readonly<Record<string, Command>> = {
     stage.words.name(digest, name)
     for (const validator of receivers) validator.submit(bytes, false)
   },
-  /** crash 1 2: the power goes. */
+  /** crash 1 2: these validators lose power. */
   crash(stage, nodes) {
     for (const validator of named(stage, nodes)) validator.crash(true)
   },
@@ -211,7 +215,7 @@ const show = ({ validators }: Stage): string[] =>
     replica ? `n${index} view ${viewText(view)} final ${height} signing ${signing}` : `n${index} is down`,
   )
 
-/** Runs the commands of a file, and returns the file as it should be. */
+/** Runs the commands of a scenario file, and returns the file's text with the actual output after each block. */
 export async function replay(text: string): Promise<string> {
   let stage = new Stage(new Map())
   const blocks: string[] = []

@@ -1,5 +1,6 @@
-// A plausible history for tests of checkers and reports: seven validators under load while one is killed, one cut off, one paused and one wiped, the
-// network splits and heals, and one validator equivocates. Everything in it holds; tests spoil it.
+// A plausible history for tests of checkers and reports. Seven validators run under load while one is killed, one
+// isolated, one paused and one wiped; the network splits and heals; and one validator equivocates. All rules hold in
+// it, and tests alter it to break them.
 import { createHash } from 'node:crypto'
 import type { Verdict } from '../../proto/verdict.ts'
 import type { EngineRun } from '../experiments/engine.ts'

@@ -1,4 +1,5 @@
-// What tests with real processes share: a network under load, waiting for what nodes tell of themselves, comparing their blocks.
+// Helpers for tests with real processes: a network under load, waiting for nodes' events and status, and comparing
+// their blocks.
 
 import { nodeEvents } from '../../cli/terminal/node-events.ts'
 import type { VerifiedAnswer } from '../../node/common/ledger-client/types.ts'
@@ -12,10 +13,10 @@ import { type Actor, actorNamed } from '../network/folders.ts'
 import type { UpOptions } from '../network/network.ts'
 import { runProgram } from '../shared/run-program.ts'
 
-/** Bound for failure only: nothing that works takes nearly as long, on a machine shared with other tests. */
+/** A time limit that only a failing test reaches, even on a machine shared with other tests. */
 export const failureLimitMs = 60_000
 
-/** Rejects with `timeout` if the promise takes longer than the bound for failure. */
+/** Rejects with `timeout` if the promise takes longer than `limitMs`. */
 export async function within<T>(what: string, promise: Promise<T>, limitMs: number = failureLimitMs): Promise<T> {
   let timer: NodeJS.Timeout | undefined
   const limit = new Promise<never>((_, reject) => {
@@ -42,7 +43,7 @@ export class TestNetwork {
     return new TestNetwork(await openBenchNetwork(validators, () => {}, new AbortController().signal, options))
   }
 
-  /** A network of four that has, for all loads of a test file together, enough blocks prepared. */
+  /** Opens a network of four validators, and prepares enough blocks for all loads of one test file. */
   static async openForLoads(
     options: Pick<UpOptions, 'relay' | 'byzantine'> = {},
     blocksPerUser = 720,
@@ -82,7 +83,7 @@ export class TestNetwork {
     return JSON.parse(body) as T
   }
 
-  /** The first event of a node for which the condition holds; its status is the first of all events. */
+  /** Returns a node's first event for which the condition holds. The stream of events begins with the node's status. */
   async event(name: string, what: string, condition: (event: NodeEvent) => boolean): Promise<NodeEvent> {
     const stop = new AbortController()
     const seek = async (): Promise<NodeEvent> => {
@@ -164,7 +165,7 @@ export class TestNetwork {
     return this.#load
   }
 
-  /** Ends the load, whatever came of it: a test that fails leaves none behind for the next. */
+  /** Stops the load and ignores its errors, so that a failed test leaves no load running for the next. */
   async endLoad(): Promise<void> {
     await this.#load?.stop().catch(() => {})
   }
@@ -184,7 +185,7 @@ export class TestNetwork {
       }
   }
 
-  /** Runs `mupib …` and gives what it said. */
+  /** Runs `mupib …`, and returns its exit code and output. */
   mupib(...args: string[]): Promise<{ exitCode: number | null; output: string; errors: string }> {
     return within(`mupib ${args.join(' ')}`, runProgram(args))
   }
@@ -194,14 +195,15 @@ export class TestNetwork {
 const beatMs = 250
 
 /**
- * Submits prepared blocks all the time, so many in flight, and keeps every acknowledged answer. It hurries while a test
- * waits for verdicts. Otherwise all lanes submit on one beat, because validators work mostly per round, not per record.
+ * Keeps submitting prepared blocks, `inFlight` at a time, and records every acknowledged answer. It runs at full speed
+ * while a test waits for verdicts. Otherwise all lanes submit together every `beatMs`, which is cheap because
+ * validators work mostly per round, not per record.
  */
 export class Load {
   readonly acknowledged: VerifiedAnswer[] = []
   readonly #load: BlockLoad
   readonly #inFlight: number
-  /** A count of acknowledged blocks. */
+  /** The load runs at full speed until this many blocks are acknowledged. */
   #hurryUntil = 0
   #waiting: { count: number; resolve: () => void }[] = []
 
@@ -219,10 +221,10 @@ export class Load {
     this.#load = new BlockLoad(auditor, blocks, { inFlight, restMs, onDecided })
   }
 
-  /** Resolves when so many more blocks than now are acknowledged. */
+  /** Resolves when `count` more blocks have been acknowledged. */
   async more(count: number, what: string): Promise<void> {
     const target = this.acknowledged.length + count
-    // a little longer, so that a kill that follows meets blocks in flight
+    // Stay at full speed a little longer, so that a kill right after this call hits blocks in flight.
     this.#hurryUntil = target + 2 * this.#inFlight
     const reached = new Promise<void>(resolve => this.#waiting.push({ count: target, resolve }))
     const ended = this.#load.ended.then(() => assert(this.acknowledged.length >= target, 'enough blocks were prepared'))

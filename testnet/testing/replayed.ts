@@ -1,13 +1,13 @@
-// A trace through the simulated auditor: what a network that replays the same trace has to answer, purchase by purchase.
+// Runs a trace through the simulated auditor, to predict how a real network must answer each purchase.
 import { MupibError } from '../../proto/errors.ts'
 import type { Purchase } from '../load/trace/trace.ts'
 import { Account, type AccountRules, type DecidedBlock } from '../paper/account.ts'
 
-/** What a purchase was answered, and where its user stood once the block that it closed, if it closed one, was decided. */
+/** The answer to a purchase, and the user's trust after any block that the purchase completed was decided. */
 export interface SimulatedAnswer {
   readonly purchase: Purchase
   readonly answer: 'at once' | 'after waiting' | 'declined'
-  /** Before the last word on it the buyer was told to wait. */
+  /** Whether the buyer was told to wait before the final answer. */
   readonly hasWaited: boolean
   /** Of its tokens, those that the ledger will find invalid and charge. */
   readonly charged: number
@@ -27,8 +27,8 @@ export interface SimulatedTrace {
 }
 
 /**
- * Runs a trace, every verdict there before its user's next purchase. Answers are in the trace's order; users do not bear on each other.
- * Throws `bad_input` if a price is no multiple of the token's value.
+ * Runs a trace, and decides each block before its user's next purchase. Users are independent, and answers are in the
+ * trace's order. Throws `bad_input` if a price is not a multiple of the token's value.
  */
 export function simulateTrace(purchases: readonly Purchase[], rules: TraceRules): SimulatedTrace {
   const accounts = new Map<string, Account>()
@@ -60,7 +60,7 @@ function tokensOf(purchase: Purchase, tokenValue: bigint): [tokens: number, doub
     throw new MupibError('bad_input', `the price ${purchase.price} is no multiple of ${tokenValue}`)
   const tokens = Number(purchase.price / tokenValue)
   switch (purchase.behaviour) {
-    // a vendor's replay is answered as it was before
+    // A vendor's replay gets the original answer again, so it counts as an honest purchase.
     case 'honest':
     case 'replay':
       return [tokens, 0, 0]

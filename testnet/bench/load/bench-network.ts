@@ -24,13 +24,15 @@ export interface BenchNetwork {
   readonly network: RunningNetwork
   readonly genesis: Genesis
   readonly auditor: LedgerClient
-  /** Starts a stretch of the clock and of the CPU counters; the function it returns ends it. */
+  /** Starts measuring time and CPU use. The returned function ends the measurement. */
   measure(): () => Measured
   /** Publishes tokens by their hashes: 32 bytes each, at most `limits.publicationTokens` in a batch. */
   publish(batches: Iterable<Uint8Array>): Promise<void>
   /** Signs blocks of at least so many users, and publishes their tokens. Returns the blocks in the order to submit them. */
   prepare(usersMin: number, blocksPerUser: number, tokensPerBlock: number, progress: Progress): Promise<Uint8Array[]>
-  /** Does something while no validator runs. Afterwards they start anew, and know nothing but the prepared tokens. */
+  /**
+   * Runs `meanwhile` with the validators stopped. They then restart with a ledger that holds only the prepared tokens.
+   */
   startOver(meanwhile: () => Promise<unknown>): Promise<void>
   close(): Promise<void>
 }
@@ -43,7 +45,10 @@ export interface Measured {
   readonly peakMemory: ReadonlyMap<string, number>
 }
 
-/** Starts a stretch of the clock and of all CPU counters; the function it returns ends it, or throws `stopped`. */
+/**
+ * Starts measuring time and the CPU use of all processes. The returned function ends the measurement, and throws
+ * `stopped` if a process has exited.
+ */
 export function measure(
   processes: Iterable<readonly [string, { readonly run: { readonly pid: number } }]>,
 ): () => Measured {
@@ -112,7 +117,7 @@ export async function openBenchNetwork(
   }
 }
 
-/** Runs work on a fresh network that is gone afterwards. */
+/** Runs `work` on a fresh network, and removes the network afterwards. */
 export async function onBenchNetwork<T>(
   validators: number,
   progress: Progress,
@@ -128,7 +133,10 @@ export async function onBenchNetwork<T>(
   }
 }
 
-/** Returns the value and times of tokens with this expiry. Validators do not care whether they may still be paid with. */
+/**
+ * Returns the value and times of tokens with this expiry. `payBy` may be in the past, because validators do not check
+ * it.
+ */
 export function termsExpiringAt(expiry: number, { timing }: Genesis) {
   const payBy = expiry - timing.settlementMs
   return { value: localTokenValue, issuedAt: Math.min(Date.now(), payBy - 1), payBy, expiry }

@@ -28,7 +28,10 @@ export async function prepareBlocks(
 
 export interface BlockLoadOptions {
   readonly inFlight: number
-  /** Blocks for each second that is waited. On a faster network, each wait ends sooner and leaves blocks for the next. */
+  /**
+   * How many blocks were prepared for each second of `pass`. If the network is faster, `pass` returns early, to leave
+   * blocks for later calls.
+   */
   readonly preparedPerSecond?: number
   /** Returns how long to wait before a decided block is replaced, given how long it took. In milliseconds. */
   readonly restMs?: (latencyMs: number) => number
@@ -67,7 +70,7 @@ export class BlockLoad {
       }
     }
     this.ended = Promise.all(Array.from({ length: inFlight }, lane))
-    // `pass` and `stop` throw a failure
+    // Avoid an unhandled rejection: `pass` and `stop` rethrow the failure.
     this.ended.catch(() => {})
   }
 
@@ -77,8 +80,8 @@ export class BlockLoad {
   }
 
   /**
-   * Waits while the load runs, and throws if a block fails. Returns early if no block is left, or none of those that
-   * were prepared for these seconds.
+   * Waits while the load runs, and throws if a block fails. Returns early if all blocks are used up, or those prepared
+   * for these seconds.
    */
   async pass(seconds: number, signal: AbortSignal): Promise<void> {
     const decidedMax = this.decided + seconds * this.#preparedPerSecond

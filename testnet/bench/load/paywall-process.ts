@@ -14,7 +14,10 @@ export interface PaywallProcess {
 
 const lifeline = new URL('../../network/lifeline.js', import.meta.url).href
 
-/** Starts a paywall with these options, and resolves once it listens. Throws `refused` with its words if it ends before. */
+/**
+ * Starts a paywall with these options, and resolves once it listens. If it exits first, throws `refused` with its
+ * stderr.
+ */
 export async function startPaywall(options: readonly string[]): Promise<PaywallProcess> {
   const child = spawn(process.execPath, ['--import', lifeline, programFile, 'vendor', 'paywall', ...options], {
     stdio: ['pipe', 'ignore', 'pipe'],

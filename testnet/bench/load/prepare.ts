@@ -3,7 +3,10 @@ import { limits } from '../../../proto/limits.ts'
 import { runOnCores } from '../../shared/worker-pool.ts'
 import type { PreparedUser, UserOrder } from './prepared-user.ts'
 
-/** Gives the same number of blocks to more users where those of one hold more tokens than a publication may. */
+/**
+ * Adds users if one user's blocks would hold more tokens than a publication allows. The total number of blocks stays at
+ * least the same.
+ */
 export function spreadBlocks(
   users: number,
   blocksPerUser: number,
@@ -13,7 +16,7 @@ export function spreadBlocks(
   return { users: Math.ceil((users * blocksPerUser) / blocks), blocks }
 }
 
-/** Prepares all users; tells after each how many are done. Throws the signal's reason if it aborts. */
+/** Prepares all users, and reports the number done after each. Throws the signal's reason if it aborts. */
 export function prepareUsers(
   orders: readonly UserOrder[],
   onDone?: (count: number) => void,

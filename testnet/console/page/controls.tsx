@@ -8,7 +8,7 @@ import type { Control } from '../controls.ts'
 const delayMs = 200
 const clockMs = 5_000
 
-/** Hands text over as a file. */
+/** Has the browser download `text` as a file. */
 function save(name: string, text: string): void {
   const link = document.createElement('a')
   link.href = URL.createObjectURL(new Blob([text]))

@@ -1,4 +1,4 @@
-// A checker counts only if it can fail: a history in which everything holds, and for each rule what spoils it.
+// Tests that every checker can fail: starts from a history in which all rules hold, and alters it to break each one.
 import { describe, expect, test } from 'vitest'
 import { MupibError } from '../../../proto/errors.ts'
 import { firstViewOf } from '../../../proto/views.ts'
@@ -79,7 +79,7 @@ const acknowledged = find('acknowledged')
 const money = find('money').money
 const record = find('record', ({ kind }) => kind === 'tokenBlock')
 const isRecord = ({ digest }: Of<'record'>): boolean => digest === record.digest
-/** Another record that is told to have done to the token of `spent` what the verdict says. */
+/** Adds another record that spends the token of `spent`, and gets this verdict. */
 const again = (verdict: '11' | '10' | '00' | '01', more: Partial<Of<'return'>['tokens'][number]> = {}) => {
   const tokens = [{ serial: spentToken.serial, payload: 'other', verdict, ...more }]
   const invoke: Seen = { type: 'invoke', call: 9_001, client: 'auditor', record: 'ff', tokens }
@@ -248,7 +248,7 @@ const spoiled: readonly (readonly [InvariantId, string, Spoil])[] = [
   [
     'I9',
     'no verdict soon after a parting in the middle of the run',
-    // what began before the verdict would be the reason
+    // Also drop the later faults, which would excuse the missing verdict.
     without(({ at, type }) => at > 8_200 && at < 12_000 && ['final', 'return', 'fault'].includes(type)),
   ],
   ['I9', 'no verdict any more', without(event => event.at > 15_000 && ['final', 'return'].includes(event.type))],
@@ -297,7 +297,7 @@ const ofParty =
 
 const withoutWhatWentBack = change('escrow', ofChannel(oldChannel), ({ paid }) => ({ escrowed: paid, returned: '0' }))
 
-/** What spoils the channels, by the rules that it breaks. */
+/** Changes that break the channels, each with the rules that it breaks. */
 const unfair: readonly (readonly [readonly InvariantId[], string, Spoil])[] = [
   [
     ['I6'],

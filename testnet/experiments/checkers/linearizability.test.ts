@@ -1,4 +1,4 @@
-// L1 against a search that tries every order.
+// Compares the L1 checker with a brute-force search over all orders.
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import type { HistoryEvent, Run, TokenSpent } from '../history.ts'

@@ -1,4 +1,5 @@
-// The page says what the report says, whatever texts stand in it, and asks no network for anything; a browser is the judge if there is one.
+// Tests that the page shows the report's content, escapes any text, and makes no network request. Uses a browser if one
+// is installed.
 import { execFile } from 'node:child_process'
 import * as fs from 'node:fs'
 import * as http from 'node:http'
@@ -40,7 +41,7 @@ interface Loaded {
   readonly requests: readonly string[]
 }
 
-/** Loads a page that may name a server of ours, and tells what it asked of that. */
+/** Loads a page that may refer to a local test server, and returns the requests that the server got. */
 async function load(pageOf: (address: string) => string): Promise<Loaded> {
   const folder = fs.mkdtempSync(path.join(os.tmpdir(), 'mupib-page-'))
   const requests: string[] = []
@@ -131,7 +132,7 @@ describe('the page', () => {
     const hostile = await load(address => reportPage(hostileReport(address)))
     expect(hostile).toMatchObject({ console: [], requests: [] })
     expect(/<(img|script)/.exec(hostile.dom)).toBeNull()
-    // the same attack on a page that lets it through is seen
+    // As a control, the same attack must be detected on a page that does not escape it.
     const open = await load(address => `<p>${hostileReport(address).manifest.title}</p>`)
     expect(open.requests.toSorted()).toEqual(['/a.png', '/c.js'])
     expect(open.console).not.toEqual([])

@@ -63,7 +63,7 @@ test('what was killed without a word is down from its last line until it starts 
   const report = buildReport(manifest, run, 'mupib testnet report', { isByHand: true })
   expect(report.outcome).toBe('pass')
   expect(report.startedAt).toBe(instant(0))
-  // the line of a node that caught up sums up a stretch; it is not counted again
+  // A node that caught up logs the verdicts of many blocks in one line. They must not be counted twice.
   expect(report.verdicts['11']).toBe(23)
   const [first, second] = report.nodes
   expect(first!.states.map(({ fromMs, state }) => [fromMs, state])).toEqual([

@@ -2,7 +2,8 @@ import { expect, it } from 'vitest'
 import { type BooksSeen, countMoney } from './books.ts'
 import type { StoredChain } from './stores.ts'
 
-// The sum of all tokens is the same either way, and so are the books of two who have both forgotten a redemption.
+// Only this check notices a redemption that both bank and auditor have forgotten: the sum of all tokens is the same,
+// and their books agree.
 it.for([
   [0, false],
   [1, true],

@@ -1,4 +1,4 @@
-// A short experiment on real processes, from the first to the last of what it writes down; and one that is broken off.
+// Runs a short experiment on real processes and checks its whole history, and interrupts another one.
 import * as fs from 'node:fs'
 import * as os from 'node:os'
 import * as path from 'node:path'
@@ -17,7 +17,7 @@ beforeEach(() => {
   home = fs.mkdtempSync(path.join(os.tmpdir(), 'mupib-real-'))
   folder = path.join(home, 'run')
   fs.mkdirSync(folder)
-  // the network goes to the temporary folder: in this one is nobody else's
+  // The network is created in the temporary folder. Use a private one, so that it holds no other test's network.
   vi.stubEnv('TMPDIR', home)
 })
 
@@ -35,7 +35,7 @@ const manifest = manifestSchema.parse({
     rate: 8,
     blockSize: 10,
     cheats: { doubleSpend: 0.1 },
-    // the window that tills ask for: these faults can stop the ledger for seconds
+    // Use the window that tills ask for by default, because these faults can stop the ledger for seconds.
     channels: { count: 1, rate: 20, payments: 8, client: 'closes-old', window: '1m' },
   },
   phases: { warmUp: '1s', faults: '4s', settle: '500ms' },
@@ -56,7 +56,7 @@ test(
     const findings = check(run)
     expect(findings.filter(({ verdict }) => verdict === 'broken')).toEqual([])
     const tested = findings.filter(({ verdict }) => verdict === 'holds').map(({ invariant }) => invariant)
-    // a run that shows nothing would keep every rule as well
+    // Check that the rules were tested, because an empty run would break none either.
     expect(tested).toEqual(expect.arrayContaining(['I1', 'I2', 'I3', 'I4', 'I5', 'I6', 'I7', 'I8', 'I9', 'L1', 'F1']))
     const of = (type: string) => run.history.filter(event => event.type === type)
     expect(of('phase').map(event => 'phase' in event && event.phase)).toEqual([
@@ -73,7 +73,8 @@ test(
     ).toEqual(['kill begins', 'kill ends', 'loss begins', 'loss ends', 'partition begins', 'partition ends'])
     expect(of('store')).toEqual(run.validators.map(node => expect.objectContaining({ node, check: 'sound' })))
     expect(of('bug')).toEqual([])
-    // half is paid and served, a quarter conceded: the till contests, and the bank has it so
+    // The client pays for half of the units, but claims only a quarter. The till contests that, and the bank pays it
+    // for the half.
     expect(of('channelStatus')).toMatchObject([{ by: 'vendor', index: 4, contestedAt: 2, paid: '20', returned: '20' }])
     expect(of('account')).toMatchObject([
       { party: 'till', deposited: '0', balance: '20', reputation: 100 },

@@ -38,7 +38,7 @@ test.each(['log', 'table', 'manifest', 'current', 'any'] as const)('one bit of a
   const bits = [...after].map((byte, at) => byte ^ before[at]!).filter(difference => difference !== 0)
   expect(bits).toHaveLength(1)
   expect(Math.log2(bits[0]!) % 1).toBe(0)
-  // the same seed takes it back
+  // The same seed flips the same bit, which undoes the damage.
   expect(flipBit(store, type, new SeededRandom(7))).toEqual(damage)
   expect(changed()).toEqual([])
 })

@@ -1,5 +1,6 @@
-// Every dishonest client and vendor of channels, as real processes with one validator and a bank: each plays against a party of its own
-// that is honest, and what it took from that one is read from the bank, by both with their own keys. Expected is the table of docs/design/channels.md.
+// Runs every dishonest client and vendor of channels as real processes, with one validator and a bank. Each plays
+// against its own honest counterpart, and both read their balances from the bank with their own keys. The expected
+// results are the table in docs/design/channels.md.
 import * as fs from 'node:fs'
 import * as os from 'node:os'
 import * as path from 'node:path'
@@ -25,17 +26,17 @@ import { type SeenLine, seenFileOf } from '../channels/client-process.ts'
 import type { ChannelGroup } from '../channels/parties.ts'
 import type { ClientBehaviour, VendorBehaviour } from './index.ts'
 
-/** What a behaviour comes to, where every channel has eight payments and dishonesty begins at the fourth. */
+/** The expected result of a behaviour, in channels of eight payments where cheating begins at the fourth. */
 interface Outcome {
   /** Channels, one after the other; default 1. */
   readonly each?: number
-  /** Nobody ends the channel before its time. */
+  /** True if neither party ends the channel, so that the test must wait for its expiry. */
   readonly waits?: boolean
-  /** By whose words the channels were settled, where neither a race of both nor the pace of the machine decides it. */
+  /** Who closed each channel. Omitted where a race or the machine's speed decides that. */
   readonly by?: readonly ('joint' | 'vendor' | 'client')[]
-  /** What the dishonest one was refused with, by the bank or the other party. */
+  /** The error codes with which the bank or the other party refused the dishonest one. */
   readonly refused?: readonly string[]
-  /** What the client is shown to have done. */
+  /** The misconduct that evidence proves against the client. */
   readonly proved?: keyof typeof misconducts
 }
 
@@ -56,9 +57,12 @@ const dishonestVendor: Readonly<Record<Exclude<VendorBehaviour, 'honest'>, Outco
 
 const unit = 5n
 const payments = 8
-/** Who vanishes is given up 10 s before a channel expires. The others need not hurry. */
+/**
+ * A party gives up on a vanished counterpart 10 s before the channel expires, so those channels are short. The others
+ * can be long.
+ */
 const lastsFor = ({ waits }: Outcome): string => (waits ? '24s' : '90s')
-/** For a vendor to hear of an old close and to answer it, on a machine that has all these processes to run. */
+/** Long enough for a vendor to notice an old close and contest it, on a machine that runs all these processes. */
 const window = '5s'
 
 interface Pair extends ChannelGroup {
@@ -175,7 +179,7 @@ class Parties {
   }
 }
 
-/** Waits for what takes real channels their time, looking often. */
+/** Polls until `look` returns the expected value. */
 const comesTo = <T>(look: () => T | Promise<T>, expected: T): Promise<void> =>
   eventually(async () => expect(await look()).toEqual(expected), failureLimitMs, 100)
 
@@ -200,7 +204,7 @@ async function expectFair(parties: Parties, before: Balances): Promise<void> {
     ).toEqual(by)
   expect(parties.refusals(), name).toEqual(expect.arrayContaining([...refused]))
   const client = 100 - (proved ? misconducts[proved].severity : 0)
-  // evidence comes by itself, after the money
+  // The evidence that lowers a reputation reaches the bank after the money has moved.
   await comesTo(() => parties.reputations(), { client, vendor: 100 })
 }
 
@@ -220,7 +224,7 @@ test(
       const all: Parties[] = []
       const before: Balances[] = []
       const waits = ({ outcome }: Pair): boolean => outcome.waits === true
-      // the others play while those whose channels come to an end by their time wait for it
+      // Start the pairs that must wait for an expiry first, so that the others run meanwhile.
       const every = pairs()
       for (const wave of [every.filter(waits), every.filter(pair => !waits(pair))]) {
         network = await addChannelParties(network, wave, () => {}, signal)

@@ -1,4 +1,5 @@
-// What an adversary answers arrives as it was meant: the truth unchanged, and lies as bytes that another validator can read.
+// Tests that an adversary's answers survive encoding: true ones unchanged, and lies as bytes that another validator can
+// decode.
 import { expect, test } from 'vitest'
 import { lyingPeer } from '../../../consensus/adversaries/lying-peer.ts'
 import type { WrapContext } from '../../../consensus/adversaries/wrap.ts'

@@ -18,7 +18,8 @@ test(
     const load = network.startLoad(4)
     await load.more(25, 'verdicts beside an equivocating voter')
     const honest = ['v1', 'v2', 'v3']
-    // a node sees some of its votes only, and heeds none that come after a view was decided: evidence needs no certain number of blocks
+    // Wait for evidence rather than for a number of blocks: a node sees only some of the adversary's votes, and ignores
+    // those for decided views.
     const isWitness = ({ equivocations }: Record<string, unknown>): boolean => Number(equivocations) > 0
     for (const name of honest) await network.status(name, 'it has evidence', isWitness)
     await load.stop()
@@ -29,7 +30,7 @@ test(
       expect(evidence.length).toBeGreaterThan(0)
       expect(new Set(evidence.map(({ type, guilty }) => `${type} ${guilty}`))).toEqual(new Set(['two_votes v4']))
     }
-    // it is a process like any other
+    // An adversary's process can be found and killed like any other.
     await killActor(network.actor('v4'))
   },
   3 * failureLimitMs,
@@ -43,7 +44,7 @@ test(
     await load.more(10, 'verdicts of four')
     await killActor(network.actor('v4'))
     await load.more(20, 'verdicts while v4 is dead')
-    // it asks the first one first
+    // v4 asks the first validator first, which is the liar.
     await network.restart('v4')
     await network.status('v4', 'it votes again', status => status.state === 'voting')
     await load.more(10, 'verdicts after v4 is back')

@@ -1,4 +1,4 @@
-// A process with a clock of its own: what it takes for now follows the file, what it measures does not.
+// Tests a process's own clock: its wall time follows the clock file, and its measured durations do not.
 import { type ChildProcess, spawn } from 'node:child_process'
 import * as fs from 'node:fs'
 import * as os from 'node:os'
@@ -26,7 +26,7 @@ interface Told {
   readonly worker: number
 }
 
-// answers each line on stdin with what it takes for now, in all ways of asking
+// A program that answers each line on stdin with the current time, read in every possible way.
 const program = `
   import { createInterface } from 'node:readline'
   import { Worker } from 'node:worker_threads'

@@ -1,4 +1,4 @@
-// What faults that overlap make of a direction together, and that ending one leaves the others.
+// Tests how overlapping faults combine on one direction, and that ending one keeps the others.
 import { expect, test } from 'vitest'
 import type { RelayClient } from '../../../network/relay/client.ts'
 import { directionsOf, type LinkRule, ruleAll } from '../../../network/relay/rules.ts'
