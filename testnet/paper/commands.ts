@@ -122,11 +122,11 @@ function figureText(report: FigureReport): string {
       right: true,
     })),
   ])
-  const claims = report.claims.map(({ text, outcome, weakest }) =>
+  const statements = report.claims.map(({ text, outcome, weakest }) =>
     outcome === 'holds' ? `  holds          ${text}` : `  ${outcome.padEnd(13)}  ${text}: ${weakest.where}`,
   )
   const name = report.figure === 'early' ? '' : `Figure ${report.figure}: `
-  return `${name}${report.title}\n${values}\n${claims.join('\n')}\n`
+  return `${name}${report.title}\n${values}\n${statements.join('\n')}\n`
 }
 
 async function writeFigures(reports: readonly FigureReport[], dir: string): Promise<void> {

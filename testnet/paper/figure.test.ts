@@ -19,20 +19,20 @@ describe('runFigures', () => {
     expect(figureCsv(more!)).not.toBe(figureCsv(first!))
   })
 
-  test('a claim that is turned round does not hold', async () => {
+  test('a statement that is turned round does not hold', async () => {
     const figure = figureNamed(3)
-    const claims = [
+    const statements = [
       { text: 'planted', kind: 'above', higher: 'pessimistic', lower: 'optimistic', from: 0.1 },
       { text: 'true', kind: 'above', higher: 'optimistic', lower: 'pessimistic', from: 0.1 },
     ] as const
-    const [report] = await runFigures([{ ...figure, claims }], { seeds: 8, slots: 300 })
+    const [report] = await runFigures([{ ...figure, statements }], { seeds: 8, slots: 300 })
     expect(report!.claims.map(({ holds, outcome }) => [holds, outcome])).toEqual([
       [false, 'does not hold'],
       [true, 'holds'],
     ])
   })
 
-  test('every figure runs, names its series rightly in its claims, and is a small picture of its own', async () => {
+  test('every figure runs, names its series rightly in its statements, and is a small picture of its own', async () => {
     const reports = await runFigures([...figures, earlyFigure], { seeds: 2, slots: 12 })
     expect(reports.map(({ figure }) => figure)).toEqual([3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 'early'])
     for (const report of reports) {
@@ -51,13 +51,13 @@ test('the documentation shows every figure', () => {
     expect(page).toContain(figure === 'early' ? '/early.svg' : `/figure-${figure}.svg`)
 })
 
-test('the command prints every claim of every figure', async () => {
+test('the command prints every statement of every figure', async () => {
   const printed = await Promise.all(
     ['all', 'early'].map(which =>
       runProgram(['simulate', 'figure', which, '--seeds', '2', '--slots', '3', '--no-json']),
     ),
   )
   const text = printed.map(({ output }) => output).join('\n')
-  const claims = [...figures, earlyFigure].flatMap(({ claims }) => claims)
-  expect(claims.filter(claim => !text.includes(claim.text))).toEqual([])
+  const statements = [...figures, earlyFigure].flatMap(({ statements }) => statements)
+  expect(statements.filter(statement => !text.includes(statement.text))).toEqual([])
 })

@@ -2,10 +2,10 @@
 // and its judged statements.
 import { csv } from '../../node/common/runtime/csv.ts'
 import { runOnCores } from '../shared/worker-pool.ts'
-import { type ClaimOutcome, type FigureSamples, type JudgedClaim, judge } from './claims.ts'
 import { earlyFigure, type Figure, type FigureName, figures } from './figures.ts'
 import { type Measure, measures } from './measures.ts'
 import { defaultSetting, type RunResult, type Setting } from './setting.ts'
+import { type FigureSamples, type JudgedStatement, judge, type StatementOutcome } from './statements.ts'
 import { intervalOf, meanOf } from './statistics.ts'
 import type { RunOrder } from './worker.ts'
 
@@ -24,7 +24,8 @@ export interface FigureReport {
   readonly slots: number
   /** What the figure holds fixed, unless a series says otherwise. */
   readonly setting: Setting
-  readonly claims: readonly JudgedClaim[]
+  /** The judged statements. The field keeps its released name in JSON. */
+  readonly claims: readonly JudgedStatement[]
   readonly series: readonly {
     readonly name: string
     readonly label: string
@@ -49,7 +50,7 @@ export const figureNamed = (name: FigureName): Figure =>
 /** Returns a figure and the figures that its statements compare it with. */
 const withCompared = (figure: Figure): Figure[] => [
   figure,
-  ...figure.claims.flatMap(claim => (claim.kind === 'below figure' ? [figureNamed(claim.figure)] : [])),
+  ...figure.statements.flatMap(statement => (statement.kind === 'below figure' ? [figureNamed(statement.figure)] : [])),
 ]
 
 const settingsOf = ({ base, series, values, vary }: Figure): Setting[][] =>
@@ -103,7 +104,7 @@ function reportOf(
     seeds,
     slots,
     setting: { ...defaultSetting, ...figure.base },
-    claims: figure.claims.map(claim => judge(claim, samples, samplesOf)),
+    claims: figure.statements.map(statement => judge(statement, samples, samplesOf)),
     series: samples.series.map(({ name, values }, at) => ({
       name,
       label: figure.series[at]!.label ?? name,
@@ -120,8 +121,8 @@ function reportOf(
 }
 
 /** Counts the statements by outcome. */
-export function countOutcomes(reports: readonly FigureReport[]): Record<ClaimOutcome, number> {
-  const counts: Record<ClaimOutcome, number> = { holds: 0, 'does not hold': 0, 'not decided': 0 }
+export function countOutcomes(reports: readonly FigureReport[]): Record<StatementOutcome, number> {
+  const counts: Record<StatementOutcome, number> = { holds: 0, 'does not hold': 0, 'not decided': 0 }
   for (const { outcome } of reports.flatMap(({ claims }) => claims)) counts[outcome]++
   return counts
 }

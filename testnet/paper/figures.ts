@@ -1,9 +1,10 @@
 // Figures 3 to 12 of the first paper, as settings and statements (section 7.2). Where the paper gives no value, this
 // file chooses one: rates from 0.01 to 0.5, figure 10's ten costs, and the assumption under which figures 7 and 8 fall
 // as users are added.
-import type { Claim } from './claims.ts'
+
 import type { Measure } from './measures.ts'
 import type { Setting } from './setting.ts'
+import type { Statement } from './statements.ts'
 
 /** A setting's number that a figure varies. */
 export type Varied = 'doubleSpendRate' | 'initialBlockSize' | 'users' | 'withholdingBp' | 'earlyBp'
@@ -29,7 +30,7 @@ export interface Figure {
   readonly values: readonly number[]
   readonly base: Partial<Setting>
   readonly series: readonly FigureSeries[]
-  readonly claims: readonly Claim[]
+  readonly statements: readonly Statement[]
   /** The default number of seeds. It is lower if a run is slow, or already averages over many users. */
   readonly seeds: number
   /** Panels whose values span powers of ten. */
@@ -73,7 +74,7 @@ const neighbours = [
   ['neutral', 'pessimistic'],
 ] as const
 
-const order = (suffix = '', where = '', from?: number): Claim[] =>
+const order = (suffix = '', where = '', from?: number): Statement[] =>
   neighbours.map(([higher, lower]) => ({
     text: `the ${higher} model lies above the ${lower} one${where}`,
     kind: 'above',
@@ -83,7 +84,7 @@ const order = (suffix = '', where = '', from?: number): Claim[] =>
   }))
 
 /** The paper's "decreases rapidly, moderately, slowly", tested as each model's drop from the first value to `to`. */
-const speeds = (to: number, between: string, suffix = '', isProportional = false): Claim[] =>
+const speeds = (to: number, between: string, suffix = '', isProportional = false): Statement[] =>
   (
     [
       ['pessimistic', 'neutral'],
@@ -114,7 +115,7 @@ const figure8Series = inPanels(models, usersPanels)
 /** A change by less than this share between two numbers of users counts as no change. */
 const usersMargin = 0.02
 
-const usersClaims = (series: readonly FigureSeries[]): Claim[] => [
+const usersStatements = (series: readonly FigureSeries[]): Statement[] => [
   {
     text: `the mean W falls with the number of users (${ownUsers})`,
     kind: 'falls',
@@ -142,8 +143,8 @@ const readings: readonly (readonly [string, Partial<Setting>])[] = [
 ]
 const riskSeries = inPanels(models, readings)
 
-const riskClaims = (direction: 'falls' | 'rises', along: string): Claim[] =>
-  [perTransaction, perToken].flatMap((reading): Claim[] => [
+const riskStatements = (direction: 'falls' | 'rises', along: string): Statement[] =>
+  [perTransaction, perToken].flatMap((reading): Statement[] => [
     { text: `the risk is negative (${reading})`, kind: 'negative', series: namesIn(riskSeries, reading) },
     {
       text: `the size of the risk ${direction} with ${along} (${reading})`,
@@ -152,7 +153,7 @@ const riskClaims = (direction: 'falls' | 'rises', along: string): Claim[] =>
       series: namesIn(riskSeries, reading),
     },
     ...neighbours.map(
-      ([higher, lower]): Claim => ({
+      ([higher, lower]): Statement => ({
         text: `the size of the risk is larger for the ${higher} model than for the ${lower} one (${reading})`,
         kind: 'above',
         isOfSize: true,
@@ -173,7 +174,7 @@ const figure10Series = inPanels(models, [
   [costsLarge, { costs: tenLargerCosts }],
 ])
 
-const belowFigure = (figure: number, text: string, suffix: string): Claim => ({
+const belowFigure = (figure: number, text: string, suffix: string): Statement => ({
   text,
   kind: 'below figure',
   figure,
@@ -181,14 +182,14 @@ const belowFigure = (figure: number, text: string, suffix: string): Claim => ({
   from: firstRate,
 })
 
-const fallsWithRate = (series?: readonly string[], where = ''): Claim => ({
+const fallsWithRate = (series?: readonly string[], where = ''): Statement => ({
   text: `the mean W falls with q${where}`,
   kind: 'falls',
   ...(series ? { series } : {}),
 })
 
 const fallsWithCost = costs.slice(1).map(
-  (cost, at): Claim => ({
+  (cost, at): Statement => ({
     text: `the mean W falls with the cost (${costs[at]} to ${cost} tokens)`,
     kind: 'above',
     higher: `c = ${costs[at]}`,
@@ -220,7 +221,7 @@ export const earlyFigure: Figure = {
   seeds: 60,
   base: { doubleSpendRate: 0.02 },
   series: earlySeries,
-  claims: [
+  statements: [
     {
       text: 'checking early loses more on tokens that are spent again now and then',
       kind: 'above last',
@@ -254,7 +255,7 @@ export const figures: readonly Figure[] = [
     seeds: 200,
     base: {},
     series: models,
-    claims: [
+    statements: [
       fallsWithRate(),
       ...order('', '', firstRate),
       ...speeds(0.02, 'from q = 0 to 0.02'),
@@ -270,7 +271,7 @@ export const figures: readonly Figure[] = [
     seeds: 60,
     base: { model: 'neutral' },
     series: costSeries,
-    claims: [
+    statements: [
       fallsWithRate(),
       ...fallsWithCost,
       { text: 'highest at the lowest cost and q', kind: 'highest', at: 'c = 1', x: 0.01, among: costNames },
@@ -286,7 +287,7 @@ export const figures: readonly Figure[] = [
     seeds: 200,
     base: {},
     series: models,
-    claims: [{ text: 'the mean W rises with W0', kind: 'rises' }, ...order()],
+    statements: [{ text: 'the mean W rises with W0', kind: 'rises' }, ...order()],
   },
   {
     figure: 6,
@@ -297,7 +298,7 @@ export const figures: readonly Figure[] = [
     seeds: 100,
     base: { model: 'pessimistic' },
     series: costSeries,
-    claims: [
+    statements: [
       { text: 'the mean W rises with W0', kind: 'rises' },
       ...fallsWithCost,
       { text: 'highest at the highest W0 and the lowest cost', kind: 'highest', at: 'c = 1', x: 100, among: costNames },
@@ -313,11 +314,11 @@ export const figures: readonly Figure[] = [
     base: { model: 'pessimistic' },
     series: figure7Series,
     logarithmic: [sharedUsers],
-    claims: [
-      ...usersClaims(figure7Series),
+    statements: [
+      ...usersStatements(figure7Series),
       ...[ownUsers, sharedUsers].flatMap(panel =>
         [40, 60, 80].map(
-          (w0): Claim => ({
+          (w0): Statement => ({
             text: `the mean W rises with W0 (${w0 - 20} to ${w0}; ${panel})`,
             kind: 'above',
             higher: `W0 = ${w0}, ${panel}`,
@@ -344,8 +345,8 @@ export const figures: readonly Figure[] = [
     base: {},
     series: figure8Series,
     logarithmic: [sharedUsers],
-    claims: [
-      ...usersClaims(figure8Series),
+    statements: [
+      ...usersStatements(figure8Series),
       ...order(`, ${ownUsers}`, ` (${ownUsers})`),
       ...order(`, ${sharedUsers}`, ` (${sharedUsers})`),
       ...speeds(90, `from 10 to 90 users (${sharedUsers})`, `, ${sharedUsers}`),
@@ -361,7 +362,7 @@ export const figures: readonly Figure[] = [
     seeds: 200,
     base: { costs: [10, 20] },
     series: models,
-    claims: [
+    statements: [
       fallsWithRate(),
       ...order('', '', firstRate),
       ...speeds(0.01, 'from q = 0 to 0.01'),
@@ -377,7 +378,7 @@ export const figures: readonly Figure[] = [
     seeds: 200,
     base: {},
     series: figure10Series,
-    claims: [costsSmall, costsLarge].flatMap((panel): Claim[] => [
+    statements: [costsSmall, costsLarge].flatMap((panel): Statement[] => [
       fallsWithRate(namesIn(figure10Series, panel), ` (${panel})`),
       ...order(`, ${panel}`, ` (${panel})`, firstRate),
       belowFigure(3, `lower than with one vendor (figure 3; ${panel})`, `, ${panel}`),
@@ -393,7 +394,7 @@ export const figures: readonly Figure[] = [
     seeds: 200,
     base: { initialBlockSize: 50 },
     series: riskSeries,
-    claims: riskClaims('falls', 'q'),
+    statements: riskStatements('falls', 'q'),
   },
   {
     figure: 12,
@@ -404,6 +405,6 @@ export const figures: readonly Figure[] = [
     seeds: 100,
     base: { initialBlockSize: 50 },
     series: riskSeries,
-    claims: riskClaims('rises', 'ρ'),
+    statements: riskStatements('rises', 'ρ'),
   },
 ]

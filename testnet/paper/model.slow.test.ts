@@ -63,7 +63,7 @@ describe('Proposition 2', () => {
     const corrected = printed - withholding * tokens * (1 - probability) ** payments
     expect(low).toBeLessThan(corrected)
     expect(high).toBeGreaterThan(corrected)
-    // The paper's printed form omits that term, and is refuted where such blocks are common.
+    // The paper's formula omits the last fee of a valid block, so it must miss the interval if valid blocks are common.
     if (probability < 0.2) expect(low > printed || high < printed).toBe(true)
   })
 })

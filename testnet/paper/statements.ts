@@ -10,7 +10,7 @@ export interface Samples {
 }
 
 /** A statement about a figure. Series and places are named as the figure has them; without `series`, all of them. */
-export type Claim = {
+export type Statement = {
   readonly text: string
   /** If true, the statement compares absolute values. */
   readonly isOfSize?: boolean
@@ -59,13 +59,13 @@ interface Comparison {
   readonly margin: number
 }
 
-export type ClaimOutcome = 'holds' | 'does not hold' | 'not decided'
+export type StatementOutcome = 'holds' | 'does not hold' | 'not decided'
 
-export interface JudgedClaim {
+export interface JudgedStatement {
   readonly text: string
   /** True if the statement is shown to hold. False if it does not hold, or if these seeds do not decide it. */
   readonly holds: boolean
-  readonly outcome: ClaimOutcome
+  readonly outcome: StatementOutcome
   readonly comparisons: number
   /** The comparison that speaks most against the statement, with the interval of its difference. */
   readonly weakest: { readonly where: string; readonly mean: number; readonly low: number; readonly high: number }
@@ -74,12 +74,16 @@ export interface JudgedClaim {
 const familyError = 0.05
 
 /** Judges a statement. `figureOf` returns the values of another figure. */
-export function judge(claim: Claim, samples: FigureSamples, figureOf: (figure: number) => FigureSamples): JudgedClaim {
-  const comparisons = comparisonsOf(claim, claim.isOfSize ? sizesOf(samples) : samples, figureOf)
+export function judge(
+  statement: Statement,
+  samples: FigureSamples,
+  figureOf: (figure: number) => FigureSamples,
+): JudgedStatement {
+  const comparisons = comparisonsOf(statement, statement.isOfSize ? sizesOf(samples) : samples, figureOf)
   const confidence = 1 - familyError / comparisons.length
   const results = comparisons.map(({ where, differences, margin }) => {
     const { mean, low, high } = estimate(differences, confidence)
-    const outcome: ClaimOutcome = low > 0 ? 'holds' : high <= margin ? 'does not hold' : 'not decided'
+    const outcome: StatementOutcome = low > 0 ? 'holds' : high <= margin ? 'does not hold' : 'not decided'
     return { where, mean, low, high, outcome }
   })
   const worst = results.reduce((a, b) => (b.low < a.low ? b : a))
@@ -87,7 +91,7 @@ export function judge(claim: Claim, samples: FigureSamples, figureOf: (figure: n
   const outcome = failed ? 'does not hold' : worst.outcome
   const { where, mean, low, high } = failed ?? worst
   return {
-    text: claim.text,
+    text: statement.text,
     holds: outcome === 'holds',
     outcome,
     comparisons: comparisons.length,
@@ -106,55 +110,57 @@ const sizesOf = ({ xs, series }: FigureSamples): FigureSamples => ({
 function seriesNamed({ series }: FigureSamples, names?: readonly string[]): Samples[] {
   const chosen = names === undefined ? [...series] : series.filter(({ name }) => names.includes(name))
   if (chosen.length === 0 || (names !== undefined && chosen.length !== names.length))
-    throw new RangeError(`a claim names a series that its figure has not: ${names?.join(', ')}`)
+    throw new RangeError(`a statement names a series that its figure has not: ${names?.join(', ')}`)
   return chosen
 }
 
 const oneNamed = (samples: FigureSamples, name: string): Samples => seriesNamed(samples, [name])[0]!
 
 function comparisonsOf(
-  claim: Claim,
+  statement: Statement,
   samples: FigureSamples,
   figureOf: (figure: number) => FigureSamples,
 ): readonly Comparison[] {
   const { xs } = samples
-  switch (claim.kind) {
+  switch (statement.kind) {
     case 'falls':
     case 'rises':
-      return seriesNamed(samples, claim.series).flatMap(({ name, values }) =>
-        steps(name, xs, claim.kind === 'falls' ? values : values.map(negate), claim.margin ?? 0),
+      return seriesNamed(samples, statement.series).flatMap(({ name, values }) =>
+        steps(name, xs, statement.kind === 'falls' ? values : values.map(negate), statement.margin ?? 0),
       )
     case 'above': {
-      const higher = oneNamed(samples, claim.higher)
-      const lower = oneNamed(samples, claim.lower)
+      const higher = oneNamed(samples, statement.higher)
+      const lower = oneNamed(samples, statement.lower)
       return xs.flatMap((x, at) => {
-        if (x < (claim.from ?? x)) return []
+        if (x < (statement.from ?? x)) return []
         const differences = subtract(higher.values[at]!, lower.values[at]!)
-        return [{ where: `${claim.higher} over ${claim.lower} at ${x}`, differences, margin: 0 }]
+        return [{ where: `${statement.higher} over ${statement.lower} at ${x}`, differences, margin: 0 }]
       })
     }
     case 'negative':
-      return seriesNamed(samples, claim.series).flatMap(({ name, values }) =>
+      return seriesNamed(samples, statement.series).flatMap(({ name, values }) =>
         xs.map((x, at) => ({ where: `${name} at ${x}`, differences: negate(values[at]!), margin: 0 })),
       )
     case 'falls faster':
-      return [fallsFaster(claim, samples)]
+      return [fallsFaster(statement, samples)]
     case 'highest':
     case 'lowest':
-      return extremes(claim, samples)
+      return extremes(statement, samples)
     case 'above last':
     case 'below last':
-      return seriesNamed(samples, claim.series).flatMap(({ name, values }) =>
+      return seriesNamed(samples, statement.series).flatMap(({ name, values }) =>
         values.slice(0, -1).map((value, at) => {
           const difference = subtract(value, values.at(-1)!)
-          const differences = claim.kind === 'above last' ? difference : negate(difference)
+          const differences = statement.kind === 'above last' ? difference : negate(difference)
           return { where: `${name}, ${xs[at]} against ${xs.at(-1)}`, differences, margin: 0 }
         }),
       )
     case 'level':
-      return seriesNamed(samples, claim.series).flatMap(({ name, values }) => level(name, xs, values, claim.share))
+      return seriesNamed(samples, statement.series).flatMap(({ name, values }) =>
+        level(name, xs, values, statement.share),
+      )
     case 'below figure':
-      return belowFigure(claim, samples, figureOf(claim.figure))
+      return belowFigure(statement, samples, figureOf(statement.figure))
   }
 }
 
@@ -171,26 +177,28 @@ function steps(
   }))
 }
 
-function fallsFaster(claim: Claim & { kind: 'falls faster' }, samples: FigureSamples): Comparison {
-  const end = samples.xs.indexOf(claim.to)
+function fallsFaster(statement: Statement & { kind: 'falls faster' }, samples: FigureSamples): Comparison {
+  const end = samples.xs.indexOf(statement.to)
   const loss = (name: string): number[] => {
     const { values } = oneNamed(samples, name)
-    const unit = claim.isProportional === true ? Math.abs(meanOf(values[0]!)) : 1
+    const unit = statement.isProportional === true ? Math.abs(meanOf(values[0]!)) : 1
     return subtract(values[0]!, values[end]!).map(lost => lost / unit)
   }
-  const where = `${claim.faster} against ${claim.slower}, ${samples.xs[0]} to ${claim.to}`
-  return { where, differences: subtract(loss(claim.faster), loss(claim.slower)), margin: 0 }
+  const where = `${statement.faster} against ${statement.slower}, ${samples.xs[0]} to ${statement.to}`
+  return { where, differences: subtract(loss(statement.faster), loss(statement.slower)), margin: 0 }
 }
 
-function extremes(claim: Claim & { kind: 'highest' | 'lowest' }, samples: FigureSamples): Comparison[] {
-  const place = samples.xs.indexOf(claim.x)
-  const extreme = oneNamed(samples, claim.at).values[place]!
-  return seriesNamed(samples, claim.among).flatMap(({ name, values }) =>
+function extremes(statement: Statement & { kind: 'highest' | 'lowest' }, samples: FigureSamples): Comparison[] {
+  const place = samples.xs.indexOf(statement.x)
+  const extreme = oneNamed(samples, statement.at).values[place]!
+  return seriesNamed(samples, statement.among).flatMap(({ name, values }) =>
     values.flatMap((value, at) => {
-      if (name === claim.at && at === place) return []
+      if (name === statement.at && at === place) return []
       const difference = subtract(extreme, value)
-      const differences = claim.kind === 'highest' ? difference : negate(difference)
-      return [{ where: `${claim.at} at ${claim.x} against ${name} at ${samples.xs[at]}`, differences, margin: 0 }]
+      const differences = statement.kind === 'highest' ? difference : negate(difference)
+      return [
+        { where: `${statement.at} at ${statement.x} against ${name} at ${samples.xs[at]}`, differences, margin: 0 },
+      ]
     }),
   )
 }
@@ -216,18 +224,18 @@ function level(
 }
 
 function belowFigure(
-  claim: Claim & { kind: 'below figure' },
+  statement: Statement & { kind: 'below figure' },
   samples: FigureSamples,
   other: FigureSamples,
 ): Comparison[] {
-  return Object.entries(claim.pairs).flatMap(([name, otherName]) => {
+  return Object.entries(statement.pairs).flatMap(([name, otherName]) => {
     const own = oneNamed(samples, name)
     const theirs = oneNamed(other, otherName)
     return samples.xs.flatMap((x, at) => {
       const there = other.xs.indexOf(x)
-      if (there < 0 || x < (claim.from ?? x)) return []
+      if (there < 0 || x < (statement.from ?? x)) return []
       const differences = subtract(theirs.values[there]!, own.values[at]!)
-      return [{ where: `${name} at ${x} against figure ${claim.figure}`, differences, margin: 0 }]
+      return [{ where: `${name} at ${x} against figure ${statement.figure}`, differences, margin: 0 }]
     })
   })
 }

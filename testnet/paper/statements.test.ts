@@ -1,7 +1,7 @@
 // Tests on known values that statements are judged true, false or undecided correctly.
 import { describe, expect, test } from 'vitest'
 import { SeededRandom } from '../shared/random.ts'
-import { type Claim, type FigureSamples, judge } from './claims.ts'
+import { type FigureSamples, judge, type Statement } from './statements.ts'
 
 const seeds = 12
 
@@ -20,7 +20,7 @@ function samplesOf(means: Readonly<Record<string, readonly number[]>>, noise = 0
 
 const samples = samplesOf({ high: [9, 8, 7, 4], low: [8, 5, 3, 2], flat: [5, 5, 5, 5] })
 const other = samplesOf({ high: [10, 9, 8, 5] })
-const outcomeOf = (claim: Claim, of = samples): string => judge(claim, of, () => other).outcome
+const outcomeOf = (statement: Statement, of = samples): string => judge(statement, of, () => other).outcome
 
 test('a size does not fall where a value changes its sign and grows', () => {
   const risks = samplesOf({ negative: [-90, -60, -30], crossing: [-90, -30, 60] })
@@ -28,8 +28,8 @@ test('a size does not fall where a value changes its sign and grows', () => {
   expect(['negative', 'crossing'].map(falls)).toEqual(['holds', 'does not hold'])
 })
 
-describe('a claim', () => {
-  test.each<[Claim, string]>([
+describe('a statement', () => {
+  test.each<[Statement, string]>([
     [{ text: '', kind: 'falls', series: ['high', 'low'] }, 'holds'],
     [{ text: '', kind: 'rises', series: ['high'] }, 'does not hold'],
     [{ text: '', kind: 'falls' }, 'not decided'],
@@ -47,8 +47,8 @@ describe('a claim', () => {
     [{ text: '', kind: 'above last', series: ['high', 'low'] }, 'holds'],
     [{ text: '', kind: 'below last', series: ['low'] }, 'does not hold'],
     [{ text: '', kind: 'below figure', figure: 9, pairs: { low: 'high' } }, 'holds'],
-  ])('%j: %s', (claim, outcome) => {
-    expect(outcomeOf(claim)).toBe(outcome)
+  ])('%j: %s', (statement, outcome) => {
+    expect(outcomeOf(statement)).toBe(outcome)
   })
 
   test('compares seeds with themselves: a spread that all share hides no difference', () => {
