@@ -25,7 +25,7 @@ function perSecond(operation: () => void, seconds: number): number {
 type Operation = readonly [name: string, unit: string, run: () => unknown]
 
 /**
- * Hashes 100 messages of one length, in SIMD lanes and one by one, to show whether lanes are faster on this processor.
+ * Hashes 100 messages of one length, in parallel lanes and one by one, to show whether lanes are faster on this processor.
  */
 function hashBatches(length: number): Operation[] {
   const [message, digests] = [new Uint8Array(length), new Uint8Array(100 * 32)]

@@ -48,7 +48,7 @@ interface ChannelStep {
   readonly windowMs?: number
 }
 
-/** A token that a client tried to spend, and what the ledger said of it. */
+/** A token that a client tried to spend, and its verdict. */
 export interface TokenSpent {
   /** BANK-PUBLICATION-INDEX. */
   readonly serial: string

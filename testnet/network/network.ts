@@ -291,7 +291,7 @@ export async function upNetwork(
   }
 }
 
-/** Runs work on a new network that is gone afterwards, whatever happens. */
+/** Runs work on a new network that is removed afterwards, whatever happens. */
 export function onScratchNetwork<T>(
   options: UpOptions,
   progress: Progress,

@@ -151,7 +151,7 @@ export function processesUnder(folder: string): ProcessEntry[] {
   )
 }
 
-/** Signals a process and the helpers it started (it leads a process group of its own). False if it is gone. */
+/** Signals a process and the helpers it started (it leads a process group of its own). False if it has exited. */
 export function signalProcess(pid: number, signal: NodeJS.Signals): boolean {
   for (const target of [-pid, pid]) {
     try {

@@ -17,7 +17,7 @@ export function forkTypeScript(file: URL, args: readonly string[], options: Fork
   return fork(fileURLToPath(file), [...args], { ...options, execArgv })
 }
 
-// V8 flags for workers. All cores are busy, so GC helper threads would only compete for them. With a large young
+// Flags for workers. All cores are busy, so GC helper threads would only compete for them. With a large young
 // generation, most of a short task's objects die before they are copied, provided that V8 does not pretenure them.
 const workerFlags = [
   '--single-threaded-gc',

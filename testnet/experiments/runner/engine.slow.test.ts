@@ -35,7 +35,7 @@ const manifest = manifestSchema.parse({
     rate: 8,
     blockSize: 10,
     cheats: { doubleSpend: 0.1 },
-    // Use the window that tills ask for by default, because these faults can stop the ledger for seconds.
+    // Use a long window, because these faults can stop the ledger for seconds.
     channels: { count: 1, rate: 20, payments: 8, client: 'closes-old', window: '1m' },
   },
   phases: { warmUp: '1s', faults: '4s', settle: '500ms' },

@@ -294,7 +294,7 @@ async function finalReads(run: RealRun): Promise<void> {
   await forAll(running, node => forAll(records, record => read(node, record), readsAtOnce))
 }
 
-/** Reads from a node's store the acknowledged records that it was not asked for, or about which it said nothing. */
+/** Reads from a node's store the acknowledged records that it was not asked for, or did not answer for. */
 async function readTheRest(run: RealRun, node: string): Promise<void> {
   const { field, recorder } = run
   const told = new Set(

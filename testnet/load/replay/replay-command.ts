@@ -1,4 +1,4 @@
-// Replays purchases on a running network, or on one of its own that is gone afterwards.
+// Replays purchases on a running network, or on one of its own that is removed afterwards.
 
 import type { Output } from '../../../cli/terminal/output.ts'
 import { currencyIn } from '../../../node/common/party/currency.ts'

@@ -9,7 +9,7 @@ import { findExperiment } from '../../experiments/library.ts'
 import { beginningLater, customAdversary } from './custom.ts'
 
 const vote = { type: 'broadcast', message: { type: 'vote' } } as Effect
-/** Votes whenever it hears something, and wants to be woken at 1000. */
+/** Votes on every input, and wants to be woken at 1000. */
 const voter = { step: () => [vote, { type: 'timer', at: 1_000 }] } as unknown as Machine
 const context = {} as WrapContext
 
