@@ -8,6 +8,7 @@ import { registeredMembers } from '../../cli/authority/records.ts'
 import { quoted } from '../../cli/terminal/advice.ts'
 import { checkFree } from '../../cli/terminal/output-paths.ts'
 import { readCertificateFile } from '../../node/common/party/party-home.ts'
+import { checkedUrl, withPaths } from '../../node/common/postgres/setting.ts'
 import { readJson, removeIfEmpty } from '../../node/common/runtime/files.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Currency } from '../../proto/money.ts'
@@ -128,9 +129,22 @@ async function takeFolder(dir: string): Promise<Unlock> {
   }
 }
 
+/** The configs lie in other folders, so the URL in them needs absolute paths. */
+const forConfigs = (url: string): string => withPaths(url, file => path.resolve(file))
+
+/** Connects once, so that no network is made with a URL that cannot work. Throws `bad_config`, `unreachable`. */
+async function triedPostgres(url: string | undefined): Promise<string | undefined> {
+  if (url === undefined) return undefined
+  const setting = { url: forConfigs(checkedUrl(url, '--postgres')) }
+  const { Connection } = await import('../../node/common/postgres/connection.ts')
+  const connection = new Connection(setting)
+  await connection.query('SELECT').finally(() => connection.close())
+  return setting.url
+}
+
 async function openOrCreate(dir: string, options: UpOptions, progress: Progress): Promise<NetworkFiles> {
   if (!networkExists(dir)) {
-    const made = networkOptions(options)
+    const made = { ...networkOptions(options), postgres: await triedPostgres(options.postgres) }
     const banks = made.banks!.length > 1 ? `${made.banks!.length} banks` : 'a bank'
     const clients = `${banks}, ${made.auditors!.length} auditor(s) and ${made.vendors!.length} vendor(s)`
     progress(`making keys, certificates and genesis of ${made.validators.length} validators, ${clients} in ${dir}`)
@@ -178,8 +192,10 @@ function checkSameOptions(network: NetworkFiles, options: UpOptions): void {
       '--denominations',
     )
   const members = [...network.banks, ...network.auditors]
+  const isElsewhere = (member: Actor, url: string): boolean =>
+    ![url, forConfigs(url)].includes(readConfigFile(member).postgres ?? '')
   // The message leaves the URL out, because it may hold a password.
-  if (options.postgres !== undefined && members.some(member => readConfigFile(member).postgres !== options.postgres))
+  if (options.postgres !== undefined && members.some(member => isElsewhere(member, options.postgres!)))
     throw new MupibError('usage', `the network in ${network.dir} does not keep its stores in that database`, {
       hint: 'leave --postgres out, or move each store with "mupib postgres import"',
     })

@@ -199,7 +199,7 @@ describe.skipIf(!postgresPrograms())('a store in PostgreSQL', () => {
 
     const standby = await Follower.open(on('b'))
     let owner
-    while (!owner) owner = (await standby.follow()) && (await standby.claim())
+    while (!owner) owner = (await standby.follow()) && (await standby.takeLease())
     onTestFinished(() => owner.close())
     expect(former.holdsLease).toBe(false)
     decided.resolve()

@@ -36,7 +36,7 @@ class Standby {
         // A standby never creates the store: its operator may be about to import one.
         const head = await this.#follower.follow()
         this.#batch = head?.batch ?? 0
-        store = head && !signal.aborted ? await this.#follower.claim() : undefined
+        store = head && !signal.aborted ? await this.#follower.takeLease() : undefined
         this.#outage = undefined
       } catch (error) {
         if (!(error instanceof MupibError) || error.code !== 'unreachable') throw error

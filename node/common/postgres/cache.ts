@@ -1,12 +1,16 @@
 // The local copy of a store that lives in PostgreSQL. Parties read from it, because their rules need reads without a
 // wait. It knows its position, and may be deleted at any time.
-import { renameSync, rmSync } from 'node:fs'
+import { copyFileSync, linkSync, readdirSync, rmSync } from 'node:fs'
+import { join } from 'node:path'
 import { bytesEqual } from '../../../proto/bytes.ts'
 import { MupibError } from '../../../proto/errors.ts'
+import { makeFolder, syncPath } from '../runtime/folders.ts'
 import { type Database, type WriteOp, wholeRange } from '../storage/database.ts'
+import { toStoreError } from '../storage/errors.ts'
 import { formatKey, newestFormat, newestFormatOperation } from '../storage/format.ts'
 import { metaKey, prefixes } from '../storage/keys.ts'
 import { openLevelDatabase } from '../storage/level-database.ts'
+import { emptyStore, finishReplacement } from '../storage/replacement.ts'
 import { lastTerm, type Position, type Term } from './history.ts'
 import type { Row } from './tables.ts'
 
@@ -35,6 +39,34 @@ export const isCache = (database: Database): boolean => database.has(termsKey)
 
 const pageBytes = 1024 * 1024
 
+interface Emptying {
+  /** True if the cache may hold something that exists nowhere else. */
+  readonly keepsCopy: boolean
+}
+
+/** Puts a cache's files into the folder `….aside`, in place of those that were there. Throws `disk_full`, `permission`. */
+function copyAside(location: string): void {
+  const aside = `${location}.aside`
+  try {
+    rmSync(aside, { recursive: true, force: true })
+    makeFolder(aside)
+    for (const entry of readdirSync(location, { withFileTypes: true })) {
+      if (!entry.isFile() || entry.name === 'LOCK') continue
+      const [from, to] = [join(location, entry.name), join(aside, entry.name)]
+      try {
+        linkSync(from, to)
+      } catch {
+        // A link takes no room, but cannot lead to another disk.
+        copyFileSync(from, to)
+      }
+      syncPath(to)
+    }
+    syncPath(aside)
+  } catch (error) {
+    throw toStoreError(error, aside, 'store_write_failed')
+  }
+}
+
 export class Cache {
   readonly location: string
   readonly #genesisHash: Uint8Array
@@ -48,13 +80,15 @@ export class Cache {
 
   /** Throws like `openLevelDatabase`. */
   static async open(location: string, genesisHash: Uint8Array): Promise<Cache> {
+    await finishReplacement(location, genesisHash)
     return new Cache(location, genesisHash, await openLevelDatabase(location, { genesisHash, isCache: true }))
   }
 
-  /** Moves the folder aside, in place of the last one that was. It may hold something that exists nowhere else. */
-  static setAside(location: string): void {
-    rmSync(`${location}.aside`, { recursive: true, force: true })
-    renameSync(location, `${location}.aside`)
+  /** Removes a closed or damaged cache's files, and opens a new one. The folder stays, as it may be a link or a mount point. */
+  static async openEmptied(location: string, genesisHash: Uint8Array, { keepsCopy }: Emptying): Promise<Cache> {
+    if (keepsCopy) copyAside(location)
+    await emptyStore(location, genesisHash)
+    return Cache.open(location, genesisHash)
   }
 
   /** For reading. */
@@ -119,11 +153,9 @@ export class Cache {
   }
 
   /** Empties the cache. */
-  async clear({ keepsCopy }: { readonly keepsCopy: boolean }): Promise<void> {
+  async clear(emptying: Emptying): Promise<void> {
     await this.#database.close()
-    if (keepsCopy) Cache.setAside(this.location)
-    else rmSync(this.location, { recursive: true, force: true })
-    this.#database = await openLevelDatabase(this.location, { genesisHash: this.#genesisHash, isCache: true })
+    this.#database = (await Cache.openEmptied(this.location, this.#genesisHash, emptying)).#database
   }
 
   /** Notes that the store is about to move from PostgreSQL into this cache. */

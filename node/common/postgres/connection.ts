@@ -8,11 +8,16 @@ const connectLimitMs = 5_000
 const queryLimitMs = 15_000
 
 /**
- * A commit must be on disk before it is reported, whatever the server's default is; stricter levels stay. A paused
- * process must not keep a transaction open.
+ * - A commit must be on the disks of the server and its synchronous replicas before it is reported. Only `remote_apply` is
+ *   stricter than `on`. The level is always set, because the session would otherwise follow a later change of the default.
+ * - A commit that waits for a replica keeps its locks. The server does not notice that we have given up a statement which
+ *   waits for them, so it must end that statement itself, before `queryLimitMs`.
+ * - A paused process must not keep a transaction open.
  */
 const sessionSettings = `
-  SELECT set_config('synchronous_commit', 'on', false) WHERE current_setting('synchronous_commit') = 'off';
+  SELECT set_config('synchronous_commit',
+    CASE current_setting('synchronous_commit') WHEN 'remote_apply' THEN 'remote_apply' ELSE 'on' END, false);
+  SET lock_timeout = '3s';
   SET idle_in_transaction_session_timeout = '60s'`
 
 /** Batches, beats and ids stay far below 2^53. */
@@ -25,11 +30,30 @@ export const undefinedTable = '42P01'
 /** Classes of SQLSTATE that will not pass by themselves: data, constraints, limits, login, database, syntax and rights. */
 const lastingClasses = /^(22|23|54|28|3D|42)/
 
-export class Connection {
-  readonly #setting: PostgresSetting
-  #client: pg.Client | undefined
+const lockNotAvailable = '55P03'
 
-  constructor(setting: PostgresSetting) {
+/** Returns whether a query was given up because its answer took too long. */
+export const hasTimedOut = (error: unknown): boolean =>
+  error instanceof MupibError && error.message.endsWith(': Query read timeout')
+
+/** Returns what to change in the setting, if that is why the client has not connected. */
+function settingHintFor({ code = '', syscall, message }: NodeJS.ErrnoException): string | undefined {
+  if (message.includes('client password must be')) return 'give the password in the URL, in PGPASSWORD or in ~/.pgpass'
+  if (syscall === 'open' || code === 'EISDIR' || code.startsWith('ERR_OSSL'))
+    return 'sslrootcert, sslcert and sslkey in the URL must name PEM files, relative to the config'
+  if (code === 'ERR_TLS_CERT_ALTNAME_INVALID') return "name the host as the server's TLS certificate does"
+  if (/CERT|^UNABLE_TO_/.test(code) || message.includes('sslrootcert'))
+    return "the server's TLS certificate must be valid; for a private CA, add sslrootcert=FILE to the URL"
+  if (message.includes('does not support SSL')) return 'turn on "ssl" at the server, or take sslmode out of the URL'
+  return undefined
+}
+
+export class Connection {
+  readonly #setting: Pick<PostgresSetting, 'url'>
+  #client: pg.Client | undefined
+  #hasConnected = false
+
+  constructor(setting: Pick<PostgresSetting, 'url'>) {
     this.#setting = setting
   }
 
@@ -39,7 +63,7 @@ export class Connection {
 
   /**
    * Runs one statement, prepared under `name` if it has one. Call it for one statement at a time. Throws `bad_config` if
-   * the server refuses it for good. Otherwise throws `unreachable`, and the statement may or may not have had its effect.
+   * the server refuses it for good, or the setting is wrong. Otherwise throws `unreachable`, and the statement may or may not have had its effect.
    */
   async query<Row>(text: string, values: readonly unknown[] = [], name?: string): Promise<Row[]> {
     try {
@@ -77,6 +101,7 @@ export class Connection {
     // The client stays, so that the next query fails. A new one would run the rest of a transaction outside of it.
     client.on('error', () => {})
     await client.connect()
+    this.#hasConnected = true
     await client.query(sessionSettings)
     return client
   }
@@ -86,7 +111,14 @@ export class Connection {
     const message = `PostgreSQL at ${this.place}: ${error.message || error.code}`
     if (sqlState && lastingClasses.test(sqlState))
       return new MupibError('bad_config', message, { sqlState, hint: 'see docs/operating/postgres.md' })
-    return new MupibError('unreachable', message, { hint: 'is it running, and does it take writes?' })
+    if (sqlState === lockNotAvailable)
+      return new MupibError('unreachable', message, {
+        hint: 'does a commit wait for a synchronous replica that is away?',
+      })
+    const hint = sqlState ? undefined : settingHintFor(error)
+    // A setting that has worked may work again, such as after a certificate's renewal, and a standby should wait for that.
+    if (hint && !this.#hasConnected) return new MupibError('bad_config', message, { field: 'postgres', hint })
+    return new MupibError('unreachable', message, { hint: hint ?? 'is it running, and does it take writes?' })
   }
 
   /** Cuts the connection without waiting for a server that may be gone. A query under way fails. */

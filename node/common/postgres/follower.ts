@@ -1,7 +1,7 @@
 // Keeps a cache up to date with PostgreSQL, and becomes the owner once the former owner's lease has run out.
 //
 // No two clocks are compared. The owner counts its lease from before it sends a renewal. A follower counts from after
-// it has first seen that renewal, and waits a little longer. Its claim fails if there has been another renewal since.
+// it has first seen that renewal, and waits a little longer. Its takeover fails if there has been another renewal since.
 import { randomUUID } from 'node:crypto'
 import { hostname } from 'node:os'
 import { setTimeout as pause } from 'node:timers/promises'
@@ -9,6 +9,7 @@ import { bytesOfHex } from '../../../proto/bytes.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import { abandon } from '../runtime/shut-down.ts'
 import { Cache } from './cache.ts'
+import { hasTimedOut } from './connection.ts'
 import { beginTerm, lastTerm, type Position, standingOf } from './history.ts'
 import { OwnedStore, setBack } from './owned-store.ts'
 import type { PostgresSetting } from './setting.ts'
@@ -26,6 +27,9 @@ export interface StoreHome {
 export const followEveryMs = 250
 /** A follower waits this much longer than the lease, in case the owner's clock runs slow. */
 const leaseMargin = 1.05
+/** After each timeout, a load begins again with pages of a quarter of the size. */
+const pageBytesMax = 4 * 1024 * 1024
+const pageBytesMin = 64 * 1024
 
 export class Follower {
   readonly tables: Tables
@@ -47,8 +51,7 @@ export class Follower {
     try {
       const cache = await openCache().catch(async (error: MupibError) => {
         if (error.code !== 'store_corrupt' || (await tables.head())?.state !== 'open') throw error
-        Cache.setAside(home.store)
-        return openCache()
+        return Cache.openEmptied(home.store, bytesOfHex(home.network), { keepsCopy: true })
       })
       return new Follower(home, tables, cache)
     } catch (error) {
@@ -113,6 +116,15 @@ export class Follower {
 
   /** Brings the cache to `head` or further, whatever state the store is in. A cache that does not fit is loaded anew. */
   async catchUp(head: Head): Promise<void> {
+    for (let pageBytes = pageBytesMax; ; pageBytes /= 4)
+      try {
+        return await this.#load(head, pageBytes)
+      } catch (error) {
+        if (!hasTimedOut(error) || pageBytes <= pageBytesMin) throw error
+      }
+  }
+
+  async #load(head: Head, pageBytes: number): Promise<void> {
     const { cache, tables } = this
     const fits = (position: Position, to: Head): boolean => standingOf(position, to) === 'follows'
     const before = cache.position
@@ -123,7 +135,7 @@ export class Follower {
       const [now, { position }] = [await tables.head(), cache]
       if (!now || (position && !fits(position, now)))
         throw new MupibError('unreachable', `the store at ${tables.connection.place} was replaced while it was read`)
-      for await (const { rows, isLast } of tables.rowsAfter(now, position?.batch ?? 0))
+      for await (const { rows, isLast } of tables.rowsAfter(now, position?.batch ?? 0, pageBytes))
         await cache.load(rows, isLast ? now : undefined)
     })
   }
@@ -132,7 +144,7 @@ export class Follower {
    * Becomes the owner, if the store is new or vacant and nobody was quicker. The store that is returned closes cache and
    * connection. Call it after `follow`.
    */
-  async claim({ isCommand = false, isRecovery = false } = {}): Promise<OwnedStore | undefined> {
+  async takeLease({ isCommand = false, isRecovery = false } = {}): Promise<OwnedStore | undefined> {
     const { tables, cache, head: seen } = this
     if (seen && !this.isVacant) return undefined
     if (!seen) await tables.create()
@@ -141,7 +153,7 @@ export class Follower {
       isCommand,
       leaseMs: this.#home.postgres.leaseMs,
     }
-    const head = await tables.claim(seen, beginTerm(seen, randomUUID(), isRecovery), owner)
+    const head = await tables.takeHead(seen, beginTerm(seen, randomUUID(), isRecovery), owner)
     if (!head) return undefined
     await this.catchUp(head)
     return OwnedStore.open(tables, cache, head)
@@ -174,7 +186,7 @@ export class Follower {
     const from = cache.position ?? seen
     const position = { ...beginTerm(from, randomUUID(), true), batch: (from?.batch ?? 0) + 1 }
     await tables.connection.transaction('BEGIN', async () => {
-      const head = await tables.claim(seen, position, null)
+      const head = await tables.takeHead(seen, position, null)
       if (!head) throw new MupibError('not_owner', `another process has just taken the store of ${this.#home.name}`)
       await tables.replaceRows(head, cache.pages())
       await cache.load([], position)

@@ -66,7 +66,7 @@ export class OwnedStore implements Database {
     this.#renewals = setInterval(renew, this.#leaseMs / renewalsPerLease).unref()
   }
 
-  /** Takes over tables and cache after a claim. Resolves once the lease is held. Throws like `write`. */
+  /** Takes over tables and cache after `takeHead`. Resolves once the lease is held. Throws like `write`. */
   static async open(tables: Tables, cache: Cache, head: Head): Promise<OwnedStore> {
     const store = new OwnedStore(tables, cache, head)
     await store.write([])

@@ -31,7 +31,7 @@ export async function ownStore(home: StoreHome, options: OwnOptions = {}): Promi
         await chooseNewerCopy(follower)
       }
       if (!follower.head && !createIfMissing) throw noStore(follower, home)
-      const store = await follower.claim({ isCommand, isRecovery: recover })
+      const store = await follower.takeLease({ isCommand, isRecovery: recover })
       if (store) return store
     }
   } catch (error) {

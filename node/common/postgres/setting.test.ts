@@ -13,6 +13,16 @@ test('the environment takes the place of the config', () => {
   expect(placeOf(read({ postgres: 'postgres://db/books' }))).toBe('other/books')
 })
 
+test('a socket needs no host', () => {
+  expect(placeOf(read({ postgres: 'postgresql://bank@/books?host=/run/postgresql' }))).toBe('/run/postgresql/books')
+})
+
+test('a TLS file that is not beside the config is still found in the working directory', () => {
+  const config = { postgres: 'postgres://db/books?sslrootcert=package.json&sslkey=a%2Bb.key' }
+  const { url } = readPostgresSetting(new FieldReader(config, 'config', 'bad_config'), '/no/bank/config.json')
+  expect([...new URL(url).searchParams.values()]).toEqual([`${process.cwd()}/package.json`, '/no/bank/a+b.key'])
+})
+
 test.for([
   'host=db password=secret',
   'postgres://bank:secret@db:port/books',

@@ -54,7 +54,30 @@ const writeBatch = `
     ON CONFLICT (store, key) DO UPDATE SET value = excluded.value, batch = excluded.batch
   ) SELECT FROM head`
 
-const rowsPerPage = 5_000
+interface Page {
+  readonly rows: Row[]
+  readonly isLast: boolean
+}
+
+/** A row with the size of its value. It lacks a value of more than `smallBytes`. */
+type ListedRow = Row & { readonly bytes: number }
+const smallBytes = 1024
+
+/** Returns the keys of the rows that lack their values, in groups of at most `pageBytes` or of one row. */
+function keysOfLarge(rows: readonly ListedRow[], pageBytes: number): Uint8Array[][] {
+  const groups: Uint8Array[][] = []
+  let room = 0
+  for (const { key, bytes } of rows) {
+    if (bytes <= smallBytes) continue
+    if (bytes > room) {
+      groups.push([])
+      room = pageBytes
+    }
+    groups.at(-1)!.push(key)
+    room -= bytes
+  }
+  return groups
+}
 
 /** Encodes a `bytea[]` in PostgreSQL's binary form (array_recv), which spares both sides the hex. */
 function byteaArray(items: readonly (Uint8Array | null)[]): Buffer {
@@ -109,9 +132,9 @@ export class Tables {
    * Begins the last term of `position`, which fences the former owner. Returns undefined if the head has changed since
    * it was `seen`, so an owner that has just renewed its lease is never replaced.
    */
-  async claim(seen: Head | undefined, position: Position, owner: Owner | null): Promise<Head | undefined> {
+  async takeHead(seen: Head | undefined, position: Position, owner: Owner | null): Promise<Head | undefined> {
     const values = [lastTerm(position).id, JSON.stringify(position.terms), position.batch, owner]
-    const claimed = seen
+    const taken = seen
       ? this.connection.query<Head>(
           `UPDATE mupib_stores SET term = $1, terms = $2, batch = $3, owner = $4, beat = beat + 1, state = 'open'
            WHERE id = $5 AND term = $6 AND beat = $7 RETURNING ${headColumns}`,
@@ -122,7 +145,7 @@ export class Tables {
            ON CONFLICT DO NOTHING RETURNING ${headColumns}`,
           [...values, ...this.#party],
         )
-    return (await claimed)[0]
+    return (await taken)[0]
   }
 
   /**
@@ -156,20 +179,42 @@ export class Tables {
     )
   }
 
-  /** Yields the rows of later batches in pages. Needs a transaction. A cache at batch 0 is empty, and needs no deletions. */
-  async *rowsAfter({ id }: Head, batch: number): AsyncGenerator<{ rows: Row[]; isLast: boolean }> {
-    const which = batch === 0 ? 'value IS NOT NULL' : `batch > ${batch}`
-    await this.connection.query(
-      `DECLARE later CURSOR FOR SELECT key, value FROM mupib_rows WHERE store = ${id} AND ${which}`,
-    )
-    const fetchPage = (): Promise<Row[]> => this.connection.query<Row>(`FETCH ${rowsPerPage} FROM later`)
-    for (let rows = await fetchPage(); ; ) {
-      if (rows.length < rowsPerPage) return yield { rows, isLast: true }
+  /**
+   * Yields the rows of later batches in pages. No query brings more than about `pageBytes`, unless one row is larger. Needs
+   * a transaction.
+   */
+  async *rowsAfter({ id }: Head, batch: number, pageBytes: number): AsyncGenerator<Page> {
+    const pages = this.#pagesAfter(id, batch, pageBytes)
+    for (let next = pages.next(); ; ) {
+      const page: Page = (await next).value
+      if (page.isLast) return yield page
       // The server reads the next page while the caller stores this one. A failure is thrown where it is awaited.
-      const next = fetchPage()
+      next = pages.next()
       next.catch(() => {})
-      yield { rows, isLast: false }
-      rows = await next
+      yield page
+    }
+  }
+
+  /** A cursor counts rows, not bytes. So it gives only the size of a large value, which is then fetched by its key. */
+  async *#pagesAfter(store: number, batch: number, pageBytes: number): AsyncGenerator<Page> {
+    // A cache at batch 0 is empty, and needs no deletions. Without the order, the planner may scan the whole table, because
+    // it takes other parties' higher batches for this one's.
+    const which = batch === 0 ? 'value IS NOT NULL' : `batch > ${batch} ORDER BY batch`
+    await this.connection.query(
+      `DECLARE later CURSOR FOR SELECT key, CASE WHEN length(value) <= ${smallBytes} THEN value END AS value,
+       coalesce(length(value), 0) AS bytes FROM mupib_rows WHERE store = ${store} AND ${which}`,
+    )
+    const count = Math.ceil(pageBytes / smallBytes)
+    const byKey = 'SELECT key, value FROM mupib_rows WHERE store = $1 AND key = ANY($2::bytea[])'
+    for (let isLast = false; !isLast; ) {
+      const listed = await this.connection.query<ListedRow>(`FETCH ${count} FROM later`)
+      let rows: Row[] = listed.filter(({ bytes }) => bytes <= smallBytes)
+      for (const [at, keys] of keysOfLarge(listed, pageBytes).entries()) {
+        if (at > 0) yield { rows: rows.splice(0), isLast: false }
+        rows = rows.concat(await this.connection.query<Row>(byKey, [store, byteaArray(keys)]))
+      }
+      isLast = listed.length < count
+      yield { rows, isLast }
     }
   }
 

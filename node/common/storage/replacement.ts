@@ -50,6 +50,11 @@ export async function replaceStore<T>(
   }
 }
 
+/** Replaces a store that nobody has open, and that may be damaged, by none. Throws like `finishReplacement`. */
+export async function emptyStore(location: string, genesisHash: Uint8Array): Promise<void> {
+  await whileLocked(location, genesisHash, async () => makeFolder(workFolder(location, 'ready')))
+}
+
 /**
  * Finishes or discards a replacement that a crash has interrupted. Call it before opening a store that may have been
  * replaced. Throws `store_locked` while another process is replacing the store.
