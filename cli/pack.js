@@ -7,6 +7,7 @@ import { fileURLToPath } from 'node:url'
 import { build } from 'esbuild'
 import { bundling, programs } from './build.js'
 import { isOwnSource, packagedName, packageFolder, root } from './built.js'
+import { licensesOf } from './licenses.js'
 
 /** What `exports` in package.json offers. */
 const libraries = ['index.ts', 'x402.ts']
@@ -20,18 +21,6 @@ const ownSources = {
       const place = `new URL(${JSON.stringify(path.relative(packageFolder, file))}, import.meta.url).href`
       return { contents: fs.readFileSync(file, 'utf8').replaceAll('import.meta.url', place), loader: 'default' }
     }),
-}
-
-/** Returns the licenses of the packages that these files belong to. */
-function licensesOf(files) {
-  const folders = files.flatMap(file => /.*node_modules\/(@[^/]+\/)?[^/]+/.exec(file)?.[0] ?? [])
-  const texts = [...new Set(folders)].sort().map(folder => {
-    const read = name => fs.readFileSync(path.resolve(root, folder, name), 'utf8').trim()
-    const { name, version, license } = JSON.parse(read('package.json'))
-    const notices = fs.readdirSync(path.resolve(root, folder)).filter(file => /^(licen[sc]e|notice)/i.test(file))
-    return [`## ${name}@${version} (${license})`, ...notices.map(read)].join('\n\n')
-  })
-  return `${['# Bundled libraries', ...texts].join('\n\n')}\n`
 }
 
 /** Writes the declarations that the entry points need, and no others. */
@@ -54,6 +43,9 @@ function declare(folder) {
     write(path.join(folder, 'types', name), text.replaceAll(/(["']\.[^"']+)\.ts(["'])/g, '$1.js$2'))
   }
   fs.rmSync(all, { recursive: true })
+  // Node lets CommonJS require an ES module, but TypeScript's `module: node16` does not. It gets a copy that passes for CommonJS.
+  fs.cpSync(path.join(folder, 'types'), path.join(folder, 'types-commonjs'), { recursive: true })
+  write(path.join(folder, 'types-commonjs/package.json'), '{ "type": "commonjs" }\n')
 }
 
 function write(file, contents) {

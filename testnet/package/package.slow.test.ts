@@ -42,11 +42,11 @@ afterAll(async () => {
 })
 
 /** Returns the project's folder. The TypeScript loader is removed, so that nothing can fall back on it. */
-async function install(name, source) {
+async function install(name, ...sources) {
   const project = path.join(scratch.folder, name)
   fs.mkdirSync(project)
   fs.writeFileSync(path.join(project, 'package.json'), '{"type": "module", "private": true}')
-  await run(project, 'npm', 'install', '--prefer-offline', '--no-audit', '--no-fund', source)
+  await run(project, 'npm', 'install', '--prefer-offline', '--no-audit', '--no-fund', ...sources)
   fs.rmSync(path.join(project, 'node_modules/tsx'), { recursive: true })
   return project
 }
@@ -82,6 +82,44 @@ async function expectToWork(project) {
   expect(JSON.parse(await run(project, 'npx', '--no', 'mupib', 'testnet', 'demo'))).toBeTypeOf('object')
 }
 
+const commonJsApplication = `import express from 'express'
+import { type ErrorCode, MupibError, openTill, paywall } from 'mupib'
+import { serverScheme } from 'mupib/x402'
+
+const app = express()
+app.get('/', (request, response) => {
+  const price: number | undefined = request.payment?.price
+  // @ts-expect-error: the payment has a type, which lacks this field
+  response.send([price, request.payment?.buyer])
+})
+// @ts-expect-error: there is no such code
+const unknown: ErrorCode = 'no_such_code'
+openTill('no-such-folder').then(
+  till => app.use(paywall(till, { 'GET /': 2 })),
+  (error: unknown) => console.log(JSON.stringify([error instanceof MupibError && error.code, typeof serverScheme])),
+)
+`
+
+/** TypeScript 5 resolves packages in the old way under `commonjs`, and imports no ES module under `node16`. */
+const commonJsTools = ['typescript@5.9.3', '@types/node@20.19.43', 'express@5.3.0', '@types/express@5.0.6']
+
+async function expectToWorkFromCommonJs(project) {
+  fs.writeFileSync(path.join(project, 'server.cts'), commonJsApplication)
+  const tsc = [process.execPath, 'node_modules/typescript/bin/tsc', 'server.cts', '--strict', '--esModuleInterop']
+  for (const module of ['commonjs', 'node16']) await run(project, ...tsc, '--target', 'es2022', '--module', module)
+  expect(JSON.parse(await run(project, process.execPath, 'server.cjs'))).toEqual(['bad_config', 'function'])
+}
+
+function expectNotices(licenses) {
+  const [, ...entries] = licenses.split(/^(?=## \S+@\d\S+ \(|# The terms of )/m)
+  expect(entries.filter(entry => !entry.trim().includes('\n'))).toEqual([])
+  const entryOf = heading => entries.find(entry => entry.startsWith(heading))
+  // This library has its notice only in its README.
+  expect(entryOf('## pg-types@')).toMatch(/Copyright .* Brian M. Carlson/)
+  expect(entryOf('# The terms of MIT')).toMatch(/Permission is hereby granted.*DEALINGS IN THE\sSOFTWARE/s)
+  expect(entryOf('# The terms of Apache-2.0')).toMatch(/Version 2.0.*END OF TERMS AND CONDITIONS/s)
+}
+
 test('from npm pack, it has no tests, runs the libraries that we test, and works', { timeout }, async () => {
   // a copy, because packing builds dist/ anew while other tests use it
   await run(repository, 'cp', '-a', path.join(root, 'node_modules'), '.')
@@ -89,13 +127,15 @@ test('from npm pack, it has no tests, runs the libraries that we test, and works
     await run(repository, 'npm', 'pack', '--json', '--ignore-scripts=false', '--foreground-scripts=false'),
   )
   expect(files.map(file => file.path).filter(file => /\.(test|fixture|bench)\.|\/testing\//.test(file))).toEqual([])
-  const project = await install('from-tarball', path.join(repository, filename))
+  const project = await install('from-tarball', path.join(repository, filename), ...commonJsTools)
   const locked = Object.entries(JSON.parse(fs.readFileSync(path.join(root, 'package-lock.json'), 'utf8')).packages)
   const tested = locked.map(([place, { name = place.split('node_modules/').at(-1), version }]) => `${name}@${version}`)
   const licenses = fs.readFileSync(path.join(project, 'node_modules/mupib/dist/LICENSES.md'), 'utf8')
   const bundled = [...licenses.matchAll(/^## (\S+@\d\S+) \(/gm)].map(([, library]) => library)
   expect(bundled).toContainEqual(expect.stringMatching(/^@libp2p\/utils@/))
   expect(bundled.filter(library => !tested.includes(library))).toEqual([])
+  expectNotices(licenses)
+  await expectToWorkFromCommonJs(project)
   await expectToWork(project)
 })
 

@@ -1,0 +1,37 @@
+// Collects the notices of the libraries that pack.js bundles, for dist/LICENSES.md.
+import * as fs from 'node:fs'
+import * as path from 'node:path'
+import { root } from './built.js'
+
+const read = (...file) => fs.readFileSync(path.resolve(root, ...file), 'utf8').trim()
+
+/** For libraries that name a license and ship no file with it. Each text is cut from a file that does have it. */
+const standardTerms = {
+  MIT: () => /Permission is hereby granted.*/s.exec(read('LICENSE'))[0],
+  'Apache-2.0': () => /.*END OF TERMS AND CONDITIONS/s.exec(read('node_modules/reflect-metadata/LICENSE'))[0],
+}
+
+/** Returns the paragraphs of a library's entry. Throws if it has no license file, and its license is not among the above. */
+function entryOf(folder) {
+  const { name, version, license, author, homepage } = JSON.parse(read(folder, 'package.json'))
+  const heading = `## ${name}@${version} (${license})`
+  const files = fs.readdirSync(path.resolve(root, folder))
+  const textsOf = pattern => files.filter(file => pattern.test(file)).map(file => read(folder, file))
+  const notices = textsOf(/^notice/i)
+  const licenses = textsOf(/^licen[sc]e/i)
+  if (licenses.length > 0) return [heading, ...licenses, ...notices]
+
+  const chosen = Object.keys(standardTerms).find(id => String(license).split(' OR ').includes(id))
+  if (!chosen) throw new Error(`${name} has no license file: add the terms of ${license} to cli/licenses.js`)
+  const inReadme = textsOf(/^readme/i).flatMap(text => /^#+ licen[sc]e\s+([^#]+)/im.exec(text)?.[1].trim() ?? [])
+  const origin = `By ${author?.name ?? (author || `the authors of ${name}`)}${homepage ? `, ${homepage}` : ''}`
+  return [heading, origin, ...inReadme, ...notices, `The terms of ${chosen} stand at the end of this file.`]
+}
+
+/** Returns the licenses of the packages that these files belong to. */
+export function licensesOf(files) {
+  const folders = files.flatMap(file => /.*node_modules\/(@[^/]+\/)?[^/]+/.exec(file)?.[0] ?? [])
+  const entries = [...new Set(folders)].sort().flatMap(entryOf)
+  const terms = Object.entries(standardTerms).flatMap(([id, text]) => [`# The terms of ${id}`, text()])
+  return `${['# Bundled libraries', ...entries, ...terms].join('\n\n')}\n`
+}
