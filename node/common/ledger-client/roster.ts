@@ -51,6 +51,8 @@ export class Roster {
   readonly #ahead = new Set<ValidatorLink>()
   readonly #closing = new Set<Promise<void>>()
   #timer: NodeJS.Timeout | undefined
+  /** Names by peer id. A new link dials before it is in `#links`, and the host asks `admits` at that moment. */
+  #wanted: ReadonlyMap<string, string> = new Map()
   #validators: readonly ValidatorLink[] = []
   #standbys: readonly ValidatorLink[] = []
 
@@ -76,7 +78,7 @@ export class Roster {
   }
 
   admits(peerId: string): boolean {
-    return this.#links.has(peerId)
+    return this.#wanted.has(peerId)
   }
 
   #linkTo(peerId: string, name: string): void {
@@ -107,6 +109,7 @@ export class Roster {
   arrange(): void {
     const { validators, standbys } = this.#options.epochs.present
     const wanted = new Map([...validators, ...standbys, ...this.#strangers()].map(({ peerId, name }) => [peerId, name]))
+    this.#wanted = wanted
     for (const [peerId, link] of this.#links) if (wanted.get(peerId) !== link.name) this.#drop(peerId)
     for (const [peerId, name] of wanted) if (!this.#links.has(peerId)) this.#linkTo(peerId, name)
     this.#validators = validators.map(({ peerId }) => this.#links.get(peerId)!)
