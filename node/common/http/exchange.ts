@@ -53,15 +53,27 @@ const framing = { bytes: 32 * 1024, pieces: 256, bytesPerPiece: 128 } as const
 
 const closedCodes: readonly unknown[] = ['ECONNRESET', 'EPIPE']
 
-/** Says why a request got no reply: nobody is there, or the server's TLS certificate is not acceptable. */
+/** Returns what to do if a connection has failed, or may have failed, because its two ends disagree about TLS. */
+export function tlsHint({ protocol }: URL, error: unknown): string | undefined {
+  const { code = '' } = (error ?? {}) as NodeJS.ErrnoException
+  // A server with TLS hangs up on a plain request, or sends an alert, which is no HTTP.
+  if (protocol === 'http:')
+    return error instanceof Unanswered || /^(HPE_INVALID_CONSTANT|UND_ERR_SOCKET)$/.test(code)
+      ? 'it has hung up: if it serves TLS, write https:// in its address'
+      : undefined
+  if (code === 'ERR_TLS_CERT_ALTNAME_INVALID') return 'each host needs a TLS certificate for the name in its address'
+  if (/^CERT_(HAS_EXPIRED|NOT_YET_VALID)$/.test(code)) return 'check this clock, or have the TLS certificate renewed'
+  if (/CERT|UNABLE_TO_VERIFY/.test(code))
+    return 'to trust a private CA, name the PEM file of its certificate in NODE_EXTRA_CA_CERTS'
+  return /^(EPROTO|ERR_SSL_)/.test(code) ? 'if it serves no TLS, write http:// in its address' : undefined
+}
+
+/** Says why a request got no reply: nobody is there, or TLS stands in the way. */
 function unreachable({ url, party }: HttpRequest, cause: NodeJS.ErrnoException): MupibError {
-  if (/CERT|UNABLE_TO_VERIFY/.test(cause.code ?? ''))
-    return new MupibError('unreachable', `the TLS certificate of ${url.origin} is refused: ${cause.message}`, {
-      hint: 'to trust a private CA, name the PEM file of its certificate in NODE_EXTRA_CA_CERTS',
-      cause,
-    })
-  const message = `${party ? `${party} does not answer` : 'nothing answers'} at ${url.origin}`
-  return new MupibError('unreachable', message, { hint: 'is it running?', cause })
+  const message = /CERT|UNABLE_TO_VERIFY/.test(String(cause.code))
+    ? `the TLS certificate of ${url.origin} is refused: ${cause.message}`
+    : `${party ? `${party} does not answer` : 'nothing answers'} at ${url.origin}`
+  return new MupibError('unreachable', message, { hint: tlsHint(url, cause) ?? 'is it running?', cause })
 }
 
 /** Throws `unreachable`, `timeout`, `too_large` (the reply), and `stopped` if the signal aborts. */

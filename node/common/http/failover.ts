@@ -2,7 +2,7 @@
 // An address proves nothing, since every reply is checked by its signature, and every request may be repeated.
 import { MupibError } from '../../../proto/errors.ts'
 import { following } from '../runtime/deadline.ts'
-import { exchange, type HttpReply, type HttpRequest } from './exchange.ts'
+import { exchange, type HttpReply, type HttpRequest, tlsHint } from './exchange.ts'
 
 /** A paused owner takes requests and never answers, so callers that wait look for another one this often. */
 const lookEveryMs = 1_000
@@ -12,7 +12,8 @@ const probeMsMax = 4_000
 /** How likely an address is the owner's. Silence ranks above a refusal, because the owner may be far away or overloaded. */
 const ranks = { refusing: 0, silent: 1, rateLimited: 2, healthy: 3 } as const
 
-async function rankOf(origin: string, limitMs: number): Promise<number> {
+/** Adds the failure to `tlsFailures` if TLS may be its cause. */
+async function rankOf(origin: string, limitMs: number, tlsFailures: MupibError[] = []): Promise<number> {
   const url = new URL('/health', origin)
   const request = { method: 'GET', url, headers: {}, body: new Uint8Array(), signal: undefined }
   try {
@@ -21,6 +22,7 @@ async function rankOf(origin: string, limitMs: number): Promise<number> {
     // Anybody can use up the owner's share for unsigned requests. A standby limits nobody.
     return status === 429 ? ranks.rateLimited : ranks.refusing
   } catch (error) {
+    if (tlsHint(url, (error as MupibError).cause)) tlsFailures.push(error as MupibError)
     return (error as MupibError).code === 'timeout' ? ranks.silent : ranks.refusing
   }
 }
@@ -35,6 +37,8 @@ class Addresses {
   #timer: NodeJS.Timeout | undefined
   #looking: Promise<void> | undefined
   #probeMs: number = lookEveryMs
+  /** Of the last look at the other addresses. */
+  #tlsFailures: MupibError[] = []
 
   constructor(origins: readonly string[]) {
     this.origins = origins
@@ -45,7 +49,8 @@ class Addresses {
   #look(): Promise<void> {
     this.#looking ??= (async () => {
       const others = this.origins.filter(origin => origin !== this.current)
-      const ofOthers = await Promise.all(others.map(origin => rankOf(origin, this.#probeMs)))
+      this.#tlsFailures = []
+      const ofOthers = await Promise.all(others.map(origin => rankOf(origin, this.#probeMs, this.#tlsFailures)))
       const best = Math.max(ranks.refusing, ...ofOthers)
       const ofCurrent = best === ranks.refusing ? best : await rankOf(this.current, this.#probeMs)
       const areSilent = best === ranks.silent && ofCurrent === ranks.silent
@@ -87,6 +92,8 @@ class Addresses {
       if (this.current === asked && !request.signal?.aborted) await this.#look()
       if (this.current !== asked && !request.signal?.aborted && performance.now() < endsAt) continue
       if (!(outcome instanceof Error)) return outcome
+      // If this address is down and TLS keeps the caller from another one, the second failure is the one to mend.
+      if ((outcome.cause as NodeJS.ErrnoException)?.code === 'ECONNREFUSED') throw this.#tlsFailures[0] ?? outcome
       const wasMoved = (outcome as MupibError).code === 'stopped' && !request.signal?.aborted
       throw wasMoved ? new MupibError('timeout', `${request.url} took the request and did not answer`) : outcome
     }
