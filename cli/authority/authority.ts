@@ -22,7 +22,7 @@ import { type Decision, type Request, type Waiting, withLedger } from './decide.
 import { type AuthorityHome, type AuthorityPlace, checkIssued, openAuthorityHome } from './home.ts'
 import { admittedFor, knownMembers, memberNamed } from './members.ts'
 import { decidedMemberships, readPending, revokedCertificates } from './records.ts'
-import { givenByFile, givenByName, keyOf, oneOfEachKey, onLedger, othersAlive } from './revocable.ts'
+import { checkUnchartered, givenByFile, givenByName, keyOf, oneOfEachKey, onLedger, othersAlive } from './revocable.ts'
 import { checkOwner, earlierKeys, issuedFor, issuedTo, keepIssued, personRoles, remember, replacedBy } from './users.ts'
 
 const dayMs = 86_400_000
@@ -61,7 +61,9 @@ export async function revoke(
     throw new MupibError('usage', `a reason is at most ${limits.reasonBytes} bytes, without control characters`)
   const given = givenByFile(home, named)
   if (given) remember(home, given)
-  return withLedger(home, asking, 'revocation', async decide => {
+  return withLedger(home, asking, 'revocation', async (decide, epochs) => {
+    // Only the validators can tell the names that charters have added.
+    checkUnchartered(home, named, epochs)
     const revokeOne = (certificate: Digest): Promise<Decision> =>
       decide({
         record: { kind: 'revocation', certificate, reason },

@@ -509,3 +509,16 @@ it('says that an end or a revocation has happened already', async () => {
   await revoke(asking, 'bank', 'stolen')
   await expect(revoke(asking, 'bank', 'stolen')).rejects.toThrow('is revoked already')
 })
+
+it('a name that a charter has given to a validator or a governor revokes nobody', async () => {
+  const { net, asking, issued } = await start()
+  const { file } = await issued('w0', 'vendor', userKey('namesake').publicKey)
+  await net.changeValidators({ validators: ['w0'], standbys: ['w1'] })
+  for (const name of ['w0', 'w1', net.ledger.epochs.present.governors[0].name])
+    await expect(revoke(asking, name, 'stolen')).rejects.toMatchObject({
+      code: 'wrong_role',
+      message: expect.stringContaining('only a charter'),
+      hint: expect.stringMatching(name === 'w0' ? /the vendor of that name, revoke .*pem/ : /charters\.md/),
+    })
+  expect(await revoke(asking, file, 'stolen')).toMatchObject({ name: 'w0', role: 'vendor' })
+})

@@ -1,5 +1,6 @@
 // Gets a record of the authority decided: signs it once, stores it, submits it to all validators, and returns the
 // proof.
+
 import { connectLedger } from '../../node/common/ledger-client/client.ts'
 import type { LedgerClient, VerifiedAnswer } from '../../node/common/ledger-client/types.ts'
 import { lostRecord } from '../../node/common/party/decided-records.ts'
@@ -7,6 +8,7 @@ import { authorityKinds } from '../../node/common/party/members/member-registry.
 import { connectedValidators, reachLedger } from '../../node/common/party/reach-ledger.ts'
 import { atMost } from '../../node/common/runtime/timers.ts'
 import { type Certificate, parseCertificate } from '../../proto/certificates.ts'
+import type { Epochs } from '../../proto/charter/epochs.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { createProof, proofToJson } from '../../proto/proof.ts'
 import { type LedgerRecord, type Membership, type Revocation, signRecord } from '../../proto/records.ts'
@@ -77,7 +79,7 @@ export async function withLedger<T>(
   home: AuthorityHome,
   { limitMs, progress }: Waiting,
   kind: AuthorityRecord['kind'],
-  work: (decide: Decide) => Promise<T>,
+  work: (decide: Decide, epochs: Epochs) => Promise<T>,
 ): Promise<T> {
   const { genesis, seed, peersFile } = home
   const client = await connectLedger({ genesis, seed, peersFile })
@@ -89,8 +91,10 @@ export async function withLedger<T>(
       for (const each of authorityKinds) await fetchMissing(home, client, each, progress)
       // an admission rests on what the register says now, such as a member's newest key; a revocation is always right
       const follows = kind === 'membership' ? (decidedNumbers(home, kind).at(-1) ?? 0) : Number.POSITIVE_INFINITY
-      return work(async request =>
-        finished && request.isMetBy(finished.record) ? finished : submitNew(home, client, request, follows, progress),
+      return work(
+        async request =>
+          finished && request.isMetBy(finished.record) ? finished : submitNew(home, client, request, follows, progress),
+        client.epochs,
       )
     })
   } finally {

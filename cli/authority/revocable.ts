@@ -5,6 +5,7 @@ import { readCertificateFile } from '../../node/common/party/party-home.ts'
 import { statOf } from '../../node/common/runtime/files.ts'
 import { toHex } from '../../proto/bytes.ts'
 import type { Certificate } from '../../proto/certificates.ts'
+import { Epochs } from '../../proto/charter/epochs.ts'
 import type { Digest } from '../../proto/crypto/hash.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { isName, type Role } from '../../proto/records.ts'
@@ -12,7 +13,7 @@ import { isoTime } from '../../proto/time.ts'
 import { type AuthorityHome, checkIssued } from './home.ts'
 import { admittedFor, knownMembers } from './members.ts'
 import { readPending, revokedCertificates } from './records.ts'
-import { issuedFor, issuedTo, personRoles } from './users.ts'
+import { type Issued, issuedFor, issuedTo, personRoles } from './users.ts'
 
 /** Earlier versions gave users certificates for members' keys. Revoking one of those must not end the member's. */
 const admittedLike = (home: AuthorityHome, { role, name, facts }: Certificate): Certificate[] =>
@@ -36,14 +37,26 @@ export function othersAlive(home: AuthorityHome, given: Certificate): Digest[] {
 
 const isFingerprint = (text: string): boolean => /^[0-9a-f]{64}$/.test(text)
 
+/** Throws `wrong_role` if one of these epochs has a validator, a standby or a governor of this name. */
+export function checkUnchartered(home: AuthorityHome, named: string, epochs: Epochs): void {
+  for (let number = epochs.present.number; number >= 0; number--) {
+    const epoch = epochs.at(number)!
+    const role = charteredRoles.find(each => epoch[`${each}s`].some(({ name }) => name === named))
+    if (!role) continue
+    const namesake = issuedRoles.flatMap(each => issuedTo(home, each, named)).at(-1)
+    throw charteredError(named, `${number === epochs.present.number ? 'is' : 'was'} a ${role}`, namesake)
+  }
+}
+
+const charteredRoles = ['validator', 'standby', 'governor'] as const
+
 /** Reads the certificate to revoke, if a file is meant. Refuses what a revocation cannot end, or must not. */
 export function givenByFile(home: AuthorityHome, named: string): Certificate | undefined {
-  const isValidator = home.genesis.validators.some(({ name }) => name === named)
-  if (isValidator) throw validatorError(named, issuedTo(home, 'user', named).at(-1)?.file)
+  checkUnchartered(home, named, new Epochs(home.genesis))
   if (isFingerprint(named) || (isName(named) && !named.endsWith('.pem') && !statOf(named)?.isFile())) return undefined
   const certificate = readCertificateFile(named)
   checkIssued(home, certificate, named)
-  if (certificate.role === 'validator') throw validatorError(certificate.name)
+  if (certificate.role === 'validator') throw charteredError(certificate.name, 'is a validator')
   if (certificate.role === 'authority')
     throw new MupibError(
       'wrong_role',
@@ -96,9 +109,9 @@ export const oneOfEachKey = (certificates: readonly Certificate[]): Certificate[
   ...new Map(certificates.map(certificate => [keyOf(certificate), certificate])).values(),
 ]
 
-const validatorError = (name: string, ofNamesake?: string): MupibError =>
-  new MupibError('wrong_role', `${name} is a validator: only a charter can replace its key or remove it`, {
-    hint: ofNamesake
-      ? `if you mean the user of that name, revoke ${ofNamesake}`
-      : 'see "A validator\'s key is stolen" in docs/operating/charters.md',
+const charteredError = (name: string, what: string, namesake?: Issued): MupibError =>
+  new MupibError('wrong_role', `${name} ${what}: only a charter can replace its key or remove it`, {
+    hint: namesake
+      ? `if you mean the ${namesake.certificate.role} of that name, revoke ${namesake.file}`
+      : 'see "A validator\'s key is stolen" and "Change the governors" in docs/operating/charters.md',
   })

@@ -20,7 +20,7 @@ export const personRoles: readonly Role[] = ['user', 'vendor']
 const folderOf = ({ folder }: Pick<AuthorityHome, 'folder'>, role: Role, name: string): string =>
   join(folder, `${role}s`, name)
 
-interface Issued {
+export interface Issued {
   readonly file: string
   readonly certificate: Certificate
 }
