@@ -43,9 +43,16 @@ function booksText(books: Json, money: Money): string {
   return `${head}\n\n${vendors}`
 }
 
-function reconciledText({ checks, unchecked, endedBanks, inFlight }: Reconciled, money: Money): string {
+function reconciledText(
+  { checks, unchecked, endedBanks, inFlight }: Reconciled,
+  money: Money,
+  counting: readonly string[],
+): string {
   const left = unchecked.map(({ check, reason }) => ({ check, result: 'NOT CHECKED', expected: '', found: reason }))
-  const made = checks.map(check => ({ ...check, result: check.holds ? 'holds' : 'DOES NOT HOLD' }))
+  const made = checks.map(({ check, holds, expected, found }) => {
+    const shown = counting.includes(check) ? String : money
+    return { check, result: holds ? 'holds' : 'DOES NOT HOLD', expected: shown(expected), found: shown(found) }
+  })
   const rows = table(
     [...made, ...left],
     [
@@ -81,8 +88,9 @@ export function addBooks(auditor: Command): void {
         return
       }
       const { auditIn, reconcile } = await import('./reconcile.ts')
+      const { countingChecks } = await import('../../node/auditor/reports/audit.ts')
       const reconciled = await reconcile(output, take => auditIn(output, take))
-      output.result(reconciled, () => reconciledText(reconciled, money))
+      output.result(reconciled, () => reconciledText(reconciled, money, Object.values(countingChecks)))
       if (reconciled.holds) return
       const { unchecked } = reconciled
       const failed = reconciled.checks.filter(({ holds }) => !holds)

@@ -15,6 +15,7 @@ import {
 } from '../../node/auditor/reports/audit.ts'
 import { Partitions } from '../../node/auditor/reports/partitions.ts'
 import type { BookedRedemption } from '../../node/auditor/reports/statement-rows.ts'
+import { type Money, moneyIn } from '../bank/money.ts'
 import type { Output } from '../terminal/output.ts'
 import { withAuditor } from './lazy.ts'
 import { type BookedTransfer, type Extent, type OthersBooks, othersBooks, type Sale } from './others-books.ts'
@@ -40,17 +41,19 @@ export interface Reconciled {
 type Row = readonly [string, string]
 
 /** Compares rows by key, and their sums. A row that one side lacks, or with different amounts, is a fault. */
-function compare(check: string, what: string, ours: readonly Row[], theirs: readonly Row[]): Check {
+function compare(check: string, what: string, ours: readonly Row[], theirs: readonly Row[], money: Money): Check {
   const [here, there] = [new Map(ours), new Map(theirs)]
   const faults: string[] = []
   for (const [key, amount] of here)
-    if (there.get(key) !== amount) faults.push(`${what} ${key}: ${amount} here, ${there.get(key) ?? 'nothing'} there`)
-  for (const [key, amount] of there) if (!here.has(key)) faults.push(`${what} ${key}: nothing here, ${amount} there`)
+    if (there.get(key) !== amount)
+      faults.push(`${what} ${key}: ${money(amount)} here, ${there.has(key) ? money(there.get(key)) : 'nothing'} there`)
+  for (const [key, amount] of there)
+    if (!here.has(key)) faults.push(`${what} ${key}: nothing here, ${money(amount)} there`)
   const sum = (rows: readonly Row[]): bigint => sumOf(rows.map(([, amount]) => amount))
   return checkOf(check, sum(ours), sum(theirs), faults)
 }
 
-function transferChecks(audit: AuditRows, bank: string, booked: readonly BookedTransfer[]): Check[] {
+function transferChecks(audit: AuditRows, bank: string, booked: readonly BookedTransfer[], money: Money): Check[] {
   const ordered = (state: SettledRow['state']): Row[] =>
     audit.settlements
       .filter(row => row.state === state && row.bank === bank)
@@ -63,18 +66,19 @@ function transferChecks(audit: AuditRows, bank: string, booked: readonly BookedT
     // Skip a transfer that is still open here, since the bank's reply may be on its way. It must match exactly: any
     // other transfer for that payment may be a thief's.
     .filter(([key, amount]) => open.get(key) !== amount)
-  const paid = compare(`${bank} has paid vendors what was transferred`, 'payment', ordered('paid'), transfers)
+  const paid = compare(`${bank} has paid vendors what was transferred`, 'payment', ordered('paid'), transfers, money)
   if (strays.size === 0) return [paid]
   const lost = compare(
     `${bank} has paid under revoked keys what is booked as lost`,
     'payment',
     [...strays],
     booked.filter(({ payload }) => strays.has(payload)).map(({ payload, amount }) => [payload, amount]),
+    money,
   )
   return [paid, lost]
 }
 
-function redemptionCheck(audit: AuditRows, bank: string, booked: readonly BookedRedemption[]): Check {
+function redemptionCheck(audit: AuditRows, bank: string, booked: readonly BookedRedemption[], money: Money): Check {
   const redeemed = (state: RedeemedRow['state']): Row[] =>
     audit.redemptions
       .filter(row => row.state === state && row.bank === bank)
@@ -87,10 +91,10 @@ function redemptionCheck(audit: AuditRows, bank: string, booked: readonly Booked
     // holder.
     .filter(([record, amount]) => !due.has(record) || amount < BigInt(due.get(record)!))
     .map(([record, amount]): Row => [record, String(amount)])
-  return compare(`${bank} has paid for what was redeemed`, 'block', redeemed('redeemed'), redemptions)
+  return compare(`${bank} has paid for what was redeemed`, 'block', redeemed('redeemed'), redemptions, money)
 }
 
-function vendorCheck(audit: AuditRows, vendor: string, sales: readonly Sale[]): Check {
+function vendorCheck(audit: AuditRows, vendor: string, sales: readonly Sale[], money: Money): Check {
   const open = new Set(sales.filter(({ isOpen }) => isOpen).map(sale => sale.payment))
   const settled = audit.settlements.filter(({ vendorName, payload }) => vendorName === vendor && !open.has(payload))
   return compare(
@@ -98,6 +102,7 @@ function vendorCheck(audit: AuditRows, vendor: string, sales: readonly Sale[]): 
     'payment',
     settled.map(({ payload, worth }) => [payload, worth]),
     sales.filter(({ isOpen }) => !isOpen).map(({ payment, price }) => [payment, price]),
+    money,
   )
 }
 
@@ -166,16 +171,23 @@ export async function reconcile(output: Output, auditNow: Auditing, heldMax?: nu
     // Throw a failure of the temporary file here. It would otherwise be reported as a fault of the bank or vendor that
     // was being read.
     if (partitions.failure) throw partitions.failure
-    const reconciled = compareAll(partitions, audit, others)
+    const money = await moneyIn(output.dir)
+    const reconciled = compareAll(partitions, audit, others, money)
     if (reconciled.checks.slice(audit.checks.length).every(({ holds }) => holds)) return reconciled
-    return compareAll(partitions, audit, others, await storeAudit(auditNow, partitions))
+    return compareAll(partitions, audit, others, money, await storeAudit(auditNow, partitions))
   } finally {
     partitions.close()
   }
 }
 
 /** Returns the checks of one partition, and what is in flight there. */
-function comparePartition(at: number, audit: AuditRows, { banks, vendors }: OthersBooks, later?: AuditRows) {
+function comparePartition(
+  at: number,
+  audit: AuditRows,
+  { banks, vendors }: OthersBooks,
+  money: Money,
+  later?: AuditRows,
+) {
   const since = later ? ordersSince(audit, later) : { settlements: [], redemptions: [] }
   const orders: AuditRows = {
     settlements: [...audit.settlements, ...since.settlements],
@@ -183,14 +195,14 @@ function comparePartition(at: number, audit: AuditRows, { banks, vendors }: Othe
     redemptions: [...audit.redemptions, ...since.redemptions],
   }
   const checks = [...banks].flatMap(([bank, books]) => [
-    ...transferChecks(orders, bank, books.transfers.in(at)),
-    redemptionCheck(orders, bank, books.redemptions.in(at)),
+    ...transferChecks(orders, bank, books.transfers.in(at), money),
+    redemptionCheck(orders, bank, books.redemptions.in(at), money),
   ])
   const newer = new Set(since.settlements.map(({ payload }) => payload))
   let sales = 0
   for (const [vendor, all] of vendors) {
     const older = all.in(at).filter(({ payment }) => !newer.has(payment))
-    checks.push(vendorCheck(audit, vendor, older))
+    checks.push(vendorCheck(audit, vendor, older, money))
     sales += older.filter(({ isOpen }) => isOpen).length
   }
   const transfers = audit.settlements.filter(({ state }) => state === 'open').map(({ transfer }) => transfer)
@@ -198,9 +210,15 @@ function comparePartition(at: number, audit: AuditRows, { banks, vendors }: Othe
   return { checks, sales, transfers, redemptions }
 }
 
-function compareAll(partitions: Partitions, audit: StoredAudit, others: OthersBooks, later?: StoredAudit): Reconciled {
+function compareAll(
+  partitions: Partitions,
+  audit: StoredAudit,
+  others: OthersBooks,
+  money: Money,
+  later?: StoredAudit,
+): Reconciled {
   const { banks, vendors, unchecked } = others
-  const parts = partitions.used().map(at => comparePartition(at, audit.in(at), others, later?.in(at)))
+  const parts = partitions.used().map(at => comparePartition(at, audit.in(at), others, money, later?.in(at)))
   const ofBanks = [...banks].flatMap(([bank, { check }]) =>
     check ? checkOf(`the books of ${bank} hold by themselves`, 0n, BigInt(check.sum), check.faults) : [],
   )

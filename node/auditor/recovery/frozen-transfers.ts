@@ -4,9 +4,11 @@
 // - A bank that a recovery has not asked may have paid for the same payment (unasked-banks.ts).
 // - Their bank was removed before it had confirmed them.
 // Approvals that were shown only after the revocation (doubted-approvals.ts) are listed and ruled on here as well.
+
 import { toHex } from '../../../proto/bytes.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'
 import { MupibError } from '../../../proto/errors.ts'
+import { amountText, type Knowledge } from '../../common/party/currency.ts'
 import { consumedIn, withValues } from '../authorization/token-value.ts'
 import type { AuditorHome, Context } from '../context.ts'
 import type { BlockOf, DoubtedApproval, Settlement } from '../settlement/money-tables.ts'
@@ -271,7 +273,7 @@ export class FrozenTransfers {
     const paid = await this.#paidFor(payable, given)
     if (!paid || isShare(paid, payable) || this.#outcome(given.ruling, paid) === 'confirmed') return paid
     const hint = `it pays only once: cancel this one, and pay what you still owe ${payable.vendorName} by other means`
-    throw new MupibError('conflict', paidText(paid), { hint })
+    throw new MupibError('conflict', paidText(this.#context.home, paid), { hint })
   }
 
   /**
@@ -315,7 +317,7 @@ export class FrozenTransfers {
       try {
         const paid = stated?.get(bank)?.get(payable.payload) ?? (await this.paidAt(bank, payable.payload))
         if (paid && ((ordered.includes(bank) && !stated?.has(bank)) || this.#isCredible(paid, payable))) return paid
-        if (paid) doubt ??= new MupibError('conflict', paidText(paid), { hint })
+        if (paid) doubt ??= new MupibError('conflict', paidText(this.#context.home, paid), { hint })
       } catch (error) {
         if (bank === own.bank || !(error instanceof MupibError)) throw error
         doubt ??= new MupibError(error.code, `${bank} does not say whether it has paid: ${error.message}`, { hint })
@@ -379,8 +381,8 @@ export class FrozenTransfers {
   }
 }
 
-const paidText = ({ statement: { bank, amount, payee } }: Paid): string =>
-  `${bank} has already paid ${amount} to ${toHex(payee)} for this payment`
+const paidText = (home: Knowledge, { statement: { bank, amount, payee } }: Paid): string =>
+  `${bank} has already paid ${amountText(home, amount)} to ${toHex(payee)} for this payment`
 
 const notFrozen = (payment: Digest): MupibError =>
   new MupibError('not_found', `no transfer for payment ${payment} is frozen`, {

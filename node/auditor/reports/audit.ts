@@ -4,6 +4,7 @@
 import type { Digest } from '../../../proto/crypto/hash.ts'
 import { verifyAnswer } from '../../../proto/proof.ts'
 import { storeLost } from '../../../proto/statements.ts'
+import { amountText } from '../../common/party/currency.ts'
 import type { Auditor } from '../auditor.ts'
 import { consumedIn, withValues } from '../authorization/token-value.ts'
 import type { TransferAt } from '../settlement/money-store.ts'
@@ -140,6 +141,12 @@ function joined(one: Check, other: Check): Check {
   return { ...check, holds: one.holds && other.holds }
 }
 
+/** The checks that count things. All others compare amounts. */
+export const countingChecks = {
+  verdicts: 'every kept verdict is certified by the validators of genesis',
+  payments: 'every settled payment was approved, and is kept',
+} as const
+
 /** Fails if a thief's block has used up valid tokens of a payment that the auditor gave up with `store_lost`. */
 export const nothingUnsold = 'no user has lost tokens to a payment that was given up'
 
@@ -189,7 +196,7 @@ async function auditBlocks(auditor: Auditor, after: BlockOf | undefined, rowsMax
   const last = blocks[rowsMax - 1]
   return {
     checks: [
-      checkOf('every kept verdict is certified by the validators of genesis', sums.blocks, sums.proved, unproved),
+      checkOf(countingChecks.verdicts, sums.blocks, sums.proved, unproved),
       checkOf('block by block: paid + margin = received + covered losses', sums.settled, sums.accounted, unbalanced),
       checkOf('received is what the verdicts consumed', sums.consumed, sums.received, []),
       checkOf('banks have paid or owe what was received', sums.received + unsoldAmount, owed, []),
@@ -197,7 +204,7 @@ async function auditBlocks(auditor: Auditor, after: BlockOf | undefined, rowsMax
         nothingUnsold,
         0n,
         unsoldAmount,
-        unsold.map(({ label, amount }) => `${label}: ${amount}`),
+        unsold.map(({ label, amount }) => `${label}: ${amountText(auditor.home, amount)}`),
       ),
     ],
     redemptions,
@@ -257,9 +264,7 @@ async function auditSettlements(auditor: Auditor, after: Digest | undefined, row
   // Read the open transfers last, or one that was ordered during the scan would count as paid.
   const open = new Set((await money.openTransfers()).values())
   return {
-    checks: [
-      checkOf('every settled payment was approved, and is kept', rows.length, rows.length - faults.length, faults),
-    ],
+    checks: [checkOf(countingChecks.payments, rows.length, rows.length - faults.length, faults)],
     settlements: rows.map(row => (open.has(row.payload) ? { ...row, state: 'open' } : row)),
     next: rows.length === rowsMax ? { of: 'settlements', after: rows.at(-1)!.payload } : { of: 'strays' },
   }
@@ -288,7 +293,10 @@ async function auditDues(auditor: Auditor): Promise<AuditPage> {
   const all = { due: 0n, paid: 0n }
   for (const [vendor, { due, paid }] of vendors) {
     const whole = due / 10_000n
-    if (paid !== whole) faults.push(`vendor ${vendor} is paid ${paid}, due is ${whole}`)
+    if (paid !== whole)
+      faults.push(
+        `vendor ${vendor} is paid ${amountText(auditor.home, paid)}, due is ${amountText(auditor.home, whole)}`,
+      )
     all.due += whole
     all.paid += paid
   }

@@ -1,8 +1,10 @@
 // The operator's report on all books. It recomputes every balance from the journal, compares the balances with
 // outstanding tokens and open channels, and lists what a recovery has left for the operator to do.
+
 import { toHex } from '../../../proto/bytes.ts'
 import { channelEscrow } from '../../../proto/channel/terms.ts'
 import { type EscrowChannel, isPaidOut } from '../../common/channel/escrow/rules.ts'
+import { amountText } from '../../common/party/currency.ts'
 import type { Context } from '../context.ts'
 import { type DoubtedChannels, isDoubted, neededFor, sumDoubted } from '../recovery/doubted-channels.ts'
 import { isDisowned } from '../recovery/lost-tokens.ts'
@@ -63,7 +65,7 @@ export async function reportBooks(context: Context): Promise<BooksReport> {
   const { accounts, sequences, books } = context
   // Entries never change, so the bank keeps working while they are read. The second pass reads those that were added
   // during the first.
-  const replay = new Replay(accounts)
+  const replay = new Replay(accounts, amount => amountText(context.home, amount))
   await replay.catchUp()
   await replay.catchUp()
   // Read the rest under both mutexes, so that all rows show the same moment.
@@ -72,6 +74,7 @@ export async function reportBooks(context: Context): Promise<BooksReport> {
 
 async function readPosition(context: Context, replay: Replay): Promise<BooksReport> {
   const { accounts, tokens } = context
+  const money = (of: bigint): string => amountText(context.home, of)
   const [parties, publications, open] = await Promise.all([
     accounts.accounts(),
     publicationBooks(context),
@@ -93,7 +96,9 @@ async function readPosition(context: Context, replay: Replay): Promise<BooksRepo
   const openOrders = { count: open.length, amount: open.reduce((sum, { amount }) => sum + amount, 0n) }
   const outstanding = publications.reduce((sum, of) => sum + of.value * BigInt(of.outstanding), 0n)
   if (outstanding + openOrders.amount !== own.tokens)
-    faults.push(`the books owe ${own.tokens} for tokens, and ${outstanding + openOrders.amount} are outstanding`)
+    faults.push(
+      `the books owe ${money(own.tokens)} for tokens, and ${money(outstanding + openOrders.amount)} are outstanding`,
+    )
   const debts = [...(await tokens.debts())]
   const stolen = await checkHolderless(context, faults)
   const owed = debts.reduce((sum, [, amount]) => (amount < 0n ? sum - amount : sum), 0n)
@@ -102,12 +107,14 @@ async function readPosition(context: Context, replay: Replay): Promise<BooksRepo
   for (const [account, amount] of debts)
     if (amount > 0n)
       faults.push(
-        `account ${account} owes ${amount} for tokens that a lost store had issued: ${accounts.account(account) ? '' : 'open it again, and '}deposit what came in after the copy`,
+        `account ${account} owes ${money(amount)} for tokens that a lost store had issued: ${accounts.account(account) ? '' : 'open it again, and '}deposit what came in after the copy`,
       )
     else if (!mayBeThiefs)
-      faults.push(`account ${account} is owed ${-amount} for tokens that it gave back to a lost store: open it again`)
+      faults.push(
+        `account ${account} is owed ${money(-amount)} for tokens that it gave back to a lost store: open it again`,
+      )
   const sum = total + own.cash + own.tokens + own.expired + own.escrow
-  if (sum !== 0n) faults.push(`all balances sum to ${sum}`)
+  if (sum !== 0n) faults.push(`all balances sum to ${money(sum)}`)
   return {
     entries: accounts.lastEntry(),
     accounts: { count: parties.length, total },
@@ -147,6 +154,7 @@ async function checkEscrow(
   faults: string[],
 ): Promise<Pick<BooksReport, 'openChannels' | 'doubtedChannels'>> {
   const { accounts, channels } = context
+  const money = (of: bigint): string => amountText(context.home, of)
   const doubted: EscrowChannel[] = []
   const named = new Set<AccountId>()
   let count = 0
@@ -159,7 +167,7 @@ async function checkEscrow(
       const [client, vendor] = [accounts.heirOf(toHex(file.terms.client)), accounts.payeeOf(toHex(file.terms.vendor))]
       const first = accounts.account(vendor) ? '' : `open the account of vendor ${vendor}, and only then `
       faults.push(
-        `channel ${file.channel} was signed by a store that is lost, and ${neededFor(file)} of client ${client} are not in the books: ${first}deposit what came in after the copy`,
+        `channel ${file.channel} was signed by a store that is lost, and ${money(neededFor(file))} of client ${client} are not in the books: ${first}deposit what came in after the copy`,
       )
     }
     const due = isUnbacked || isPaidOut(file) ? 0n : channelEscrow(file.terms)
@@ -167,11 +175,14 @@ async function checkEscrow(
     if (due > 0n) count += 1
     amount += due
     const held = balances.get(account)
-    if ((held ?? 0n) !== due) faults.push(`channel ${file.channel} holds ${held ?? 'no'} escrow where ${due} is due`)
+    if ((held ?? 0n) !== due)
+      faults.push(
+        `channel ${file.channel} holds ${held === undefined ? 'no' : money(held)} escrow where ${money(due)} is due`,
+      )
   }
   for (const [account, held] of balances)
     if (channelOfAccount(account) !== undefined && !named.has(account) && held !== 0n)
-      faults.push(`${account} holds ${held} for no channel`)
+      faults.push(`${account} holds ${money(held)} for no channel`)
   return { openChannels: { count, amount }, doubtedChannels: sumDoubted(context, doubted) }
 }
 
@@ -190,10 +201,12 @@ class Replay {
   readonly faults: string[] = []
   readonly refunds = { count: 0, amount: 0n }
   readonly #accounts: AccountStore
+  readonly #money: (amount: bigint) => string
   #count = 0
   #last = 0
 
-  constructor(accounts: AccountStore) {
+  constructor(accounts: AccountStore, money: (amount: bigint) => string) {
+    this.#money = money
     this.#accounts = accounts
   }
 
@@ -218,8 +231,9 @@ class Replay {
       sum += amount
       const after = (balances.get(account) ?? 0n) + amount
       balances.set(account, after)
-      if (after !== balance) faults.push(`entry ${number} leaves ${balance} on ${account}, not ${after}`)
+      if (after !== balance)
+        faults.push(`entry ${number} leaves ${this.#money(balance)} on ${account}, not ${this.#money(after)}`)
     }
-    if (sum !== 0n) faults.push(`the postings of entry ${number} (${kind}) sum to ${sum}`)
+    if (sum !== 0n) faults.push(`the postings of entry ${number} (${kind}) sum to ${this.#money(sum)}`)
   }
 }

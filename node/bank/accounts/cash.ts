@@ -1,8 +1,10 @@
 // Money that enters or leaves the books on the operator's word.
+
 import { MupibError } from '../../../proto/errors.ts'
 import { limits } from '../../../proto/limits.ts'
 import type { Amount } from '../../../proto/money.ts'
 import { isoTime } from '../../../proto/time.ts'
+import { amountText } from '../../common/party/currency.ts'
 import type { Context } from '../context.ts'
 import { fundsError, noAccountError } from '../errors.ts'
 import { referenceBytesMax } from './account-tables.ts'
@@ -51,10 +53,15 @@ export async function bookCash(
   if (outcome === 'conflict')
     throw new MupibError('conflict', `"${reference}" is another ${kind}`, {
       field: 'reference',
-      hint: `that one changed the balance of ${accounts.account(first!.account)!.name} by ${first!.amount} at ${isoTime(known!.time)}`,
+      hint: `that one changed the balance of ${accounts.account(first!.account)!.name} by ${amountText(context.home, first!.amount)} at ${isoTime(known!.time)}`,
     })
   if (outcome === 'insufficient_funds')
-    throw fundsError(draft.balanceOf(key), amount, 'tokens and channels do not count: mupib bank statement USER')
+    throw fundsError(
+      context.home,
+      draft.balanceOf(key),
+      amount,
+      'tokens and channels do not count: mupib bank statement USER',
+    )
   if (kind === 'debit') await context.recovery.checkUnpledged(key, amount, 'debit')
   else if (outcome === 'too_large' || -draft.balanceOf('cash') > depositsMax)
     throw new MupibError('too_large', 'more money than the books can hold', { field: 'amount' })

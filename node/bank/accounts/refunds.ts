@@ -5,6 +5,7 @@
 // BR3 All refunds of a payment together never exceed its price. The auditor keeps what it withheld.
 // BR4 A refund is named by its payment and its reference, and is booked once. Without an amount it takes all that is
 //    left, so it can be repeated without a reference.
+
 import { toHex } from '../../../proto/bytes.ts'
 import type { Certificate } from '../../../proto/certificates.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'
@@ -19,6 +20,7 @@ import {
   refundsPerPage,
 } from '../../../proto/payment/refund.ts'
 import { verifyPayload } from '../../../proto/token.ts'
+import { amountText } from '../../common/party/currency.ts'
 import type { Context } from '../context.ts'
 import { fundsError, noAccountError } from '../errors.ts'
 import { unusableOf } from '../tokens/token-use.ts'
@@ -68,7 +70,7 @@ function refundOf(accounts: AccountStore, { number, time, reference, postings }:
 
 /** Returns the entry that an order repeats (BR4). Throws `conflict` if that has another amount. */
 function repeatedEntry(
-  { accounts, refunds }: Context,
+  { accounts, refunds, home }: Context,
   digest: Digest,
   { payment, amount, reference }: RefundOrder,
 ): Entry | undefined {
@@ -77,7 +79,7 @@ function repeatedEntry(
   if (!known) return amount === undefined && sum === payment.details.price ? accounts.entry(lastEntry) : undefined
   const booked = known.postings[1]!.amount
   if (amount === undefined ? sum === payment.details.price : amount === booked) return known
-  throw new MupibError('conflict', `"${reference}" is another refund of this payment, of ${booked}`, {
+  throw new MupibError('conflict', `"${reference}" is another refund of this payment, of ${amountText(home, booked)}`, {
     field: 'reference',
     hint: 'give this refund a reference of its own',
   })
@@ -94,8 +96,9 @@ async function book(context: Context, digest: Digest, order: RefundOrder, vendor
   const { sum } = refunds.refunded(digest)
   const left = payment.details.price - sum
   const { amount = left } = order
+  const money = (of: bigint): string => amountText(context.home, of)
   if (amount > left)
-    throw new MupibError('not_refundable', `${left} of the price are left to refund, not ${amount}`, {
+    throw new MupibError('not_refundable', `${money(left)} of the price are left to refund, not ${money(amount)}`, {
       reason: 'exceeds_price',
       left: left.toString(),
     })
@@ -106,7 +109,12 @@ async function book(context: Context, digest: Digest, order: RefundOrder, vendor
   const occasion = { reference: entryReference(digest, reference), time: Date.now(), amount: createAmount(amount) }
   const posted = draft.post(vendorRefundEvent(occasion, vendor, buyer))
   if (!('entry' in posted))
-    throw fundsError(draft.balanceOf(vendor), amount, 'a refund includes what the auditor withheld: deposit the rest')
+    throw fundsError(
+      context.home,
+      draft.balanceOf(vendor),
+      amount,
+      'a refund includes what the auditor withheld: deposit the rest',
+    )
   await context.write([...draft.operations, ...refunds.putRefund(digest, posted.entry, sum + amount)])
   await recovery.collectDebts([buyer])
   return posted.entry

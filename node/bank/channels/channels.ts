@@ -135,7 +135,7 @@ export class Channels implements ChannelOwner {
     const draft = this.#context.draft()
     const escrow = channelEscrow(terms)
     const posted = postEscrow(draft, channel, toHex(terms.client), escrow)
-    if (!('entry' in posted)) throw fundsError(posted.balance, escrow)
+    if (!('entry' in posted)) throw fundsError(this.#context.home, posted.balance, escrow)
     draft.add(...channels.putFile(file, undefined))
     // BE1: the signature is in the file, and nobody sees it before this is on disk
     await this.#context.write(draft.operations)

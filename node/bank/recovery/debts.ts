@@ -27,7 +27,7 @@ export async function checkUnpledged(
   const own = (await unbackedOf(context, [heir])).filter(({ terms }) => accounts.heirOf(toHex(terms.client)) === heir)
   const pledged = own.filter(isPledge).reduce((sum, file) => sum + neededFor(file), tokens.debt(heir))
   const balance = accounts.balanceOf(account) ?? 0n
-  if (pledged > 0n && balance < pledged + amount) throw fundsError(balance, pledged + amount)
+  if (pledged > 0n && balance < pledged + amount) throw fundsError(context.home, balance, pledged + amount)
 }
 
 /**

@@ -105,12 +105,12 @@ export class Issuer {
     this.#checkValue(order.value)
     const draft = this.#context.draft()
     const amount = order.value * BigInt(order.count)
-    if (amount > limits.amount) throw fundsError(draft.balanceOf(account), amount)
+    if (amount > limits.amount) throw fundsError(this.#context.home, draft.balanceOf(account), amount)
     await this.#context.checkSpendable(account, amount)
     const time = Date.now()
     const posted = draft.post(issueEvent({ reference: order.order, time, amount: createAmount(amount) }, account))
     if (posted.outcome === 'no_account') throw noAccountError(account)
-    if (!('entry' in posted)) throw fundsError(posted.balance, amount)
+    if (!('entry' in posted)) throw fundsError(this.#context.home, posted.balance, amount)
     this.#context.shares.take(account, order.count * 32 + sealedOrderBytes)
     const paid = { ...order, amount, entry: posted.entry.number, publication: 0, refusal: undefined }
     // An earlier version would fill this order with tokens of the base value.

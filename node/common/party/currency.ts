@@ -4,12 +4,12 @@
 import { dirname, join } from 'node:path'
 import { parseCertificate } from '../../../proto/certificates.ts'
 import { type Genesis, genesisHash } from '../../../proto/genesis.ts'
-import { type Currency, currencyText, parseCurrency } from '../../../proto/money.ts'
+import { type Currency, currencyText, formatAmount, parseCurrency } from '../../../proto/money.ts'
 import { Members } from '../../../proto/payment/members.ts'
 import { genesisFileOf, readConfig, statOf, writeAtomic } from '../runtime/files.ts'
 import { readGenesis } from '../runtime/network-files.ts'
 
-interface Knowledge {
+export interface Knowledge {
   readonly genesis: Genesis
   readonly members: Members
 }
@@ -35,6 +35,9 @@ export function currencyOf({ genesis, members }: Knowledge): Currency | undefine
     )
   return new Set(all.map(currencyText)).size === 1 ? all[0] : undefined
 }
+
+/** Formats minor units for a message of an open party. */
+export const amountText = (home: Knowledge, amount: bigint): string => formatAmount(amount, currencyOf(home))
 
 const noteBeside = (genesisFile: string): string => join(dirname(genesisFile), 'currency.json')
 
