@@ -10,7 +10,7 @@ import { printable } from '../proto/formatting.ts'
 import { refuseOldNetwork } from './compat/old-network.ts'
 import { addCompletionCommand } from './terminal/completion.ts'
 import { defaultDir } from './terminal/output.ts'
-import { Command } from './terminal/program.ts'
+import { Command, defaultDirOf } from './terminal/program.ts'
 
 interface Group {
   /** First word of the group's commands. */
@@ -156,7 +156,7 @@ export const groups: readonly Group[] = [
 export async function createProgram(wanted: string | 'all'): Promise<Command> {
   const program = new Command('mupib')
     .description('A permissioned peer-to-peer ledger for micro-payments: validators vote on every token a user spends.')
-    .option('--dir <dir>', `network or actor home (default: ${defaultDir})`)
+    .option('--dir <dir>', `network or actor home (default: ${defaultDir}, or else the party's folder that you are in)`)
     .option('--json', 'JSON on stdout (by itself where stdout is no terminal)')
     .option('--no-json', 'text on stdout, wherever it goes')
     .option('--quiet', 'no progress on stderr')
@@ -190,7 +190,7 @@ function checkNetworksOf(command: Command): void {
   if (takesOldNetworks.test(pathOf(command))) return
   const { dir, config, network, genesis, http } = command.optsWithGlobals<Record<string, string | undefined>>()
   const named = [dir, config, network, genesis].filter(path => path !== undefined)
-  for (const path of named.length === 0 && http === undefined ? [defaultDir] : named) refuseOldNetwork(path)
+  for (const path of named.length === 0 && http === undefined ? [defaultDirOf(command)] : named) refuseOldNetwork(path)
 }
 
 /** Makes commander throw instead of exiting, and print no errors; fail() prints them once. */

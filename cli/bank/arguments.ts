@@ -5,15 +5,17 @@ import type { BooksOperations } from '../../node/bank/api/operations.ts'
 import { partyConfigFile, readCertificateFile } from '../../node/common/party/party-home.ts'
 import {
   besideFile,
+  genesisFileOf,
   parseJsonText,
   parsePublicKey,
   readConfig,
   readJson,
   statOf,
 } from '../../node/common/runtime/files.ts'
+import { readGenesis } from '../../node/common/runtime/network-files.ts'
 import { readAtMost, readToEnd } from '../../node/common/runtime/read-file.ts'
 import { isHex, toHex } from '../../proto/bytes.ts'
-import type { Certificate } from '../../proto/certificates.ts'
+import { type Certificate, parseCertificate } from '../../proto/certificates.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { isName } from '../../proto/records.ts'
 import { parseSerial } from '../../proto/serial.ts'
@@ -29,18 +31,21 @@ function networkDir(dir: string): string {
 }
 
 /**
- * Finds a party's certificate: a file, or the name of a user, vendor or auditor with a folder in the network. Throws
- * `bad_input`.
+ * Finds a party's certificate: a file, the name of a user, vendor or auditor with a folder in the network, or the name of
+ * an auditor in genesis. Throws `bad_input`.
  */
 export function certificateOf(dir: string, party: string): Certificate {
   const file = certificateFileOf(dir, party)
-  if (file === undefined) throw unknownParty(party)
-  return readCertificateFile(file)
+  if (file !== undefined) return readCertificateFile(file)
+  const { members } = readGenesis(genesisFileOf(dirname(partyConfigFile(dir, 'bank'))))
+  const founder = members.find(({ name, role }) => name === party && role === 'auditor')
+  if (!founder) throw unknownParty(party)
+  return parseCertificate(founder.certificateDer)
 }
 
 const unknownParty = (party: string): MupibError =>
   new MupibError('bad_input', `"${party}" is neither a party of this network nor a certificate file`, {
-    hint: 'give the name of a folder in users/ or vendors/, the name of an auditor, or a file in PEM',
+    hint: "give the party's certificate.pem; a name will do for a founding auditor, and for a folder in users/ or vendors/",
   })
 
 function certificateFileOf(dir: string, party: string): string | undefined {

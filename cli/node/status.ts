@@ -3,7 +3,7 @@ import { readdirSync } from 'node:fs'
 import { basename, join, resolve } from 'node:path'
 import { type CallLimits, readPage, replyBytes, silentMs } from '../../node/common/http/client.ts'
 import { toMupibError } from '../../node/common/runtime/errors.ts'
-import { statOf } from '../../node/common/runtime/files.ts'
+import { readConfig, statOf } from '../../node/common/runtime/files.ts'
 import { firstAnswer } from '../../node/common/runtime/first-answer.ts'
 import { type RunInfo, readRunFile } from '../../node/common/runtime/run-file.ts'
 import { readValidatorConfig } from '../../node/validator/config.ts'
@@ -27,9 +27,11 @@ export function validatorFolders(dir: string): ValidatorFolder[] {
       .map(({ name }) => ({ name, runFile: join(root, name, 'run.json') }))
       .sort((a, b) => a.name.localeCompare(b.name, 'en', { numeric: true }))
   const own = join(dir, 'config.json')
-  if (statOf(own) !== undefined) return [{ name: basename(resolve(dir)), runFile: readValidatorConfig(own).runFile }]
+  // Of all configs, only a validator's says where it listens for other nodes.
+  if (statOf(own) !== undefined && readConfig(own).has('listen'))
+    return [{ name: basename(resolve(dir)), runFile: readValidatorConfig(own).runFile }]
   throw new MupibError('bad_config', `no validators in ${dir}`, {
-    hint: 'name the directory of a network with --dir, or an address with --http',
+    hint: "name a validator's folder or a network's with --dir, or a validator's address with --http",
   })
 }
 
@@ -58,16 +60,12 @@ export function addressesOf({ dir, http, config, nodes }: Asked): readonly strin
   const files =
     config === undefined ? validatorFolders(dir).map(({ runFile }) => runFile) : [readValidatorConfig(config).runFile]
   const running: RunInfo[] = files.map(readRunFile).filter(run => run !== undefined)
-  if (running.length === 0)
-    throw new MupibError(
-      'unreachable',
-      config === undefined ? `no validator of ${dir} runs` : 'this validator does not run',
-      {
-        hint:
-          config === undefined ? 'mupib testnet up starts a network' : `mupib node start --config ${quoted(config)}`,
-      },
-    )
-  return running.map(run => run.http)
+  if (running.length > 0) return running.map(run => run.http)
+  if (config === undefined && statOf(join(dir, 'validators')))
+    throw new MupibError('unreachable', `no validator of ${dir} runs`, { hint: 'mupib testnet up starts a network' })
+  throw new MupibError('unreachable', 'this validator does not run', {
+    hint: `mupib node start --config ${quoted(config ?? join(dir, 'config.json'))}`,
+  })
 }
 
 export type ValidatorStatus = Record<string, unknown>

@@ -1,4 +1,4 @@
-import { writeFileSync } from 'node:fs'
+import { mkdirSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { expect, it } from 'vitest'
 import { withTempFolder } from '../../node/testing/storage/temp-folder.ts'
@@ -21,6 +21,8 @@ it.for(['key.json', 'auditor-2'])("gives another party's command the folder of a
   withTempFolder(async dir => {
     const completed = (): string => completeAdvice('mupib auditor frozen list', { group: 'user', dir, user: 'alice' })
     writeFileSync(join(dir, 'genesis.json'), '')
+    expect(completed()).toBe('mupib auditor frozen list')
+    mkdirSync(join(dir, 'auditor'))
     expect(completed()).toBe(`mupib auditor frozen list --dir ${dir}`)
     writeFileSync(join(dir, name), '')
     expect(completed()).toBe('mupib auditor frozen list')

@@ -20,10 +20,18 @@ const advised =
 
 const partyOf = (group: string): string => (group === 'channel' ? 'user' : group)
 
-/** Returns whether a folder is a network's, and has no second such party: commands would take the first. */
+/** What a group's commands need in a network's folder, where that is not a folder of the group's name. */
+const neededBy: Readonly<Record<string, string>> = {
+  user: 'users',
+  vendor: 'vendors',
+  evidence: 'validators',
+  testnet: 'network.json',
+}
+
+/** Returns whether a folder is a network's, and has this party but no second such one: commands would take the first. */
 function leadsTo(dir: string, party: string): boolean {
   const has = (name: string): boolean => existsSync(join(dir, name))
-  return has('genesis.json') && !has('key.json') && !has(`${party}-2`)
+  return has('genesis.json') && !has('key.json') && has(neededBy[party] ?? party) && !has(`${party}-2`)
 }
 
 /** Adds --user and --dir where they are right. A party's own folder is of no use to the commands of another. */

@@ -1,4 +1,5 @@
 // Helpers for defining commands: examples in the help, actions with their output, numbers as arguments.
+import { existsSync } from 'node:fs'
 import { homedir } from 'node:os'
 import * as commander from 'commander'
 import { MupibError } from '../../proto/errors.ts'
@@ -79,11 +80,17 @@ export class Command extends commander.Command {
 
 const groupOf = (command: Command): string => (command.parent?.parent ? groupOf(command.parent) : command.name())
 
+/** Returns what a missing --dir stands for: the local network, or else the working directory if that is a party's folder. */
+export function defaultDirOf(command: Command): string {
+  if (existsSync(defaultDir) || groupOf(command) === 'testnet') return defaultDir
+  return existsSync('key.json') && ['certificate.pem', 'genesis.json'].some(existsSync) ? '.' : defaultDir
+}
+
 /** Reads a command's common options. JSON is the default if stdout is not a terminal. */
 export function outputOf(command: Command): Output {
   const options = command.optsWithGlobals<Partial<CommonOptions> & { user?: string }>()
   const json = options.json ?? process.stdout.isTTY !== true
-  const { dir = defaultDir, quiet = false, yes = false } = options
+  const { dir = defaultDirOf(command), quiet = false, yes = false } = options
   const advise = (text: string): string => completeAdvice(text, { ...options, group: groupOf(command) })
   return {
     dir,

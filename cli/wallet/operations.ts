@@ -99,7 +99,7 @@ export async function createWallet(
   const genesisFile = join(network, 'genesis.json')
   if (!statOf(genesisFile))
     throw new MupibError('bad_genesis', `there is no network in ${network}`, {
-      hint: 'name its directory with --dir, or make one with "mupib testnet up"',
+      hint: 'name a folder with its genesis.json and services.json with --dir; "mupib testnet up" makes a local network',
     })
   const settings = settingsFor(await membersOf(network, genesisFile), chosen)
   // genesis lacks members that were admitted later, so a chosen name is looked up among the addresses

@@ -92,7 +92,7 @@ export function partyConfigFile(dir: string, role: PartyRole, folder: string = r
     hint:
       role === 'user' && statOf(join(dir, 'genesis.json'))
         ? 'mupib user create NAME'
-        : 'name the directory of a network with --dir, or make one with "mupib testnet up"',
+        : `name the ${role}'s own folder or a network's with --dir; "mupib testnet up" makes a local network`,
   })
 }
 
