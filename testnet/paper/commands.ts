@@ -155,7 +155,7 @@ async function figure(names: readonly FigureName[], options: FigureOptions, outp
   output.result({ figures: reports }, () =>
     [
       ...reports.map(figureText),
-      `${holds} claims hold, ${others['does not hold']} do not, ${others['not decided']} are not decided by these seeds`,
+      `${holds} statements hold, ${others['does not hold']} do not, ${others['not decided']} are not decided by these seeds`,
     ].join('\n'),
   )
 }
@@ -170,7 +170,7 @@ function addFigure(simulate: Command): void {
   simulate
     .command('figure')
     .argument('<which>', `${figureNames.join(', ')} or all (3 to 12)`, readFigures)
-    .description("the paper's figures: data, pictures, and whether each of its claims holds")
+    .description("the paper's figures: data, pictures, and whether each of its statements holds")
     .option('--seeds <n>', 'seeds 1 to n (default: 20 to 200, by figure)', wholeNumber(1, seedsMax))
     .option('--slots <n>', 'slots of time', wholeNumber(1, slotsMax), slotsDefault)
     .option('--out <dir>', 'write CSV, JSON and SVG there', outputFolder)
