@@ -30,6 +30,8 @@ export interface ProxyOptions {
   readonly settleFirst?: readonly string[]
   readonly timeout?: number
   readonly maxBody?: number
+  readonly trustProxy?: boolean
+  readonly cors?: readonly string[]
   readonly tlsCert?: string
   readonly tlsKey?: string
 }
@@ -100,9 +102,10 @@ export async function servePaywall(output: Output, options: ProxyOptions): Promi
   )
   process.once('SIGINT', stop).once('SIGTERM', stop)
   try {
-    const wall = paywall(till, prices, { timeoutSeconds: options.timeout, requestBytesMax: options.maxBody })
+    const { timeout: timeoutSeconds, maxBody: requestBytesMax, trustProxy, cors } = options
+    const wall = paywall(till, prices, { timeoutSeconds, requestBytesMax, trustProxy, cors })
     const log: ServerLog = { info: (_, text) => output.progress(text), warn: (_, text) => warn(text) }
-    const { url, close } = await listen(proxyTo(upstream, wall, warn), options, tls, log)
+    const { url, close } = await listen(proxyTo(upstream, wall, warn, { trustProxy }), options, tls, log)
     output.progress(`the paywall of ${till.name} answers at ${url} for ${upstream.href}; Ctrl-C stops it`)
     await stopped.finally(close)
   } finally {

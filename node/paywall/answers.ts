@@ -24,9 +24,13 @@ function answer(status: number, type: string, text: string, more: StoredResponse
 export const errorAnswer = (status: number, error: MupibError, headers: StoredResponse['headers'] = {}) =>
   answer(status, 'application/json', `${toJson({ error: error.toJSON() })}\n`, headers)
 
+/** A front proxy has a few kB for all headers of a response, and the item binds the whole URL anyway. */
+const resourceCharsMax = 256
+
 function termsHeader(seller: Seller, demand: Demand, error?: string): Record<string, string> {
   const accepts = [seller.requirementsOf(demand)]
-  const required: PaymentRequired = { x402Version, ...(error ? { error } : {}), resource: { url: demand.url }, accepts }
+  const resource = { url: demand.url.replace(/\?.*/s, '').slice(0, resourceCharsMax) }
+  const required: PaymentRequired = { x402Version, ...(error ? { error } : {}), resource, accepts }
   return { [headerNames.required]: encodeHeader(required) }
 }
 
@@ -52,8 +56,8 @@ export const outcomeHeader = (seller: Seller, ...of: Parameters<Seller['paymentR
 
 /** Returns the headers to add to a paid response. It is marked private, or a shared cache would give it to others. */
 export function paidHeaders(seller: Seller, call: Call, outcome: Outcome, cacheControl: unknown) {
-  const directives = String(cacheControl ?? '').split(/\s*,\s*/)
-  const kept = directives.filter(directive => !/^(public|private|s-maxage=.*|)$/i.test(directive))
+  const directives = String(cacheControl ?? '').match(/(?:[^\s,"]|"[^"]*")+/g) ?? []
+  const kept = directives.filter(directive => !/^(public|private|s-maxage)(=|$)/i.test(directive))
   return { ...outcomeHeader(seller, call, outcome), 'cache-control': ['private', ...kept].join(', ') }
 }
 

@@ -1,25 +1,14 @@
 // Holds back what a handler writes to a response, until the paywall releases it or answers in its place.
 
+import type { EventEmitter } from 'node:events'
 import type { OutgoingHttpHeaders, ServerResponse } from 'node:http'
 import { withResolvers } from '../common/runtime/with-resolvers.ts'
 import type { StoredResponse } from './call-store.ts'
 import type { Produced } from './calls.ts'
+import { finishHeaders, hopHeaders, setHeaders } from './sending.ts'
 
 /** A response without a length is a stream if it has not ended so long after its status line, in milliseconds. */
 const streamAfterMs = 250
-
-/** Headers that describe one connection. They are neither stored nor passed on. */
-export const hopHeaders: readonly string[] = [
-  'connection',
-  'keep-alive',
-  'proxy-authenticate',
-  'proxy-authorization',
-  'proxy-connection',
-  'te',
-  'trailer',
-  'transfer-encoding',
-  'upgrade',
-]
 
 type Method = (...given: unknown[]) => unknown
 const heldMethods = ['writeHead', 'flushHeaders', 'write', 'end', 'destroy'] as const
@@ -35,7 +24,7 @@ function readWrite(given: readonly unknown[]): { chunk: Buffer | undefined; call
 }
 
 export class HeldResponse {
-  readonly #response: ServerResponse
+  readonly #response: ServerResponse & { flush?(): void }
   readonly #bytesMax: number
   /** The methods as they were. Middleware that comes later wraps the replacements, so those stay for good. */
   readonly #real = {} as Record<HeldMethod, Method>
@@ -46,6 +35,8 @@ export class HeldResponse {
   #chunks: Buffer[] = []
   /** Callbacks of a held stream. A handler that writes its next chunk from one would otherwise fill the memory. */
   readonly #callbacks: (() => void)[] = []
+  /** The handler's listeners for `drain` that earlier middleware, such as `compression`, has put on a stream of its own. */
+  readonly #divertedListeners: Method[] = []
   #bytes = 0
   #status: number | undefined
   #hasEnded = false
@@ -71,6 +62,13 @@ export class HeldResponse {
       const methods = response as unknown as Record<HeldMethod, Method>
       this.#real[name] = methods[name].bind(response)
       methods[name] = (...given) => (this.#mode === 'passing' ? this.#real[name] : held[name])(...given)
+    }
+    const on = response.on.bind(response)
+    response.on = (event: string, listener: Parameters<EventEmitter['on']>[1]) => {
+      on(event, listener)
+      const isDiverted = event === 'drain' && !response.rawListeners(event).includes(listener)
+      if (isDiverted && this.#mode === 'holding') this.#divertedListeners.push(listener)
+      return response
     }
     // Frameworks read these to decide whether they may still send an error page.
     Object.defineProperties(response, {
@@ -193,14 +191,24 @@ export class HeldResponse {
   release(headers: Readonly<Record<string, string>>): void {
     const response = this.#response
     const body = this.#stopHolding()
-    for (const [name, value] of Object.entries(headers)) response.setHeader(name, value)
+    setHeaders(response, headers)
     if (this.#status === undefined) return
-    response.statusCode = this.#status
+    finishHeaders(response, this.#status, this.#hasEnded ? body.length : undefined)
+    this.#real.writeHead(this.#status)
     if (this.#hasEnded) return void this.#real.end(body)
-    this.#real.flushHeaders()
+    // In this order, because `flushHeaders` would encode the head's bytes beyond ASCII a second time.
     const hasRoom = this.#real.write(body)
+    this.#real.flushHeaders()
+    // `compression` adds this method, which did nothing if the handler called it for the events that were held.
+    response.flush?.()
     if (this.brokenWith) response.destroy()
-    else if (hasRoom) response.emit('drain')
+    else if (hasRoom) this.#drain()
+  }
+
+  /** Lets a handler go on that has stopped writing because its stream was held. */
+  #drain(): void {
+    this.#response.emit('drain')
+    for (const listener of this.#divertedListeners.splice(0)) listener.call(this.#response)
   }
 
   /** Sends another response in the handler's place. Whatever the handler does with its own from now on is ignored. */
@@ -208,9 +216,11 @@ export class HeldResponse {
     const response = this.#response
     this.#stopHolding()
     for (const name of response.getHeaderNames()) response.removeHeader(name)
-    for (const [name, value] of Object.entries({ ...this.#headersBefore, ...headers }))
-      response.setHeader(name, value as string)
-    Object.assign(response, { statusCode: status, statusMessage: '' })
+    setHeaders(response, this.#headersBefore)
+    setHeaders(response, headers)
+    finishHeaders(response, status, body.length)
+    response.statusMessage = ''
+    this.#real.writeHead(status)
     this.#real.end(body)
     this.#mode = 'dropping'
     // These throw once headers are sent, which would crash an application whose handler was merely late.

@@ -153,6 +153,34 @@ describe('a paywall', () => {
     expect([raw.statusCode, JSON.parse(await text(raw)).error.code]).toEqual([400, 'ambiguous_path'])
   })
 
+  it('keeps the header of its terms short, however long the URL is', async () => {
+    const url = await serve({ '/a/*': 1 }, hello)
+    const lengthAt = async path => (await fetch(url + path)).headers.get(headerNames.required).length
+    expect(await lengthAt(`/a?${'x'.repeat(5_000)}`)).toBe(await lengthAt('/a'))
+    expect(await lengthAt(`/a/${'x'.repeat(5_000)}`)).toBeLessThan(2_000)
+  })
+
+  it('lets no gateway cache a paid response or its repeat, whoever has asked it to', async () => {
+    const names = ['CDN-Cache-Control', 'Cloudflare-CDN-Cache-Control', 'Surrogate-Control', 'Edge-Control']
+    const own = Object.fromEntries(names.map(name => [name, 'max-age=600']))
+    own['cache-control'] = 'private="a, b", s-maxage=9, no-cache="c, d"'
+    const wall = paywall(till, { '/a': 1 })
+    const url = await shop.listen((request, response) =>
+      wall(request, response.setHeader('X-Accel-Expires', 600), () => response.writeHead(200, own).end()),
+    )
+    const cachingOf = ({ headers }) => [...headers].filter(([name]) => /control|expires/.test(name))
+    const { send } = await shop.prepare(`${url}/a`)
+    for (const response of [await send(), await send()])
+      expect(cachingOf(response)).toEqual([['cache-control', 'private, no-cache="c, d"']])
+    expect(cachingOf(await fetch(`${url}/free`))).toHaveLength(6)
+  })
+
+  it('charges for HEAD, 304 and 206', async () => {
+    const url = await serve({ '/*': 1 }, (request, response) => response.writeHead(request.url.slice(1)).end())
+    expect(summaryOf(await shop.pay(`${url}/200`, { method: 'HEAD' }))).toBe('200 paid')
+    for (const status of [304, 206]) expect(summaryOf(await shop.pay(`${url}/${status}`))).toBe(`${status} paid`)
+  })
+
   it('leaves an empty chunked body its end', async () => {
     const url = await serve({ '/a': 1 }, (request, response) => request.on('end', () => response.end('ended')).resume())
     const { send } = await shop.prepare(`${url}/a`, { method: 'POST' })

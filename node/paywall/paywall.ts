@@ -9,10 +9,14 @@ import { toMupibError } from '../common/runtime/errors.ts'
 import { type Demand, errorAnswer, outcomeAnswer, outcomeHeader, paidHeaders, unpaidAnswer } from './answers.ts'
 import type { StoredResponse } from './call-store.ts'
 import { type Call, type Outcome, reasonOf } from './calls.ts'
+import { Cors } from './cors.ts'
 import { HeldResponse } from './held-response.ts'
+import { originForClient } from './origin.ts'
+import { splitTarget } from './paths.ts'
 import { peekBody } from './request-body.ts'
-import { Routes, splitTarget } from './routes.ts'
+import { Routes } from './routes.ts'
 import { type Seller, sellerOf } from './seller.ts'
+import { sendAnswer, setHeaders } from './sending.ts'
 import type { CallInfo, Paywall, PaywallOptions, PriceFunction, Prices, Till } from './types.ts'
 
 const MiB = 1024 * 1024
@@ -54,7 +58,7 @@ export function paywall<Request = IncomingMessage>(
     try {
       route = wall.routeOf(exchange)
     } catch (error) {
-      return send(exchange, errorAnswer(400, toMupibError(error)))
+      return wall.send(exchange, errorAnswer(400, toMupibError(error)))
     }
     if (!route || route.price === 0n) return void next()
     // Fastify keeps the headers of earlier hooks, such as those for CORS, to itself until it answers.
@@ -62,21 +66,8 @@ export function paywall<Request = IncomingMessage>(
     void wall
       .charge(exchange, route)
       .catch(error => wall.answerToError(error))
-      .then(answer => answer && send(exchange, answer))
-  }
-}
-
-function setHeaders(response: ServerResponse, headers: OutgoingHttpHeaders | StoredResponse['headers']): void {
-  for (const [name, value] of Object.entries(headers)) if (value !== undefined) response.setHeader(name, value)
-}
-
-function send({ response, held }: Exchange, answer: StoredResponse): void {
-  if (held) held.replace(answer)
-  else if (response.headersSent) response.destroy()
-  else {
-    setHeaders(response, answer.headers)
-    response.statusCode = answer.status
-    response.end(answer.body)
+      .then(answer => answer && wall.send(exchange, answer))
+      .catch(error => wall.cutOff(exchange, error))
   }
 }
 
@@ -91,6 +82,8 @@ class Wall {
   readonly #routes: Routes<Route>
   readonly #requestBytesMax: number
   readonly #responseBytesMax: number
+  readonly #trustsProxy: boolean
+  readonly #cors: Cors | undefined
 
   constructor(seller: Seller, prices: Prices<unknown>, options: PaywallOptions) {
     this.#seller = seller
@@ -99,6 +92,8 @@ class Wall {
       throw new MupibError('bad_input', 'requestBytesMax and responseBytesMax are whole numbers of bytes')
     this.#requestBytesMax = requestBytesMax
     this.#responseBytesMax = responseBytesMax
+    this.#trustsProxy = options.trustProxy === true
+    this.#cors = options.cors === undefined ? undefined : new Cors(options.cors)
     const routes = Object.entries(prices).map(([name, entry]): [string, Route] => {
       const priced = typeof entry === 'object' && entry !== null ? entry : { price: entry }
       try {
@@ -112,18 +107,29 @@ class Wall {
     this.#routes = new Routes(routes)
   }
 
-  /** Throws `ambiguous_path`. Below a mount path, a route may be written with or without it. */
-  routeOf({ request: { method = 'GET', url = '/', originalUrl = url } }: Exchange): Route | undefined {
-    const targets = url === originalUrl ? [url] : [originalUrl, url]
-    return this.#routes.find(method, ...targets.map(target => splitTarget(target).path))
+  /**
+   * Throws `ambiguous_path`. Below a mount path, a route may be written with or without it. With `cors`, a preflight has the
+   * route of the request that it asks about, if that one has a price.
+   */
+  routeOf({ request }: Exchange): Route | undefined {
+    const { method = 'GET', url = '/', originalUrl = url } = request
+    const paths = (url === originalUrl ? [url] : [originalUrl, url]).map(target => splitTarget(target).path)
+    const askedMethod = this.#cors?.methodAskedBy(request)
+    const asked = askedMethod ? this.#routes.find(askedMethod, ...paths) : undefined
+    return asked && asked.price !== 0n ? asked : this.#routes.find(method, ...paths)
   }
 
   /** Returns the response to send, or undefined if the handler's own is on its way. */
   async charge(exchange: Exchange, route: Route): Promise<StoredResponse | undefined> {
     const seller = this.#seller
+    const { request, response } = exchange
+    if (this.#cors?.methodAskedBy(request)) return this.#cors.preflightAnswer(request)
     const demand = await this.#demandOf(exchange, route)
-    if (demand.price === 0n) return void (await exchange.next())
-    const header = exchange.request.headers[headerNames.signature]
+    if (demand.price === 0n) {
+      setHeaders(response, this.#corsHeaders(exchange))
+      return void (await exchange.next())
+    }
+    const header = request.headers[headerNames.signature]
     if (header === undefined) return unpaidAnswer(seller, demand)
     let call: Call
     try {
@@ -150,8 +156,8 @@ class Wall {
       }
     }
     const { path, query } = splitTarget(request.originalUrl ?? request.url ?? '/')
-    const isTls = 'encrypted' in socket || headers['x-forwarded-proto'] === 'https'
-    const url = `${isTls ? 'https' : 'http'}://${headers.host ?? headers[':authority'] ?? ''}${path}${query}`
+    const { scheme, host } = originForClient(request, this.#trustsProxy)
+    const url = `${scheme}://${host}${path}${query}`
     const hasLeft = (): boolean => socket.destroyed || response.headersSent
     const isBrowser = headers.accept?.includes('text/html') ?? false
     return { ...route, price, item: itemOf({ method, url, path, body }), method, url, isBrowser, hasLeft }
@@ -173,7 +179,7 @@ class Wall {
   }
 
   /** Releases the handler's response, or returns the one that replaces it. */
-  #afterHandler({ response }: Exchange, held: HeldResponse, demand: Demand, call: Call, outcome: Outcome) {
+  #afterHandler(exchange: Exchange, held: HeldResponse, demand: Demand, call: Call, outcome: Outcome) {
     const seller = this.#seller
     const failure = outcome.kind === 'not_charged' ? outcome.reason : undefined
     if (failure === 'deadline_passed') {
@@ -185,8 +191,26 @@ class Wall {
       const error = new MupibError('unreachable', 'the handler has failed before its response was whole')
       return errorAnswer(held.brokenWith, error, outcomeHeader(seller, call, outcome))
     }
-    held.release(paidHeaders(seller, call, outcome, response.getHeader('cache-control')))
+    const cacheControl = exchange.response.getHeader('cache-control')
+    held.release({ ...paidHeaders(seller, call, outcome, cacheControl), ...this.#corsHeaders(exchange) })
     return undefined
+  }
+
+  #corsHeaders({ request, response }: Exchange, own: StoredResponse['headers'] = {}): Record<string, string> {
+    return this.#cors?.headersFor(request, { ...response.getHeaders(), ...own }) ?? {}
+  }
+
+  /** Sends an answer in the handler's place. */
+  send(exchange: Exchange, answer: StoredResponse): void {
+    const whole = { ...answer, headers: { ...answer.headers, ...this.#corsHeaders(exchange, answer.headers) } }
+    if (exchange.held) exchange.held.replace(whole)
+    else sendAnswer(exchange.response, whole)
+  }
+
+  /** Ends a request whose answer could not be written. The buyer can repeat it, and the process goes on. */
+  cutOff({ request }: Exchange, error: unknown): void {
+    request.socket.destroy()
+    this.#seller.warn('an answer could not be sent', error)
   }
 
   /** Returns the answer to a request that has ended with an error. Passing that to `next` would run a plain handler for free. */

@@ -3,14 +3,21 @@
 import * as http from 'node:http'
 import * as https from 'node:https'
 import { MupibError } from '../../proto/errors.ts'
-import { headerNames } from '../../proto/x402/headers.ts'
 import { errorAnswer } from './answers.ts'
-import { hopHeaders } from './held-response.ts'
-import { resolveDots, splitTarget } from './routes.ts'
-import type { CallInfo, Paywall } from './types.ts'
+import { originForClient } from './origin.ts'
+import { resolveDots, splitTarget } from './paths.ts'
+import { folderOf, type ProxiedRequest, requestHeaders, responseHeaders } from './proxy-headers.ts'
+import { endAfterUpload, sendAnswer } from './sending.ts'
+import type { Paywall, PaywallOptions } from './types.ts'
 
-type Request = http.IncomingMessage & { readonly payment?: CallInfo }
 type Warn = (message: string) => void
+
+interface Upstream {
+  readonly url: URL
+  readonly agent: http.Agent
+  readonly trustsProxy: boolean
+  readonly warn: Warn
+}
 
 /** Parses the address of an upstream. Throws `usage`. */
 export function upstreamOf(text: string): URL {
@@ -19,69 +26,56 @@ export function upstreamOf(text: string): URL {
   throw new MupibError('usage', `"${text}" is no address of an upstream`, { hint: 'such as http://127.0.0.1:3000' })
 }
 
-/** Returns the headers of a message without those that describe its connection. */
-function endToEnd({ headers }: http.IncomingMessage): http.IncomingHttpHeaders {
-  const named = (headers.connection ?? '').toLowerCase().split(/\s*,\s*/)
-  // A body without its length would pass for a second request, so no client can have that header dropped.
-  const isOfHop = (name: string): boolean =>
-    hopHeaders.includes(name) || (named.includes(name) && name !== 'content-length')
-  return Object.fromEntries(Object.entries(headers).filter(([name]) => !isOfHop(name)))
-}
-
-/** Headers that only the proxy may set. Servers in the style of CGI read other signs in a name as dashes. */
-const ownHeaders = /^(mupib[^a-z0-9]|x[^a-z0-9]forwarded[^a-z0-9]|forwarded$|host$|expect$)/
-/** Headers with which some frameworks route a request elsewhere than its first line says, and so past its price. */
-const rerouting = /^x[^a-z0-9]((http[^a-z0-9])?method([^a-z0-9]override)?|(original|rewrite)[^a-z0-9]url)$/
-
-function upstreamHeaders(request: Request): http.OutgoingHttpHeaders {
-  const { headers, socket, payment } = request
-  const passed = Object.entries(endToEnd(request)).filter(
-    ([name]) => !ownHeaders.test(name) && !rerouting.test(name) && name !== headerNames.signature,
-  )
-  return {
-    ...Object.fromEntries(passed),
-    ...(headers['transfer-encoding'] ? { 'transfer-encoding': 'chunked' } : {}),
-    'x-forwarded-for': [headers['x-forwarded-for'], socket.remoteAddress].filter(Boolean).join(', '),
-    'x-forwarded-host': headers.host ?? '',
-    'x-forwarded-proto': 'encrypted' in socket ? 'https' : 'http',
-    ...(payment ? { 'mupib-payer': payment.user, 'mupib-payment': payment.payment, 'mupib-price': payment.price } : {}),
-  }
-}
-
-function sendError(response: http.ServerResponse, status: number, error: MupibError): void {
-  const { headers, body } = errorAnswer(status, error)
-  response.writeHead(status, headers as http.OutgoingHttpHeaders).end(body)
-}
+const protocolOf = (url: URL) => (url.protocol === 'https:' ? https : http)
 
 /** Copies a response. `pipe` would stop when the buyer leaves, but a paid response has to be stored for its repeat. */
-function copyResponse(answer: http.IncomingMessage, response: http.ServerResponse): void {
-  response.writeHead(answer.statusCode!, endToEnd(answer)).flushHeaders()
+function copyResponse(upstream: Upstream, answer: http.IncomingMessage, response: http.ServerResponse): void {
+  const { statusCode = 0, statusMessage = '' } = answer
+  if (statusCode < 200) throw new Error(`status ${statusCode}`)
+  const headers = responseHeaders(answer, upstream.url, originForClient(response.req, upstream.trustsProxy))
+  // Node reads control characters in a reason phrase, but refuses to write them.
+  response.statusMessage = statusMessage.replace(/[^\t\x20-\x7e\x80-\xff]/g, '')
+  response.writeHead(statusCode, headers)
+  // Sends the head now. `flushHeaders` would encode its bytes beyond ASCII a second time.
+  response.write(Buffer.alloc(0))
   answer.on('data', chunk => response.write(chunk) || answer.pause())
   response.on('drain', () => answer.resume())
-  answer.on('end', () => response.end())
-  answer.on('error', () => response.destroy())
+  answer.on('end', () => ('content-length' in headers ? endAfterUpload(response) : response.end()))
 }
 
-function forward(upstream: URL, agent: http.Agent, request: Request, response: http.ServerResponse, warn: Warn): void {
-  const path = upstream.pathname.replace(/\/$/, '') + request.url
-  const options = { method: request.method, path, headers: upstreamHeaders(request), agent }
-  const outgoing = (upstream.protocol === 'https:' ? https : http).request(upstream, options)
+function forward(upstream: Upstream, request: ProxiedRequest, response: http.ServerResponse): void {
+  const { url, agent, trustsProxy, warn } = upstream
+  const { method } = request
+  const path = method === 'OPTIONS' && request.url === '*' ? '*' : folderOf(url) + request.url
+  const outgoing = protocolOf(url).request(url, { method, path, headers: requestHeaders(request, trustsProxy), agent })
+  let answer: http.IncomingMessage | undefined
   let isAbandoned = false
   const abandon = (): void => {
     isAbandoned = true
     outgoing.destroy()
   }
   const fail = (error: Error): void => {
-    if (isAbandoned) return
+    // An upstream may hang up on an upload that it has answered, or send bytes beyond the end of its answer.
+    if (isAbandoned || answer?.complete) return
     abandon()
-    warn(`${upstream.origin} has failed: ${error.message}`)
-    if (response.headersSent) response.destroy()
-    else sendError(response, 502, new MupibError('unreachable', 'the server behind the paywall does not answer'))
+    warn(`${url.origin} has failed: ${error.message}`)
+    const failure = new MupibError('unreachable', 'the server behind the paywall does not answer')
+    sendAnswer(response, errorAnswer(502, failure))
   }
   outgoing.on('error', fail)
-  outgoing.on('response', answer => {
-    if (answer.statusCode! >= 200) copyResponse(answer, response)
-    else fail(new Error(`status ${answer.statusCode}`))
+  outgoing.on('response', incoming => {
+    try {
+      copyResponse(upstream, incoming.on('error', fail), response)
+      answer = incoming
+    } catch (error) {
+      fail(error as Error)
+    }
+  })
+  outgoing.on('close', () => {
+    // Node reports no error if the upstream switches protocols unasked.
+    if (!answer) fail(new Error('no response'))
+    // The rest of an upload would otherwise block the client's connection.
+    request.unpipe(outgoing).resume()
   })
   if (request.payment) request.payment.signal.addEventListener('abort', abandon)
   else response.on('close', abandon)
@@ -91,19 +85,20 @@ function forward(upstream: URL, agent: http.Agent, request: Request, response: h
 /** Shorter than the time for which usual servers keep an idle connection, so that none is used while it is being closed. */
 const idleMs = 1_000
 
-/** Returns the listener of a server that has `wall` in front of an upstream. */
-export function proxyTo(upstream: URL, wall: Paywall, warn: Warn): http.RequestListener {
-  const agent = new (upstream.protocol === 'https:' ? https : http).Agent({ keepAlive: true, timeout: idleMs })
+/** Returns the listener of a server that has `wall` in front of an upstream. Give it the options that `wall` has. */
+export function proxyTo(url: URL, wall: Paywall, warn: Warn, options: PaywallOptions = {}): http.RequestListener {
+  const agent = new (protocolOf(url).Agent)({ keepAlive: true, timeout: idleMs })
+  const upstream: Upstream = { url, agent, warn, trustsProxy: options.trustProxy === true }
   return (request, response) => {
     try {
       // The upstream gets the very path that has been priced.
       const { path, query } = splitTarget(request.url ?? '/')
       request.url = resolveDots(path) + query
-      wall(request, response, () => forward(upstream, agent, request, response, warn))
+      wall(request, response, () => forward(upstream, request, response))
     } catch (error) {
       const failure =
         error instanceof MupibError ? error : new MupibError('bad_input', 'the request cannot be passed on')
-      sendError(response, 400, failure)
+      sendAnswer(response, errorAnswer(400, failure))
     }
   }
 }

@@ -13,6 +13,13 @@ export const bytesOfParsed = (body: unknown): Buffer =>
 const tooLarge = (bytesMax: number): MupibError =>
   new MupibError('too_large', `the body of a paid request has at most ${bytesMax} bytes here`)
 
+/** Makes a request look unread again. Hono, like `fetch`, refuses a body of which Node says that somebody has read it. */
+function putBack(request: IncomingMessage, body: Buffer): void {
+  request.unshift(body)
+  const get = (): boolean => request.readableLength < body.length
+  Object.defineProperty(request, 'readableDidRead', { configurable: true, get })
+}
+
 /** Returns the whole body. Throws `too_large`, `stopped` if the client leaves, and `usage` if it was read and not kept. */
 export async function peekBody(request: IncomingMessage & { body?: unknown }, bytesMax: number): Promise<Buffer> {
   const length = Number(request.headers['content-length'] ?? Number.NaN)
@@ -45,7 +52,7 @@ export async function peekBody(request: IncomingMessage & { body?: unknown }, by
       if (!request.complete && bytes !== length) return request.destroyed && leave()
       const body = Buffer.concat(chunks)
       finish(body)
-      request.unshift(body)
+      putBack(request, body)
       return true
     }
     if (!read()) request.on('readable', read).on('close', leave)

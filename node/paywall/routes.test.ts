@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest'
-import { Routes, resolveDots, splitTarget } from './routes.ts'
+import { resolveDots, splitTarget } from './paths.ts'
+import { Routes } from './routes.ts'
 
 const names = ['GET /api/*', 'GET /api/premium', 'POST /users/:id/ask', '/files/*.pdf', 'get /Café']
 const routes = new Routes(names.map(name => [name, name]))
@@ -18,6 +19,8 @@ it.each([
   '/free/%2e%2E/api',
   '/../api',
   'http://shop/api/a',
+  '/api/10.1000%2F182',
+  '/%u0061pi',
 ])('%s is not free', target => expect(find(target)).toBe('GET /api/*'))
 
 it.each([
@@ -27,7 +30,28 @@ it.each([
   '/%2561pi',
   '/api%00',
   '/%c0%afapi',
-  '/%',
+  '/%25252561pi',
+  '/api%252fa',
+  '/%2Fapi',
+  '/%2F%2Fshop/api',
+  '/api%253Bv=1',
+  '/api%253Fa',
+  '/a%FFpi',
+  '/caf%E9',
+  '/free/..%2Fother',
+  '/free%2F.',
+  '/free/%252e%252e/other',
+  '/free/%%32%65%%32%65/other',
+  '/free/%25u002e./other',
+  '/free/.%FF./other',
+  '/free/%c0%ae%c0%ae/other',
+  '/free/..%253B/other',
+  '/a%2Fb/../other',
+  '/free%255c',
+  '/free%25250a',
+  '/free%25c2%2585',
+  '/free\x01',
+  '/free%2525252541',
   '/free#/../api',
   '/api/../free',
   '/api;v=1/a',
@@ -41,6 +65,17 @@ it.each([
 ])('%s is refused', target => {
   const outcome = Promise.resolve().then(() => find(target))
   return expect(outcome.catch(({ code }) => code)).resolves.toBe('ambiguous_path')
+})
+
+it.each(['/packages/@acme%2Fwidget', '/files/100%2525%20off.txt', '/up%205%2520', '/men%E9', '/%80', '/%', '/a..%2Fb'])(
+  '%s is free, because no reading of it has a price',
+  target => expect([find(target), resolveDots(target)]).toEqual([undefined, target]),
+)
+
+it('charges for a parameter with an encoded slash, also if only a second decoding shows the route', () => {
+  expect(find('/users/a%2Fb/ask', 'POST')).toBe('POST /users/:id/ask')
+  for (const target of ['/users/a%2Fb/%2561sk', '/users%2Fa%252Fb/%2561sk'])
+    expect(() => find(target, 'POST')).toThrow('ambiguous')
 })
 
 it('refuses an empty segment that a server may take for a parameter', () =>

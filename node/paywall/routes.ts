@@ -1,73 +1,9 @@
-// Finds the route of a request. Servers differ in how they read a path, and the paywall cannot know how the one behind it
-// does. So it reads each path in all usual ways, and refuses one that could reach a route with another price.
+// Finds the route of a request. It tries every reading of the path, and refuses one that could reach a route with another
+// price.
 
 import { METHODS } from 'node:http'
 import { MupibError } from '../../proto/errors.ts'
-
-const ambiguous = (why: string): MupibError =>
-  new MupibError('ambiguous_path', `the path is ambiguous: ${why}`, { hint: 'write it in its plain form' })
-
-/** Splits a request's target into path and query. A proxy's client may have put a scheme and a host before them. */
-export function splitTarget(target: string): { readonly path: string; readonly query: string } {
-  const [, path = '', query = ''] = /^(?:[a-z][a-z0-9+.-]*:\/\/[^/?#\\]+)?([^?]*)(.*)$/is.exec(target)!
-  return { path: path === '' ? '/' : path, query }
-}
-
-/** Decodes a segment and folds its case. Throws `ambiguous_path`. */
-function plainSegment(segment: string): string {
-  let text: string
-  try {
-    // Node gives each raw byte as one character.
-    text = decodeURIComponent(segment.replace(/[\x80-\xff]/g, byte => `%${byte.charCodeAt(0).toString(16)}`))
-  } catch {
-    throw ambiguous('its percent-encoding is not that of UTF-8')
-  }
-  if (/[/\\\p{Cc}]/u.test(text) || segment.includes('#'))
-    throw ambiguous('it has an encoded slash, a backslash, a # or a control character')
-  if (/%[0-9a-f]{2}/i.test(text)) throw ambiguous('it is percent-encoded twice')
-  // Java's servers would climb with it, even out of the folder in an upstream's address.
-  if (text.startsWith('..;')) throw ambiguous('it has two dots before a semicolon')
-  return text.normalize('NFC').toUpperCase().toLowerCase()
-}
-
-type Segments = readonly string[]
-
-const withoutEmpty = (segments: Segments): Segments => segments.filter(segment => segment !== '')
-
-function withoutDots(segments: Segments, plainOf = (segment: string): string => segment): Segments {
-  const kept: string[] = []
-  for (const segment of segments)
-    if (plainOf(segment) === '..') kept.pop()
-    else if (plainOf(segment) !== '.') kept.push(segment)
-  return kept
-}
-
-/** Returns a path with its dot segments resolved, and otherwise as it was written. Throws `ambiguous_path`. */
-export function resolveDots(path: string): string {
-  const segments = path.split('/').slice(1)
-  if (withoutDots(segments, plainSegment).length === segments.length) return path
-  const kept = withoutDots(withoutEmpty(segments), plainSegment)
-  const isFolder = kept.length > 0 && ['', '.', '..'].includes(plainSegment(segments.at(-1)!))
-  return `/${kept.join('/')}${isFolder ? '/' : ''}`
-}
-
-/** Returns the ways in which servers may read a path, the normal one first. Throws `ambiguous_path`. */
-function readingsOf(path: string): string[] {
-  if (!path.startsWith('/')) throw ambiguous('it does not begin with a slash')
-  const written = path.split('/').slice(1).map(plainSegment)
-  const spellings: Segments[] = [written]
-  // `new URL('//host/path', base)` takes the first segment for a host.
-  if (path.startsWith('//')) spellings.push(written.slice(written.findIndex(segment => segment !== '') + 1))
-  // Java's servers drop what follows a semicolon in each segment.
-  if (path.includes(';')) spellings.push(...spellings.map(all => all.map(segment => segment.split(';')[0]!)))
-  // Other servers drop all that follows the first semicolon.
-  if (path.includes(';')) spellings.push(path.split(';')[0]!.split('/').slice(1).map(plainSegment))
-  // Fastify takes the gap in `/users//ask` for the value of a parameter.
-  if (path.includes('//'))
-    spellings.push(written.map((segment, at) => segment || (at < written.length - 1 ? '\0' : '')))
-  const readings = spellings.flatMap(all => [withoutDots(withoutEmpty(all)), withoutDots(all), all])
-  return [...new Set(readings.map(segments => `/${withoutEmpty(segments).join('/')}`))]
-}
+import { ambiguous, bytesOf, isDots, readingsOf, spellingsOf, withoutEmpty } from './paths.ts'
 
 interface Route<T> {
   readonly method: string | undefined
@@ -84,8 +20,10 @@ function routeOf<T>(name: string, value: T): Route<T> {
   const hint = 'a route looks like "GET /articles/*"; without a method, it holds for all'
   if (pattern === undefined || (method && !METHODS.includes(method)))
     throw new MupibError('bad_input', `"${name}" is not a route`, { hint })
-  const segments = withoutEmpty(Buffer.from(pattern).toString('latin1').split('/').map(plainSegment))
-  if (segments.some(segment => /\*.*\*|^\.\.?$/.test(segment)))
+  const [plain, ...others] = spellingsOf(bytesOf(pattern))
+  if (others.length > 0) throw ambiguous('a route cannot have an encoded slash, repeated encoding or broken UTF-8')
+  const segments = withoutEmpty(plain!.split('/'))
+  if (segments.some(segment => isDots(segment) || /\*.*\*/.test(segment)))
     throw new MupibError('bad_input', `the route "${name}" has dots or two stars as a segment`, { hint })
   const literal = (text: string): string => text.replace(/[^\w]/g, char => (char < '\x80' ? `\\${char}` : char))
   const parts = segments.map((segment, at) => {

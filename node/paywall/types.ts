@@ -90,6 +90,10 @@ export interface PaywallOptions {
   readonly requestBytesMax?: number | undefined
   /** The longest response that is stored for repeats; a longer one counts as a stream. Default: 1 MiB. */
   readonly responseBytesMax?: number | undefined
+  /** Believes `X-Forwarded-Host` and `X-Forwarded-Proto`. Set it only if a proxy in front sets both. */
+  readonly trustProxy?: boolean | undefined
+  /** Origins whose pages may call priced routes, such as `https://app.example.com`, or `*` for all. */
+  readonly cors?: string | readonly string[] | undefined
 }
 
 /** What the handler of a paid call finds in `request.payment`. */
