@@ -34,6 +34,8 @@ const euro = parseCurrency('EUR')
 
 it('a currency has its usual decimals unless others are named', () => {
   expect(['EUR', 'JPY', 'EUR:4', 'CREDIT'].map(text => parseCurrency(text).decimals)).toEqual([2, 0, 4, 2])
+  const decimals = ['HUF', 'IDR', 'COP', 'IQD', 'CLF', 'ISK', 'HUF:0'].map(text => parseCurrency(text).decimals)
+  expect(decimals).toEqual([2, 2, 2, 3, 4, 0, 0])
   for (const text of ['', 'eur', 'E', 'EUR:', 'EUR:19', 'EUR:02', '<b>'])
     expect(() => parseCurrency(text), text).toThrow('not a currency')
 })

@@ -26,7 +26,7 @@ export interface Currency {
   readonly decimals: number
 }
 
-/** Parses `EUR:2`, or a code alone, which then has its usual decimals (2 if it is not known). Throws `bad_input`. */
+/** Parses `EUR:2`, or a code alone, which has the decimals of ISO 4217, or else 2. Throws `bad_input`. */
 export function parseCurrency(text: string): Currency {
   const [, code, decimals] = /^([A-Z]{3,8})(?::([0-9]|1[0-8]))?$/.exec(text) ?? []
   if (code === undefined)
@@ -36,10 +36,15 @@ export function parseCurrency(text: string): Currency {
   return { code, decimals: decimals === undefined ? usualDecimals(code) : Number(decimals) }
 }
 
+/** The currencies of ISO 4217 that have other than two decimals. `Intl` differs from it, and between builds of Node. */
+const unusualDecimals: readonly (readonly [decimals: number, codes: string])[] = [
+  [0, 'BIF CLP DJF GNF ISK JPY KMF KRW PYG RWF UGX UYI VND VUV XAF XOF XPF'],
+  [3, 'BHD IQD JOD KWD LYD OMR TND'],
+  [4, 'CLF UYW'],
+]
+
 const usualDecimals = (code: string): number =>
-  code.length === 3
-    ? new Intl.NumberFormat('en', { style: 'currency', currency: code }).resolvedOptions().maximumFractionDigits!
-    : 2
+  unusualDecimals.find(([, codes]) => codes.split(' ').includes(code))?.[0] ?? 2
 
 /** Returns the text that `parseCurrency` reads. */
 export const currencyText = ({ code, decimals }: Currency): string => `${code}:${decimals}`

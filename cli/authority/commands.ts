@@ -83,7 +83,7 @@ function addMembership(authority: Command): void {
     .examples('mupib authority admit second-bank/certificate.pem --role bank --name second-bank --token-value 1')
     .does(async (output, certificate: string, options: PlaceOptions & AdmitOptions) => {
       const { admit } = await authorityModule()
-      output.result(await admit(await asking(output, options), certificate, options), shown)
+      output.result(await admit(await asking(output, options), certificate, { ...options, yes: output.yes }), shown)
     })
   placed(authority.command('end <name>'))
     .description('end the membership of a bank or an auditor, for good')
@@ -105,7 +105,7 @@ function addCertificates(authority: Command): void {
     .examples('mupib authority renew bank --out .mupib/bank/certificate.pem')
     .does(async (output, name: string, options: PlaceOptions & RenewOptions) => {
       const { renew } = await authorityModule()
-      output.result(await renew(await asking(output, options), name, options), shown)
+      output.result(await renew(await asking(output, options), name, { ...options, yes: output.yes }), shown)
     })
   const roles = ['bank', 'auditor', 'vendor', 'user', 'validator']
   placed(authority.command('issue <name>'))

@@ -423,6 +423,21 @@ it('fetches only the records that the folder lacks, so that a command that is re
   expect([...fetched]).toEqual([net.ledger.order[0]!.digest])
 })
 
+it("a change of a bank's currency or its decimals has to be confirmed", async () => {
+  const { net, asking } = await start()
+  const renewIn = (code, decimals, yes = false) => renew(asking, 'bank', { days: 1, currency: { code, decimals }, yes })
+  await renewIn('EUR', 2)
+  await renewIn('EUR', 2)
+  const decided = net.ledger.order.length
+  await expect(renewIn('EUR', 4)).rejects.toThrow('83.00 EUR would read 0.8300 EUR')
+  const dollars = { role: 'bank', days: 1, out: path.join(net.dir, 'new'), currency: { code: 'USD', decimals: 2 } }
+  const { file } = await issue(asking, 'bank', dollars)
+  await expect(admit(asking, file, {})).rejects.toMatchObject({ code: 'usage', hint: expect.stringContaining('--yes') })
+  expect(net.ledger.order).toHaveLength(decided)
+  expect(readCertificateFile((await renewIn('EUR', 4, true)).file).currency).toEqual({ code: 'EUR', decimals: 4 })
+  await admit(asking, file, { yes: true })
+})
+
 it('any command finishes a revocation that waits', async () => {
   const { net, asking } = await start()
   await interrupted(net, () => revoke(asking, 'auditor', 'stolen'), false)
