@@ -25,7 +25,7 @@ import { asUtf8, type ByteSource, decodeText, textPieces } from '../../../proto/
 import { parseBounded } from './bounded-json.ts'
 import { systemCodeOf, toMupibError } from './errors.ts'
 import { syncPath } from './folders.ts'
-import { notJson, readAtMost, statPath } from './read-file.ts'
+import { checkUniqueKeys, notJson, readAtMost, statPath } from './read-file.ts'
 
 /** Resolves a path found in a file, relative to that file's folder. */
 export const besideFile = (file: string, path: string): string => (isAbsolute(path) ? path : join(dirname(file), path))
@@ -89,12 +89,15 @@ export function parseJsonFile(bytes: Uint8Array, file: string, code: ErrorCode):
 
 /** Parses JSON that is known to be UTF-8, such as a line from `linesOf`. Throws like `parseJsonFile`. */
 export function parseJsonText(utf8: Uint8Array, file: string, code: ErrorCode): unknown {
+  let parsed: unknown
   try {
-    return parseBounded(utf8, jsonValuesMax)
+    parsed = parseBounded(utf8, jsonValuesMax)
   } catch (error) {
     if (error instanceof MupibError) throw new MupibError(code, `${file} cannot be read: ${error.message}`)
     throw notJson(error as Error, Buffer.from(utf8).toString(), file, code)
   }
+  if (code === 'bad_config') checkUniqueKeys(Buffer.from(utf8).toString(), file)
+  return parsed
 }
 
 const lineCharsMax = 64 * 1024

@@ -4,7 +4,7 @@ import { type ErrorCode, MupibError } from '../../../proto/errors.ts'
 import { type Genesis, parseGenesis } from '../../../proto/genesis.ts'
 import { limits } from '../../../proto/limits.ts'
 import { decodeText } from '../../../proto/text.ts'
-import { notJson, readAtMost, statPath } from './read-file.ts'
+import { checkUniqueKeys, notJson, readAtMost, statPath } from './read-file.ts'
 
 /** Largest config, key file or address book. */
 const settingsBytesMax = 4 * 1024 * 1024
@@ -38,11 +38,14 @@ export function readTextFile(
 }
 
 export function parseJson(text: string, file: string, code: ErrorCode = 'bad_config'): unknown {
+  let parsed: unknown
   try {
-    return JSON.parse(text)
+    parsed = JSON.parse(text)
   } catch (error) {
     throw notJson(error as Error, text, file, code)
   }
+  if (code === 'bad_config') checkUniqueKeys(text, file)
+  return parsed
 }
 
 export type Fields = Record<string, unknown>

@@ -38,6 +38,25 @@ export function readToEnd(handle: number, file: string, bytesMax: number, code: 
   throw new MupibError(code, `${file} has more than the ${bytesMax} bytes that are allowed`)
 }
 
+/** Throws `bad_config` with the line if an object in valid JSON has a key twice. JSON.parse would take the last value. */
+export function checkUniqueKeys(json: string, file: string): void {
+  const openObjects: Set<string>[] = []
+  for (const { 0: token, 1: quoted, 2: colon, index } of json.matchAll(/[{}]|("[^"\\]*(?:\\.[^"\\]*)*")(\s*:)?/g)) {
+    if (token === '{') openObjects.push(new Set())
+    if (token === '}') openObjects.pop()
+    if (!colon) continue
+    const [key, keys] = [JSON.parse(quoted!) as string, openObjects.at(-1)!]
+    if (keys.has(key)) {
+      const line = 1 + lineBreaksIn(json.slice(0, index))
+      throw new MupibError('bad_config', `${file}: line ${line}: ${JSON.stringify(key)} stands twice`, {
+        line,
+        hint: 'remove one of them',
+      })
+    }
+    keys.add(key)
+  }
+}
+
 /** Longest text in which an unexpected token is searched for, which takes some twenty parses. */
 const searchedCharsMax = 4 * 1024 * 1024
 
