@@ -79,11 +79,16 @@ export class LostBlocks {
    * this asks until somebody shows it.
    */
   async #recovered(block: LostBlock): Promise<Change> {
-    for (;;)
+    for (let hasLogged = false; ; )
       try {
         return await recoverBlock(this.#context, this.#parts.client, this.#parts, new Map(), block)
       } catch (error) {
-        if (!['unreachable', 'pruned'].includes(toMupibError(error).code)) throw error
+        const { code, message, hint } = toMupibError(error)
+        if (code !== 'unreachable' && code !== 'pruned') throw error
+        if (code === 'pruned' && !hasLogged) {
+          this.#context.log({ kind: 'archive_needed', user: block.user, message, hint })
+          hasLogged = true
+        }
         await pause(clientSettings.retryFirstMs)
       }
   }
