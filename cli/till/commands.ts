@@ -58,6 +58,8 @@ function addPaywall(vendor: Command): void {
       .option('--settle-first <route>', 'a route of --price that is charged before it runs, even if it fails', collect)
       .option('--timeout <seconds>', 'how long the upstream may take (default: 30)', timeIn('s', 1, 3_600))
       .option('--max-body <bytes>', 'the longest body of a paid request (default: 8 MiB)', wholeNumber(0))
+      .option('--trust-proxy', 'believe X-Forwarded-Host and -Proto, which a proxy in front must then set')
+      .option('--cors <origin>', 'an origin whose pages may call priced routes; repeat it for more', collect)
       .option('--tls-cert <file>', 'certificate for HTTPS in PEM; SIGHUP reads it again')
       .option('--tls-key <file>', 'its private key in PEM'),
   )
