@@ -75,3 +75,44 @@ it('fetch takes the flags of curl, and a dry run pays nothing', async () => {
   expect((await fetch(...flags, '-H', 'X-Status: 404', '-X', 'PUT')).exitCode).toBe(1)
   expect([fs.readFileSync(file, 'utf8'), market.charged]).toEqual(['PUT a=1&b=2', [2]])
 })
+
+it('fetch shows where a paid redirect leads, and takes -i, -o - and --data-raw as curl does', async () => {
+  const market = await Market.start()
+  market.handler = async (request, response) =>
+    response.writeHead(302, { location: '/file?sig=1' }).end(await text(request))
+  const flags = [
+    '--max-price',
+    '2',
+    '--top-up',
+    '10',
+    '-i',
+    '-o',
+    '-',
+    '--data-raw',
+    '@a',
+    '-d',
+    'b',
+    '--data-raw',
+    'c',
+  ]
+  const [, output, errors] = await startFetch(market, '/a', ...flags).ended
+  expect(output).toMatch(/^HTTP\/1.1 302 Found\r\n.*\r\nlocation: \/file\?sig=1\r\n.*\r\n\r\n@a&b&c$/s)
+  expect(errors).toBe(`status 302 (it leads to ${market.url}/file?sig=1); paid 2 to shop\n`)
+}, 120_000)
+
+it("fetch pays nothing if --json is meant as curl's", async () => {
+  const market = await Market.start()
+  const limits = ['--quiet', '--max-price', '2', '--top-up', '10', '-o', path.join(market.world.net.dir, 'output')]
+  const fetch = (...flags: string[]) => run(...argumentsOf(market, '/a', [...limits, ...flags]))
+  for (const flags of [
+    ['--json', '{"a":1}'],
+    ['-d', '{"a":1}', '--json'],
+  ])
+    expect((await fetch(...flags)).errors).toMatch(/"usage".*content-type: application\/json/s)
+  expect([codeOf(await fetch('another')), market.runs]).toEqual([[2, 'usage'], 0])
+  for (const flags of [
+    ['-d', 'a=1'],
+    ['-d', '{}', '-H', 'Content-Type: application/json'],
+  ])
+    expect((await fetch('--json', ...flags)).exitCode).toBe(0)
+})

@@ -1,9 +1,16 @@
 // The command `fetch`: a curl that pays.
+import { Option } from 'commander'
 import { outputFile } from '../terminal/output-paths.ts'
 import type { Command } from '../terminal/program.ts'
-import type { FetchFlags } from './fetching.ts'
+import type { DataPart, FetchFlags } from './fetching.ts'
 
 const append = (value: string, before: readonly string[] = []): string[] => [...before, value]
+
+/** Returns an option that adds a part to the body. All such options fill one list, so that the parts keep their order. */
+function dataOption(flags: string, description: string, isRaw: boolean): Option {
+  const add = (text: string, before: readonly DataPart[] = []): DataPart[] => [...before, { text, isRaw }]
+  return Object.assign(new Option(flags, description).argParser(add), { attributeName: () => 'data' })
+}
 
 /** Adds `fetch`. */
 export function addFetchCommand(program: Command): void {
@@ -20,8 +27,12 @@ export function addFetchCommand(program: Command): void {
     .option('--dry-run', 'send the request without a payment, and show what it would cost')
     .option('-X, --request <method>', 'the method (default: GET, or POST with --data)')
     .option('-H, --header <header>', 'a header, as "Name: value"; may be repeated', append)
-    .option('-d, --data <data>', 'the body; @FILE reads it from a file, @- from stdin', append)
-    .option('-o, --output <file>', 'write the body to this file', outputFile)
+    .addOption(dataOption('-d, --data <data>', 'the body; @FILE reads it from a file, @- from stdin', false))
+    .addOption(dataOption('--data-raw <data>', 'the body, even if it begins with @', true))
+    .option('-i, --include', 'print the status line and the headers before the body')
+    .option('-o, --output <file>', 'write the body to this file; - is stdout', file =>
+      file === '-' ? file : outputFile(file),
+    )
     .option('--allow-plain-http', 'also pay another machine without TLS')
     .option('--user <name>', 'whose wallet, where --dir is the directory of a network')
     .examples(
@@ -29,7 +40,10 @@ export function addFetchCommand(program: Command): void {
       'mupib fetch http://127.0.0.1:3000/articles/1 --max-price 5 --budget 500/day --top-up 200 --user alice',
       `mupib fetch http://127.0.0.1:3000/ask -H 'content-type: application/json' -d @question.json --max-price 20 --idempotency-key question-7 --user alice`,
     )
-    .does(async (output, url: string, flags: FetchFlags) =>
-      (await import('./fetching.ts')).runFetch(output, url, flags),
-    )
+    // `--json BODY` leaves an excess argument, for which `runFetch` has a better hint than commander.
+    .allowExcessArguments()
+    .does(async (output, _url: string, flags: FetchFlags, command: Command) => {
+      const hasJsonFlag = command.optsWithGlobals().json === true
+      return (await import('./fetching.ts')).runFetch(output, command.args, { ...flags, hasJsonFlag })
+    })
 }

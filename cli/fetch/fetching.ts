@@ -20,6 +20,12 @@ import { type Output, pairs } from '../terminal/output.ts'
 import { checkNotInput } from '../terminal/output-paths.ts'
 import { withWallet } from '../wallet/operations.ts'
 
+/** The value of one `--data` or `--data-raw`. */
+export interface DataPart {
+  readonly text: string
+  readonly isRaw: boolean
+}
+
 export interface FetchFlags {
   readonly maxPrice?: string
   readonly budget?: string
@@ -28,7 +34,10 @@ export interface FetchFlags {
   readonly dryRun?: boolean
   readonly request?: string
   readonly header?: readonly string[]
-  readonly data?: readonly string[]
+  readonly data?: readonly DataPart[]
+  readonly include?: boolean
+  /** Whether the user has typed `--json`, which sends JSON in curl, and only chooses the output here. */
+  readonly hasJsonFlag?: boolean
   readonly output?: string
   readonly allowPlainHttp?: boolean
   readonly user?: string
@@ -37,10 +46,18 @@ export interface FetchFlags {
 /** A request's body is held in memory, because it is sent twice. */
 const bodyBytesMax = 256 * 1024 * 1024
 
-export async function runFetch(output: Output, url: string, flags: FetchFlags): Promise<void> {
+const jsonHint = `--json only chooses the output; send JSON with -H 'content-type: application/json' -d DATA`
+
+export async function runFetch(output: Output, operands: readonly string[], flags: FetchFlags): Promise<void> {
+  const [url, ...excess] = operands as [string, ...string[]]
+  if (excess.length > 0)
+    throw new MupibError('usage', `too many arguments: fetch takes one URL, and got ${operands.length}`, {
+      hint: flags.hasJsonFlag ? jsonHint : 'mupib fetch --help shows how',
+    })
+  const file = flags.output === '-' ? undefined : flags.output
   if (flags.maxPrice === undefined && !flags.dryRun)
     throw new MupibError('usage', 'say with --max-price what the call may cost', { hint: '--dry-run shows its price' })
-  const init = await requestOf(flags)
+  const init = await requestOf(flags, file)
   let response: Response | undefined
   const call = async (wallet: WalletCore): Promise<void> => {
     await wallet.learnCurrency()
@@ -54,11 +71,11 @@ export async function runFetch(output: Output, url: string, flags: FetchFlags): 
   await withWallet(output.dir, flags.user, call, output.json ? undefined : output.progress)
   // The wallet is closed by now, so a long download does not keep other commands waiting.
   if (!response) return
-  await printBody(response, flags.output)
+  await printResponse(response, file, flags.include === true)
   if (response.status >= 400) process.exitCode = exitCodes.refused
 }
 
-async function requestOf(flags: FetchFlags): Promise<PaidRequestInit> {
+async function requestOf(flags: FetchFlags, outputFile: string | undefined): Promise<PaidRequestInit> {
   const headers = (flags.header ?? []).map((line): [string, string] => {
     const [, name, value] = /^([^:]+):(.*)$/s.exec(line) ?? []
     if (name === undefined) throw new MupibError('usage', `"${line}" is no header`, { hint: 'write "Name: value"' })
@@ -66,18 +83,21 @@ async function requestOf(flags: FetchFlags): Promise<PaidRequestInit> {
   })
   const { idempotencyKey, data } = flags
   if (!data) return { method: flags.request ?? 'GET', headers, idempotencyKey }
-  if (!headers.some(([name]) => name.toLowerCase() === 'content-type'))
-    headers.push(['content-type', 'application/x-www-form-urlencoded'])
-  const parts = await Promise.all(data.map(part => readData(part, flags.output)))
+  const parts = await Promise.all(data.map(part => readData(part, outputFile)))
   const body = Buffer.concat(parts.flatMap((part, at) => (at === 0 ? [part] : [Buffer.from('&'), part])))
+  if (!headers.some(([name]) => name.toLowerCase() === 'content-type')) {
+    if (flags.hasJsonFlag && /^\s*[{[]/.test(body.toString('utf8', 0, 1_024)))
+      throw new MupibError('usage', 'the body looks like JSON, and would be sent as a form', { hint: jsonHint })
+    headers.push(['content-type', 'application/x-www-form-urlencoded'])
+  }
   return { method: flags.request ?? 'POST', headers, body, idempotencyKey }
 }
 
-async function readData(given: string, outputFile: string | undefined): Promise<Uint8Array> {
-  if (given === '@-') return buffer(process.stdin)
-  if (!given.startsWith('@')) return Buffer.from(given)
-  if (outputFile !== undefined) checkNotInput([outputFile], given.slice(1))
-  return readBytes(given.slice(1), 'bad_input', bodyBytesMax)
+async function readData({ text, isRaw }: DataPart, outputFile: string | undefined): Promise<Uint8Array> {
+  if (isRaw || !text.startsWith('@')) return Buffer.from(text)
+  if (text === '@-') return buffer(process.stdin)
+  if (outputFile !== undefined) checkNotInput([outputFile], text.slice(1))
+  return readBytes(text.slice(1), 'bad_input', bodyBytesMax)
 }
 
 function limitsOf({ maxPrice, budget, topUp }: FetchFlags): SpendingLimits {
@@ -97,13 +117,13 @@ async function showPrice(
   flags: FetchFlags,
 ): Promise<void> {
   const limits = readLimits(wallet, limitsOf(flags))
-  const { response, accepted } = await new PayingClient(wallet).ask(request)
+  const { response, demand } = await new PayingClient(wallet).ask(request)
   const { status } = response
-  if (!accepted) {
+  if (!demand) {
     await response.body?.cancel()
     return output.result({ status, price: null }, () => `the server asks for no payment (status ${status})`)
   }
-  const terms = termsOf(accepted)
+  const terms = termsOf(demand.accepted)
   const { vendor, item, price, settlesFirst } = terms
   output.result({ status, price, vendor, item, settlesFirst }, () =>
     pairs([
@@ -116,8 +136,16 @@ async function showPrice(
   wallet.calls.checkLimits(terms, limits)
 }
 
-function paidText({ response: { status }, entry, isRepeat }: Fetched, currency: Currency | undefined): string {
-  const failure = status >= 300 ? `status ${status}` : ''
+/** Returns the status of a response that is no success, and where it leads if it is a redirect. */
+function statusText({ status, headers, url }: Response): string {
+  if (status < 300) return ''
+  const location = status < 400 ? headers.get('location') : null
+  if (location === null) return `status ${status}`
+  return `status ${status} (it leads to ${URL.canParse(location, url) ? new URL(location, url) : location})`
+}
+
+function paidText({ response, entry, isRepeat }: Fetched, currency: Currency | undefined): string {
+  const failure = statusText(response)
   if (!entry) return failure
   const what = `${formatAmount(entry.payment.details.price, currency)} to ${entry.vendor.name}`
   const told = {
@@ -129,9 +157,16 @@ function paidText({ response: { status }, entry, isRepeat }: Fetched, currency: 
   return failure ? `${failure}; ${told}` : told
 }
 
+/** Yields a response as `curl -i` prints it, or only its body. */
+async function* bytesOf({ status, statusText, headers, body }: Response, withHead: boolean): AsyncIterable<Uint8Array> {
+  const lines = [`HTTP/1.1 ${status} ${statusText}`, ...[...headers].map(([name, value]) => `${name}: ${value}`)]
+  if (withHead) yield Buffer.from(`${lines.join('\r\n')}\r\n\r\n`, 'latin1')
+  if (body) yield* body as ReadableStream
+}
+
 /** A terminal gets the body as text without control characters, because a server must not be able to steer it. */
-async function printBody({ body }: Response, file: string | undefined): Promise<void> {
-  const source = body ? Readable.fromWeb(body as ReadableStream) : Readable.from([])
+async function printResponse(response: Response, file: string | undefined, withHead: boolean): Promise<void> {
+  const source = Readable.from(bytesOf(response, withHead), { objectMode: false })
   try {
     if (file !== undefined) await pipeline(source, createWriteStream(file))
     else if (!process.stdout.isTTY) await pipeline(source, process.stdout, { end: false })

@@ -176,7 +176,7 @@ function addPay(user: Command): void {
     )
 }
 
-/** Returns whether an open entry holds money. A claim does not, because its tokens are spent. */
+/** Returns whether an open entry holds money. A payment that only lacks its receipt does not: its tokens are spent. */
 const holdsMoney = (open: Entry): boolean => open.kind !== 'payment' || open.state === 'open'
 
 /** Says where money is left in a wallet that has returned all that it could; empty if none is. */

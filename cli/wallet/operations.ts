@@ -72,7 +72,7 @@ export async function withWallet(
 ): Promise<void> {
   const wallet = await openInTurn(dir, user, progress)
   try {
-    await wallet.calls.settleOverdue()
+    await wallet.calls.freeOverdueTokens()
     await work(wallet).catch(naming(toHex(wallet.home.key.publicKey), wallet.home.name))
   } finally {
     await wallet.close()

@@ -73,7 +73,7 @@ function paidText({ entry, problem }: Outcome, money: Money): string {
     case 'declined':
       return `rejected: ${what} (${entry.authorization?.statement.reason || 'not queued'}); the tokens are free again`
     case 'claim':
-      return `paid and no receipt: ${what}; the auditor's authorization is kept as a claim. ${hint}`
+      return `paid and no receipt: ${what}; the auditor's authorization is kept as proof. ${hint}`
     case 'open':
       return `not known yet: ${what}${problem ? ` (${problem.message})` : ''}. ${hint}`
   }

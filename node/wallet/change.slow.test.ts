@@ -138,10 +138,7 @@ it('the header of a paid call stays short, also from a wallet of old tokens', as
   }
   await inner.withdraw(736)
   expect(await bytesFor(40)).toBeLessThan(8_000)
-  // A wallet that has held no large token yet makes change only if the header would not fit at all.
-  expect(await bytesFor(96)).toBeLessThan(16_000)
-  for (const price of [511, 89, 1_000]) expect(await bytesFor(price)).toBeLessThan(8_000)
-  expect(await bytesFor(983_039)).toBeLessThan(16_000)
+  for (const price of [96, 511, 89, 1_000, 983_039]) expect(await bytesFor(price)).toBeLessThan(8_000)
   expect(market.charged).toEqual([40, 96, 511, 89, 1_000, 983_039])
 })
 

@@ -70,7 +70,7 @@ interface HeardOffer {
   readonly heardAt: number
 }
 
-/** Returns which vendor claims to be at an address. Throws `malformed`, and like `readPage`. */
+/** Returns which vendor says that it is at an address. Throws `malformed`, and like `readPage`. */
 async function nameAt(url: string, signal: AbortSignal): Promise<string> {
   const { name } = await readPage<{ name?: unknown }>(url, '/offer', { signal })
   if (typeof name === 'string' && isName(name)) return name

@@ -20,7 +20,7 @@ import { isoTime } from '../../proto/time.ts'
 import type { LooseToken, TokenGroup } from '../../proto/token.ts'
 import type { WalletHome } from './home.ts'
 import type { Lot } from './mix.ts'
-import { type PaymentState, worthOf } from './rules.ts'
+import { lacksReceipt, type PaymentState, worthOf } from './rules.ts'
 
 interface Heading {
   /** Order in the wallet's journal, from 1. */
@@ -81,7 +81,7 @@ export function isOpenEntry(entry: Entry): boolean {
     case 'withdrawal':
       return entry.publication === undefined
     case 'payment':
-      return entry.state === 'open' || entry.state === 'claim'
+      return entry.state === 'open' || lacksReceipt(entry.state)
     case 'return':
       return entry.refunded === undefined
   }

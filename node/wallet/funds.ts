@@ -8,12 +8,13 @@ import { denominationsOf } from '../../proto/payment/denominations.ts'
 import { currencyOf } from '../common/party/currency.ts'
 import { toMupibError } from '../common/runtime/errors.ts'
 import { Mutex } from '../common/runtime/mutex.ts'
+import { atMost } from '../common/runtime/timers.ts'
 import { shortageOf } from './choice.ts'
 import type { RecoveryHooks, WalletContext } from './context.ts'
 import { type Entry, isShortReturn, type Withdrawal } from './entries.ts'
 import type { Outcome } from './entry-runner.ts'
 import { LateTokens } from './late-tokens.ts'
-import { type Exchange, exchangeFor, min, mixFor } from './mix.ts'
+import { type Exchange, exchangeFor, fewestTokens, min, mixFor } from './mix.ts'
 import type { Orders } from './orders.ts'
 import { finishReturn, returnToBank, signReturn } from './returns.ts'
 import { type OwnToken, worthOf } from './rules.ts'
@@ -40,6 +41,10 @@ const shortages: readonly ErrorCode[] = ['insufficient_tokens', 'no_change', 'to
 /** A payment needs at most a top-up and then change. More rounds help only if other payments have taken its tokens. */
 const roundsMax = 2
 
+/** How long a payment that could do without change waits for the bank, and how long it goes by that answer or silence. */
+const patienceMs = 3_000
+const valuesKeptMs = 60_000
+
 const isOfChange = (entry: Entry): boolean =>
   entry.kind === 'return' ? entry.change !== undefined : entry.kind === 'withdrawal' && entry.isChange === true
 
@@ -50,6 +55,8 @@ export class Funds {
   readonly #late: LateTokens
   /** Payments that lack tokens take turns, so that one visit to the bank serves them all. Others do not wait. */
   readonly #refilling = new Mutex()
+  /** The values that the bank issues, as `#canShorten` has last learnt them; undefined if the bank did not answer. */
+  #issued: { readonly values: readonly bigint[] | undefined; readonly time: number } | undefined
 
   constructor(context: WalletContext, orders: Orders, recovery: RecoveryHooks) {
     this.#context = context
@@ -101,6 +108,8 @@ export class Funds {
   async #refill(need: Need, shortage: MupibError): Promise<boolean> {
     const { price, topUp } = need
     if (shortage.code === 'insufficient_tokens' && topUp === 0n) throw shortage
+    const { tokensMax } = shortage.fields
+    if (typeof tokensMax === 'number' && !(await this.#canShorten(price, tokensMax))) throw shortage
     const bank = await this.#askBank().catch(error => {
       if (shortage.code === 'insufficient_tokens') throw error
       throw shortage.code === 'too_many' ? shortage : noChange({ problem: toMupibError(error) })
@@ -115,6 +124,19 @@ export class Funds {
     const exchange = exchangeFor(held, { values, price })
     if (exchange) await this.#exchange(exchange)
     return exchange?.isPartial === true
+  }
+
+  /**
+   * Returns whether the bank has tokens with which so few pay a price. Otherwise each payment with a long header would
+   * wait for the bank, and for change that does not help.
+   */
+  async #canShorten(price: bigint, tokensMax: number): Promise<boolean> {
+    if (!this.#issued || Math.abs(Date.now() - this.#issued.time) > valuesKeptMs) {
+      const bank = await atMost(patienceMs, this.#askBank()).catch(() => undefined)
+      this.#issued = { values: bank?.values, time: Date.now() }
+    }
+    const { values } = this.#issued
+    return values !== undefined && fewestTokens({ price, values }) <= tokensMax
   }
 
   #spendable({ deadlineMs }: Pick<Need, 'deadlineMs'>): OwnToken[] {

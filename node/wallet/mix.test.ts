@@ -14,8 +14,8 @@ const tokensOf = (lots: readonly Lot[]): OwnToken[] =>
     return Array.from({ length: count }, (_, index) => ({ group, index, state: { kind: 'free' } }) as OwnToken)
   })
 
-const without = (held: readonly OwnToken[], gone: readonly OwnToken[]) => {
-  const set = new Set(gone)
+const without = (held: readonly OwnToken[], spent: readonly OwnToken[]) => {
+  const set = new Set(spent)
   return held.filter(token => !set.has(token))
 }
 

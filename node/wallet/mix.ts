@@ -39,6 +39,10 @@ function fewest(amount: bigint, values: readonly bigint[]): Counts {
   return values.map((value, at) => (at === values.length - 1 ? amount / value : (amount / value) % 2n))
 }
 
+/** Returns how many tokens a price takes at least. */
+export const fewestTokens = ({ price, values }: Purpose): number =>
+  Number(fewest(price, values).reduce((sum, count) => sum + count))
+
 const countsOf = (tokens: readonly OwnToken[], values: readonly bigint[]): Counts =>
   values.map(value => BigInt(tokens.filter(({ group }) => group.value === value).length))
 

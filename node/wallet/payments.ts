@@ -152,18 +152,18 @@ export class Payments {
       Date.now() <= payment.details.deadline
         ? await this.#parties.vendor<VendorReply>(vendor, 'POST', `/payments${query}`, body)
         : await this.#parties.vendor<VendorReply>(vendor, 'GET', `/payments/${digest}${query}`)
-    return this.hearVendor(entry, reply)
+    return this.storeVendorReply(entry, reply)
   }
 
   /** Stores what a vendor's reply proves about a payment. Throws if a statement in it is forged. */
-  hearVendor(entry: PaymentEntry, reply: VendorReply): Promise<PaymentEntry> {
+  storeVendorReply(entry: PaymentEntry, reply: VendorReply): Promise<PaymentEntry> {
     return this.#applyReply(entry, reply, 'another')
   }
 
   /** Verifies the authorization and the receipt in a reply, and stores what they mean for the payment (U3, U4). */
   async #applyReply(
     entry: PaymentEntry,
-    { authorization: said, receipt: shown }: VendorReply,
+    { authorization: sentAuthorization, receipt: sentReceipt }: VendorReply,
     source: 'auditor' | 'another' = 'auditor',
   ): Promise<PaymentEntry> {
     const { network } = this.#home
@@ -172,16 +172,16 @@ export class Payments {
     // A final authorization is never replaced.
     const isLast = entry.authorization !== undefined && entry.authorization.statement.answer !== 'pending'
     const verified =
-      isLast || said === undefined
+      isLast || sentAuthorization === undefined
         ? undefined
         : await this.#news
-            .read(() => readAuthorization(said, this.#home, payment.auditor, digest, source))
+            .read(() => readAuthorization(sentAuthorization, this.#home, payment.auditor, digest, source))
             .catch((error: unknown) => {
               // A vendor's receipt is valid even if the auditor's certificate is dead, so continue if there is one.
-              if (shown === undefined || toMupibError(error).code !== 'certificate_dead') throw error
+              if (sentReceipt === undefined || toMupibError(error).code !== 'certificate_dead') throw error
               return undefined
             })
-    const given = entry.receipt || shown === undefined ? undefined : statementFromJson('receipt', shown)
+    const given = entry.receipt || sentReceipt === undefined ? undefined : statementFromJson('receipt', sentReceipt)
     const vendor = given ? this.#parties.signerOf(given, entry.vendor) : entry.vendor
     if (given) checkReceipt(given, network, vendor, digest, item)
     const receipt = given ?? entry.receipt

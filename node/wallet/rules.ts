@@ -6,7 +6,7 @@
 // U3 Pledged tokens become free again only when the auditor signs `declined` or `not_queued`, and not before the time
 //    in that statement. Nothing that a vendor says frees them.
 // U4 A payment is spent if the auditor approved it or the vendor signed a delivery. Without the vendor's receipt it
-//    remains a claim against the vendor. If the auditor has lost the approval or a thief has forged it, and the auditor
+//    stays open, as paid without a receipt. If the auditor has lost the approval or a thief has forged it, and the auditor
 //    then rejects the payment, the tokens come back to the wallet.
 //    If the auditor was removed, nobody can present the payment any more, and its tokens go back to the bank. They
 //    never become free, not even after the checks of U6.
@@ -24,10 +24,11 @@
 // U9 A thief of the bank's key can answer in its name. So after each revocation of one of its keys, the wallet asks the
 //    bank again about the tokens that it wrote off on the bank's word (U4 to U6). Those that are not used come back,
 //    either unchecked or in a return.
-// U10 A payment for an HTTP call goes only to the server that was called. Whatever is left open is settled with the
+// U10 A payment for an HTTP call goes only to the server that was called. About one that is left open, the wallet asks the
 //    auditor alone, because a till that got the payment in another way would charge for a call that has failed.
 // U11 An idempotency key has one payment. It gets another only if the auditor has rejected the first, or if the server
-//    says that it will never present the first and the auditor has not seen it.
+//    says that it will never present the first and the auditor has not seen it. A request without a key gets the payment
+//    of an equal one whose caller has given up in the last minute, unless that payment brings no response.
 // U12 A payment for an HTTP call counts against budgets from the write that stores it until the auditor rejects it.
 // U13 A wallet that cannot pay a price exactly returns tokens, and orders others of the same worth. It stores those orders
 //    in the write that ends the return, and only if the bank has refunded every token. So change is ordered once, and
@@ -187,15 +188,21 @@ export function byAge(a: OwnToken, b: OwnToken): number {
 }
 
 /** What a wallet knows about a payment after an answer. */
-export interface Heard {
+export interface PaymentFacts {
   readonly answer: AnswerName | undefined
   readonly outcome: Receipt['outcome'] | undefined
 }
 
+/** `claim` is the name that stores and JSON have for "paid without a receipt". It has nothing to do with channels. */
 export type PaymentState = 'open' | 'delivered' | 'declined' | 'claim'
 
+/** Returns whether a payment's tokens are spent, and the vendor's receipt is missing (U4). */
+export const lacksReceipt = (state: PaymentState): boolean => state === 'claim'
+
+export const isPaid = (state: PaymentState): boolean => state === 'delivered' || lacksReceipt(state)
+
 /** Returns the state of a payment (U3, U4). */
-export function paymentState({ answer, outcome }: Heard): PaymentState {
+export function paymentState({ answer, outcome }: PaymentFacts): PaymentState {
   if (outcome === 'delivered') return 'delivered'
   if (answer === 'approved') return 'claim'
   return answer && isGivenUp(answer) ? 'declined' : 'open'

@@ -126,7 +126,7 @@ it('a wallet gives back what is unused of a payment whose auditor has ended (U4)
   expect(world.moneyOf(wallet)).toBe(3n)
 })
 
-it('a wallet keeps a claim if the bank has paid for all of a payment whose auditor has ended (U4)', async () => {
+it('a wallet counts a payment as paid if the bank has paid for all of a payment whose auditor has ended (U4)', async () => {
   const { world, auditor } = await setUp()
   const till = await world.till('kiosk')
   const before = await world.wallet('alice', 2)
@@ -563,7 +563,7 @@ describe('a payment that nobody answers', () => {
     expect([counts(wallet), auditor.presented.size]).toEqual([[0, 0, 2], 1])
   })
 
-  it('is a claim if the auditor let it be delivered, until the vendor shows its receipt', async () => {
+  it('is paid without a receipt if the auditor let it be delivered, until the vendor shows its receipt', async () => {
     const { world, auditor } = await setUp()
     const disk = createMemoryDatabase()
     const kiosk = await world.till('kiosk', {}, kept(disk))
@@ -707,58 +707,58 @@ describe('a payment that nobody answers', () => {
   })
 })
 
-describe('a claim whose auditor changes its answer (U4)', () => {
-  type Said = Partial<Pick<Authorization, 'answer' | 'block' | 'time'>>
+describe('a payment without a receipt whose auditor changes its answer (U4)', () => {
+  type Ruling = Partial<Pick<Authorization, 'answer' | 'block' | 'time'>>
 
-  /** Alice has paid two tokens and got no receipt. `hear` has her recover while the auditor says something. */
-  async function claim(approval: Said = {}) {
+  /** Alice has paid two tokens and got no receipt. `recoverWith` has her recover while the auditor says something. */
+  async function payWithoutReceipt(approval: Ruling = {}) {
     const { world, auditor } = await setUp()
     const { till } = await world.till('kiosk')
     const wallet = await world.wallet('alice', 2)
     await wallet.withdraw(2)
     till.take = () => Promise.reject(new MupibError('stopped', 'the till stops'))
     const { digest } = (await wallet.pay(newspaper())).entry
-    const hear = (said: Said) => {
-      const { statement } = statementFromJson('authorization', auditor.rule(digest, said.answer ?? 'declined'))
+    const recoverWith = (ruling: Ruling) => {
+      const { statement } = statementFromJson('authorization', auditor.rule(digest, ruling.answer ?? 'declined'))
       auditor.authorizations.set(
         digest,
-        statementToJson(signStatement({ ...statement, ...said }, auditor.identity.key)),
+        statementToJson(signStatement({ ...statement, ...ruling }, auditor.identity.key)),
       )
       return wallet.recover()
     }
-    await hear({ answer: 'approved', ...approval })
+    await recoverWith({ answer: 'approved', ...approval })
     expect(counts(wallet)).toEqual([0, 0, 2])
-    return { wallet, hear }
+    return { wallet, recoverWith }
   }
 
   it('brings its tokens back only by a rejection that names no block and is not dated ahead', async () => {
-    const { wallet, hear } = await claim()
-    for (const said of [{ answer: 'approved' }, { block: 1 }, { time: Date.now() + 86_400_000 }] as const) {
-      await hear(said)
+    const { wallet, recoverWith } = await payWithoutReceipt()
+    for (const ruling of [{ answer: 'approved' }, { block: 1 }, { time: Date.now() + 86_400_000 }] as const) {
+      await recoverWith(ruling)
       expect(wallet.balance()).toMatchObject({ tokens: 0, open: 1 })
     }
-    await hear({ answer: 'declined' })
+    await recoverWith({ answer: 'declined' })
     expect(wallet.balance()).toMatchObject({ tokens: 2, open: 0 })
   })
 
   it('brings none back if the approval named a block', async () => {
-    const { wallet, hear } = await claim({ block: 1 })
-    await hear({ answer: 'declined' })
+    const { wallet, recoverWith } = await payWithoutReceipt({ block: 1 })
+    await recoverWith({ answer: 'declined' })
     expect(wallet.balance()).toMatchObject({ tokens: 0, open: 1 })
   })
 
   it('brings none back to a later key, whose store would not open with them', async () => {
-    const { wallet, hear } = await claim()
+    const { wallet, recoverWith } = await payWithoutReceipt()
     const entry = wallet.state.openEntries[0] as PaymentEntry
     await wallet.state.record({ ...entry, payment: { ...entry.payment, holder: userKey('former').publicKey } })
-    await hear({ answer: 'declined' })
+    await recoverWith({ answer: 'declined' })
     expect(wallet.balance()).toMatchObject({ tokens: 0, open: 1 })
   })
 
   it('brings them back unchecked to an old copy (U6)', async () => {
-    const { wallet, hear } = await claim()
+    const { wallet, recoverWith } = await payWithoutReceipt()
     await wallet.state.treatAsRestored(Date.now())
-    await hear({ answer: 'declined' })
+    await recoverWith({ answer: 'declined' })
     expect(wallet.balance()).toMatchObject({ tokens: 0, unchecked: 2 })
   })
 })

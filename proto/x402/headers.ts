@@ -95,13 +95,21 @@ export interface PaymentRequired {
   readonly error?: string
   readonly resource: { readonly url: string }
   readonly accepts: readonly Requirements[]
+  readonly extensions?: Extensions
 }
+
+/** What a seller announces beyond the terms, by the name of each extension. The buyer sends it back unchanged. */
+export type Extensions = Readonly<Record<string, unknown>>
+
+/** What a buyer takes from PAYMENT-REQUIRED into its PAYMENT-SIGNATURE. */
+export type Demand = Pick<PaymentSignature, 'accepted' | 'extensions'>
 
 /** The content of PAYMENT-SIGNATURE. `payloadOf` in payload.ts makes the payload. */
 export interface PaymentSignature {
   readonly x402Version: number
   readonly accepted: Requirements
   readonly payload: Record<string, unknown>
+  readonly extensions?: Extensions
 }
 
 /**
@@ -154,15 +162,19 @@ function decodeHeader(name: string, text: string): FieldReader {
 /** More ways to pay than any seller offers for one call. */
 const acceptsMax = 256
 
-/**
- * Reads PAYMENT-REQUIRED, and returns the way to pay in this network; undefined if the seller offers none. Throws
- * `malformed`.
- */
-export function readPaymentRequired(text: string, network: Digest): Requirements | undefined {
+/** Reads PAYMENT-REQUIRED. Returns undefined if the seller offers no way to pay in this network. Throws `malformed`. */
+export function readDemand(text: string, network: Digest): Demand | undefined {
   const fields = decodeHeader(headerNames.required, text)
   fields.integer('x402Version', x402Version, x402Version)
-  return fields.array('accepts', acceptsMax).find(requirements => isPayableIn(network, requirements))
+  const accepted = fields.array('accepts', acceptsMax).find(requirements => isPayableIn(network, requirements))
+  const extensions = fields.raw('extensions')
+  const hasExtensions = typeof extensions === 'object' && extensions !== null
+  return accepted && { accepted, ...(hasExtensions && { extensions: extensions as Extensions }) }
 }
+
+/** Like `readDemand`, but returns only the way to pay. */
+export const readPaymentRequired = (text: string, network: Digest): Requirements | undefined =>
+  readDemand(text, network)?.accepted
 
 /** Reads PAYMENT-SIGNATURE, and returns its payload for `readPayload`. Throws `malformed`, `wrong_network`. */
 export function readPaymentSignature(text: string, network: Digest): unknown {

@@ -24,6 +24,12 @@ export const secretBytes = 16
 /** The longest PAYMENT-SIGNATURE that a buyer should send. Node's servers take 16 KiB for all headers together. */
 export const headerBytesMax = 15_000
 
+/** Many proxies, such as nginx by default, take no header line above 8 kB. */
+export const shortHeaderBytes = 7_900
+
+/** What a token adds to a header at least: its index and its signature, in base64 twice. */
+export const headerBytesPerToken = (2 + signatureBytes) * (4 / 3) ** 2
+
 /** The most tokens that a seller may count on for a price. They fit into `headerBytesMax` if they are of a few groups. */
 export const headerTokensMax = 96
 

@@ -2,12 +2,19 @@
 // them. It sends none of them; paying-client.ts or an x402 client does that (U10).
 import { randomBytes } from 'node:crypto'
 import type { Digest } from '../../../proto/crypto/hash.ts'
-import { MupibError } from '../../../proto/errors.ts'
+import { type ErrorCode, MupibError } from '../../../proto/errors.ts'
 import { formatAmount } from '../../../proto/money.ts'
 import { certificateBytes } from '../../../proto/payment/certificate-text.ts'
 import { paymentDigest } from '../../../proto/payment/payment.ts'
-import { encodeHeader, type Requirements, type Terms, termsOf, x402Version } from '../../../proto/x402/headers.ts'
-import { headerBytesMax, payloadOf, readPayload, secretBytes } from '../../../proto/x402/payload.ts'
+import { type Demand, encodeHeader, type Terms, termsOf, x402Version } from '../../../proto/x402/headers.ts'
+import {
+  headerBytesMax,
+  headerBytesPerToken,
+  payloadOf,
+  readPayload,
+  secretBytes,
+  shortHeaderBytes,
+} from '../../../proto/x402/payload.ts'
 import { currencyOf } from '../../common/party/currency.ts'
 import { checkUnexpired } from '../../common/party/party-home.ts'
 import { atMost } from '../../common/runtime/timers.ts'
@@ -48,12 +55,8 @@ export interface SignedCall {
 /** How long a user waits for the tokens of overdue calls, in milliseconds. A silent auditor must not block the wallet. */
 const overdueMsMax = 3_000
 
-/**
- * Many proxies take no longer header than this. A wallet with denominations makes change to stay below it, for prices of
- * up to `smallPriceMax` base values.
- */
-const shortHeaderBytes = 7_900
-const smallPriceMax = 1_024n
+const hasCode = (error: unknown, ...codes: readonly ErrorCode[]): boolean =>
+  error instanceof MupibError && codes.includes(error.code)
 
 export class CallPayments {
   readonly #context: WalletContext
@@ -72,8 +75,8 @@ export class CallPayments {
   }
 
   /** Waits briefly until the tokens of calls that are past their deadline are back. Never throws. */
-  async settleOverdue(): Promise<void> {
-    await atMost(overdueMsMax, this.#overdue.settle())
+  async freeOverdueTokens(): Promise<void> {
+    await atMost(overdueMsMax, this.#overdue.inquire())
   }
 
   /** Throws `price_too_high`, `over_budget`. */
@@ -103,10 +106,11 @@ export class CallPayments {
    * Signs and stores a payment on a server's terms. Throws only if nothing was signed: like `checkLimits`,
    * `Payments.begin` and `Funds.pay`, and for a bad certificate.
    */
-  async sign(accepted: Requirements, limits: CallLimits, request?: PaidRequest): Promise<SignedCall> {
+  async sign(demand: Demand, limits: CallLimits, request?: PaidRequest): Promise<SignedCall> {
     const { home, state, parties, news, ending } = this.#context
     if (ending.aborted) throw new MupibError('stopped', 'the wallet is closed')
     checkUnexpired(home)
+    const { accepted } = demand
     const terms = termsOf(accepted)
     const { vendor: name, item, price, auditors } = terms
     this.checkLimits(terms, limits)
@@ -117,10 +121,10 @@ export class CallPayments {
     const url = request ? new URL(request.url).origin : 'unknown'
     const payee = { name, url, publicKey, auditors, prices: new Map() }
     const deadlineMs = Math.min(terms.timeoutSeconds * 1_000, home.genesis.timing.paymentMs)
-    const begin = async (bytesMax: number): Promise<SignedCall> => {
+    const begin = async (echoed: Demand, bytesMax: number): Promise<SignedCall> => {
       let signed!: SignedCall
       const rowsFor = (entry: PaymentEntry): WriteOp[] => {
-        signed = this.#encode(entry, accepted, bytesMax)
+        signed = this.#encode(entry, echoed, bytesMax)
         if (request?.key === undefined) return []
         const { key, ...call } = request
         return [state.store.putKeyedCall(key, { ...call, entry: entry.number, header: signed.header })]
@@ -131,23 +135,32 @@ export class CallPayments {
       this.#overdue.watch()
       return signed
     }
-    const isSmall = price <= smallPriceMax * home.members.named('bank', home.own.bank).tokenValue
-    const beginShort = () => begin(isSmall && state.hasHeldLarge ? shortHeaderBytes : headerBytesMax)
-    // If the bank gives no larger tokens now, a long header is better than none.
-    return this.#funds
-      .pay({ price, deadlineMs, topUp: limits.topUp }, beginShort)
-      .catch(error => (error?.code === 'too_many' ? begin(headerBytesMax) : Promise.reject(error)))
+    try {
+      return await this.#funds.pay({ price, deadlineMs, topUp: limits.topUp }, () => begin(demand, shortHeaderBytes))
+    } catch (shortage) {
+      if (!hasCode(shortage, 'too_many', 'no_change')) throw shortage
+      // Change has not helped, and a long header is better than none. The extensions stay out only if no server would
+      // take a header with them.
+      return begin(demand, headerBytesMax)
+        .catch(error => (hasCode(error, 'too_many') ? begin({ accepted }, headerBytesMax) : Promise.reject(error)))
+        .catch(error =>
+          Promise.reject(hasCode(error, 'too_many', 'no_change', 'insufficient_tokens') ? shortage : error),
+        )
+    }
   }
 
-  /** Throws `too_many` if the header is longer than `bytesMax`. */
-  #encode(entry: PaymentEntry, accepted: Requirements, bytesMax: number): SignedCall {
+  /** Throws `too_many` if the header is longer than `bytesMax`. Its field `tokensMax` says how many tokens might fit. */
+  #encode(entry: PaymentEntry, demand: Demand, bytesMax: number): SignedCall {
     const { payment } = entry
-    const certificate = this.#context.home.certificate.der
-    const payload = payloadOf({ certificate, payment, secret: randomBytes(secretBytes) })
-    const header = encodeHeader({ x402Version, accepted, payload })
+    const common = { certificate: this.#context.home.certificate.der, secret: randomBytes(secretBytes) }
+    const payload = payloadOf({ ...common, payment })
+    const header = encodeHeader({ x402Version, ...demand, payload })
     if (header.length <= bytesMax) return { entry, payload, header }
+    const withoutTokens = payloadOf({ ...common, payment: { ...payment, tokens: [] } })
+    const room = bytesMax - encodeHeader({ x402Version, ...demand, payload: withoutTokens }).length
     throw new MupibError('too_many', `a payment of ${payment.tokens.length} tokens does not fit into a header`, {
       hint: 'tokens of few withdrawals take less room: mupib user return --all, then withdraw them at once',
+      tokensMax: Math.floor(room / headerBytesPerToken),
     })
   }
 
@@ -162,13 +175,13 @@ export class CallPayments {
    * Stores what the statements from a server prove. Forged ones change nothing: the payment stays open, and the auditor
    * is asked after its deadline.
    */
-  async hear(entry: PaymentEntry, reply: VendorReply): Promise<PaymentEntry> {
-    const heard = await this.#context.runner.runInTurn(entry, async now =>
-      now.state === 'declined' ? now : this.#payments.hearVendor(now, reply),
+  async storeReply(entry: PaymentEntry, reply: VendorReply): Promise<PaymentEntry> {
+    const stored = await this.#context.runner.runInTurn(entry, async now =>
+      now.state === 'declined' ? now : this.#payments.storeVendorReply(now, reply),
     )
     // Check the store again. Otherwise the next payment might take used tokens too, and the user would be charged again.
-    if (heard.entry.authorization?.statement.reason === 'invalid_tokens') this.#recovery.forgetStoreCheck()
-    return heard.entry
+    if (stored.entry.authorization?.statement.reason === 'invalid_tokens') this.#recovery.forgetStoreCheck()
+    return stored.entry
   }
 
   /** Asks the auditor about a payment that is still open. The problem is `too_early` if nobody has presented it yet. */

@@ -20,7 +20,7 @@ const cores = new WeakMap<Wallet, WalletCore>()
 export async function openWallet(dir: string, { user }: { readonly user?: string } = {}): Promise<Wallet> {
   if (typeof dir !== 'string') throw new MupibError('usage', 'openWallet needs the folder of a wallet')
   const core = await WalletCore.open({ home: openWalletHome(dir, user) })
-  await Promise.all([core.calls.settleOverdue(), core.learnCurrency()])
+  await Promise.all([core.calls.freeOverdueTokens(), core.learnCurrency()])
   return publicWallet(core)
 }
 
@@ -113,12 +113,12 @@ export function clientScheme(wallet: Wallet, limits: SpendingLimits): ClientSche
     async createPaymentPayload(x402Version, requirements) {
       if (!isPayableIn(home.network, requirements))
         throw new MupibError('wrong_network', `this wallet pays only in ${wallet.network}`)
-      return { x402Version, payload: (await calls.sign(requirements, checked)).payload }
+      return { x402Version, payload: (await calls.sign({ accepted: requirements }, checked)).payload }
     },
     schemeHooks: {
       async onPaymentResponse({ paymentPayload, settleResponse }) {
         const entry = calls.openWith(paymentPayload.payload)
-        if (entry && settleResponse?.extra) await calls.hear(entry, settleResponse.extra)
+        if (entry && settleResponse?.extra) await calls.storeReply(entry, settleResponse.extra)
       },
     },
   }

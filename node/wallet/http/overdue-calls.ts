@@ -28,7 +28,7 @@ export class OverdueCalls {
   }
 
   /** Asks the auditor about all calls that are past their deadline. Returns whether it has decided all. Never throws. */
-  async settle(): Promise<boolean> {
+  async inquire(): Promise<boolean> {
     const overdue = this.#undecided().filter(({ payment }) => payment.details.deadline < Date.now())
     const outcomes = await this.#recovery.resume(overdue)
     // Tokens that the ledger calls used suggest that the store is an old copy.
@@ -41,7 +41,7 @@ export class OverdueCalls {
     return outcomes.every(({ entry }) => entry.kind !== 'payment' || entry.state !== 'open')
   }
 
-  /** Settles calls as they become overdue, until none is open. Call it after each new one. It keeps no process alive. */
+  /** Asks about calls as they become overdue, until none is open. Call it after each new one. It keeps no process alive. */
   watch(pauseMs = 0): void {
     if (this.#timer || this.#ending.aborted || this.#state.hasFailed) return
     const first = this.#undecided().reduce((time, { payment }) => Math.min(time, payment.details.deadline), Infinity)
@@ -50,9 +50,9 @@ export class OverdueCalls {
   }
 
   async #wake(): Promise<void> {
-    const isSettled = await this.settle()
-    if (isSettled) this.#backoff.reset()
+    const areAllDecided = await this.inquire()
+    if (areAllDecided) this.#backoff.reset()
     this.#timer = undefined
-    this.watch(isSettled ? 0 : this.#backoff.next())
+    this.watch(areAllDecided ? 0 : this.#backoff.next())
   }
 }

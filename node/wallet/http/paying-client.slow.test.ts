@@ -121,11 +121,16 @@ describe('pay once (U11)', () => {
     const market = await Market.start()
     const { pay, wallet } = await open(market)
     const terms = (await fetch(market.url)).headers.get(headerNames.required)!
-    const said = encodeHeader({ success: false, transaction: '', network: wallet.network, errorReason: 'not_charged' })
+    const report = encodeHeader({
+      success: false,
+      transaction: '',
+      network: wallet.network,
+      errorReason: 'not_charged',
+    })
     const forgetful = await market.listen(async (request, response) => {
       const header = request.headers[headerNames.signature] as string
       if (header) await bodyOf(fetch(market.url, { headers: { [headerNames.signature]: header } }))
-      response.writeHead(402, { [headerNames.required]: terms, [headerNames.response]: said }).end()
+      response.writeHead(402, { [headerNames.required]: terms, [headerNames.response]: report }).end()
     })
     expect(await codeOf(pay(forgetful, { idempotencyKey: 'k' }))).toBe('payment_required')
     expect(await codeOf(pay(forgetful, { idempotencyKey: 'k' }))).toBe('response_gone')

@@ -22,7 +22,10 @@ export interface FetchOptions extends SpendingLimits {
 }
 
 export interface PaidRequestInit extends RequestInit {
-  /** Calls with the same key are paid once, and get the same response. They must have the same method, URL and body. */
+  /**
+   * Calls with the same key are paid once, and get the same response. They must have the same method, URL and body.
+   * Without this option, an `Idempotency-Key` header serves as the key.
+   */
   readonly idempotencyKey?: string | undefined
 }
 

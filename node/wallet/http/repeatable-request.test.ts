@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest'
+import { expect, it, onTestFinished, vi } from 'vitest'
 import { RepeatableRequest } from './repeatable-request.ts'
 
 const answer = new Response(null, { status: 402 })
@@ -12,6 +12,19 @@ it('a payment goes without TLS only to this machine, unless the user allows more
     await expect(urlToPay(url)).rejects.toThrow(/without TLS/)
     expect(await urlToPay(url, true)).toBe(url)
   }
+})
+
+it('a form has the same digest at every attempt, and can still be read', async () => {
+  const upload = (content: string) => {
+    const body = new FormData()
+    body.set('file', new Blob([content]), 'a.txt')
+    return RepeatableRequest.of('https://shop.example', { method: 'POST', body })
+  }
+  const [first, again, other] = await Promise.all(['a', 'a', 'b'].map(upload))
+  expect([again.digest === first.digest, other.digest === first.digest]).toEqual([true, false])
+  const echo = vi.spyOn(globalThis, 'fetch').mockImplementation(async (_, init) => new Response(init!.body, init))
+  onTestFinished(() => echo.mockRestore())
+  expect(await ((await (await first.send()).formData()).get('file') as File).text()).toBe('a')
 })
 
 it('refuses what is no request, and an empty idempotency key', async () => {

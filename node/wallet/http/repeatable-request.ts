@@ -8,12 +8,44 @@ import type { PaidRequestInit } from './public-types.ts'
 /** Returns the form in which an idempotency key is stored. */
 export const keyDigest = (idempotencyKey: string): Digest => sha256Hex(Buffer.from(idempotencyKey))
 
+/** The headers that SDKs and tracers change from one attempt of a call to the next. */
+const attemptHeaders = [
+  /(^|-)(retry|retries|attempts?)(-|$)/,
+  /^(x-stainless-timeout|amz-sdk-(request|invocation-id))$/,
+  /^(traceparent|tracestate|baggage|sentry-trace|b3|newrelic|x-cloud-trace-context|x-(b3|datadog)-.*)$/,
+  /(^|-)(request|correlation|trace|span)-id$/,
+]
+
+const digestOf = (...parts: readonly unknown[]): Digest => sha256Hex(Buffer.from(JSON.stringify(parts)))
+
+/**
+ * Returns the key that an `Idempotency-Key` header stands for. It holds only for one request with one set of
+ * credentials, because servers scope such keys like that, and their clients may use a value again elsewhere.
+ */
+function keyInHeader(headers: Headers, request: Digest): Digest | undefined {
+  const value = headers.get('idempotency-key')
+  return value ? digestOf(value, request, headers.get('authorization'), headers.get('cookie')) : undefined
+}
+
+/** Replaces the random boundary of an encoded form by a hash of the form, so that a retry has the same bytes. */
+function fixBoundary(headers: Headers, body: Buffer): void {
+  const type = headers.get('content-type') ?? ''
+  const random = /^multipart\/form-data; ?boundary=([\w-]{24,64})$/.exec(type)?.[1]
+  if (random === undefined) return
+  const places: number[] = []
+  for (let at = body.indexOf(random); at >= 0; at = body.indexOf(random, at + random.length)) places.push(at)
+  for (const at of places) body.fill(0, at, at + random.length)
+  const fixed = sha256Hex(body).slice(0, random.length)
+  for (const at of places) body.write(fixed, at)
+  headers.set('content-type', type.replace(random, fixed))
+}
+
 /** `URL` has brought every spelling of these addresses into one form. */
 const isLoopback = ({ hostname }: URL): boolean => /^(localhost|127(\.\d+){3}|\[::1\])$/.test(hostname)
 
 export class RepeatableRequest {
   readonly idempotencyKey: string | undefined
-  /** Digest of the idempotency key. */
+  /** Digest of the idempotency key, from the option or else from the header. */
   readonly key: Digest | undefined
   /** Digest of method, URL and body. */
   readonly digest: Digest
@@ -25,8 +57,9 @@ export class RepeatableRequest {
   private constructor(request: Request, body: Buffer | null, { idempotencyKey, ...init }: PaidRequestInit) {
     const { url, method, headers, redirect } = request
     this.idempotencyKey = idempotencyKey
-    this.key = idempotencyKey === undefined ? undefined : keyDigest(idempotencyKey)
-    this.digest = sha256Hex(Buffer.from(JSON.stringify([method, url, sha256Hex(body ?? Buffer.alloc(0))])))
+    if (body && init.body instanceof FormData) fixBoundary(headers, body)
+    this.digest = digestOf(method, url, sha256Hex(body ?? Buffer.alloc(0)))
+    this.key = idempotencyKey === undefined ? keyInHeader(headers, this.digest) : keyDigest(idempotencyKey)
     this.origin = new URL(url).origin
     this.signal = init.signal ?? undefined
     this.#url = url
@@ -48,6 +81,12 @@ export class RepeatableRequest {
     if (!/^https?:/.test(request.url)) throw new MupibError('bad_input', 'a URL begins with http:// or https://')
     const signal = init.signal ?? (input instanceof Request ? input.signal : null)
     return new RepeatableRequest(request, request.body && Buffer.from(await request.arrayBuffer()), { ...init, signal })
+  }
+
+  /** Digest of all that two attempts of one call have in common: method, URL, body and most headers. */
+  get fingerprint(): Digest {
+    const lasting = [...this.#init.headers].filter(([name]) => !attemptHeaders.some(pattern => pattern.test(name)))
+    return digestOf(this.digest, lasting)
   }
 
   /** Throws `unreachable`, or the signal's reason. */

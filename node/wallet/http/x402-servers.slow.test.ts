@@ -60,3 +60,18 @@ it("an x402 client pays within the wallet's budget, and the wallet keeps the rec
   await expect(pay(market.url)).rejects.toThrow(/exceeds the budget/)
   expect(await wallet.payments()).toMatchObject([{ price: 2, state: 'delivered' }])
 })
+
+it("the wallet echoes a server's extensions, unless no header could hold them", async () => {
+  const market = await Market.start()
+  const required = JSON.parse(atob((await fetch(market.url)).headers.get('payment-required')!))
+  const extensionsFor = (url: string) => ({ note: { info: { text: 'x'.repeat(Number(url.slice(1))) }, schema: {} } })
+  const url = await market.listen(({ url, headers }, response) => {
+    if (headers['payment-signature']) return void response.end(atob(headers['payment-signature'] as string))
+    const terms = btoa(JSON.stringify({ ...required, extensions: extensionsFor(url!) }))
+    response.writeHead(402, { 'payment-required': terms }).end()
+  })
+  const pay = publicWallet(await market.world.openWallet(market.folder)).fetch({ maxPrice: 2, topUp: 10 })
+  const echoed = async (path: string) => ((await (await pay(url + path)).json()) as { extensions?: unknown }).extensions
+  for (const path of ['/3', '/6000']) expect(await echoed(path)).toEqual(extensionsFor(path))
+  expect(await echoed('/10000')).toBeUndefined()
+})

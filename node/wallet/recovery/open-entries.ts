@@ -5,9 +5,10 @@ import type { Outcome } from '../entry-runner.ts'
 import type { Orders } from '../orders.ts'
 import type { Payments } from '../payments.ts'
 import { finishReturn } from '../returns.ts'
+import { lacksReceipt } from '../rules.ts'
 import { unconfirmed } from './old-copy.ts'
 import { ResendQueues } from './resend-queues.ts'
-import { endStrandedPayment, reclaimTokens } from './unfinished-payments.ts'
+import { endStrandedPayment, takeBackTokens } from './unfinished-payments.ts'
 
 export class OpenEntries {
   readonly #context: WalletContext
@@ -59,20 +60,20 @@ export class OpenEntries {
     const { home, runner } = this.#context
     const asked = await runner.run(entry, async () => (entry.isCall ? entry : this.#payments.askVendor(entry, false)))
     const hasEnded = home.members.hasEnded('auditor', entry.payment.auditor)
-    if (asked.entry.state === 'claim' && !hasEnded) {
+    if (lacksReceipt(asked.entry.state) && !hasEnded) {
       // The auditor may have lost its approval, and then the tokens come back.
       const isUnsold =
         entry.isCall || asked.problem?.code === 'not_found' || asked.entry.receipt?.statement.outcome === 'refused'
-      const ruled = await runner.run(asked.entry, () => reclaimTokens(this.#context, asked.entry, isUnsold))
+      const ruled = await runner.run(asked.entry, () => takeBackTokens(this.#context, asked.entry, isUnsold))
       // `too_early` comes before the vendor's problem: it tells the user that a later attempt can bring the tokens back.
-      if (ruled.entry.state !== 'claim' || ruled.problem?.code === 'too_early') return ruled
+      if (!lacksReceipt(ruled.entry.state) || ruled.problem?.code === 'too_early') return ruled
       return { ...ruled, problem: asked.problem ?? ruled.problem }
     }
     if (asked.entry.state !== 'open') return asked
     if (hasEnded) return runner.run(asked.entry, () => this.#endStranded(asked.entry))
     const ruled = await runner.run(asked.entry, () => this.#payments.inquire(asked.entry))
-    if (ruled.entry.state !== 'claim' || asked.problem || entry.isCall) return ruled
-    return runner.run(ruled.entry, () => this.#payments.askVendor(ruled.entry, false))
+    const canGetReceipt = lacksReceipt(ruled.entry.state) && !asked.problem && !entry.isCall
+    return canGetReceipt ? runner.run(ruled.entry, () => this.#payments.askVendor(ruled.entry, false)) : ruled
   }
 
   /**

@@ -11,12 +11,12 @@ import { signReturn } from '../returns.ts'
 import { usedOf } from './restored.ts'
 
 /**
- * Puts the tokens of a claim back into the wallet if the auditor now rejects the payment, because it has lost the
- * approval or never gave it (U4). Normally this only reads the payment's status: an inquiry would make an auditor with
+ * Puts the tokens of a payment without a receipt back into the wallet if the auditor now rejects it, because it has
+ * lost the approval or never gave it (U4). Normally this only reads the payment's status: an inquiry would make an auditor with
  * an old store reject a sale that may have been delivered. The wallet inquires only if a thief may have signed the
  * approval and the vendor says that it has delivered nothing.
  */
-export async function reclaimTokens(
+export async function takeBackTokens(
   { home, state, parties, news }: WalletContext,
   entry: PaymentEntry,
   isUnsold: boolean,
@@ -52,7 +52,7 @@ export async function endStrandedPayment(context: WalletContext, entry: PaymentE
   const canAsk = !home.members.hasEnded('bank', state.bankOf(entry))
   const epoch = state.keyEpochOf(state.bankOf(entry))
   if (canAsk && (await usedOf(context, payment.tokens)).size === payment.tokens.length) {
-    const claim: PaymentEntry = { ...entry, state: 'claim' }
+    const paid: PaymentEntry = { ...entry, state: 'claim' }
     const { tokens, auditor } = payment
     // The write-off records what the code below would have done with the tokens, in case a thief gave this answer (U9).
     const otherwise =
@@ -60,11 +60,11 @@ export async function endStrandedPayment(context: WalletContext, entry: PaymentE
         ? { returnedAt: Date.now() }
         : { auditors: [...state.auditorsToAsk, auditor] }
     await state.record(
-      claim,
+      paid,
       { type: 'spend', to: digest, tokens },
       state.store.putWriteOff({ ...epoch, tokens, ...otherwise }),
     )
-    return claim
+    return paid
   }
   const ended: PaymentEntry = { ...entry, state: 'declined' }
   // The original wallet may have freed these tokens, and spent them through another auditor (U6).

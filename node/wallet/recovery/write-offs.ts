@@ -53,7 +53,7 @@ async function review(context: WalletContext, writeOff: WriteOff, revoked: numbe
   // Tokens that are still called used get a write-off in the new epoch, because the next key can be stolen too.
   const renewed = [dropped, ...store.putWriteOff({ ...writeOff, revoked, tokens: used })]
   if (unused.length === 0) return store.write(renewed)
-  const voided = claimsOn(context, unused[0]!).map(claim => ({ ...claim, state: 'declined' }) as const)
+  const voided = paymentsWith(context, unused[0]!).map(paid => ({ ...paid, state: 'declined' }) as const)
   const arrival = { type: 'receive', as: 'unchecked' } as const
   if (returnedAt === undefined)
     return state.record(voided, { ...arrival, tokens: unused }, [state.alsoAsk(auditors), ...renewed])
@@ -69,8 +69,8 @@ async function review(context: WalletContext, writeOff: WriteOff, revoked: numbe
   )
 }
 
-/** Returns the payments that became claims because the bank called this token used (`endStrandedPayment`). */
-const claimsOn = ({ state }: WalletContext, token: LooseToken): PaymentEntry[] =>
+/** Returns the payments that count as paid because the bank called this token used (`endStrandedPayment`). */
+const paymentsWith = ({ state }: WalletContext, token: LooseToken): PaymentEntry[] =>
   state.openEntries
     .filter(entry => entry.kind === 'payment')
     .filter(({ payment }) => payment.tokens.some(each => tokenName(each) === tokenName(token)))
