@@ -133,7 +133,7 @@ async function showPrice(
       ['charged', settlesFirst ? 'even if the call fails' : 'only if the call succeeds'],
     ]),
   )
-  wallet.calls.checkLimits(terms, limits)
+  await wallet.calls.checkLimits(terms, limits)
 }
 
 /** Returns the status of a response that is no success, and where it leads if it is a redirect. */

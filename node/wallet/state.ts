@@ -52,9 +52,8 @@ export class WalletState {
     tokens: Map<TokenName, OwnToken>,
     open: Map<number, Entry>,
     lastNumber: number,
-    spending: Spending,
   ) {
-    this.spending = spending
+    this.spending = new Spending(store)
     this.#home = home
     this.#issuers = new Set([...tokens.values()].map(({ group }) => group.bank))
     this.#hasHeldLarge = [...tokens.values()].some(({ group }) => isLarge(home, group))
@@ -74,7 +73,7 @@ export class WalletState {
     const open = new Map((await store.openEntries()).map(entry => [entry.number, entry]))
     let lastNumber = 0
     for await (const { number } of store.newest(1)) lastNumber = number
-    return new WalletState(home, store, tokens, open, lastNumber, await Spending.open(store))
+    return new WalletState(home, store, tokens, open, lastNumber)
   }
 
   get tokens(): ReadonlyMap<TokenName, OwnToken> {

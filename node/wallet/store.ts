@@ -8,7 +8,9 @@ import { groupFromJson, groupToJson } from '../../proto/payment/payment.ts'
 import type { LooseToken, TokenGroup } from '../../proto/token.ts'
 import { type Codec, codec, column, table } from '../common/party/table.ts'
 import type { Database, WriteOp } from '../common/storage/database.ts'
+import { CorruptionError } from '../common/storage/errors.ts'
 import { newestFormatOperation } from '../common/storage/format.ts'
+import type { KeyRange } from '../common/storage/keys.ts'
 import {
   type Entry,
   entryFromJson,
@@ -117,9 +119,24 @@ const tables = {
   keyedCalls: table(0x6a, [column.hex(32)], codec.json<KeyedCall>()),
 }
 
+/**
+ * Returns the rows that grow with a wallet's history, sorted: groups, entries, refused orders, write-offs, the spending
+ * before a minute, and keys. The store verifies them when they are read, as open entries and their groups are at once.
+ */
+export const historyRanges = (minute: number): KeyRange[] => [
+  { gte: tables.groups.range().gte, lt: tables.entries.range().lt },
+  { gte: tables.refusedOrders.range().gte, lt: tables.writeOffs.range().lt },
+  tables.spending.range({ before: [minute] }),
+  tables.keyedCalls.range(),
+]
+
 const tokenKey = ({ group, index }: LooseToken) => [group.bank, group.publication, index] as const
 
 const writeOffKey = ({ bank, revoked, tokens }: WriteOff) => [bank, revoked, ...tokenKey(tokens[0]!)] as const
+
+function missing(row: string): never {
+  throw new CorruptionError(`store is damaged: ${row} is missing`)
+}
 
 export class WalletStore {
   readonly #database: Database
@@ -172,7 +189,7 @@ export class WalletStore {
     const groups = new Map<string, TokenGroup>()
     return (bank, publication) => {
       const name = `${bank}-${publication}`
-      if (!groups.has(name)) groups.set(name, this.group(bank, publication)!.group)
+      if (!groups.has(name)) groups.set(name, (this.group(bank, publication) ?? missing(`group ${name}`)).group)
       return groups.get(name)!
     }
   }
@@ -198,7 +215,8 @@ export class WalletStore {
 
   async openEntries(): Promise<Entry[]> {
     const entries: Entry[] = []
-    for await (const { key } of tables.openEntries.scan(this.#database)) entries.push(this.entry(key[0])!)
+    for await (const { key } of tables.openEntries.scan(this.#database))
+      entries.push(this.entry(key[0]) ?? missing(`entry ${key[0]}`))
     return entries
   }
 
@@ -266,6 +284,10 @@ export class WalletStore {
 
   putSpending(minute: number, amount: bigint): WriteOp {
     return tables.spending.put([minute], amount)
+  }
+
+  spendingIn(minute: number): bigint {
+    return tables.spending.get(this.#database, [minute]) ?? 0n
   }
 
   /** Returns what was spent on HTTP calls in each minute, from this one on. */

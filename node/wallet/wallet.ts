@@ -26,8 +26,9 @@ import type { LeftAtBank } from './recovery/missing-orders.ts'
 import { type Recovered, Recovery } from './recovery/recovery.ts'
 import { returnToBank } from './returns.ts'
 import { worthOf } from './rules.ts'
+import { firstMinuteOf } from './spending.ts'
 import { WalletState } from './state.ts'
-import { type Restoration, WalletStore } from './store.ts'
+import { historyRanges, type Restoration, WalletStore } from './store.ts'
 
 export interface WalletOptions {
   readonly home: WalletHome
@@ -63,7 +64,8 @@ export class WalletCore {
 
   /** Opens the store. Open entries wait for `recover`, except HTTP calls. Throws like opening a store, `not_admitted`. */
   static async open({ home, database }: WalletOptions): Promise<WalletCore> {
-    const opened = database ?? (await openLevelDatabase(home.store, { genesisHash: bytesOfHex(home.network) }))
+    const options = { genesisHash: bytesOfHex(home.network), history: historyRanges(firstMinuteOf('month')) }
+    const opened = database ?? (await openLevelDatabase(home.store, options))
     const store = new WalletStore(opened, home.network)
     let news: MemberNews | undefined
     try {

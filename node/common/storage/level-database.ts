@@ -9,7 +9,7 @@ import { bytesEqual, Reader, toHex, Writer } from '../../../proto/bytes.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import { makeFolder } from '../runtime/folders.ts'
 import { abandon } from '../runtime/shut-down.ts'
-import { batchMarker, verifyBatchRing } from './batch-ring.ts'
+import { batchMarker, verifyBatchRing, verifyRecentBatches } from './batch-ring.ts'
 import {
   checksumBytes,
   type Database,
@@ -24,7 +24,8 @@ import {
 } from './database.ts'
 import { CorruptionError, storeLocked, toStoreError } from './errors.ts'
 import { formatKey, genesisKey, newestFormat, usualFormat, valueLogKey } from './format.ts'
-import { type KeyRange, prefixes } from './keys.ts'
+import { type KeyRange, prefixes, rangeOf } from './keys.ts'
+import { LazyTables } from './lazy-tables.ts'
 import { type FilesReport, storeFolderState, verifyStoreFiles } from './leveldb-files.ts'
 import { storeLimits } from './limits.ts'
 import { Scan } from './scan.ts'
@@ -49,6 +50,11 @@ export interface OpenOptions {
   readonly createIfMissing?: boolean
   /** Bytes of tables, and of the value log, to verify before the store is used, newest first. */
   readonly tableBytesVerified?: number
+  /**
+   * The sorted ranges that only grow. Their blocks are verified when they are first read, and not at the opening, which
+   * then also looks only for recent missing batches.
+   */
+  readonly history?: readonly KeyRange[]
   /** True for a copy that can be loaded again. Its batches are not synced, and a power loss may leave it damaged. */
   readonly isCache?: boolean
 }
@@ -99,12 +105,17 @@ export async function openLevelDatabase(location: string, options: OpenOptions):
   const place = await realpath(resolve(location))
   if (openHere.has(place)) throw storeLocked(location)
   openHere.set(place, undefined)
+  const unverified = new LazyTables()
+  const release = (): void => {
+    unverified.close()
+    openHere.delete(place)
+  }
   try {
-    const database = await openStore(location, options, () => openHere.delete(place))
+    const database = await openStore(location, options, unverified, release)
     openHere.set(place, database)
     return database
   } catch (error) {
-    openHere.delete(place)
+    release()
     throw error
   }
 }
@@ -163,14 +174,33 @@ async function copyRows(source: Database, copy: Database): Promise<void> {
   await copy.write(ops, { sync: true })
 }
 
-async function openStore(location: string, options: OpenOptions, onClose: () => void): Promise<LevelDatabase> {
+/** Verifies a store's files. With `history`, it leaves the blocks that hold nothing else to `unverified`. */
+async function verifyFiles(
+  location: string,
+  bytesVerified: number,
+  { history }: OpenOptions,
+  unverified: LazyTables,
+): Promise<FilesReport> {
+  if (!history) return verifyStoreFiles(location, bytesVerified)
+  const report = await verifyStoreFiles(location, 0, table => unverified.add(location, table))
+  // A compaction would give damaged blocks new checksums.
+  unverified.verifyAllBut(unverified.needsCompaction ? [] : [rangeOf(prefixes.batchMarker), ...history])
+  return report
+}
+
+async function openStore(
+  location: string,
+  options: OpenOptions,
+  unverified: LazyTables,
+  onClose: () => void,
+): Promise<LevelDatabase> {
   const isNew = (await storeFolderState(location)) !== 'store'
   const bytesVerified = options.tableBytesVerified ?? storeLimits.tableBytesVerifiedAtOpen
   let opened: FilesReport | undefined
   if (!isNew) {
     await assertUnlocked(location)
     const before = await dataFiles(location)
-    opened = await verifyStoreFiles(location, bytesVerified).catch(async error => {
+    opened = await verifyFiles(location, bytesVerified, options, unverified).catch(async error => {
       // If files change while they are read, another process has opened the store meanwhile.
       await assertUnlocked(location)
       // It may have closed it again by now.
@@ -182,10 +212,13 @@ async function openStore(location: string, options: OpenOptions, onClose: () => 
   const values = new ValueLog(location)
   try {
     await level.open({ createIfMissing: isNew, errorIfExists: isNew })
-    const store = new LevelStore(level, values, location, opened, options, onClose)
-    await store.identify(options.genesisHash)
+    const store = new LevelStore(level, new Snapshots(level, unverified), values, location, opened, options, onClose)
+    await store.identify(options)
     const logged = store.get(valueLogKey)
     if (logged) await values.open(new Reader(logged).u64(), bytesVerified)
+    // Nearly all outdated rows lie before the history. The whole range would make LevelDB rewrite every level.
+    if (unverified.needsCompaction)
+      await store.compact({ ...wholeRange, lt: options.history?.[0]?.gte ?? wholeRange.lt })
     return store
   } catch (error) {
     const typed = toStoreError(error, location, 'store_corrupt')
@@ -261,6 +294,7 @@ class LevelStore implements LevelDatabase {
 
   constructor(
     level: Bytes,
+    snapshots: Snapshots,
     values: ValueLog,
     location: string,
     opened: FilesReport | undefined,
@@ -268,7 +302,7 @@ class LevelStore implements LevelDatabase {
     onClose: () => void,
   ) {
     this.#level = level
-    this.#snapshots = new Snapshots(level)
+    this.#snapshots = snapshots
     this.#values = values
     this.location = location
     this.opened = opened
@@ -281,7 +315,7 @@ class LevelStore implements LevelDatabase {
   }
 
   /** Refuses a store of another network or format, or with a missing batch. Labels a new store. */
-  async identify(genesisHash: Uint8Array): Promise<void> {
+  async identify({ genesisHash, history }: OpenOptions): Promise<void> {
     const format = this.get(formatKey)
     if (format === undefined) {
       for await (const [key] of this.iterate({ ...wholeRange, limit: 1 })) {
@@ -311,7 +345,7 @@ class LevelStore implements LevelDatabase {
       })
     }
     this.#isLabelled = format[0]! >= usualFormat
-    this.#batchNumber = await verifyBatchRing(this)
+    this.#batchNumber = await (history ? verifyRecentBatches(this) : verifyBatchRing(this))
   }
 
   get(key: Uint8Array): Uint8Array | undefined {

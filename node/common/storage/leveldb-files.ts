@@ -6,7 +6,7 @@ import { readdir, readFile, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { corruptFile } from './errors.ts'
 import { scanLog } from './leveldb-log.ts'
-import { verifyTable } from './leveldb-table.ts'
+import { userKeyOf, verifyTable } from './leveldb-table.ts'
 import { valueLogName } from './value-log.ts'
 import { VarintReader } from './varint.ts'
 
@@ -20,9 +20,22 @@ export interface FilesReport {
   readonly tornLog: boolean
 }
 
+/** What the MANIFEST says about a table. */
+interface TableFacts {
+  readonly level: number
+  readonly size: number
+  /** Its first and last key. */
+  readonly smallest: Uint8Array
+  readonly largest: Uint8Array
+}
+
+export interface TableFile extends TableFacts {
+  readonly file: string
+}
+
 interface Manifest {
   readonly logNumber: number
-  readonly tables: ReadonlyMap<number, number>
+  readonly tables: ReadonlyMap<number, TableFacts>
 }
 
 /** Returns whether a folder is missing, empty or holds a store. */
@@ -43,21 +56,28 @@ export async function storeFolderState(location: string): Promise<'missing' | 'e
  * Verifies every file that LevelDB would read. Throws CorruptionError at the first damage. Never opens the LOCK file,
  * because closing it would release a lock that this process may hold.
  * @param tableBytesMax tables are verified newest first, up to this many bytes
+ * @param onSkipped receives each table beyond that
  */
-export async function verifyStoreFiles(location: string, tableBytesMax: number): Promise<FilesReport> {
+export async function verifyStoreFiles(
+  location: string,
+  tableBytesMax: number,
+  onSkipped?: (table: TableFile) => void,
+): Promise<FilesReport> {
   const names = new Set(await readdir(location))
   const manifest = await readManifest(location)
   const tornLog = await verifyLogs(location, names, manifest.logNumber)
   let files = 3
   let tableBytesVerified = 0
   let tableBytesSkipped = 0
-  for (const [number, size] of [...manifest.tables].sort((a, b) => b[0] - a[0])) {
+  for (const [number, table] of [...manifest.tables].sort((a, b) => b[0] - a[0])) {
+    const { size } = table
     const file = ['ldb', 'sst'].map(ending => fileName(number, ending)).find(name => names.has(name))
     if (file === undefined) throw corruptFile(fileName(number, 'ldb'), 0, 'the file is missing')
     const found = (await stat(join(location, file))).size
     if (found !== size) throw corruptFile(file, Math.min(found, size), `the file has ${found} bytes instead of ${size}`)
     if (tableBytesVerified + size > tableBytesMax) {
       tableBytesSkipped += size
+      onSkipped?.({ ...table, file })
       continue
     }
     verifyTable(file, await readFile(join(location, file)))
@@ -79,13 +99,13 @@ async function readManifest(location: string): Promise<Manifest> {
     if (error.code === 'ENOENT') throw corruptFile(name, 0, 'the file is missing, or CURRENT names a wrong one')
     throw error
   })
-  const tables = new Map<number, number>()
+  const tables = new Map<number, TableFacts>()
   let logNumber: number | undefined
   scanLog(name, bytes, record => {
     const edit = readVersionEdit(name, record)
     logNumber = edit.logNumber ?? logNumber
     for (const number of edit.deleted) tables.delete(number)
-    for (const [number, size] of edit.added) tables.set(number, size)
+    for (const [number, table] of edit.added) tables.set(number, table)
   })
   if (logNumber === undefined) throw corruptFile(name, 0, 'it names no log')
   return { logNumber, tables }
@@ -94,7 +114,7 @@ async function readManifest(location: string): Promise<Manifest> {
 interface VersionEdit {
   logNumber: number | undefined
   readonly deleted: number[]
-  readonly added: [number, number][]
+  readonly added: [number, TableFacts][]
 }
 
 /** Decodes one record of a MANIFEST (LevelDB db/version_edit.cc). */
@@ -113,10 +133,11 @@ function readVersionEdit(file: string, record: Uint8Array): VersionEdit {
       reader.varint()
       edit.deleted.push(reader.varint())
     } else if (tag === 7) {
-      reader.varint()
-      edit.added.push([reader.varint(), reader.varint()])
-      reader.slice()
-      reader.slice()
+      const [level, number, size] = [reader.varint(), reader.varint(), reader.varint()]
+      edit.added.push([
+        number,
+        { level, size, smallest: userKeyOf(reader.slice()), largest: userKeyOf(reader.slice()) },
+      ])
     } else throw corruptFile(file, 0, `unknown tag ${tag}`)
   }
   if (reader.failed) throw corruptFile(file, 0, 'a record ends early')

@@ -13,30 +13,53 @@ interface BlockHandle {
   readonly size: number
 }
 
-/** Verifies a whole table. Throws CorruptionError with the first damaged block. */
-export function verifyTable(file: string, bytes: Uint8Array): void {
-  const { metaindex, index } = readFooter(file, bytes)
-  let next = 0
-  const verifyNext = (handle: BlockHandle): void => {
-    if (handle.offset !== next) throw corruptFile(file, next, 'a gap between blocks')
-    verifyBlock(file, bytes, handle)
-    next += handle.size + trailerBytes
-  }
-  // Read out of order, so verified before it is used.
-  verifyBlock(file, bytes, index)
-  verifyBlock(file, bytes, metaindex)
-  for (const handle of readHandles(file, bytes, index)) verifyNext(handle)
-  for (const handle of readHandles(file, bytes, metaindex)) verifyNext(handle)
-  verifyNext(metaindex)
-  verifyNext(index)
-  if (next !== bytes.length - footerBytes) throw corruptFile(file, next, 'a gap before the footer')
+/** A block of rows. */
+export interface DataBlock extends BlockHandle {
+  /** No key of this block is above it, and no key of the next block is below it. */
+  readonly bound: Uint8Array
 }
 
-function readFooter(file: string, bytes: Uint8Array): { metaindex: BlockHandle; index: BlockHandle } {
-  const start = bytes.length - footerBytes
+/** A table's file, in memory or on disk. */
+export interface TableBytes {
+  readonly file: string
+  readonly size: number
+  read(offset: number, length: number): Uint8Array
+}
+
+/** Returns a key without the sequence number and the type that LevelDB appends to it. */
+export const userKeyOf = (internalKey: Uint8Array): Uint8Array => internalKey.subarray(0, -8)
+
+/** Verifies a whole table. Throws CorruptionError with a damaged block. */
+export function verifyTable(file: string, bytes: Uint8Array): void {
+  const table: TableBytes = {
+    file,
+    size: bytes.length,
+    read: (offset, length) => bytes.subarray(offset, offset + length),
+  }
+  for (const block of readIndex(table)) verifyBlock(table, block)
+}
+
+/** Verifies all of a table except its blocks of rows, and returns those. Throws CorruptionError. */
+export function readIndex(table: TableBytes): DataBlock[] {
+  const { file, size } = table
+  const { metaindex, index } = readFooter(table)
+  const [blocks, filters] = [readHandles(table, index), readHandles(table, metaindex)]
+  let next = 0
+  for (const handle of [...blocks, ...filters, metaindex, index]) {
+    if (handle.offset !== next) throw corruptFile(file, next, 'a gap between blocks')
+    next += handle.size + trailerBytes
+  }
+  if (next !== size - footerBytes) throw corruptFile(file, next, 'a gap before the footer')
+  for (const filter of filters) verifyBlock(table, filter)
+  return blocks
+}
+
+function readFooter({ file, size, read }: TableBytes): { metaindex: BlockHandle; index: BlockHandle } {
+  const start = size - footerBytes
   if (start < 0) throw corruptFile(file, 0, 'the file is too short for a table')
-  const magicStart = bytes.length - magic.length
-  const reader = new VarintReader(bytes, start, magicStart)
+  const bytes = read(start, footerBytes)
+  const magicStart = footerBytes - magic.length
+  const reader = new VarintReader(bytes, 0, magicStart)
   const metaindex = { offset: reader.varint(), size: reader.varint() }
   const index = { offset: reader.varint(), size: reader.varint() }
   const filled = bytes.subarray(reader.offset, magicStart)
@@ -46,36 +69,38 @@ function readFooter(file: string, bytes: Uint8Array): { metaindex: BlockHandle; 
   return { metaindex, index }
 }
 
-function verifyBlock(file: string, bytes: Uint8Array, { offset, size }: BlockHandle): void {
-  const end = offset + size
-  if (end + trailerBytes > bytes.length - footerBytes)
+/** Returns a block's content. Throws CorruptionError. */
+export function verifyBlock(table: TableBytes, { offset, size }: BlockHandle): Uint8Array {
+  const { file } = table
+  if (offset + size + trailerBytes > table.size - footerBytes)
     throw corruptFile(file, offset, 'a block beyond the end of the file')
-  const stored = (bytes[end + 1]! | (bytes[end + 2]! << 8) | (bytes[end + 3]! << 16) | (bytes[end + 4]! << 24)) >>> 0
-  if (crc32c(bytes, offset, end + 1) !== unmaskCrc32c(stored)) {
-    throw corruptFile(file, offset, 'a block fails its checksum')
-  }
-  if (bytes[end] !== 0) throw corruptFile(file, offset, 'a compressed block, which this program does not write')
+  const bytes = table.read(offset, size + trailerBytes)
+  const stored =
+    (bytes[size + 1]! | (bytes[size + 2]! << 8) | (bytes[size + 3]! << 16) | (bytes[size + 4]! << 24)) >>> 0
+  if (crc32c(bytes, 0, size + 1) !== unmaskCrc32c(stored)) throw corruptFile(file, offset, 'a block fails its checksum')
+  if (bytes[size] !== 0) throw corruptFile(file, offset, 'a compressed block, which this program does not write')
+  return bytes.subarray(0, size)
 }
 
-/** Returns the block handles in an index block. */
-function readHandles(file: string, bytes: Uint8Array, block: BlockHandle): BlockHandle[] {
-  const end = block.offset + block.size
-  const damaged = corruptFile.bind(undefined, file, block.offset, 'an index block is damaged')
+/** Verifies an index block, and returns the blocks that it lists. LevelDB writes each key of the rows' index in full. */
+function readHandles(table: TableBytes, block: BlockHandle): DataBlock[] {
+  const bytes = verifyBlock(table, block)
+  const damaged = corruptFile.bind(undefined, table.file, block.offset, 'an index block is damaged')
   if (block.size < 4) throw damaged()
-  const restarts = new DataView(bytes.buffer, bytes.byteOffset + end - 4, 4).getUint32(0, true)
-  const entriesEnd = end - 4 - 4 * restarts
-  if (entriesEnd < block.offset) throw damaged()
-  const reader = new VarintReader(bytes, block.offset, entriesEnd)
-  const handles: BlockHandle[] = []
+  const restarts = new DataView(bytes.buffer, bytes.byteOffset + block.size - 4, 4).getUint32(0, true)
+  const entriesEnd = block.size - 4 - 4 * restarts
+  if (entriesEnd < 0) throw damaged()
+  const reader = new VarintReader(bytes, 0, entriesEnd)
+  const handles: DataBlock[] = []
   while (!reader.done) {
     reader.varint()
     const keyBytes = reader.varint()
     const valueBytes = reader.varint()
-    reader.slice(keyBytes)
+    const bound = userKeyOf(reader.slice(keyBytes))
     const valueStart = reader.offset
     reader.slice(valueBytes)
     const value = new VarintReader(bytes, valueStart, reader.offset)
-    handles.push({ offset: value.varint(), size: value.varint() })
+    handles.push({ offset: value.varint(), size: value.varint(), bound })
     if (reader.failed || value.failed) throw damaged()
   }
   return handles

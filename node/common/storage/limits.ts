@@ -6,12 +6,16 @@ const MiB = 1024 * KiB
 export const storeLimits = {
   /** Batch numbers in the ring of markers; two bytes of the key. */
   batchRing: 65_536,
+  /** Markers on each side of the newest one that are checked when a store opens without verifying its history. */
+  recentBatches: 64,
   /**
    * Bytes of tables whose checksums are verified at every start (one to three seconds per GiB), newest files first;
    * `check` verifies the rest. Even in the rest, a damaged value is never returned, but damage between values may
    * make LevelDB abort the process.
    */
   tableBytesVerifiedAtOpen: 2048 * MiB,
+  /** Bytes in LevelDB's two upper levels from which a store with a history is verified whole and compacted as it opens. */
+  backlogBytes: 2 * MiB,
   /** LevelDB's log and memory table. A larger one means fewer rewrites of hot pages, and more to replay at a start. */
   writeBufferBytes: { least: 12 * MiB, most: 20 * MiB },
   /** LevelDB's cache of table blocks. */

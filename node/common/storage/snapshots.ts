@@ -9,6 +9,7 @@
 // those wait for `outdated`.
 import type { Level } from 'level'
 import type { IterateOptions } from './database.ts'
+import type { LazyTables } from './lazy-tables.ts'
 import { storeLimits } from './limits.ts'
 
 type Bytes = Level<Uint8Array, Uint8Array>
@@ -32,13 +33,15 @@ interface ReadOptions {
 
 export class Snapshots {
   readonly #level: Bytes
+  readonly #unverified: LazyTables
   /** Set while LevelDB applies a batch. */
   #beforeBatch: ReadOptions | undefined
   readonly #pagesBeingRead = new Set<Promise<Page>>()
   #outdated: Promise<void> | undefined
 
-  constructor(level: Bytes) {
+  constructor(level: Bytes, unverified: LazyTables) {
     this.#level = level
+    this.#unverified = unverified
   }
 
   /** Resolves once all snapshots from before the last batch are closed; undefined if they are. Never rejects. */
@@ -47,6 +50,7 @@ export class Snapshots {
   }
 
   get(key: Uint8Array): Uint8Array | undefined {
+    this.#unverified.verify(key, key)
     return this.#beforeBatch
       ? this.#level.getSync<Uint8Array, Uint8Array>(key, this.#beforeBatch)
       : this.#level.getSync(key)
@@ -54,9 +58,19 @@ export class Snapshots {
 
   /** Reads one page as it is now. Its iterator is closed before the caller gets the rows, so no caller can keep it open. */
   readPage(options: Required<IterateOptions>): Promise<Page> {
-    const reading = this.#read(options).finally(() => this.#pagesBeingRead.delete(reading))
+    const reading = this.#read(options)
+      .then(page => this.#verified(page, options))
+      .finally(() => this.#pagesBeingRead.delete(reading))
     this.#pagesBeingRead.add(reading)
     return reading
+  }
+
+  /** Verifies the blocks of all keys that a page covers, also of those that it lacks. */
+  #verified(page: Page, { gte, lt, reverse }: Required<IterateOptions>): Page {
+    const end = page.isLast ? undefined : page.rows.at(-1)?.[0]
+    if (reverse) this.#unverified.verify(end ?? gte, lt)
+    else this.#unverified.verify(gte, end ?? lt)
+    return page
   }
 
   async #read(options: Required<IterateOptions>): Promise<Page> {

@@ -80,7 +80,12 @@ export class CallPayments {
   }
 
   /** Throws `price_too_high`, `over_budget`. */
-  checkLimits({ vendor, price }: Terms, { maxPrice, budget }: CallLimits): void {
+  async checkLimits(terms: Terms, limits: CallLimits): Promise<void> {
+    if (limits.budget) await this.#context.state.spending.load(limits.budget.per)
+    this.#checkLoadedLimits(terms, limits)
+  }
+
+  #checkLoadedLimits({ vendor, price }: Terms, { maxPrice, budget }: CallLimits): void {
     const { home, state } = this.#context
     const shown = (amount: bigint): string => formatAmount(amount, currencyOf(home))
     if (price > maxPrice)
@@ -113,7 +118,7 @@ export class CallPayments {
     const { accepted } = demand
     const terms = termsOf(accepted)
     const { vendor: name, item, price, auditors } = terms
-    this.checkLimits(terms, limits)
+    await this.checkLimits(terms, limits)
     await Promise.all([news.refresh({ role: 'auditor', name: home.own.auditor }), this.#recovery.checkStore()])
     checkBankServes(home)
     const { publicKey } = parties.checkVendor(name, certificateBytes(terms.certificate)).facts
@@ -130,7 +135,7 @@ export class CallPayments {
         return [state.store.putKeyedCall(key, { ...call, entry: entry.number, header: signed.header })]
       }
       // Nothing is awaited between this check and the payment's entry, so concurrent calls cannot share what is left.
-      this.checkLimits(terms, limits)
+      this.#checkLoadedLimits(terms, limits)
       await this.#payments.begin({ vendor: name, item, price, deadlineMs }, payee, { rowsFor })
       this.#overdue.watch()
       return signed

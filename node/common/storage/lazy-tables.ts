@@ -1,0 +1,89 @@
+// Verifies the blocks of LevelDB's tables only when their rows are wanted, so that opening a store with a long history
+// does not read all of it. A row's own checksum is not enough: a damaged key hides its row, or uncovers an older one.
+import { closeSync, openSync, readSync } from 'node:fs'
+import { join } from 'node:path'
+import { toLatin1 } from '../../../proto/bytes.ts'
+import { wholeRange } from './database.ts'
+import type { KeyRange } from './keys.ts'
+import type { TableFile } from './leveldb-files.ts'
+import { type DataBlock, readIndex, type TableBytes, verifyBlock } from './leveldb-table.ts'
+import { storeLimits } from './limits.ts'
+
+/** Keys are Latin-1 text here, which sorts like its bytes. Both bounds belong to the span. */
+interface Span {
+  readonly first: string
+  readonly last: string
+}
+
+interface Table extends Span {
+  readonly bytes: TableBytes
+  /** The file stays open, because a compaction may copy its rows unverified and then delete it. */
+  readonly descriptor: number
+  /** The blocks that are not verified yet; undefined until the index is read. */
+  blocks?: (Span & DataBlock)[]
+}
+
+const overlap = (a: Span, b: Span): boolean => a.first <= b.last && b.first <= a.last
+
+export class LazyTables {
+  #tables: Table[] = []
+  #backlogBytes = 0
+
+  /**
+   * Whether the upper levels hold so much that every opening would be slow. Their outdated rows are verified and skipped
+   * each time, and LevelDB begins a compaction that a short command ends before it is done.
+   */
+  get needsCompaction(): boolean {
+    return this.#backlogBytes > storeLimits.backlogBytes
+  }
+
+  /** Takes on a table of a store that LevelDB has not opened yet. */
+  add(location: string, { file, level, size, smallest, largest }: TableFile): void {
+    if (level <= 1) this.#backlogBytes += size
+    const descriptor = openSync(join(location, file), 'r')
+    const read = (offset: number, length: number): Uint8Array => {
+      const buffer = Buffer.allocUnsafe(length)
+      return buffer.subarray(0, readSync(descriptor, buffer, 0, length, offset))
+    }
+    this.#tables.push({ first: toLatin1(smallest), last: toLatin1(largest), descriptor, bytes: { file, size, read } })
+  }
+
+  /** Verifies every block that may hold a key outside these ranges, which must be sorted. Throws CorruptionError. */
+  verifyAllBut(ranges: readonly KeyRange[]): void {
+    let from = wholeRange.gte
+    for (const { gte, lt } of ranges) {
+      this.verify(from, gte)
+      from = lt
+    }
+    this.verify(from, wholeRange.lt)
+  }
+
+  /** Verifies every block that may hold a key from `first` to `last`, each only once. Throws CorruptionError. */
+  verify(first: Uint8Array, last: Uint8Array): void {
+    if (this.#tables.length === 0) return
+    const wanted = { first: toLatin1(first), last: toLatin1(last) }
+    for (const table of this.#tables.filter(each => overlap(each, wanted))) {
+      table.blocks ??= blocksOf(table)
+      const due = table.blocks.filter(block => overlap(block, wanted))
+      if (due.length === 0) continue
+      for (const block of due) verifyBlock(table.bytes, block)
+      table.blocks = table.blocks.filter(block => !overlap(block, wanted))
+      if (table.blocks.length > 0) continue
+      closeSync(table.descriptor)
+      this.#tables = this.#tables.filter(other => other !== table)
+    }
+  }
+
+  close(): void {
+    for (const { descriptor } of this.#tables.splice(0)) closeSync(descriptor)
+  }
+}
+
+function blocksOf(table: Table): (Span & DataBlock)[] {
+  let last = table.first
+  return readIndex(table.bytes).map(block => {
+    const first = last
+    last = toLatin1(block.bound)
+    return { ...block, first, last }
+  })
+}
