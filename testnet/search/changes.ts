@@ -10,7 +10,9 @@ import { isSlowRun, once } from './twists.ts'
 /** From this seed on, every schedule has the usual faults and a change of validators. */
 export const changesFrom = 90_000_000
 
-/** From asking for a change to the next epoch's first block, besides the messages between validators; in milliseconds. */
+/**
+ * Milliseconds from the request for a change to the next epoch's first block, without the delays between validators.
+ */
 const ceremonyMs = 60
 
 /** Returns the validators that lie, or may lose what they have synced. */
@@ -73,8 +75,8 @@ function drawAtBoundary(random: Random, manifest: Manifest, { at, add }: Change)
 /** Tokens expire early in a long fault phase, and late in it one node is pruned and another restored from it. */
 function withPruning(random: Random, manifest: Manifest, changes: readonly Change[]): Manifest {
   const { network, phases, faults } = manifest
-  const gone = [...faultyIn(manifest), ...changes.flatMap(({ remove }) => remove)]
-  const staying = [...foundersOf(manifest), ...changes.flatMap(({ add }) => add)].filter(name => !gone.includes(name))
+  const unfit = [...faultyIn(manifest), ...changes.flatMap(({ remove }) => remove)]
+  const staying = [...foundersOf(manifest), ...changes.flatMap(({ add }) => add)].filter(name => !unfit.includes(name))
   const [pruned, restored, ...archives] = random.shuffle(staying)
   if (archives.length === 0) return manifest
   // tokens expire after twice their life

@@ -9,7 +9,7 @@ import { isSlowRun, once } from './twists.ts'
 /** From this seed on, schedules have these faults. */
 export const clientLinksFrom = 4_000_000
 
-/** How long they last alone, and at least among others; in milliseconds. */
+/** How long bad links last if they are the only faults, and at least if there are others; in milliseconds. */
 const aloneMs = 14_000
 const mixedMs = 4_000
 
@@ -61,8 +61,8 @@ export function withClientLinks(seed: number, manifest: Manifest): Manifest {
 export const overtakenAnswersFrom = 4_500_000
 
 /**
- * Time and again, some validators suddenly answer a client late, and then it is stopped or killed. It asks others about
- * each record, so it ends with answers to later records and none to earlier ones.
+ * In each round, some validators answer a client late, and the client is then stopped or killed. It asks other
+ * validators about each record, so it stops with answers to later records and none to earlier ones.
  */
 export function withOvertakenAnswers(seed: number, plain: Manifest): Manifest {
   if (isSlowRun(plain)) return plain

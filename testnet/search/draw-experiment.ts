@@ -39,9 +39,9 @@ const slowMs = 8_000
 /** How long the faults of a busy schedule last, in milliseconds. */
 const busyMs = 6_000
 
-/** What is rare in a schedule, and changes the rest of it. */
+/** Rare properties of a schedule, on which its other draws depend. */
 interface Kind {
-  /** Messages take longer than half a view may, for good. */
+  /** Messages take longer than half a view timeout throughout the run. */
   readonly isSlow: boolean
   /** Tokens expire within the run. */
   readonly isExpiring: boolean
@@ -73,7 +73,7 @@ interface Plain {
   readonly manifest: Manifest
   /** The f validators that may lie or lose their stores. */
   readonly heavy: readonly string[]
-  /** It has an attack that goes with no theme. */
+  /** Whether the schedule has an attack that no theme may be added to. */
   readonly isComplete: boolean
 }
 
@@ -115,7 +115,7 @@ function drawPlain(seed: number): Plain {
     return { manifest: manifestSchema.parse({ ...drawn, ...long, network, faults }), heavy, isComplete: true }
   }
   if (!kind.isSlow) drawn.faults.push(...drawPartyFaults(new Random(seed).fork(78), named))
-  // only a bank and an auditor that are there, with all that they knew, can tell a wallet that it is old
+  // A wallet learns that it is an old copy only from a bank and an auditor that are running and have lost nothing.
   if (!/bank|auditor|all/.test(JSON.stringify(drawn.faults)) && random.chance(0.3))
     attack.push({ every: '250ms', oldWallet: {} })
   const manifest = manifestSchema.parse({ ...drawn, faults: [...drawn.faults, ...attack] })
@@ -143,7 +143,7 @@ function drawMembers(random: Random, { network, phases, faults }: Manifest): Fau
       ? [{ ...once, at: random.between(fault.at, phases.faults - 1), action: 'admit', member: fault.member }]
       : [],
   )
-  // these need an auditor that has been there
+  // These faults need the second auditor from the start.
   const isNeeded = faults.some(
     fault =>
       fault.action === 'oldWallet' ||
@@ -162,7 +162,7 @@ function drawKind(random: Random, seed: number): Kind {
   return { isSlow, isExpiring, hasChannels, isBusy: seed % 10 === 3 && !isSlow && !isExpiring }
 }
 
-/** What attackers do through all other faults. */
+/** Draws an attack that goes on during all other faults. */
 function drawAttack(
   random: Random,
   { validators, faultsMs }: Named,
@@ -180,11 +180,11 @@ function drawAttack(
   return [{ flood: { by: 'auditor', perSecond: 60 } }, ...revoked]
 }
 
-/** Whoever lies to those that catch up needs somebody that does, so there are more of them. */
+/** Prefers `lying-peer`, because it has an effect only in the few schedules in which a validator catches up. */
 const drawAdversary = (random: Random): AdversaryName =>
   random.chance(0.3) ? 'lying-peer' : random.pick(adversaryNames)
 
-/** Now and then messages take longer than half a view may, for good, or links carry little. */
+/** Draws delay and jitter, and sometimes a low bandwidth. */
 function drawLinks(random: Random, { isSlow, isBusy }: Kind): object {
   return {
     delay: asText(isSlow ? random.pick([350, 600]) : isBusy ? 20 : random.pick([1, 5, 20])),
@@ -193,7 +193,7 @@ function drawLinks(random: Random, { isSlow, isBusy }: Kind): object {
   }
 }
 
-/** Payments soon come to their deadlines, and users soon need new tokens: both happen while something is broken. */
+/** Deadlines are short and stocks small, so that payments time out and users order tokens during the faults. */
 function drawLoad(random: Random, { isSlow, isExpiring, isBusy }: Kind): object {
   const cheat = (): number => (random.chance(0.4) ? random.pick([0.05, 0.15]) : 0)
   return {
@@ -218,12 +218,12 @@ function drawLoad(random: Random, { isSlow, isExpiring, isBusy }: Kind): object 
   }
 }
 
-/** Channels end while something is broken, and the longest of them soon after. */
+/** Draws channels that end during the faults, or soon after them. */
 function drawChannels(random: Random, seed: number): object {
   const behaviours = [
     {},
     {},
-    // a turn can only be stretched at a busy till, and those have schedules of their own
+    // A client can stretch its turn only at a busy till: see `withBusyTill`.
     ...Object.keys(dishonestClients).flatMap(client => (client === 'stretches-turns' ? [] : { client })),
     { client: 'closes-old' },
     ...(Object.keys(dishonestVendors) as VendorBehaviour[]).flatMap(vendor =>
@@ -245,7 +245,7 @@ function drawChannels(random: Random, seed: number): object {
   return { ...size, ahead, ...times, ...behaviour }
 }
 
-/** Some process dies again and again, others have other troubles, and one may lose its store. */
+/** Draws one to four faults. Usually one process also dies repeatedly, and sometimes one loses its store. */
 function drawFaults(random: Random, named: Named, heavy: readonly string[]): object[] {
   const faults = Array.from({ length: random.between(1, 4) }, () => drawFault(random, named))
   if (random.chance(0.7)) faults.push(drawDeaths(random, named))
@@ -271,7 +271,7 @@ function drawPartyFaults(random: Random, { parties, services, faultsMs }: Named)
   ]
 }
 
-/** Dies at one write or send after the other, and is away for a moment or for longer than most payments may take. */
+/** Draws repeated deaths of a process at a write or send. It stays down briefly, or for longer than most deadlines. */
 function drawDeaths(random: Random, { validators, parties }: Named): object {
   const nodes = random.chance(0.3) ? [random.pick(validators)] : [random.pick(parties)]
   const [every, lasts] = random.pick([
@@ -282,7 +282,7 @@ function drawDeaths(random: Random, { validators, parties }: Named): object {
   return { at: asText(random.below(400)), for: asText(lasts!), every: asText(every!), killAtBoundary: { nodes } }
 }
 
-/** The store of a validator, or of somebody else, is damaged, old or gone. */
+/** Draws a fault that gives a party an old store, or that damages, replaces or wipes a validator's. */
 function drawStoreFault(random: Random, { parties, faultsMs }: Named, heavy: readonly string[]): object {
   const when = { at: asText(random.between(0, Math.floor(faultsMs / 2))), for: '800ms' }
   if (random.chance(0.5)) return { ...when, oldSnapshot: { nodes: random.pick(parties) } }

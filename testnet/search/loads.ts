@@ -1,5 +1,5 @@
-// Other loads for a drawn schedule. Its own, some ten small payments a second by users with plenty of money, fills no
-// record, has no order refused, and soon wakes whatever has got stuck.
+// Other loads for a drawn schedule. The usual load is some ten small payments a second by users with plenty of money.
+// It never fills a record or has an order refused, and each new payment wakes whatever has got stuck.
 import { Random } from '../../consensus/random.ts'
 import { limits } from '../../proto/limits.ts'
 import type { Fault, Manifest } from '../experiments/file/manifest.ts'
@@ -9,7 +9,7 @@ import { isLossOfBank, isSlowRun } from './twists.ts'
 /** From this seed on, a schedule has one of the first four loads below. From `clientLinksFrom` on, some have the last. */
 export const otherLoadsFrom = 3_000_000
 
-/** So seldom that each record has to get through without the help of a later one. */
+/** Payments are so rare that each record has to get through without the help of a later one. */
 function sparse(random: Random, manifest: Manifest): Manifest {
   const { load, phases } = manifest
   return {
@@ -37,7 +37,7 @@ function crowded(random: Random, manifest: Manifest): Manifest {
 /** Users who order often, and have money only now and then. */
 function poor(random: Random, manifest: Manifest): Manifest {
   const { load, faults } = manifest
-  // its operator would have to book the debits and deposits again
+  // A bank that lost its store would need its operator to book the debits and deposits again.
   if (faults.some(isLossOfBank)) return manifest
   const every = random.pick([300, 800])
   const emptying: Fault = { at: random.below(300), lasts: every / 2, every, action: 'emptyAccounts' }

@@ -1,4 +1,4 @@
-// Which options of a search go together. One that is silently ignored makes a pass claim more than was tried.
+// Which options of a search go together. If one were silently ignored, a pass would suggest more than was tried.
 import { faultsTolerated } from '../../proto/chain.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Search } from './seeds.ts'

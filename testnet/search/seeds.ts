@@ -1,4 +1,5 @@
-// Runs simulated schedules one after the other, of consensus alone or of the whole system: what `mupib search` has done on every core.
+// Runs simulated schedules one after the other, of consensus alone or of the whole system. `mupib search` does this on
+// every core.
 import * as fs from 'node:fs'
 import type { AdversaryName } from '../../consensus/adversaries/index.ts'
 import { Random } from '../../consensus/random.ts'
@@ -20,7 +21,7 @@ export interface Search {
   readonly validators?: readonly number[] | undefined
   readonly adversary?: AdversaryName | undefined
   readonly byzantine?: number | undefined
-  /** Some validators run twice; of four validators so many, if it is a number. */
+  /** Some validators run twice. A number says how many of four. */
   readonly twins?: boolean | number | undefined
   /** Every schedule changes the validators. */
   readonly changes?: boolean | undefined
@@ -46,7 +47,7 @@ export interface Outcome {
 export interface Sum {
   readonly ran: number
   readonly unknown: number
-  /** Over all traces, whatever their order: the same on every machine. */
+  /** A hash of all traces, independent of their order and of the machine. */
   readonly hash: number
   readonly recoveryShare: number
   /** Lowest seed first. */
@@ -128,7 +129,10 @@ export async function runSeed(search: Search, seed: number, print?: Print): Prom
   return play(seed, await scenarioOf(seed, search), search.bug, print)
 }
 
-/** Every so many seeds one schedule is run twice, which must come to the same (I13). Primes, so that all kinds are. */
+/**
+ * One seed in so many runs twice, and must give the same trace (I13). These are primes, so that they hit every kind of
+ * schedule.
+ */
 const repeatEvery = { consensus: 97, system: 23 } as const
 
 /** Runs the schedule of a seed as a search does: now and then twice. */
@@ -141,7 +145,7 @@ export async function checkSeed(search: Search, seed: number, print?: Print): Pr
   return { ...result, outcome: 'fail', violations: [{ invariant: 'I13', text }] }
 }
 
-/** A run of seeds. */
+/** A range of seeds for one worker. */
 export interface Order {
   readonly search: Search
   readonly from: number

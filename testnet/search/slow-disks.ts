@@ -39,7 +39,7 @@ function withOneSlowDisk(random: Random, plain: Manifest): Manifest {
 }
 
 function withFailingWallets(plain: Manifest): Manifest {
-  // a copy needs an open wallet
+  // `oldWallet` needs an open wallet to copy.
   const others = plain.faults.filter(({ action }) => action !== 'oldWallet')
   return { ...plain, faults: [...others, { ...once, at: 0, action: 'failWallets' }] }
 }

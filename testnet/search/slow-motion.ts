@@ -4,7 +4,7 @@ import { Random } from '../../consensus/random.ts'
 import { type Fault, isLossOf, type Manifest } from '../experiments/file/manifest.ts'
 import { isSlowRun } from './twists.ts'
 
-/** From this seed on, a schedule is that of a seed so much lower, in slow motion. */
+/** From this seed on, seeds repeat the schedules from seed 0 on, in slow motion. */
 export const slowMotionFrom = 10_000_000
 
 /** These keep processes busy for as long as they last. */
@@ -19,7 +19,8 @@ export function inSlowMotion(seed: number, manifest: Manifest): Manifest {
   const theft = faults.find(fault => fault.action === 'stealKey' && fault.member === 'bank')
   const stretched = (fault: Fault): Fault => ({
     ...fault,
-    // a theft is not stretched, and a later loss would take back what the operator has put right
+    // A theft keeps its length, so a loss of the bank's store keeps its distance to it. A later loss would undo the
+    // operator's corrections.
     at: theft && isLossOf('bank', fault) ? stretch(theft.at) + fault.at - theft.at : stretch(fault.at),
     lasts: busy.includes(fault.action) ? (fault.lasts ?? phases.faults - fault.at) : stretch(fault.lasts),
     every: stretch(fault.every),
@@ -33,7 +34,7 @@ export function inSlowMotion(seed: number, manifest: Manifest): Manifest {
     window: load.channels.window > phases.faults ? faultsMs + 60_000 : load.channels.window,
     lasts: load.channels.lasts + faultsMs + 60_000,
   }
-  // probes show how soon the ledger is back
+  // A few probes remain, to measure how soon the ledger recovers.
   const rates = { rate: (2 * load.rate) / factor, probes: 0.15 }
   return {
     ...manifest,

@@ -5,7 +5,7 @@ import { change } from './bugs/change.ts'
 import { changesFrom } from './changes.ts'
 import { isSlowRun } from './twists.ts'
 
-/** From this seed on, a schedule is that of a seed so much lower, with tight limits. */
+/** From this seed on, seeds repeat the schedules from seed 0 on, with tight limits. */
 export const tightLimitsFrom = 20_000_000
 
 /** Where each round trip takes seconds, small windows would only show that they are slow. */

@@ -1,4 +1,5 @@
-// What some seeds add to a drawn schedule: rarer troubles of parties, which need other times and rule out some faults.
+// Twists: rare troubles of parties that some seeds add to a drawn schedule. A twist may change the schedule's times,
+// and remove faults that do not go with it.
 
 import { Random } from '../../consensus/random.ts'
 import { pauses } from '../../node/till/retries.ts'
@@ -15,7 +16,7 @@ import {
 } from '../experiments/file/manifest.ts'
 import { stretchesOf } from '../experiments/runner/schedule.ts'
 
-/** What some seeds add to a schedule. Each draws from its own stream of numbers, and leaves out what earlier ones rule out. */
+/** Each twist has its own stream of random numbers, and leaves out what earlier twists rule out. */
 const twists = [
   { isOf: (seed: number) => seed % 10 === 9, stream: 80, add: withPeople },
   { isOf: (seed: number) => seed % 10 === 8, stream: 81, add: withPartings },
@@ -30,7 +31,7 @@ export const mixedFrom = 1_000_000
 /** From this seed on, more faults are aimed at the moment of a twist, and thieves lay bait. */
 export const meetingsFrom = 2_000_000
 
-/** Returns the seed's own twist, if it has one, and from `mixedFrom` on drawn ones up to two; in the order of the list. */
+/** Returns the seed's own twist, if any, in the order of the list. From `mixedFrom` on, drawn ones fill up to two. */
 function twistsOf(seed: number): typeof twists {
   const own = twists.filter(({ isOf }) => isOf(seed))
   if (seed < mixedFrom) return own
@@ -40,7 +41,7 @@ function twistsOf(seed: number): typeof twists {
 
 export const isSlowRun = ({ load }: Manifest): boolean => load.deadline > 8_000
 
-/** When a fault happens that is over at once. */
+/** The timing of a fault that neither lasts nor repeats. */
 export const once = { lasts: undefined, every: undefined }
 
 /** Returns when a fault begins, and how long it lasts: for a moment, for some payments, or until the faults end. */
@@ -49,10 +50,13 @@ const drawStretch = (random: Random, { phases }: Manifest): Pick<Fault, 'at' | '
   ...random.pick([once, { lasts: 300, every: undefined }, { lasts: 250, every: 600 }]),
 })
 
-/** Users go back to a backup, or to and fro between auditors. Whoever has lost a store is through with waiting before the run ends. */
+/**
+ * Users restore a backup, or move between auditors. Deadlines are short, so that a party that has lost its store stops
+ * waiting for old payments before the run ends.
+ */
 function withRestores(random: Random, manifest: Manifest): Manifest {
   const { network, load, phases, faults } = manifest
-  // a restored wallet needs a bank and an auditor that are there in the end, and a copy an open wallet
+  // A restored wallet needs its bank and auditor at the end of the run, and `oldWallet` needs an open wallet to copy.
   if (faults.some(({ action }) => ['revoke', 'remove', 'oldWallet', 'join'].includes(action)) || isSlowRun(manifest))
     return manifest
   const deadline = Math.min(load.deadline, 3_000)
@@ -62,7 +66,7 @@ function withRestores(random: Random, manifest: Manifest): Manifest {
   const when = { at: random.below(phases.faults), lasts: 800, every: undefined }
   const losses: Fault[] =
     !isOld && random.chance(0.3) ? [{ ...when, action: 'wipe', nodes: ['auditor'], rejoin: true }] : []
-  // what a till has not brought back by then is the auditor's loss
+  // The auditor loses any payment that a till has not presented again within this time.
   const paymentTime = isOld || losses.length > 0 ? 3 * pauses.capMs : deadline
   return {
     ...manifest,
@@ -73,7 +77,7 @@ function withRestores(random: Random, manifest: Manifest): Manifest {
   }
 }
 
-/** Gives tills time to bring back what a recovered party lacks, and users time to hear of it before the run ends. */
+/** Gives tills time to bring back what a recovered party lacks, and users time to learn the outcome. */
 function withTimeToRecover(manifest: Manifest): Manifest {
   const { network, load, phases } = manifest
   const deadline = Math.min(load.deadline, 3_000)
@@ -98,7 +102,7 @@ function withLosses(random: Random, manifest: Manifest): Manifest {
   const isForgotten = names.includes('vendor-1') && names.some(name => name.startsWith('auditor'))
   const losses = times.map((at, nth): Fault => {
     const name = isForgotten && names[nth] === 'vendor-1' ? 'bank' : names[nth]!
-    // only its operator could tell an empty bank about deposits
+    // The bank is never wiped, because only its operator could restore the deposits.
     const action = name !== 'bank' && random.chance(0.3) ? 'wipe' : 'oldSnapshot'
     return { at, lasts: 800, every: undefined, action, nodes: [name], rejoin: true }
   })
@@ -113,7 +117,7 @@ export const isLossOfBank = (fault: Fault): boolean => isLossOf('bank', fault) |
 function withTheft(random: Random, manifest: Manifest, member: 'bank' | 'auditor', mayBait: boolean): Manifest {
   const { phases } = manifest
   if (changesCertificate(manifest.faults, member) || isSlowRun(manifest)) return manifest
-  // a lost store takes nothing back under a revoked key by itself (`withKeyAndStoreLost`)
+  // A member cannot recover by itself what it lost under a revoked key. `withKeyAndStoreLost` covers that case.
   const others = manifest.faults.filter(fault => fault.action !== 'oldWallet' && !isLossOf(member, fault))
   const when = {
     at: random.below(phases.faults >> 1),
@@ -125,9 +129,9 @@ function withTheft(random: Random, manifest: Manifest, member: 'bank' | 'auditor
   const known: readonly Trick[] = member === 'bank' ? atBank : auditorTricks
   const tricks = random.shuffle([...known]).slice(random.below(known.length))
   const accomplice = random.chance(0.6)
-  // the auditor stops at the first block of a thief, and would take few claims
+  // The auditor stops at the thief's first block, and would then take few of the accomplice's payments.
   const isQuiet = accomplice && random.chance(0.6) && member === 'auditor'
-  // a bank that loses the thief's transfers makes ordinary double spending of it
+  // If the bank loses the thief's transfers, the bait becomes ordinary double spending.
   const bait = mayBait && !others.some(isLossOfBank)
   const theft: Fault = {
     ...when,
@@ -170,7 +174,10 @@ export const banksLeftFrom = 5_500_000
 
 /** From this seed on, the bank that was left is removed. */
 export const banksRemovedFrom = 5_750_000
-/** From this one on, it is removed and leaves a last statement, or else is left out of the recovery. Tills may hide their transfers. */
+/**
+ * From this seed on, that bank is removed and leaves a last statement, or the recovery leaves it out. Tills may hide
+ * their transfers.
+ */
 export const banksUnaskedFrom = 5_900_000
 
 /** An auditor moves to another bank, and then mostly loses its store, often with its key. The former bank is away or removed. */
@@ -187,7 +194,7 @@ export function withBankLeft(seed: number, plain: Manifest): Manifest {
   const move: Fault = { ...once, at: random.below(at >> 1), action: 'changeBank', party: 'auditor' }
   const leaving: Fault[] = isRemoved
     ? [
-        // it has come back in time, or is taken by surprise
+        // The auditor has either left bank-2 before its removal, or is still there.
         { ...move, at: 0, lasts: random.chance(0.5) ? at - 100 : undefined },
         { ...once, at, action: 'remove', member: 'bank-2', lastStatement },
       ]
@@ -243,7 +250,8 @@ export function withBankTheft(seed: number, plain: Manifest): Manifest {
   const more = random.pick<Fault[]>([
     [],
     [{ ...once, at, action: 'oldSnapshot', nodes: ['bank'], rejoin: true }],
-    // this soon after a recovery, a channel would take a deposit out of the operator's reach (docs/security.md)
+    // The second thief only opens channels. So soon after a recovery, a channel could move a thief's deposit out of the
+    // operator's reach (docs/security.md).
     [{ ...theft, at: end + 2_500, lasts: 700, tricks: ['channel'] }],
   ])
   const faultsMs = Math.max(plain.phases.faults, ...more.map(({ at, lasts = 0 }) => at + lasts))
@@ -270,23 +278,23 @@ export function withImpostor(seed: number, plain: Manifest): Manifest {
     .filter(({ action }) => action !== 'restoreWallets' || member === 'bank')
   const robbed = withTheft(random, { ...twisted, faults: others }, member, false)
   const lies = random.shuffle([...thiefLies]).slice(random.below(thiefLies.length))
-  // the owner stops at the first record of a thief, and nothing could be passed on to it
+  // The key's owner stops at the thief's first record, and the thief could then relay no request to it.
   const quiet = random.chance(0.8) && { tricks: [], accomplice: false }
   const imposture = { lies, lingers: random.chance(0.6) ? random.pick([1_000, 3_000]) : undefined, ...quiet }
   const faults = robbed.faults.map(fault => (fault.action === 'stealKey' ? { ...fault, ...imposture } : fault))
-  // or wallets would hardly call the bank
+  // Returns and a small stock make wallets call the bank often.
   const banking = member === 'bank' && !isSlowRun(plain) && { returns: 0.3, stock: 400 }
-  // or hardly any would be opened during the theft
+  // Channels are many and short, so that some are opened during the theft.
   const { channels } = robbed.load
   const isHonest = channels?.client === 'honest' && channels.vendor === 'honest'
   const short = isHonest &&
     !isSlowRun(plain) && { channels: { ...channels, count: Math.max(2, channels.count), each: 5, payments: 3 } }
-  // what a thief has held up comes back only until it expires
+  // Tokens must not expire: a wallet cannot get expired ones back that a thief has held up.
   const network = { ...robbed.network, tokenLife: undefined }
   return { ...robbed, network, load: { ...robbed.load, ...banking, ...short }, faults }
 }
 
-/** Faults of the bank hit either of two, and most of the time somebody goes to and fro between them. */
+/** Adds a second bank. The bank's faults hit one of the two, and usually some party moves between them. */
 function withTwoBanks(random: Random, manifest: Manifest): Manifest {
   const { network, load } = manifest
   const hit = random.pick(['bank', 'bank-2'])
@@ -300,7 +308,7 @@ function withTwoBanks(random: Random, manifest: Manifest): Manifest {
   return { ...manifest, network: { ...network, banks: 2 }, faults }
 }
 
-/** Several clients have channels at once, and one may die again and again. The till's line comes and goes. */
+/** Several clients have channels at once, and one may die repeatedly. The till loses calls from time to time. */
 function withCrowd(random: Random, manifest: Manifest): Manifest {
   const { load, faults } = manifest
   if (!load.channels || isSlowRun(manifest)) return manifest
@@ -341,7 +349,7 @@ function withExpiry(random: Random, manifest: Manifest): Manifest {
     { ...once, at: renewedAt, action: 'renew', member },
   ]
   const longer = { ...phases, faults: Math.max(phases.faults, renewedAt + 1) }
-  // a wallet believes no bank whose certificate has expired, so nobody could tell a copy that it lacks a return
+  // A wallet rejects the replies of a bank whose certificate has expired, so an old copy could not learn of a return.
   const others = faults.filter(({ action }) => member !== 'bank' || action !== 'oldWallet')
   return { ...manifest, phases: longer, faults: [...others, ...renewals] }
 }
@@ -350,7 +358,7 @@ function withExpiry(random: Random, manifest: Manifest): Manifest {
 function withPartings(random: Random, manifest: Manifest): Manifest {
   const { network, phases, faults } = manifest
   const restarts: Fault = { ...once, at: random.below(200), every: random.pick([130, 450]), action: 'restartWallets' }
-  // these need an open wallet, or an auditor that can still start
+  // `oldWallet` needs an open wallet to copy.
   if (faults.some(({ action }) => action === 'oldWallet')) return manifest
   // each open payment becomes a return, and on slow links those would outlast the run
   const stays =
@@ -367,7 +375,7 @@ function withPeople(random: Random, manifest: Manifest): Manifest {
   const member = random.pick(load.channels ? ['till', 'client-1'] : ['vendor-1', 'user-1'])
   const steps = random.pick([
     ['revoke'],
-    // users of a load are no processes that could be started again, and channels belong to a key
+    // A load's user cannot be restarted with a renewed certificate. A channel cannot move to a new key.
     ...(member === 'user-1' ? [] : [['renew'], ['renew', 'revoke']]),
     ...(load.channels ? [] : [['admit'], ['revoke', 'admit']]),
   ] as ('revoke' | 'renew' | 'admit')[][])
@@ -375,11 +383,13 @@ function withPeople(random: Random, manifest: Manifest): Manifest {
   const changes = steps.map((action, at): Fault => ({ ...once, at: times[at]!, action, member }))
   // long enough to see that nobody deals with a revoked party any more
   const settle = steps.includes('revoke') ? 3_000 : phases.settle
-  const isGone = member === 'vendor-1' && steps.at(-1) === 'revoke'
+  const staysRevoked = member === 'vendor-1' && steps.at(-1) === 'revoke'
   // users wait long for a revoked vendor's receipts, and on slow links the returns that follow would outlast the run
-  const returns = isGone && isSlowRun(manifest) ? 0 : load.returns
-  // nor can it bring its sales back to an auditor that has lost them
-  const others = isGone ? faults.filter(fault => !isLossOf('auditor', fault) && !isLossOf('auditor-2', fault)) : faults
+  const returns = staysRevoked && isSlowRun(manifest) ? 0 : load.returns
+  // A revoked vendor cannot bring its sales back to an auditor that has lost them.
+  const others = staysRevoked
+    ? faults.filter(fault => !isLossOf('auditor', fault) && !isLossOf('auditor-2', fault))
+    : faults
   return { ...manifest, load: { ...load, returns }, phases: { ...phases, settle }, faults: [...others, ...changes] }
 }
 
@@ -392,7 +402,9 @@ function partyHitBy(fault: Fault): string | undefined {
   return name && /^(bank|auditor|vendor|till|client)/.test(name) ? name : undefined
 }
 
-/** Around the beginning or the end of a rare event, its party has more trouble, or those on whom it relies have. */
+/**
+ * Adds two faults near the beginning or end of a rare event. They hit the event's party, or a party that it relies on.
+ */
 function withMeetings(random: Random, manifest: Manifest): Manifest {
   const { phases, faults } = manifest
   const rare = faults.filter(partyHitBy)

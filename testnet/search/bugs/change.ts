@@ -6,11 +6,11 @@ export interface PlantedBug {
   /** One line: what is wrong. */
   readonly summary: string
   /**
-   * `BUG` in them stands for a condition that is true while this bug is planted. It comes last in a condition: whatever
-   * evaluates it is where the bug would make a difference.
+   * `BUG` in a patch stands for a condition that is true while this bug is planted. Put it last in a condition: a run
+   * that evaluates it counts as one in which the bug would make a difference.
    */
   readonly patches: readonly Patch[]
-  /** It is tried only if one of these dies, or loses its store: a party of the program that has the bug. */
+  /** A blind search tries the bug only in schedules in which a process with such a name dies, or loses its store. */
   readonly needs?: { readonly fault: 'death' | 'loss'; readonly of: RegExp }
 }
 
@@ -59,7 +59,7 @@ const needing =
     return { ...bug(name, summary, ...patches), needs: { fault, of } }
   }
 
-/** A bug that shows only if the process ends without warning: runs in which none of its program does need not be tried. */
+/** Creates a bug that shows only if a process of the patched program dies without warning. */
 export const bugInDeath = needing('death')
 
 /** A bug that shows only with an old store, or none. */

@@ -16,7 +16,7 @@ import { thiefClient } from '../../load/thief.ts'
 import { localTokenValue } from '../../network/create.ts'
 import { harmedIn, isAuditorHarmed } from './stores.ts'
 
-/** I6: what expired unspent is the bank's. */
+/** I6: a token that has expired cannot be consumed, because its money now belongs to the bank. */
 const expiredStay: Checker = run => {
   const inquiry = new Inquiry('I6', 'no token is consumed after its expiry')
   const honest = new Set(honestOf(run))
@@ -56,9 +56,9 @@ const exposureBounded: Checker = run => {
   const known = new Map<string, number[]>()
   const harmed = harmedIn(run)
   const stolen = stolenIn(run)
-  // a thief approves as much as it likes
+  // W does not bind a thief.
   const thieves = new Set([...eventsOf(run, 'accomplice')].map(({ user }) => user))
-  // and an auditor goes by its own W0, whatever a thief's first block names
+  // An auditor uses its own W0, whatever a thief's first block names.
   const own = [...eventsOf(run, 'record')].filter(({ block, digest }) => block?.w0 !== undefined && !stolen.has(digest))
   const ownW0 = new Map(own.map(({ signer, block }) => [signer, block!.w0]))
   for (const { user = '', block, signer, number, refusal, digest } of eventsOf(run, 'record')) {
@@ -67,7 +67,7 @@ const exposureBounded: Checker = run => {
     const w0 = stolen.has(digest) ? (ownW0.get(signer) ?? limits.blockTokens) : (block.w0 ?? 0)
     const status = statuses.get(user) ?? { w0, blockSize: w0 }
     const ofAuditor = known.get(`${signer}/${user}`) ?? []
-    // what a lost store had delivered comes on top, and it may have known a larger W
+    // An auditor that has lost its store may have delivered up to W0 more, of which it knows nothing.
     const bound = (ofAuditor.at(-2) ?? status.w0) + (harmed.has(signer) ? status.w0 : 0)
     inquiry.checked += 1
     const delivered = tokens - pending
@@ -111,7 +111,7 @@ const largeTokensWait: Checker = run => {
   return inquiry.finding()
 }
 
-/** I6: whoever has to wait for the verdict gets nothing for tokens that nobody can use. */
+/** I6: a payment that has to wait for its verdict is not delivered if its tokens are altered or forged. */
 const waitingDecided: Checker = run => {
   const inquiry = new Inquiry('I6', 'a payment that waits for its verdict is delivered only if its tokens are valid')
   // after the loss of its store, an auditor names the block in every answer that it reads from the ledger
@@ -180,7 +180,7 @@ const honestNeverBlamed: Checker = run => {
       ({ signer, digest, block }) => signer === thiefClient || (block && stolen.has(digest)),
     )
   for (const { auditor, kind, payment, faults } of eventsOf(run, 'finding')) {
-    // and tokens that expired in its queue are evidence against the auditor
+    // Tokens that expired in an auditor's queue are evidence against that auditor.
     const isOwnFault = faults?.every(reason => reason === 'expired')
     if (payments.has(payment) && !isOwnFault && !(isRobbed && kind === 'invalid_tokens'))
       inquiry.broken(`${auditor} finds ${kind} in payment ${brief(payment)}, which is honest`)
@@ -230,10 +230,10 @@ const duplicatesFounded: Checker = run => {
   return inquiry.finding()
 }
 
-/** Milliseconds between two blocks that count as an outage as far as they are more: deadlines are extended by it. */
+/** Any time beyond this between two blocks counts as an outage, and extends deadlines; in milliseconds. */
 const quietMs = 20_000
 
-/** F1: a till has the whole window for its answer to a close, and nobody more. */
+/** F1: the ledger takes a till's answer to a close during the whole window, and settles the channel only after it. */
 const windowsKept: Checker = run => {
   const inquiry = new Inquiry('F1', 'a close can be answered during its window, and settled after it')
   const times = new Map<number, number>()
@@ -263,7 +263,10 @@ const windowsKept: Checker = run => {
   return inquiry.finding()
 }
 
-/** F1: the one unit at risk is for those who are cheated or cut off. No client of a load skips a payment. */
+/**
+ * F1: a party may lose one unit only if it is cheated or cut off. No client of a load skips a payment, so a gap is the
+ * till's fault.
+ */
 const nothingDropped: Checker = run => {
   const inquiry = new Inquiry('F1', 'an honest till drops no payment, and a joint close pays for all that it served')
   const honest = new Set([...eventsOf(run, 'channel')].flatMap(one => (one.tillIs === 'honest' ? [one.channel] : [])))
@@ -279,7 +282,10 @@ const nothingDropped: Checker = run => {
   return inquiry.finding()
 }
 
-/** F1: a client that gives up at the first trouble loses nothing, so no other check would notice it. */
+/**
+ * F1: honest parties use a channel up to its last payment. A client that gave up early would lose no money, so no other
+ * check would notice.
+ */
 const paidToTheEnd: Checker = run => {
   const inquiry = new Inquiry('F1', 'honest parties agree on a close only after the last payment')
   const isCutShort = [...eventsOf(run, 'fault')].some(({ action }) => ['revoke', 'stealKey', 'renew'].includes(action))

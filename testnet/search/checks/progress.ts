@@ -25,7 +25,7 @@ import { floodClient } from '../../load/flood-records.ts'
 import { noReceipt, notInBackup } from '../../load/shopper.ts'
 import { harmedIn, isAuditorHarmed } from './stores.ts'
 
-/** Milliseconds until a till asks an auditor again that was away for long. A user asks the till about as often. */
+/** Milliseconds until a till has asked again after a long absence of its auditor, and the user has asked the till. */
 const askedAgainMs = 2 * pauses.capMs
 
 /** I9: with everybody back, nothing stays open. A bank or an auditor that stays revoked may leave something. */
@@ -36,7 +36,8 @@ const allFinished: Checker = run => {
   inquiry.checked = 1
   const honest = new Set([...eventsOf(run, 'user')].flatMap(({ user, isHonest }) => (isHonest ? [user] : [])))
   const harmed = harmedIn(run)
-  // after the loss of its store an auditor answers for a payment that no till shows only when none can any more: ten minutes later
+  // An auditor that has lost its store answers for an unknown payment only once no till can present it any more, which
+  // takes ten minutes.
   const isLost = isAuditorHarmed(run)
   const healedAt = phaseAt(run, 'healed') ?? 0
   const isRemoved = [...eventsOf(run, 'fault')].some(
@@ -49,15 +50,15 @@ const allFinished: Checker = run => {
   for (const { at, latencyMs, user, vendor, payment, outcome, reason = '', tokens } of eventsOf(run, 'payment')) {
     const mayBeLost = at - latencyMs <= healedAt
     const isGivenUp = reason.startsWith('vendor:') || doubted.has(payment ?? '')
-    // a till cannot know whether its lost store had delivered; the user keeps the approval as a claim
+    // A till cannot know whether its lost store had delivered. The user keeps the approval as proof of payment.
     const isClaim = reason === noReceipt && mayBeLost && harmed.has(vendor)
     const isOpen = outcome === 'unknown' && reason !== notInBackup && !isClaim
     if (isOpen || (isLost && mayBeLost && honest.has(user) && isGivenUp)) pledged += tokens
     if (!isOpen) continue
     // a revoked till gives no receipts
     if (reason === noReceipt && revokedIn(run).includes(vendor)) continue
-    // A user of the load gives up some time after the deadline, even if everybody is still away or has just come back. A removed
-    // auditor does not hear of that, and keeps a long poll open.
+    // A user of the load gives up some time after the deadline, even if the other parties are still down or have just
+    // come back. A removed auditor does not learn of that, and keeps a long poll open.
     const pollMs = isRemoved ? waitMsMax : 0
     if (honest.has(user) && !isLost && at > healedAt + askedAgainMs + pollMs)
       inquiry.broken(`nobody tells ${user} what became of payment ${brief(payment ?? '')}`)
@@ -92,7 +93,7 @@ const decidedSoon: Checker = run => {
       inquiry.broken(
         `the verdict on ${brief(record)} took ${Math.round(latencyMs)} ms, the faults ${Math.round(faultsMs)} ms`,
       )
-  // one that is never decided has waited at least until its probe last asked for it
+  // A record that is never decided has waited at least until its probe last asked for it.
   const lastAsked = new Map([...eventsOf(run, 'invoke')].map(({ record, at }) => [record, at]))
   for (const [record, since] of handedIn) {
     const at = decided.get(record) ?? lastAsked.get(record)
@@ -109,8 +110,9 @@ const decidedSoon: Checker = run => {
 const answerMs = 500
 
 /**
- * Returns when a client may first have its answer if an epoch ended between the record's decision and `answeredAt`; otherwise
- * 0. A client that has heard of the charter believes only the new validators, and asks them after pauses that double.
+ * Returns when a client may first have its answer if an epoch ended between the record's decision and `answeredAt`;
+ * otherwise 0. A client that knows the charter believes only the new validators, and asks them after pauses that
+ * double.
  */
 function provedAnewAt(run: Run, record: string, answeredAt: number): number {
   const seal = [...eventsOf(run, 'epoch')].findLast(({ at }) => at <= answeredAt)
@@ -147,7 +149,10 @@ const answeredSoon: Checker = run => {
   return inquiry.finding()
 }
 
-/** I9 if nothing is broken but links of clients, and none to one honest validator. A client may first wait for the others. */
+/**
+ * I9 for schedules whose only faults are bad links of clients, which spare one honest validator. A client may first
+ * wait for the other validators.
+ */
 const oneLinkSuffices: Checker = run => {
   const inquiry = new Inquiry('I9', 'an auditor that reaches one honest validator gets its verdicts')
   const faults = [...eventsOf(run, 'fault')]
@@ -166,7 +171,7 @@ const oneLinkSuffices: Checker = run => {
   return inquiry.finding()
 }
 
-/** I9: whoever has nothing to decide does nothing: validators make an empty block only now and then. */
+/** I9: validators without work come to rest, and make an empty block only now and then. */
 const restsInTheEnd: Checker = run => {
   const inquiry = new Inquiry('I9', 'with nothing left to decide the network is at rest')
   for (const { node, views, ms } of eventsOf(run, 'rest')) {
@@ -235,7 +240,10 @@ const forgeriesDelayNobody: Checker = run => {
   return inquiry.finding()
 }
 
-/** I12: whoever can have false claims submitted uses up what banks and auditors need for true ones. */
+/**
+ * I12: banks and auditors submit no false claims. Otherwise anybody could use up the budget that they need for true
+ * ones.
+ */
 const claimsChecked: Checker = run => {
   const inquiry = new Inquiry('I12', 'no bank or auditor submits a claim that proves nothing')
   for (const { kind, signer, refusal = '' } of eventsOf(run, 'record')) {

@@ -25,7 +25,7 @@ const numbersOnce: Checker = run => {
     const place = `${signer} ${kind} ${user} ${number}`
     if (refusal === undefined) decidedAt.set(place, at)
     if (refusal !== 'number_used' || signer === floodClient) continue
-    // nobody can tell the successor of a lost store about a record that is undecided yet
+    // A party that has lost its store cannot learn of its own records that were still undecided.
     if (losses.some(loss => loss.nodes.includes(signer) && loss.at < decidedAt.get(place)!)) continue
     inquiry.broken(`${signer} signed ${kind} ${number} once more: ${brief(digest)} was refused for it`)
   }
@@ -33,12 +33,12 @@ const numbersOnce: Checker = run => {
   return inquiry.finding()
 }
 
-/** Why a process may refuse to start only if its store was damaged or replaced. */
+/** Error codes with which a process may refuse to start, but only if its store was damaged or replaced. */
 const storeCodes: readonly (string | undefined)[] = ['store_behind', 'conflict', 'bug', ...damageCodes]
 
 const dismisses: readonly string[] = ['revoke', 'remove', 'stealKey']
 
-/** I4: whoever ends or crashes with a store in good order starts again. */
+/** I4: a process that stops or crashes with an intact store starts again. */
 const startsAgain: Checker = run => {
   const inquiry = new Inquiry('I4', 'a process starts again after whatever ended it')
   const harmed = harmedIn(run)

@@ -8,7 +8,7 @@ import { Sieve } from './sieve.ts'
 import { drawSides } from './twins.ts'
 import type { Validator, World } from './validator.ts'
 
-/** So many views are troubled from the seal's on, and at the beginning of the next epoch. */
+/** How many views get these faults, both from the seal's view on and at the beginning of the next epoch. */
 const troubledViews = { closing: 3, opening: 2 }
 
 export class Boundary {

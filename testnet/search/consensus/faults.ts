@@ -34,7 +34,7 @@ export class FaultInjector {
   /** Whether a validator may rightly refuse to sign for good. */
   mayStaySuspended = (validator: Validator): boolean => this.#lost.has(validator) && !this.#toRejoin.has(validator)
 
-  /** What would begin or end after all faults are over does not happen. */
+  /** Schedules an action, which is skipped if all faults have ended by then. */
   #later(ms: number, run: () => void): void {
     this.#world.scheduler.after(ms, undefined, () => {
       if (!this.#isOver) run()
@@ -133,7 +133,7 @@ export class FaultInjector {
     if (fault.rejoins) this.#toRejoin.add(validator)
     const { random } = this.#world.scheduler
     this.#later(random.pick([5, 50, 500]), () => validator.start())
-    // now and then its network comes up later: it must not sign before it has heard from others
+    // Sometimes its network comes up later. It must not sign before the others have answered.
     if (random.chance(0.5)) this.#cut(this.#linksOf(validator), random.pick([500, 1000, 2000]))
     if (fault.rejoins) this.#later(fault.lastsMs / 2, () => void this.#rejoin(validator))
   }
@@ -168,7 +168,10 @@ export class FaultInjector {
     })
   }
 
-  /** Returns whether it runs, and others remember what it signed last. The protocol can only find out a loss that somebody knows of. */
+  /**
+   * Returns whether a validator runs, and others remember what it signed last. The protocol can detect a lost store
+   * only then.
+   */
   #isRemembered(validator: Validator): boolean {
     if (!validator.life) return false
     const { validators } = this.#world
@@ -195,7 +198,8 @@ export class FaultInjector {
     const { validators, links, scheduler } = this.#world
     this.#isOver = true
     scheduler.note('faults end')
-    // Once more for all: a permission is used up by the first start, and the validator may have crashed before it could sign.
+    // Permit rejoining again: the first start uses a permission up, and the validator may have crashed before it could
+    // sign.
     for (const validator of this.#toRejoin) await this.#rejoin(validator)
     for (const validator of validators) {
       validator.jumpClock(-(this.#jumpedMs.get(validator) ?? 0))

@@ -15,11 +15,11 @@ export interface End {
 interface Stream {
   isUp: boolean
   isDialling: boolean
-  /** Rises with every break. */
+  /** Counts the stream's breaks. */
   epoch: number
   /** When the last message arrives, for each direction. */
   readonly arrivals: [number, number]
-  /** Questions to be given up when it breaks. */
+  /** Open requests, which fail when the stream breaks. */
   readonly questions: Set<() => void>
 }
 
@@ -97,7 +97,7 @@ export class Links {
   ask<T>(from: End, to: End, silenceMs: number, answer: () => Promise<T>): Promise<T> {
     const stream = this.#stream(from, to)
     if (!stream.isUp) return Promise.reject(new MupibError('stopped', 'no link'))
-    // the process that asks may end, and another one be there when the answer comes
+    // The asking process may have been replaced by the time the answer arrives.
     const { life } = from
     const { epoch } = stream
     return new Promise((resolve, reject) => {

@@ -3,9 +3,15 @@
 import { faultsTolerated } from '../../../proto/chain.ts'
 import { isTangled, losersOf, type Scenario } from './scenario.ts'
 
-/** Announcements and fetches pause for up to so long while nothing helps, and give up a silent peer after that. */
+/**
+ * Allows for announcements and fetches, which pause for up to this long without progress and then give up on a silent
+ * peer.
+ */
 const allowanceMs = 3_000
-/** Records that wait for ever keep the timer of announcements running, so a new one first waits for the pause that has begun. */
+/**
+ * Records that are never decided keep the timer of announcements running, so a new record first waits for the current
+ * pause.
+ */
 const begunPauseMs = 2_000
 
 /** Validators that may cost a timeout each time they lead. */
@@ -56,7 +62,10 @@ interface Paced {
   readonly viewTimeoutMs: number
 }
 
-/** The timeouts that faults leave behind. A validator goes by its last n views (rule 10b), so a view that faults stalled counts for that long. */
+/**
+ * Tracks the view timeouts that faults leave behind. A validator sets its timeout by its last n views (rule 10b), so a
+ * stalled view counts for that long.
+ */
 export class HealingTimeouts {
   /** Of each validator, in milliseconds. */
   readonly ms: number[]

@@ -116,7 +116,7 @@ export class Bank {
     const name = `bank-${this.#index}`
     const times = { issuedAt: epochMs, payBy: epochMs + dayMs, expiry: epochMs + 2 * dayMs }
     const links = { network: this.#network, signer: sha256Hex(certificateOf(name)), number, previous }
-    // with more than one, a commit would store the record again, and hide that it was not on disk
+    // Only one token. With more, a commit would store the record again, and hide that it was not on disk.
     const hashes = sha256(Buffer.from(`${name} ${content}`))
     return signRecord<Publication>({ kind: 'publication', value, ...links, ...times, hashes }, keyOf(name))
   }

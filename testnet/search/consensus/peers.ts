@@ -1,5 +1,5 @@
-// The network of one validator in a consensus simulation. Like the real transport, it goes by the roster: fellows get
-// what is for all, and nodes that no known epoch lists can be asked.
+// The network of one validator in a consensus simulation. Like the real transport, it follows the roster: broadcasts go
+// to the epoch's other validators, and requests may also go to nodes that no known epoch lists.
 import type { Message } from '../../../consensus/types.ts'
 import type { Peers } from '../../../node/validator/replica/replica.ts'
 import { MupibError } from '../../../proto/errors.ts'
@@ -41,7 +41,7 @@ export function peersOf(own: Validator, world: World): Peers {
         const honest = peer.replica!.answer(peer.numberOf(own), request)
         return encodeFetchResponse(await (world.answer?.(peer, request, honest) ?? honest))
       }
-      // what liars answer must pass for an answer
+      // A liar's answer has to be well-formed too.
       return decodeFetchResponse(await links.ask(own, peer, silenceMs, answer))
     },
   }

@@ -27,7 +27,10 @@ export type Fault = { readonly at: number; readonly lastsMs: number; readonly se
   | { readonly type: 'jumpClock'; readonly node: number; readonly ms: number }
   /** The store becomes an old copy of itself, or empty. An operator lets the node rejoin at the end of the fault, or never. */
   | { readonly type: 'loseStore'; readonly node: number; readonly isEmpty: boolean; readonly rejoins: boolean }
-  /** Nobody hears the node while this lasts, and then its store is gone. It rejoins once a later block is final. */
+  /**
+   * No message of the node arrives while this lasts, and then it loses its store. It rejoins once a later block is
+   * final.
+   */
   | { readonly type: 'vanish'; readonly node: number }
 )
 
@@ -37,7 +40,7 @@ export interface Submission {
   readonly bank: number
   readonly nodes: readonly number[]
   readonly gossips: boolean
-  /** Of a dishonest bank. `follows` is the place of an earlier submission, counted back from this one. */
+  /** Set if the bank is dishonest. `follows` is the place of an earlier submission, counted back from this one. */
   readonly tangle?: { readonly follows: number; readonly step: number; readonly isInvalid: boolean }
 }
 
@@ -84,7 +87,7 @@ export interface Changes {
 }
 
 export interface Scenario {
-  /** Of genesis. */
+  /** The number of validators in genesis. */
   readonly validators: number
   readonly changes?: Changes
   readonly timing: Timing
@@ -127,7 +130,7 @@ export const leadMsOf = ({ skewMs, faults, timing }: Scenario): number =>
   )
 
 /** Faults that may hit any number of validators. */
-type Passing = Exclude<Fault['type'], 'loseStore' | 'vanish'>
+type Temporary = Exclude<Fault['type'], 'loseStore' | 'vanish'>
 
 /** What a caller may fix; all else follows from the seed. */
 export interface Wish {
@@ -137,7 +140,7 @@ export interface Wish {
   /** How many are adversaries; more than f are beyond what the protocol tolerates. */
   readonly byzantine?: number | undefined
   /** Prefer this fault, without adversaries. */
-  readonly fault?: Passing | 'loseStore' | undefined
+  readonly fault?: Temporary | 'loseStore' | undefined
   readonly banksRepeat?: boolean | undefined
   /** The execution of one validator goes wrong. */
   readonly isWrong?: boolean | undefined
@@ -145,7 +148,7 @@ export interface Wish {
   readonly isSlow?: boolean | undefined
   /** With changes of validators: no seal gets a finalization of its own, and retired keys turn Byzantine. */
   readonly hasClosingBlocks?: boolean | undefined
-  /** In place of the one that belongs to the seed. */
+  /** Overrides the kind that the seed would draw. */
   readonly kind?: keyof typeof kinds | undefined
 }
 
@@ -223,7 +226,7 @@ function drawSieved(seed: number, wish: Wish): Scenario {
   })
   const kept = plain.faults.filter(({ type }) => type === 'loseStore' || random.chance(0.2))
   const everybody = [...Array(validators).keys()]
-  // of a bank without other records, whose turn they would have to await
+  // These records come from a bank that has no others, so they wait for no predecessor.
   const work = drawSubmissions(random, validators, healMs).map(one => ({ ...one, bank: 2, nodes: everybody }))
   const others = plain.submissions.map(one => ({ ...one, bank: one.bank % 2 }))
   const alone = random.chance(0.5) && leftAlone(plain)
@@ -266,7 +269,7 @@ type Roles = Pick<Scenario, 'byzantine' | 'deadAtEnd' | 'wrongFrom' | 'skewMs'> 
   readonly losesStore: readonly number[]
 }
 
-/** Deals out at most f faults of which the protocol tolerates f, one to each validator concerned. */
+/** Chooses at most f faulty validators, and one fault for each. */
 function drawRoles(random: Random, validators: number, wish: Wish): Roles {
   const all = [...Array(validators).keys()]
   const byzantine: Record<number, AdversaryName> = {}
@@ -294,7 +297,7 @@ function drawRoles(random: Random, validators: number, wish: Wish): Roles {
   return { byzantine, deadAtEnd, wrongFrom, skewMs, losesStore }
 }
 
-const faultTypes: readonly Passing[] = [
+const faultTypes: readonly Temporary[] = [
   'crash',
   'crash',
   'crashAtStep',
@@ -316,7 +319,7 @@ function drawFaults(
   wished: Wish['fault'],
 ): Fault[] {
   const faults: Fault[] = losesStore.map(node => {
-    // it waits until others remember what the validator signed last
+    // The loss waits until others remember what the validator signed last.
     const at = random.below(until / 3)
     const lastsMs = random.between(200, 1000)
     return { type: 'loseStore', at, lastsMs, node, isEmpty: random.chance(0.5), rejoins: random.chance(0.7) }
@@ -328,7 +331,7 @@ function drawFaults(
   return faults.sort((a, b) => a.at - b.at)
 }
 
-export function drawFault(random: Random, type: Passing, at: number, validators: number): Fault {
+export function drawFault(random: Random, type: Temporary, at: number, validators: number): Fault {
   const when = { at, lastsMs: random.pick([50, 300, 1000, 2000]) }
   const shuffled = random.shuffle([...Array(validators).keys()])
   const [node = 0, other = 0] = shuffled

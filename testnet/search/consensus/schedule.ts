@@ -68,7 +68,7 @@ class Schedule implements World {
   #sieve: Sieve | undefined
   #phase: 'faults' | 'alone' | 'recovery' = 'faults'
   #isCaught = false
-  /** Views up to this one are parted no more. */
+  /** Up to this view, the sides have come together again. */
   #joinedView = 0
 
   constructor(seed: number, scenario: Scenario, print: Print | undefined) {
@@ -126,7 +126,7 @@ class Schedule implements World {
     const view = typeof about === 'number' ? about : viewOf(about)
     const message = typeof about === 'number' ? undefined : about
     if (this.#phase === 'faults' && this.#succession?.boundary.passes(from, to, message, view) === false) return false
-    // copies that heard of each other's votes before they may sign would take their own stores for old ones
+    // A twin that got its copy's votes before it may sign would take its own store for an old one.
     if (from.signing === 'asking') return true
     if (this.#sieve) return this.#sieve.passes(message, view, (message ? to : from).position, this.scheduler.now)
     const sides = view > this.#joinedView ? this.#scenario.twins?.sides[view - 1] : undefined
@@ -242,7 +242,7 @@ class Schedule implements World {
 
   #height = (): number => Math.max(...this.validators.filter(one => this.isHonest(one)).map(({ height }) => height))
 
-  /** Returns the nodes that have to be well in the end, unless a charter removes them. */
+  /** Returns the nodes that must have recovered in the end, unless a charter removes them. */
   #lasting(): Validator[] {
     const { deadAtEnd, wrongFrom } = this.#scenario
     return this.validators.filter(
@@ -316,10 +316,10 @@ class Schedule implements World {
   }
 
   async #leaveAlone(sound: readonly Validator[], timeouts: HealingTimeouts): Promise<void> {
-    // those that were down have no work until they have read their stores
+    // Validators that were down seem idle until they have read their stores.
     await this.#runUntil(this.scheduler.now + 100)
     timeouts.follow()
-    // one that may not sign has no timer, and hears of a lost finalization only with the next block
+    // A validator that may not sign has no timer, and learns of a lost finalization only with the next block.
     const voters = sound.filter(one => !this.#faults.hasLostStore(one))
     await this.#rest(voters, 4 * boundOf(this.#scenario, timeouts.ms))
   }

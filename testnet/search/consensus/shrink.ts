@@ -1,5 +1,5 @@
-// Greedy minimisation of a schedule that fails (delta debugging, Zeller and Hildebrandt 2002): whatever can be left out or made simpler without the
-// same rule ceasing to break, is.
+// Greedy minimisation of a failing schedule (delta debugging, Zeller and Hildebrandt 2002). It keeps every removal or
+// simplification after which the same rule still breaks.
 import { faultsTolerated } from '../../../proto/chain.ts'
 import { faultyLeaders } from './liveness.ts'
 import type { Fault, Scenario } from './scenario.ts'
@@ -13,11 +13,11 @@ export interface Failure {
   readonly text: string
 }
 
-/** Chance decides whether a smaller schedule still fails: it gets so many seeds to show it. */
+/** Whether a smaller schedule still fails depends on chance, so it is tried with this many seeds. */
 const seedsTried = 2
 const runsMax = 600
 
-/** What is left of a network of fewer validators tolerates no fault. */
+/** A network with fewer validators than this tolerates no fault. */
 const validatorsMin = 4
 
 /** More faulty validators than the protocol tolerates would fail for another reason. */

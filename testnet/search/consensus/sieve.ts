@@ -15,7 +15,10 @@ export class Sieve {
   readonly #rates: SieveRates
   readonly #timeoutMs: number
   readonly #random: Random
-  /** By kind, view and validator. Not for ever, or the first view that needs such a message would be the last. */
+  /**
+   * By kind, view and validator. The sieve must let go in time, or the chain would stop at the first view that needs
+   * such a message.
+   */
   readonly #closedUntil = new Map<string, number>()
 
   constructor(rates: SieveRates, timeoutMs: number, random: Random) {

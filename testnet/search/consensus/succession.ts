@@ -19,7 +19,7 @@ export class Succession {
   /** By the epoch that they end. */
   readonly #records: SignedRecord[][] = []
 
-  /** `onSeal` hears when a charter is first proposed in an epoch. */
+  /** `onSeal` is called when a charter is first proposed in an epoch. */
   constructor(world: World, changes: Changes, onSeal: (epoch: number) => void) {
     this.#world = world
     this.#changes = changes

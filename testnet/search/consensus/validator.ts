@@ -30,7 +30,7 @@ export interface World {
   peersOf(validator: Validator): Peers
   /** Whether a message passes between two processes, or anything else while the sender is in this view. */
   connects(from: Validator, to: Validator, about: Message | number): boolean
-  /** `to`: the only one to whom it was said. */
+  /** `to` is set if the message went to one validator only. */
   observe(validator: Validator, observed: Observed, to?: number): void
   /** Returns what a validator answers in place of the truth, if it lies. */
   answer?(
@@ -38,7 +38,7 @@ export interface World {
     request: FetchRequest,
     honest: Promise<FetchResponse>,
   ): Promise<FetchResponse> | undefined
-  /** It found something wrong with itself, or cannot go on. */
+  /** Called when a validator finds a contradiction in itself, or cannot go on. */
   failed(validator: Validator, error: unknown): void
 }
 
@@ -50,7 +50,9 @@ export interface ValidatorOptions {
   readonly wrongFrom?: number | undefined
 }
 
-/** What left a validator in the newest view in which it signed: others must hold that for a lost store to be found out. */
+/**
+ * What a validator has sent in the newest view in which it signed. A lost store is detected only if others hold that.
+ */
 interface LastSigned {
   readonly view: number
   readonly votes: Set<string>
@@ -65,7 +67,7 @@ export class Validator implements End {
   readonly index: number
   life: Life | undefined
   replica: Replica | undefined
-  /** Under which it connects. */
+  /** The identity under which it connects. */
   peerId: string
   #fellows: readonly Validator[] = []
   readonly #world: World
@@ -135,7 +137,7 @@ export class Validator implements End {
     replica.connected()
   }
 
-  /** Ends the process at once; with the power of its machine goes what was not synced. */
+  /** Ends the process at once. A power loss also discards what was not synced. */
   crash(losesPower: boolean): void {
     if (!this.life) return
     this.life.end()
@@ -183,12 +185,12 @@ export class Validator implements End {
   }
 
   /**
-   * Whether this validator has on its disk what another one signed last. If too few have, a copy that is older by an instant cannot be told from
-   * the present store.
+   * Returns whether this validator has on its disk what another one signed last. If too few have it, the other one
+   * cannot tell a slightly older copy from its present store.
    */
   remembers(other: Validator, { view, votes, hasProposed }: LastSigned): boolean {
     const index = other.listAt(view).indexOf(other.index)
-    // one that has left that epoch answers nobody who is still in it
+    // A validator that has left that epoch answers nobody who is still in it.
     if ((this.epochs?.present.number ?? 0) > epochOfView(view)) return true
     const isIt = (held: HeldVotes | undefined): boolean =>
       held?.view === view && held.votes.length >= votes.size && (held.proposal !== undefined || !hasProposed)
@@ -239,12 +241,12 @@ export class Validator implements End {
     this.replica?.peerReachable()
   }
 
-  /** A client hands it a record, if it runs and its epoch lists it. */
+  /** Hands it a client's record, if it runs and its epoch lists it. */
   submit(bytes: Uint8Array, gossips: boolean): void {
     if (this.isListed) this.#world.scheduler.after(0, this.life, () => this.take(bytes, gossips))
   }
 
-  /** Takes a record of a client, who may leave it to this validator to pass it on, or one that was gossiped. */
+  /** Takes a record from gossip, or from a client that may ask this validator to gossip it. */
   take(bytes: Uint8Array, gossips: boolean): void {
     const { admission, announcements, inbox } = this.replica!
     const take = (): void => {
