@@ -87,9 +87,23 @@ export const errorCodes = [
   'bug',
 ] as const
 
+/**
+ * Why something has failed. A code keeps its meaning in every release; messages may change.
+ * @example
+ * const beyondLimits: ErrorCode[] = ['price_too_high', 'over_budget']
+ */
 export type ErrorCode = (typeof errorCodes)[number]
 
-/** An error with a stable code, a message for people, and where possible a hint that says what to do. */
+/**
+ * An error with a stable code, a message for people, and where possible a hint that says what to do.
+ * @example
+ * try {
+ *   await pay(url)
+ * } catch (error) {
+ *   if (!(error instanceof MupibError)) throw error
+ *   console.error(error.code, error.hint)
+ * }
+ */
 export class MupibError extends Error {
   readonly code: ErrorCode
   readonly hint: string | undefined

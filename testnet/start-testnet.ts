@@ -1,6 +1,11 @@
 // `startTestnet` of the library: a local network with funded users and vendors, for an application's own tests.
 import * as path from 'node:path'
 
+/**
+ * Options of `startTestnet`.
+ * @example
+ * await startTestnet({ users: ['alice'], balance: 5000, currency: { code: 'EUR', decimals: 2 } })
+ */
 export interface TestnetOptions {
   /** Where the network's files stay. Default: a temporary folder, which `stop` removes. */
   readonly dir?: string
@@ -18,6 +23,12 @@ export interface TestnetOptions {
   readonly currency?: { readonly code: string; readonly decimals: number }
 }
 
+/**
+ * A local network that is running.
+ * @example
+ * const wallet = await openWallet(net.userDir('alice'))
+ * const till = await openTill(net.vendorDir('shop'))
+ */
 export interface Testnet {
   /** What commands take as `--dir`. */
   readonly dir: string
@@ -30,7 +41,13 @@ export interface Testnet {
   stop(): Promise<void>
 }
 
-/** Starts validators, a bank and an auditor as processes on loopback. Resolves when all are ready. */
+/**
+ * Starts validators, a bank and an auditor as processes on loopback. Resolves when all are ready.
+ * @example
+ * const net = await startTestnet({ validators: 1, users: ['alice'], vendors: ['shop'] })
+ * console.log(net.dir)
+ * await net.stop()
+ */
 export async function startTestnet(options: TestnetOptions = {}): Promise<Testnet> {
   const [{ upNetwork }, { openMarket, openUser }, { openScratch }, { createVendor }, { abandon }] = await Promise.all([
     import('./network/network.ts'),

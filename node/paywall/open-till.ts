@@ -31,6 +31,9 @@ const askBankMs = 60_000
 /**
  * Opens the till of the vendor in a folder, such as `.mupib/vendors/shop`. Only one process can have it open. Throws
  * `already_running`, `bad_config`, `certificate_dead`, and what opening a store throws.
+ * @example
+ * const till = await openTill('.mupib/vendors/shop')
+ * app.use(paywall(till, { 'GET /articles/*': 2 }))
  */
 export async function openTill(dir: string, { vendor, onWarning = warnOnConsole }: TillOptions = {}): Promise<Till> {
   const home = openVendorHome(dir, vendor)

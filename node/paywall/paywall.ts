@@ -43,6 +43,8 @@ interface Exchange {
 /**
  * Returns middleware that charges for the routes in `prices`, and lets all others pass. Throws `bad_input` for a route or
  * a fixed price that cannot work.
+ * @example
+ * app.use(paywall(till, { 'GET /articles/*': 2, 'POST /reports': '19.99EUR' }))
  */
 export function paywall<Request = IncomingMessage>(
   till: Till,

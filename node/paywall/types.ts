@@ -3,6 +3,11 @@
 import type { EventEmitter } from 'node:events'
 import type { IncomingMessage, ServerResponse } from 'node:http'
 
+/**
+ * Options of `openTill`.
+ * @example
+ * const till = await openTill('.mupib', { vendor: 'shop', onWarning: message => console.error(message) })
+ */
 export interface TillOptions {
   /** Which vendor, if the folder is that of a network. */
   readonly vendor?: string
@@ -10,7 +15,11 @@ export interface TillOptions {
   readonly onWarning?: (message: string, cause?: unknown) => void
 }
 
-/** A payment that the auditor has approved. */
+/**
+ * A payment that the auditor has approved.
+ * @example
+ * till.on('sale', ({ item, price }) => console.log(`sold ${item} for ${price}`))
+ */
 export interface Sale {
   /** Order in which the till took payments, from 1. */
   readonly number: number
@@ -28,6 +37,11 @@ export interface Sale {
   readonly via: 'paywall' | 'till'
 }
 
+/**
+ * Options of `till.refund`.
+ * @example
+ * await till.refund(sale.payment, { amount: '5EUR', reference: 'late delivery' })
+ */
 export interface RefundOptions {
   /** By default, all of the price that has not been refunded yet. */
   readonly amount?: Price
@@ -35,7 +49,11 @@ export interface RefundOptions {
   readonly reference?: string
 }
 
-/** The bank's answer to a refund. Amounts are in minor units. */
+/**
+ * The bank's answer to a refund. Amounts are in minor units.
+ * @example
+ * const { state, refunded } = await till.refund(sale.payment)
+ */
 export interface Refund {
   /** `repeated` if no money has moved now, because this refund was made before. */
   readonly state: 'refunded' | 'repeated'
@@ -46,13 +64,24 @@ export interface Refund {
   readonly refunded: number
 }
 
+/**
+ * What a till emits.
+ * @example
+ * till.on('error', error => console.error('the till has stopped', error))
+ */
 export interface TillEvents {
   sale: [sale: Sale]
   /** The till cannot go on, for example because its disk is full. It takes no more payments. */
   error: [error: Error]
 }
 
-/** A vendor's till, running in this process. */
+/**
+ * A vendor's till, running in this process.
+ * @example
+ * const till = await openTill('.mupib/vendors/shop')
+ * console.log(till.name, till.network)
+ * await till.close()
+ */
 export interface Till extends EventEmitter<TillEvents> {
   /** The vendor's name: `payTo` in x402. */
   readonly name: string
@@ -64,12 +93,25 @@ export interface Till extends EventEmitter<TillEvents> {
   close(): Promise<void>
 }
 
-/** Minor units, such as `2`, or an amount with its unit, such as `'19.99EUR'`. A price of 0 is free. */
+/**
+ * Minor units, such as `2`, or an amount with its unit, such as `'19.99EUR'`. A price of 0 is free.
+ * @example
+ * const prices: Price[] = [2, 1999n, '19.99EUR']
+ */
 export type Price = number | bigint | string
 
-/** Computes a price from a request and its whole body. Is called for the unpaid request and again for the paid one. */
+/**
+ * Computes a price from a request and its whole body. Is called for the unpaid request and again for the paid one.
+ * @example
+ * paywall(till, { 'POST /translate': (_request, body) => Math.ceil(body.length / 1000) })
+ */
 export type PriceFunction<Request> = (request: Request, body: Buffer) => Price | Promise<Price>
 
+/**
+ * A price with options for its route.
+ * @example
+ * paywall(till, { 'POST /render': { price: '1.99EUR', settleFirst: true, timeoutSeconds: 120 } })
+ */
 export interface PricedRoute<Request> {
   readonly price: Price | PriceFunction<Request>
   /** Presents the payment before the handler runs. No work is wasted on a bad payment, but a failure is charged. */
@@ -78,11 +120,20 @@ export interface PricedRoute<Request> {
   readonly timeoutSeconds?: number
 }
 
-/** Prices by route, such as `GET /articles/*`, `POST /users/:id/ask`, or `/files/*` for every method. */
+/**
+ * Prices by route, such as `GET /articles/*`, `POST /users/:id/ask`, or `/files/*` for every method.
+ * @example
+ * const prices: Prices = { 'GET /articles/*': 2, 'POST /users/:id/ask': '0.25EUR' }
+ */
 export type Prices<Request = IncomingMessage> = Readonly<
   Record<string, Price | PriceFunction<Request> | PricedRoute<Request>>
 >
 
+/**
+ * Options of `paywall`.
+ * @example
+ * paywall(till, { '/api/*': 2 }, { trustProxy: true, cors: 'https://app.example.com' })
+ */
 export interface PaywallOptions {
   /** How long a handler may take before its payment expires. Default: 30. */
   readonly timeoutSeconds?: number | undefined
@@ -96,7 +147,11 @@ export interface PaywallOptions {
   readonly cors?: string | readonly string[] | undefined
 }
 
-/** What the handler of a paid call finds in `request.payment`. */
+/**
+ * What the handler of a paid call finds in `request.payment`.
+ * @example
+ * app.get('/articles/:id', (request, response) => response.send(`paid by ${request.payment?.user}`))
+ */
 export interface CallInfo {
   /** The payment's digest. */
   readonly payment: string
@@ -108,7 +163,12 @@ export interface CallInfo {
   readonly signal: AbortSignal
 }
 
-/** Middleware for Node's `http` and Express, and an `onRequest` hook for Fastify. Never passes an error to `next`. */
+/**
+ * Middleware for Node's `http` and Express, and an `onRequest` hook for Fastify. Never passes an error to `next`.
+ * @example
+ * const wall = paywall(till, { 'GET /articles/*': 2 })
+ * createServer((request, response) => wall(request, response, () => response.end('the article'))).listen(8080)
+ */
 export type Paywall = (
   request: IncomingMessage | { readonly raw: IncomingMessage },
   response: ServerResponse | { readonly raw: ServerResponse },

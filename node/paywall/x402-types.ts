@@ -30,7 +30,11 @@ export interface SettleResult {
   readonly extra?: Record<string, unknown>
 }
 
-/** A `FacilitatorClient`. */
+/**
+ * A `FacilitatorClient`.
+ * @example
+ * const { kinds } = await facilitator(till).getSupported()
+ */
 export interface Facilitator {
   getSupported(): Promise<{
     kinds: { x402Version: number; scheme: string; network: `${string}:${string}` }[]
@@ -50,7 +54,11 @@ export interface HookContext {
 
 type Hook<Directive> = (context: HookContext) => Promise<Directive | { abort: true; reason: string } | undefined>
 
-/** A `SchemeNetworkServer`. */
+/**
+ * A `SchemeNetworkServer`.
+ * @example
+ * const scheme: ServerScheme = serverScheme(till)
+ */
 export interface ServerScheme {
   readonly scheme: string
   readonly defaultAssetTransferMethod: string

@@ -25,7 +25,11 @@ function readCall(seller: Seller, { payload }: X402Payment, requirements: Requir
   return { call: seller.calls.callOf(readPayload(payload, network)), ask }
 }
 
-/** Returns a facilitator that checks and presents payments with this till. */
+/**
+ * Returns a facilitator that checks and presents payments with this till.
+ * @example
+ * const server = new x402ResourceServer(facilitator(till)).register(till.network, serverScheme(till))
+ */
 export function facilitator(till: Till): Facilitator {
   const seller = sellerOf(till)
   const check = async (payment: X402Payment, requirements: Requirements) => {
@@ -155,7 +159,11 @@ interface RequestContext {
   readonly adapter: { getUrl(): string; getBody?(): unknown }
 }
 
-/** Returns the scheme `exact` for this till's network, to register with an `x402ResourceServer`. */
+/**
+ * Returns the scheme `exact` for this till's network, to register with an `x402ResourceServer`.
+ * @example
+ * const server = new x402ResourceServer(facilitator(till)).register(till.network, serverScheme(till))
+ */
 export function serverScheme(till: Till): ServerScheme {
   const seller = sellerOf(till)
   return {

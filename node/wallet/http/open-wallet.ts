@@ -16,6 +16,9 @@ const cores = new WeakMap<Wallet, WalletCore>()
 /**
  * Opens a wallet. Only one program can have it open. Throws `bad_config`, `store_locked`.
  * @param dir the wallet's folder, or a network's if `user` names the wallet in it
+ * @example
+ * const wallet = await openWallet('.mupib/users/alice')
+ * const response = await wallet.fetch({ maxPrice: 5, topUp: 200 })(url)
  */
 export async function openWallet(dir: string, { user }: { readonly user?: string } = {}): Promise<Wallet> {
   if (typeof dir !== 'string') throw new MupibError('usage', 'openWallet needs the folder of a wallet')
@@ -102,6 +105,11 @@ export function readLimits(core: WalletCore, limits: SpendingLimits | undefined)
 /**
  * Returns the scheme with which an x402 client pays from this wallet. Such a client has no idempotency keys, and decides
  * itself where it sends a payment.
+ * @example
+ * const client = x402Client.fromConfig({
+ *   schemes: [{ network: wallet.network, client: clientScheme(wallet, { maxPrice: 5 }) }],
+ *   spendControls: { allowedAssets: [{ network: wallet.network, asset: 'minor' }] },
+ * })
  */
 export function clientScheme(wallet: Wallet, limits: SpendingLimits): ClientScheme {
   const core = cores.get(wallet)

@@ -1,9 +1,18 @@
 // The wallet as applications see it. This file imports nothing, so that its declarations show no internals.
 
-/** Whole minor units, such as cents, or a text with the network's currency, such as `'19.99EUR'`. */
+/**
+ * Whole minor units, such as cents, or a text with the network's currency, such as `'19.99EUR'`.
+ * @example
+ * await wallet.withdraw(500)
+ * await wallet.withdraw('5EUR')
+ */
 export type AmountInput = number | bigint | string
 
-/** What a wallet may pay by itself. */
+/**
+ * What a wallet may pay by itself.
+ * @example
+ * const limits: SpendingLimits = { maxPrice: 5, budget: { amount: '5EUR', per: 'day' }, topUp: 200 }
+ */
 export interface SpendingLimits {
   /** The highest price of one call. A higher one fails with `price_too_high`. */
   readonly maxPrice: AmountInput
@@ -16,11 +25,21 @@ export interface SpendingLimits {
   readonly topUp?: AmountInput
 }
 
+/**
+ * Options of `wallet.fetch`.
+ * @example
+ * const pay = wallet.fetch({ maxPrice: 5, allowPlainHttp: true })
+ */
 export interface FetchOptions extends SpendingLimits {
   /** Also pay servers other than this machine over `http:`. Whoever reads a payment on its way can take the response. */
   readonly allowPlainHttp?: boolean
 }
 
+/**
+ * The second argument of a paying `fetch`.
+ * @example
+ * await pay(url, { method: 'POST', body: 'march', idempotencyKey: 'order-17' })
+ */
 export interface PaidRequestInit extends RequestInit {
   /**
    * Calls with the same key are paid once, and get the same response. They must have the same method, URL and body.
@@ -29,10 +48,19 @@ export interface PaidRequestInit extends RequestInit {
   readonly idempotencyKey?: string | undefined
 }
 
-/** Like the global `fetch`, but pays if the server answers 402. */
+/**
+ * Like the global `fetch`, but pays if the server answers 402.
+ * @example
+ * const pay = wallet.fetch({ maxPrice: 5 })
+ * const article = await (await pay(url)).text()
+ */
 export type PayingFetch = (input: string | URL | Request, init?: PaidRequestInit) => Promise<Response>
 
-/** In minor units. */
+/**
+ * The tokens in a wallet, in minor units.
+ * @example
+ * if (wallet.balance().available < 100) await wallet.withdraw(500)
+ */
 export interface WalletBalance {
   /** What the wallet can pay with now. */
   readonly available: number
@@ -40,6 +68,11 @@ export interface WalletBalance {
   readonly pledged: number
 }
 
+/**
+ * A payment in the history of a wallet.
+ * @example
+ * for (const { vendor, price, state } of await wallet.payments(10)) console.log(vendor, price, state)
+ */
 export interface WalletPayment {
   /** The payment's digest, by which the vendor knows it too. */
   readonly payment: string
@@ -52,6 +85,13 @@ export interface WalletPayment {
   readonly state: 'open' | 'delivered' | 'claim' | 'declined'
 }
 
+/**
+ * A user's wallet, open in this process.
+ * @example
+ * const wallet = await openWallet('.mupib/users/alice')
+ * console.log(wallet.name, wallet.balance())
+ * await wallet.close()
+ */
 export interface Wallet {
   /** The user's name. */
   readonly name: string
@@ -68,7 +108,11 @@ export interface Wallet {
   close(): Promise<void>
 }
 
-/** What `x402Client.register` of @x402/core takes. */
+/**
+ * What `x402Client.register` of @x402/core takes.
+ * @example
+ * const scheme: ClientScheme = clientScheme(wallet, { maxPrice: 5 })
+ */
 export interface ClientScheme {
   readonly scheme: 'exact'
   createPaymentPayload(
