@@ -7,6 +7,7 @@ import { keyOf, TestNetwork } from '../testing/network.ts'
 import { Hand } from '../testing/records.ts'
 import { Stall } from '../testing/stall.ts'
 import { eventually, until } from '../testing/waiting.ts'
+import { type SentMessage, sentMessages } from './monitoring/traffic.ts'
 import { ConsensusLoop } from './replica/consensus-loop.ts'
 import { Fetcher } from './sync/fetcher.ts'
 import { Transport } from './transport.ts'
@@ -23,6 +24,25 @@ it('wakes fetches when a peer can be asked, which is after its link is up', asyn
   })
   await net.start(0, 1)
   await eventually(() => expect(reachable).toEqual([1, 0]))
+})
+
+it('tells subscribers of each message that it sends, and counts the same', async () => {
+  const net = await TestNetwork.create({ validators: 2 })
+  const sent: SentMessage[] = []
+  const note = (message: unknown) => void sent.push(message as SentMessage)
+  sentMessages.subscribe(note)
+  onTestFinished(() => net.close().finally(() => void [sentMessages.unsubscribe(note), vi.restoreAllMocks()]))
+  const transports = vi.spyOn(Transport.prototype, 'start').mock.contexts as Transport[]
+  await net.start(0)
+  await net.start(1)
+  await (await net.client('bank')).submit(new Hand(net, 'bank').publication(1, 'ann').signed)
+  const [from, to] = [net.validator(0).name, [net.validator(1).name]]
+  expect(sent).toContainEqual(expect.objectContaining({ from, to, kind: 'vote', view: expect.any(Number) }))
+  expect(sent.map(({ kind }) => kind)).toEqual(expect.arrayContaining(['proposal', 'gossip', 'request', 'answer']))
+  for (const [kind, total] of transports[0]!.traffic.totals) {
+    const own = sent.filter(message => message.from === from && message.kind === kind)
+    expect(total).toEqual({ messages: own.length, bytes: own.reduce((sum, { bytes }) => sum + bytes, 0) })
+  }
 })
 
 it('a validator whose disk stalls says so, keeps little of a flood, and goes on afterwards', async () => {

@@ -35,6 +35,7 @@ import { createSessionServer, type Session, type SessionHandlers, type SessionSe
 import { codeOf, isDamage, isOfTheMoment, isSendersFault } from '../common/runtime/faults.ts'
 import { readPeers } from '../common/runtime/network-files.ts'
 import type { Level } from './monitoring/events.ts'
+import { Traffic } from './monitoring/traffic.ts'
 import type { Peers, Replica } from './replica/replica.ts'
 import type { Roster } from './roster.ts'
 import { topics } from './sync/announcements.ts'
@@ -74,6 +75,7 @@ const messageFrame = (message: Message): Uint8Array => {
 }
 
 export class Transport implements Peers {
+  readonly traffic = new Traffic(() => this.#roster)
   readonly #options: TransportOptions
   #host: Host | undefined
   #links: Links | undefined
@@ -140,6 +142,7 @@ export class Transport implements Peers {
       host,
       topics: Object.values(topics),
       onMessage: (peerId, bytes) => this.#onGossip(peerId, bytes),
+      onSent: (peerId, bytes) => this.traffic.sent([this.#roster.numberOf(peerId)], 'gossip', bytes),
     })
     await host.start()
     await this.#gossip.start()
@@ -229,11 +232,19 @@ export class Transport implements Peers {
   // Sending
 
   send(to: number, message: Message): void {
-    this.#links?.send(this.#peerIdOf(to), messageFrame(message))
+    this.#sendFrame(to, messageFrame(message), message)
   }
 
   broadcast(message: Message): void {
-    this.#links?.broadcast(messageFrame(message))
+    this.#sendFrame(undefined, messageFrame(message), message)
+  }
+
+  /** Sends a message of consensus or an announcement to one peer, or to all fellows. */
+  #sendFrame(to: number | undefined, frame: Uint8Array, message?: Message): void {
+    const peers: number[] = []
+    if (to === undefined) this.#links?.broadcast(frame, peerId => peers.push(this.#roster.numberOf(peerId)))
+    else if (this.#links?.send(this.#peerIdOf(to), frame)) peers.push(to)
+    this.traffic.sent(peers, message?.type ?? 'announcement', frame.length, message)
   }
 
   publish(topic: string, bytes: Uint8Array): void {
@@ -241,9 +252,7 @@ export class Transport implements Peers {
   }
 
   announce(digests: readonly Digest[], to?: number): void {
-    const frame = encodeConsensusFrame({ type: 'announcement', digests })
-    if (to === undefined) this.#links?.broadcast(frame)
-    else this.#links?.send(this.#peerIdOf(to), frame)
+    this.#sendFrame(to, encodeConsensusFrame({ type: 'announcement', digests }))
   }
 
   gossipSkipped(): number {
@@ -320,7 +329,9 @@ export class Transport implements Peers {
     const from = this.#roster.numberOf(peerId)
     const request = decodeFetchRequest(bytes)
     try {
-      return encodeFetchResponse(await this.#options.replica().answer(from, request))
+      const answer = encodeFetchResponse(await this.#options.replica().answer(from, request))
+      this.traffic.sent([from], 'answer', answer.length)
+      return answer
     } catch (error) {
       const code = codeOf(error)
       if (code !== 'refused' && code !== 'pruned') this.#options.failed(error)
@@ -331,7 +342,9 @@ export class Transport implements Peers {
   // Requests
 
   async request(peer: number, request: FetchRequest, patience: Patience): Promise<FetchResponse> {
-    const answer = await this.#requests!.request(this.#peerIdOf(peer), encodeFetchRequest(request), {
+    const bytes = encodeFetchRequest(request)
+    this.traffic.sent([peer], 'request', bytes.length)
+    const answer = await this.#requests!.request(this.#peerIdOf(peer), bytes, {
       ...patience,
       maxResponseBytes: limits.fetchBytes,
     }).catch(error => {

@@ -222,6 +222,7 @@ class Validator implements RunningValidator {
       limited: () => this.#replica.admission.limited(),
       budgetsSpent: () => this.#replica.executor.final.budgetsSpent(),
       gossipSkipped: () => this.#transport.gossipSkipped(),
+      sent: () => this.#transport.traffic.totals,
     })
   }
 

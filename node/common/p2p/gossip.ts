@@ -8,6 +8,7 @@ import { type Connection, type Stream, start, stop } from '@libp2p/interface'
 import { MupibError } from '../../../proto/errors.ts'
 import {
   capAnswers,
+  countFrames,
   decodeStrictly,
   forgetDeliveries,
   frameMessagesMax,
@@ -28,6 +29,8 @@ export interface GossipOptions {
   topics: readonly string[]
   /** Handles a new message from another validator, on any topic, and decides whether it is passed on. */
   onMessage: (peerId: string, bytes: Uint8Array) => Verdict | Promise<Verdict>
+  /** A frame of this many bytes was queued for a peer: own or forwarded messages, or gossipsub's control messages. */
+  onSent?: (peerId: string, bytes: number) => void
 }
 
 export interface Gossip {
@@ -198,6 +201,7 @@ export async function createGossip(options: GossipOptions): Promise<Gossip> {
           direction === 'outbound' && status === 'open' && sub.protocols.includes(protocol),
       )
   openStreamsApart(sub, outgoing)
+  if (options.onSent) countFrames(sub, options.onSent)
   forgetDeliveries(sub)
   decodeStrictly(sub)
   capAnswers(sub)

@@ -9,7 +9,7 @@ import type { TimeShares } from './time-shares.ts'
 
 /** What gossipsub 17 has beyond its interface. */
 interface Router {
-  readonly streamsOutbound: ReadonlyMap<string, unknown>
+  readonly streamsOutbound: Map<string, { pushPrefixed(frame: { readonly byteLength: number }): void }>
   readonly score: { readonly deliveryRecords: { clear(): void } }
   decodeRpc(bytes: Uint8Array): RPC
   handleIWant(peerId: string, wanted: RPC.ControlIWant[]): RPC.Message[]
@@ -41,6 +41,20 @@ export function openStreamsApart(sub: GossipSub, outgoing: (peerId: string) => r
     opening.add(peerId)
     // it logs its errors, and never rejects
     void create(peer, connection)!.finally(() => opening.delete(peerId))
+  }
+}
+
+/** Tells of every frame that gossipsub sends. It has no event for that, and only it knows who gets a message. */
+export function countFrames(sub: GossipSub, onSent: (peerId: string, bytes: number) => void): void {
+  const streams = routerOf(sub).streamsOutbound
+  const add = streams.set.bind(streams)
+  streams.set = (peerId, stream) => {
+    const push = stream.pushPrefixed.bind(stream)
+    stream.pushPrefixed = frame => {
+      push(frame)
+      onSent(peerId, frame.byteLength)
+    }
+    return add(peerId, stream)
   }
 }
 

@@ -29,8 +29,8 @@ export interface LinksOptions {
 export interface Links {
   /** Queues a frame, which must not change afterwards. Returns false if there is no link or it was just cut. */
   send(peerId: string, frame: Uint8Array): boolean
-  /** Sends to all linked validators and standbys, and returns their number. */
-  broadcast(frame: Uint8Array): number
+  /** Sends to all linked validators and standbys, tells `onSent` of each, and returns their number. */
+  broadcast(frame: Uint8Array, onSent?: (peerId: string) => void): number
   linkedPeers(): string[]
   /** Bytes waiting for a peer. */
   bufferedBytes(peerId: string): number
@@ -98,10 +98,13 @@ export async function createLinks(options: LinksOptions): Promise<Links> {
 
   return {
     send: (peerId, frame) => outgoing.get(peerId)?.send(frame) ?? false,
-    broadcast(frame) {
+    broadcast(frame, onSent) {
       let sent = 0
       for (const [peerId, stream] of [...outgoing.entries()])
-        if (host.roleOf(peerId) === 'validator' && stream.send(frame)) sent += 1
+        if (host.roleOf(peerId) === 'validator' && stream.send(frame)) {
+          sent += 1
+          onSent?.(peerId)
+        }
       return sent
     },
     linkedPeers: () => [...outgoing.entries()].map(([peerId]) => peerId),

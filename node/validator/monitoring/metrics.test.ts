@@ -21,6 +21,7 @@ const metrics = new Metrics({
   limited: () => [{ client: 'auditor', reason: 'pending_quota', records: 3 }],
   budgetsSpent: () => new Map([['auditor', 0.25]]),
   gossipSkipped: () => 6,
+  sent: () => new Map([['vote', { messages: 3, bytes: 450 }]]),
   viewTimeoutMs: () => 1_000,
   clockOffsetMs: () => clockOffsetMs,
 })
@@ -32,6 +33,7 @@ it('what counts is a counter called _total, and nothing else is', async () => {
   expect(types.length).toBeGreaterThan(10)
   for (const [name, type] of types) expect([name, name!.endsWith('_total')]).toEqual([name, type === 'counter'])
   expect(text).toMatch(/^mupib_gossip_skipped_total 6$/m)
+  expect(text).toMatch(/^mupib_sent_bytes_total{kind="vote"} 450$/m)
   expect(text).toMatch(/^mupib_client_budget_spent{client="auditor"} 0.25$/m)
 })
 

@@ -9,6 +9,7 @@ import { refusals } from '../../../proto/verdict.ts'
 import { addFormerNames, type Measured, measureProgram } from '../../common/http/program-metrics.ts'
 import type { LimitedClient } from '../mempool/admission.ts'
 import type { Commit } from '../replica/executor.ts'
+import type { SentTotals } from './traffic.ts'
 
 /** Values read at scrape time rather than counted. */
 export interface Gauges extends Measured {
@@ -24,6 +25,7 @@ export interface Gauges extends Measured {
   /** The part of a day's budget that clients have spent. */
   budgetsSpent(): ReadonlyMap<string, number>
   gossipSkipped(): number
+  sent(): SentTotals
 }
 
 const viewEnds: readonly string[] = ['notarized', 'nullified', 'timedOut', 'skipped']
@@ -58,8 +60,23 @@ export class Metrics {
     for (const code of [...errorCodes, 'false_answer', 'bad_request']) this.#refused.inc({ code }, 0)
   }
 
+  #countSent(sent: () => SentTotals): void {
+    for (const unit of ['messages', 'bytes'] as const)
+      new prometheus.Counter({
+        name: `mupib_sent_${unit}_total`,
+        help: `Number of ${unit} sent to other nodes, by kind of message`,
+        labelNames: ['kind'],
+        registers: [this.registry],
+        collect() {
+          this.reset()
+          for (const [kind, total] of sent()) this.inc({ kind }, total[unit])
+        },
+      })
+  }
+
   constructor(gauges: Gauges) {
     this.#startAtZero()
+    this.#countSent(gauges.sent)
     this.#countedHeight = gauges.height()
     measureProgram(this.registry, gauges)
     addFormerNames(this.registry)
