@@ -1,4 +1,6 @@
 // Drives the command line of a checkout, today's or a release's, as a user's script would.
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
 import { MupibError } from '../../proto/errors.ts'
 import { runToEnd } from '../shared/run-program.ts'
 
@@ -36,6 +38,30 @@ export class CommandLine {
     const answer = { command, output: JSON.parse(output || errors) as unknown }
     this.answers.push(answer)
     return answer.output
+  }
+
+  /** Runs a server for as long as `use` takes, which gets the first address that the server prints. */
+  async whileServing(command: string, use: (origin: string) => Promise<void>): Promise<void> {
+    const child = spawn(process.execPath, [this.#program, ...command.split(' ')], {
+      cwd: this.folder,
+      stdio: ['ignore', 'ignore', 'pipe'],
+    })
+    const closed = once(child, 'close')
+    let errors = ''
+    const printed = new Promise<string>((resolve, reject) => {
+      child.stderr.on('data', chunk => {
+        errors += chunk
+        const origin = /(http:\S+)\s/.exec(errors)?.[1]
+        if (origin) resolve(origin)
+      })
+      closed.then(() => reject(new MupibError('refused', `"mupib ${command}" ended: ${errors}`)), reject)
+    })
+    try {
+      await use(await printed)
+    } finally {
+      child.kill()
+      await closed
+    }
   }
 
   #spawn(command: string): ReturnType<typeof runToEnd> {

@@ -2,10 +2,9 @@
 import * as fs from 'node:fs'
 import * as path from 'node:path'
 import type { Answer, CommandLine } from './command-line.ts'
-
-/** As long as the root certificate of a new network lasts, and the longest life that a bank can give its tokens. */
-const lifeDays = 3_650
-const dayMs = 86_400_000
+import { addUser, configure, lifeDays, longLife, read, renewVendor, write } from './history-parts.ts'
+import { playLaterHistory, shortLife, storeCopies } from './later-history.ts'
+import type { Stock } from './stored-network.ts'
 
 /** vendor-2 leaves the bank's signatures to the ledger, so altered and forged tokens get as far as a verdict. */
 const cheats = `time,user,vendor,item,price,behaviour
@@ -18,46 +17,27 @@ const cheats = `time,user,vendor,item,price,behaviour
 /** Files outside the network's folder that `mupib verify` checks. */
 const verifiable = 'verifiable'
 
-function write({ folder }: CommandLine, file: string, value: unknown): void {
-  fs.writeFileSync(path.join(folder, file), typeof value === 'string' ? value : `${JSON.stringify(value, null, 2)}\n`)
-}
-
-const read = ({ folder }: CommandLine, file: string): Record<string, unknown> =>
-  JSON.parse(fs.readFileSync(path.join(folder, file), 'utf8'))
-
-function configure(mupib: CommandLine, party: string, settings: object): void {
-  const config = `.mupib/${party}/config.json`
-  write(mupib, config, { ...read(mupib, config), ...settings })
-}
-
-/** Issues a long-lived certificate for the key of a vendor or a user, and returns its file. */
-async function reissue(mupib: CommandLine, role: 'vendor' | 'user', name: string): Promise<string> {
-  const { publicKey } = read(mupib, `.mupib/${role}s/${name}/key.json`)
-  const out = `issued/${name}`
-  await mupib.run(`authority issue ${name} --role ${role} --public-key ${publicKey} --days ${lifeDays} --out ${out}`)
-  return `${out}/certificate.pem`
-}
-
-async function foundLastingNetwork(mupib: CommandLine): Promise<void> {
-  await mupib.run('testnet up --detach --block-size 10')
-  for (const member of ['bank', 'auditor'])
-    await mupib.run(`authority renew ${member} --days ${lifeDays} --out .mupib/${member}/certificate.pem`)
+/** Founds a network whose tokens may expire within seconds. No flag sets that, so it starts anew from an edited genesis. */
+async function found(mupib: CommandLine): Promise<void> {
+  await mupib.run('testnet up --detach --block-size 10 --denominations --currency EUR')
   await mupib.run('testnet down')
-  for (const vendor of ['vendor-1', 'vendor-2']) {
-    const certificate = path.join(mupib.folder, await reissue(mupib, 'vendor', vendor))
-    fs.copyFileSync(certificate, path.join(mupib.folder, `.mupib/vendors/${vendor}/certificate.pem`))
-  }
-  configure(mupib, 'bank', { lifetime: { payByMs: lifeDays * dayMs } })
-  configure(mupib, 'vendors/vendor-2', { checkTokens: false })
+  const genesis = read(mupib, '.mupib/genesis.json')
+  const timing = { ...(genesis.timing as object), settlementMs: shortLife.settlementMs }
+  write(mupib, '.mupib/genesis.json', { ...genesis, timing })
+  for (const entry of fs.readdirSync(mupib.folder, { recursive: true, encoding: 'utf8' }))
+    if (/\/(store|channels)$/.test(entry)) fs.rmSync(path.join(mupib.folder, entry), { recursive: true })
   await mupib.run('testnet up --detach')
 }
 
-async function addUser(mupib: CommandLine, name: string, deposit: number, tokens: number): Promise<void> {
-  await mupib.run(`user create ${name}`)
-  await mupib.run(`user renew ${await reissue(mupib, 'user', name)} --user ${name}`)
-  await mupib.run(`bank open ${name}`)
-  await mupib.run(`bank deposit ${name} ${deposit}`)
-  await mupib.run(`user withdraw --user ${name} --count ${tokens}`)
+/** Gives certificates and new tokens the longest life. */
+async function makeLasting(mupib: CommandLine): Promise<void> {
+  for (const member of ['bank', 'auditor'])
+    await mupib.run(`authority renew ${member} --days ${lifeDays} --out .mupib/${member}/certificate.pem`)
+  await mupib.run('testnet down')
+  for (const vendor of ['vendor-1', 'vendor-2']) await renewVendor(mupib, vendor)
+  configure(mupib, 'bank', { lifetime: longLife })
+  configure(mupib, 'vendors/vendor-2', { checkTokens: false })
+  await mupib.run('testnet up --detach')
 }
 
 /** Leaves alice with 83 tokens, 360 in her account and 5 of 50 payments made in a channel, and bob with a backup. */
@@ -84,12 +64,10 @@ async function cheat(mupib: CommandLine): Promise<void> {
   await mupib.run(`auditor trust mallory --out ${verifiable}/trust.json`)
   for (const [index, { id, kind }] of (await mupib.run<{ id: string; kind: string }[]>('evidence list')).entries())
     write(mupib, `${verifiable}/evidence-${index + 1}-${kind}.json`, await mupib.run(`evidence show ${id}`))
-  for (const file of ['cheats.csv', 'issued', `${verifiable}/genesis.json`])
-    fs.rmSync(path.join(mupib.folder, file), { recursive: true })
 }
 
 /** Asks for everything that later versions must still find. No answer may depend on the time or on a process. */
-async function takeStock(mupib: CommandLine): Promise<Answer[]> {
+async function takeStock(mupib: CommandLine, more: readonly string[]): Promise<Answer[]> {
   const blocks = await mupib.run<{ tokens: { serial: string; verdict: string }[] }[]>('auditor blocks')
   const duplicate = blocks.flatMap(({ tokens }) => tokens).find(({ verdict }) => verdict === '10')!
   const files = fs.readdirSync(path.join(mupib.folder, verifiable)).sort()
@@ -110,20 +88,30 @@ async function takeStock(mupib: CommandLine): Promise<Answer[]> {
     // spent, returned, unused, and spent twice
     ...['bank-1-0', 'bank-1-7', 'bank-1-99', duplicate.serial].map(serial => `token show ${serial}`),
     ...files.map(file => `verify ${verifiable}/${file} --genesis .mupib/genesis.json`),
+    ...more,
   ]
   const answers: Answer[] = []
   for (const command of commands) answers.push({ command, output: await mupib.run(command) })
   return answers
 }
 
-/** Makes the network in `.mupib` of the working folder and stops it. Returns what the release said about it last. */
-export async function playHistory(mupib: CommandLine): Promise<Answer[]> {
+/**
+ * Makes the network in `.mupib` of the working folder and stops it. Returns the release's last answers about it.
+ * `postgres` is the URL of an empty database.
+ */
+export async function playHistory(mupib: CommandLine, postgres: string): Promise<Pick<Stock, 'answers' | 'checks'>> {
+  let answers: Answer[]
   try {
-    await foundLastingNetwork(mupib)
+    await found(mupib)
+    await makeLasting(mupib)
     await trade(mupib)
     await cheat(mupib)
-    return await takeStock(mupib)
+    const more = await playLaterHistory(mupib, postgres)
+    for (const file of ['cheats.csv', 'charter.json', 'issued', `${verifiable}/genesis.json`])
+      fs.rmSync(path.join(mupib.folder, file), { recursive: true })
+    answers = await takeStock(mupib, more)
   } finally {
     await mupib.run('testnet down')
   }
+  return { answers, checks: await storeCopies(mupib, postgres) }
 }

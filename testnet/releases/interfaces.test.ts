@@ -5,7 +5,7 @@ import { Option } from 'commander'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { Command } from '../../cli/terminal/program.ts'
 import { openScratch } from '../shared/scratch.ts'
-import { addTo, commandEntries, goneFrom, packageEntries } from './interfaces.ts'
+import { addTo, commandEntries, missingFrom, packageEntries } from './interfaces.ts'
 
 async function fileWith(name: string, text: string) {
   const { folder, remove } = await openScratch('interfaces')
@@ -21,25 +21,37 @@ function offeredWith(flag: string) {
 }
 
 describe('a list of interfaces', () => {
-  it('names what is gone after a hidden flag was renamed, also once the new name is recorded', async () => {
+  it('names what is missing after a hidden flag was renamed, also once the new name is recorded', async () => {
     const list = await fileWith('list.txt', '')
     addTo(list, offeredWith('--old'))
-    expect(goneFrom(list, offeredWith('--old'))).toEqual([])
+    expect(missingFrom(list, offeredWith('--old'))).toEqual([])
 
-    const gone = ['command shop buy --old', 'command shop pay --old']
-    expect(goneFrom(list, offeredWith('--new'))).toEqual(gone)
+    const missing = ['command shop buy --old', 'command shop pay --old']
+    expect(missingFrom(list, offeredWith('--new'))).toEqual(missing)
     expect(addTo(list, offeredWith('--new'))).toEqual(['command shop buy --new', 'command shop pay --new'])
-    expect(goneFrom(list, offeredWith('--new'))).toEqual(gone)
+    expect(missingFrom(list, offeredWith('--new'))).toEqual(missing)
   })
 
-  it('takes the names that a package exports from its modules', async () => {
-    const exports = { '.': { import: './entry.js' }, './data/*': './data/*.json', './private': null }
+  it('takes the names that a package exports from its modules and declarations', async () => {
+    const exports = {
+      '.': { types: './entry.d.ts', import: './entry.js' },
+      './data/*': './data/*.json',
+      './private': null,
+    }
     const file = await fileWith('package.json', JSON.stringify({ type: 'module', scripts: { start: 'x' }, exports }))
     fs.writeFileSync(path.join(file, '../entry.js'), 'export const pay = 1')
+    fs.writeFileSync(
+      path.join(file, '../entry.d.ts'),
+      "export { type A as Sale, pay };\nexport type * from './more.js';",
+    )
+    fs.writeFileSync(path.join(file, '../more.d.ts'), 'interface Hidden {}\nexport interface Till {}')
     expect(await packageEntries(pathToFileURL(file))).toEqual([
       'script start',
       'export .',
       'export . pay',
+      'declared . Sale',
+      'declared . pay',
+      'declared . Till',
       'export ./data/*',
     ])
   })

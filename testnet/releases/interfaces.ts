@@ -39,7 +39,18 @@ function moduleOf(target: unknown): string | undefined {
   return conditions ? moduleOf(conditions.import ?? conditions.default) : undefined
 }
 
-/** Lists the scripts, programs and exports of a package, and the names that each exported module offers. */
+/** Returns the names that a file of declarations exports, in the forms that the compiler writes. */
+function declaredNames(file: URL): string[] {
+  const text = fs.readFileSync(file, 'utf8')
+  const matches = (pattern: RegExp): string[] => [...text.matchAll(pattern)].map(([, found]) => found!)
+  return [
+    ...matches(/^export (?:declare )?(?:interface|type|class|function|const) (\w+)/gm),
+    ...matches(/^export (?:type )?\{([^}]*)\}/gm).flatMap(list => list.match(/\w+(?=\s*(,|$))/g) ?? []),
+    ...matches(/^export (?:type )?\* from '(.+)\.js'/gm).flatMap(from => declaredNames(new URL(`${from}.d.ts`, file))),
+  ]
+}
+
+/** Lists the scripts, programs and exports of a package, and the values and types that each exported module offers. */
 export async function packageEntries(file: URL): Promise<string[]> {
   const { scripts = {}, bin = {}, exports = {} } = JSON.parse(fs.readFileSync(file, 'utf8'))
   const hasSubpaths = Object.keys(exports).every(key => key.startsWith('.')) && typeof exports === 'object'
@@ -52,6 +63,8 @@ export async function packageEntries(file: URL): Promise<string[]> {
     const module = moduleOf(target)
     const names = module === undefined ? [] : Object.keys(await import(new URL(module, file).href))
     entries.push(`export ${subpath}`, ...names.map(name => `export ${subpath} ${name}`))
+    const { types } = target as { readonly types?: string }
+    if (types) entries.push(...declaredNames(new URL(types, file)).map(name => `declared ${subpath} ${name}`))
   }
   return entries
 }
@@ -124,7 +137,7 @@ const listedIn = (file: string): string[] =>
     .filter(line => line !== '' && !line.startsWith('#'))
 
 /** Returns the entries of a list that are not offered any more. */
-export const goneFrom = (file: string, offered: ReadonlySet<string>): string[] =>
+export const missingFrom = (file: string, offered: ReadonlySet<string>): string[] =>
   listedIn(file).filter(entry => !offered.has(entry))
 
 /** Adds what is offered to a list, which keeps all that it has. Returns the new entries. */

@@ -3,6 +3,7 @@ import * as fs from 'node:fs'
 import * as path from 'node:path'
 import { errorText, exitCodeOf } from '../../node/common/runtime/errors.ts'
 import { MupibError } from '../../proto/errors.ts'
+import { PostgresServer } from '../postgres/server.ts'
 import { inScratch } from '../shared/scratch.ts'
 import { CommandLine } from './command-line.ts'
 import { playHistory } from './history.ts'
@@ -60,10 +61,11 @@ async function makeNetwork(given: string): Promise<string> {
     const { bin } = JSON.parse(fs.readFileSync(path.join(checkout, 'package.json'), 'utf8'))
     const folder = path.join(scratch, 'stored')
     fs.mkdirSync(folder)
-    progress('founding a network and trading on it; this takes a minute or two')
+    progress('founding a network and trading on it; this takes a few minutes')
     const madeAt = new Date().toISOString()
-    const answers = await playHistory(new CommandLine(path.join(checkout, bin.mupib), folder))
-    const stock: Stock = { commit, madeAt, answers }
+    const mupib = new CommandLine(path.join(checkout, bin.mupib), folder)
+    const postgres = await PostgresServer.open()
+    const stock: Stock = { commit, madeAt, ...(await playHistory(mupib, postgres.url).finally(() => postgres.close())) }
     fs.writeFileSync(path.join(folder, stockFile), `${JSON.stringify(stock, null, 2)}\n`)
     const draft = path.join(scratch, path.basename(archive))
     await pack(folder, draft, [scratch, checkout])

@@ -1,6 +1,6 @@
 // Today's program on the network of each release. Each is started once; history.ts and visit.ts explain the amounts.
 import { beforeAll, describe, expect, it } from 'vitest'
-import { goneFrom, listFile, offeredInterfaces } from './interfaces.ts'
+import { listFile, missingFrom, offeredInterfaces } from './interfaces.ts'
 import { storedReleases } from './stored-network.ts'
 import { type Visit, visit } from './visit.ts'
 
@@ -15,8 +15,8 @@ beforeAll(async () => {
 const withoutProse = (output: unknown): object =>
   JSON.parse(JSON.stringify(output), (key, value) => (key === 'statement' ? undefined : value))
 
-it('has the first stored network', () => {
-  expect(releases).toContain('7235c2e')
+it('has the stored network of each release', () => {
+  expect(releases).toEqual(expect.arrayContaining(['7235c2e', 'ebb2ebd']))
 })
 
 describe.each(releases)('the stored network of %s', release => {
@@ -70,6 +70,6 @@ describe.each(releases)('the stored network of %s', release => {
 })
 
 it('still offers every interface in the list', async () => {
-  const gone = goneFrom(listFile, await offeredInterfaces([...visits.values()]))
-  expect(gone, 'programs rely on these: keep them, as hidden aliases if they have new names').toEqual([])
+  const missing = missingFrom(listFile, await offeredInterfaces([...visits.values()]))
+  expect(missing, 'programs rely on these: keep them, as hidden aliases if they have new names').toEqual([])
 })

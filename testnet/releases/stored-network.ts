@@ -25,11 +25,13 @@ export const storedReleases = (): string[] =>
 /** The file in an archive that holds its `Stock`. */
 export const stockFile = 'stock.json'
 
-/** What a release said about its network just before it was stopped. */
+/** What a release reported about its network when it stored it. */
 export interface Stock {
   readonly commit: string
   readonly madeAt: string
   readonly answers: readonly Answer[]
+  /** The answers to `node check` on the stopped network. 7235c2e has none. */
+  readonly checks?: readonly Answer[]
 }
 
 /** A copy of a stored network that runs. history.ts tells what has happened on it. */
@@ -49,15 +51,20 @@ export async function runTool(cwd: string, tool: string, ...args: readonly strin
   return output.trim()
 }
 
-/** Unpacks a release's network into a scratch folder and starts it on free ports. */
-export async function startStoredNetwork(release: string): Promise<StoredNetwork> {
+/** Unpacks a release's network into a scratch folder, lets `prepare` change it, and starts it on free ports. */
+export async function startStoredNetwork(
+  release: string,
+  prepare?: (mupib: CommandLine, stock: Stock) => Promise<void>,
+): Promise<StoredNetwork> {
   const { folder, remove } = await openScratch('release')
   try {
     await runTool(folder, 'tar', '-xzf', archiveOf(release))
     const stock = JSON.parse(fs.readFileSync(path.join(folder, stockFile), 'utf8')) as Stock
+    const mupib = new CommandLine(programFile, folder)
+    await prepare?.(mupib, stock)
     const network = await upNetwork(path.join(folder, '.mupib'), {}, () => {})
     const close = (): Promise<void> => network.stop().finally(remove)
-    return { network, stock, mupib: new CommandLine(programFile, folder), close }
+    return { network, stock, mupib, close }
   } catch (error) {
     await remove()
     throw error

@@ -1,0 +1,42 @@
+// The steps that both halves of a stored network's history use.
+import * as fs from 'node:fs'
+import * as path from 'node:path'
+import type { CommandLine } from './command-line.ts'
+
+/** As long as the root certificate of a new network lasts, and the longest life that a bank can give its tokens. */
+export const lifeDays = 3_650
+export const longLife = { payByMs: lifeDays * 86_400_000 }
+
+export function write({ folder }: CommandLine, file: string, value: unknown): void {
+  fs.writeFileSync(path.join(folder, file), typeof value === 'string' ? value : `${JSON.stringify(value, null, 2)}\n`)
+}
+
+export const read = ({ folder }: CommandLine, file: string): Record<string, unknown> =>
+  JSON.parse(fs.readFileSync(path.join(folder, file), 'utf8'))
+
+export function configure(mupib: CommandLine, party: string, settings: object): void {
+  const config = `.mupib/${party}/config.json`
+  write(mupib, config, { ...read(mupib, config), ...settings })
+}
+
+/** Issues a long-lived certificate for the key of a vendor or a user, and returns its file. */
+async function reissue(mupib: CommandLine, role: 'vendor' | 'user', name: string): Promise<string> {
+  const { publicKey } = read(mupib, `.mupib/${role}s/${name}/key.json`)
+  const out = `issued/${name}`
+  await mupib.run(`authority issue ${name} --role ${role} --public-key ${publicKey} --days ${lifeDays} --out ${out}`)
+  return `${out}/certificate.pem`
+}
+
+/** Gives a vendor whose till is stopped a long-lived certificate. */
+export async function renewVendor(mupib: CommandLine, name: string): Promise<void> {
+  const certificate = path.join(mupib.folder, await reissue(mupib, 'vendor', name))
+  fs.copyFileSync(certificate, path.join(mupib.folder, `.mupib/vendors/${name}/certificate.pem`))
+}
+
+export async function addUser(mupib: CommandLine, name: string, deposit: number, tokens: number): Promise<void> {
+  await mupib.run(`user create ${name}`)
+  await mupib.run(`user renew ${await reissue(mupib, 'user', name)} --user ${name}`)
+  await mupib.run(`bank open ${name}`)
+  await mupib.run(`bank deposit ${name} ${deposit}`)
+  await mupib.run(`user withdraw --user ${name} --count ${tokens}`)
+}
