@@ -21,3 +21,19 @@ test.each([
     expect(fs.existsSync(out) ? fs.readdirSync(out) : undefined).toEqual(left)
   }),
 )
+
+test.each([
+  [[], undefined],
+  [['run/logs/v1.jsonl'], ['run']],
+])('a refused run leaves no empty folder, and keeps %j', (written, left) =>
+  inScratch('folder', async dir => {
+    const out = path.join(dir, 'out')
+    const running = inFolder(out, '', async folder => {
+      for (const own of ['run/logs', 'runs/1/run']) fs.mkdirSync(path.join(folder, own), { recursive: true })
+      for (const name of written) fs.writeFileSync(path.join(folder, name), '')
+      throw new MupibError('usage', 'refused')
+    })
+    await expect(running).rejects.toThrow('refused')
+    expect(fs.existsSync(out) ? fs.readdirSync(out) : undefined).toEqual(left)
+  }),
+)

@@ -1,5 +1,5 @@
 // The output folder of a run: its report as JSON and HTML, its history, and the experiment file as it was run.
-import { mkdirSync, rmSync } from 'node:fs'
+import { mkdirSync, readdirSync, rmSync } from 'node:fs'
 import * as path from 'node:path'
 import { checkFree } from '../../cli/terminal/output-paths.ts'
 import { removeIfEmpty, statOf, writeAtomic } from '../../node/common/runtime/files.ts'
@@ -35,9 +35,17 @@ export function createFolder(asked: string | undefined, name: string): string {
  */
 export const workFolders = { run: 'run', kept: 'runs' } as const
 
+/** Removes a folder and the folders in it, as far as they hold no file. */
+function removeEmptyFolders(folder: string): void {
+  if (!statOf(folder)?.isDirectory()) return
+  for (const entry of readdirSync(folder, { withFileTypes: true }))
+    if (entry.isDirectory()) removeEmptyFolders(path.join(folder, entry.name))
+  removeIfEmpty(folder)
+}
+
 /**
  * Runs `work` in an output folder. If the run is interrupted, removes its work folders, but keeps files that others put
- * there.
+ * there. After any other error, logs stay; empty folders go, because they would block the next try with the same `--out`.
  */
 export async function inFolder<T>(
   asked: string | undefined,
@@ -49,11 +57,13 @@ export async function inFolder<T>(
   try {
     return await work(folder)
   } catch (error) {
-    if (error instanceof MupibError && error.code === 'stopped') {
-      for (const inner of Object.values(workFolders)) rmSync(path.join(folder, inner), { recursive: true, force: true })
-      if (!isFound) removeIfEmpty(folder)
-      if (asked === undefined) removeIfEmpty(defaultParent)
+    const isInterrupted = error instanceof MupibError && error.code === 'stopped'
+    for (const inner of Object.values(workFolders)) {
+      if (isInterrupted) rmSync(path.join(folder, inner), { recursive: true, force: true })
+      else removeEmptyFolders(path.join(folder, inner))
     }
+    if (!isFound) removeIfEmpty(folder)
+    if (asked === undefined) removeIfEmpty(defaultParent)
     throw error
   }
 }

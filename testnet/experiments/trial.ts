@@ -4,6 +4,7 @@ import { quoted } from '../../cli/terminal/advice.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { pathText } from './file/schema.ts'
 import { type Setting, withSettings } from './file/settings.ts'
+import { addedIn } from './file/validators.ts'
 import type { Experiment } from './library.ts'
 import type { EngineName } from './support.ts'
 
@@ -21,9 +22,19 @@ export interface Trial {
   readonly command: string
 }
 
-/** The trial of an experiment with some values set. Throws as withSettings does. */
+/** A simulation's cost grows with the square of its validators. With 100, the shortest run takes gigabytes of memory. */
+const simulatedValidatorsMax = 64
+
+/** The trial of an experiment with some values set. Throws as withSettings does, and `usage` for too large a network. */
 export function trialOf(experiment: Experiment, settings: readonly Setting[], engine: EngineName, seed: number): Trial {
-  const { text, file } = withSettings(experiment, settings)
+  const { text, file, manifest } = withSettings(experiment, settings)
+  const validators = manifest.network.validators + addedIn(manifest).length
+  if (engine === 'simulated' && validators > simulatedValidatorsMax)
+    throw new MupibError(
+      'usage',
+      `${validators} validators are too many to simulate: the limit is ${simulatedValidatorsMax}`,
+      { hint: 'use fewer, or --real on a machine that has room for so many processes' },
+    )
   const sets = settings.map(({ path, value }) => `--set ${quoted(`${pathText(path)}=${value}`)}`)
   const command = ['mupib experiment run', quoted(experiment.reference), ...sets, `--${engine} --seed ${seed}`].join(
     ' ',

@@ -3,6 +3,7 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import * as fs from 'node:fs'
 import type * as net from 'node:net'
+import { following } from '../../node/common/runtime/deadline.ts'
 import { toMupibError } from '../../node/common/runtime/errors.ts'
 import { type RunInfo, readRunFile } from '../../node/common/runtime/run-file.ts'
 import { type ErrorCode, MupibError } from '../../proto/errors.ts'
@@ -100,7 +101,7 @@ export async function startProcess(
   const failure = (reason: string, code: ErrorCode): MupibError =>
     startFailure(actor, reason, code, lastLogLines(actor, 40, logStart))
   let timer: NodeJS.Timeout | undefined
-  const settled = new AbortController()
+  const stop = signal && following(signal)
   try {
     const run = await new Promise<RunInfo>((resolve, reject) => {
       const look = (): void => {
@@ -114,7 +115,7 @@ export async function startProcess(
       watcher.on('change', look)
       watcher.on('error', reject)
       timer = setTimeout(() => reject(failure(`not ready after ${limitMs / 1000} s`, 'timeout')), limitMs)
-      signal?.addEventListener('abort', () => reject(signal.reason), { once: true, signal: settled.signal })
+      stop?.signal.addEventListener('abort', () => reject(stop.signal.reason))
       void ended.then(({ exitCode, signal: cause }) =>
         reject(failure(cause === null ? `it ended with exit code ${exitCode}` : `it was ended by ${cause}`, 'refused')),
       )
@@ -129,7 +130,7 @@ export async function startProcess(
     throw error
   } finally {
     clearTimeout(timer)
-    settled.abort()
+    stop?.abort()
     watcher.close()
   }
 }

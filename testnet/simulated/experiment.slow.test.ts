@@ -4,6 +4,7 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { collectGarbage } from '../../node/testing/garbage.ts'
+import { MupibError } from '../../proto/errors.ts'
 import { check } from '../experiments/checkers/index.ts'
 import type { Engine, EngineRun } from '../experiments/engine.ts'
 import { actionNames, manifestSchema } from '../experiments/file/manifest.ts'
@@ -52,6 +53,21 @@ describe('an experiment in a simulated world', () => {
     expect(other.traceHash).not.toBe(first.traceHash)
   })
 
+  it.for([1, 2, 3])('stops at once if it is interrupted while a process of the world runs (%i)', async lines => {
+    const stop = new AbortController()
+    const stopped = new MupibError('stopped', 'interrupted')
+    const afterwards: string[] = []
+    let left = lines
+    const progress = (line: string): void => {
+      if (stop.signal.aborted) afterwards.push(line)
+      // A real signal comes between two events, and so does this one.
+      else if (--left === 0) setImmediate(() => stop.abort(stopped))
+    }
+    const running = simulatedEngine(manifestOf({}), { ...options, seed: 3, progress, signal: stop.signal })
+    await expect(running).rejects.toMatchObject({ code: 'stopped' })
+    expect(afterwards).toEqual([])
+  })
+
   it('comes out the same in a new process, in another time zone and language', () =>
     inScratch('elsewhere', async folder => {
       const file = join(folder, 'test.yaml')
@@ -87,6 +103,19 @@ describe('an experiment in a simulated world', () => {
     { network: { validators: 32 }, faults: [{ isolate: { nodes: 'v1' } }] },
   ])('is refused if it needs a relay and is too large for one', async parts => {
     await expect(run(parts)).rejects.toMatchObject({ code: 'usage' })
+  })
+
+  it('starts more than ten validators without a warning from Node', async () => {
+    const warnings: Error[] = []
+    const note = (warning: Error) => void warnings.push(warning)
+    process.on('warning', note)
+    onTestFinished(() => void process.off('warning', note))
+    const stop = new AbortController()
+    const progress = (line: string) => void (line.startsWith('bank: ready') && stop.abort(new Error('started')))
+    const manifest = manifestOf({ network: { validators: 12 } })
+    const starting = simulatedEngine(manifest, { ...options, seed: 3, progress, signal: stop.signal })
+    await expect(starting).rejects.toThrow('started')
+    expect(warnings).toEqual([])
   })
 
   it('leaves nothing in memory, so that a search can run thousands', async () => {

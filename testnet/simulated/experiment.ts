@@ -27,6 +27,7 @@ interface SimulatedOptions extends EngineOptions {
 
 /** Runs an experiment. The same manifest and seed give the same history and trace hash everywhere. Throws as the engine. */
 export const runSimulated = async (manifest: Manifest, options: SimulatedOptions): Promise<EngineRun> => {
+  const { signal } = options
   const scheduler = new Scheduler(options.worldSeed ?? options.seed, 'streams', manifest.network.processors)
   let result: EngineRun | undefined
   let failure: { readonly error: unknown } | undefined
@@ -50,7 +51,9 @@ export const runSimulated = async (manifest: Manifest, options: SimulatedOptions
     worldFiles().makeFolder('/run')
     runner.life.onError = fail
     scheduler.after(0, runner.life, () => {
-      realEngine(manifest, { ...options, progress, folder: '/run' }).then(run => {
+      // The caller's signal stays outside: its listeners would run as whichever process had the last event. A world
+      // leaves nothing to clean up, so an interrupt just ends it.
+      realEngine(manifest, { ...options, progress, folder: '/run', signal: new AbortController().signal }).then(run => {
         result = run
       }, fail)
     })
@@ -61,13 +64,14 @@ export const runSimulated = async (manifest: Manifest, options: SimulatedOptions
     const { warmUp, faults, settle, rest = 0 } = manifest.phases
     const { each = 0, lasts = 0, window = 0 } = manifest.load.channels ?? {}
     const until = warmUp + faults + settle + rest + each * (lasts + window) + othersMs
-    const isDone = (): boolean => result !== undefined || failure !== undefined
+    const isDone = (): boolean => result !== undefined || failure !== undefined || signal.aborted
     await scheduler.run({ until, eventsMax: options.eventsMax ?? Number.POSITIVE_INFINITY, isDone })
   } finally {
     freeHttp()
     freeSignals()
     process.off('unhandledRejection', onError).off('uncaughtException', onError)
   }
+  signal.throwIfAborted()
   if (failure) throw failure.error
   if (!result)
     throw new Error(`the experiment does not end in ${Math.round(scheduler.now)} ms and ${scheduler.events} events`)

@@ -59,10 +59,13 @@ function choose(issue: z.core.$ZodIssueInvalidUnion): Flaw[] {
   const known = issue.errors.flat().find(inner => inner.code === 'invalid_value' && inner.values.length > 1)
   if (known && typeof issue.input === 'string')
     return flawOf({ ...within(issue.path, known), input: issue.input } as Issue)
+  // The alternative that knows the written keys is meant, however many problems their values have.
+  const strangeKeys = (flaws: readonly Flaw[]): number =>
+    flaws.filter(flaw => flaw.isKey && flaw.path.length === path.length + 1).length
   const near = issue.errors
     .filter(issues => !issues.some(isAtRoot))
     .map(issues => flawsOf(issues.map(inner => within(issue.path, inner))))
-    .toSorted((a, b) => a.length - b.length)
+    .toSorted((a, b) => strangeKeys(a) - strangeKeys(b) || a.length - b.length)
   if (near[0]) return near[0]
   const expected = issue.errors.flat().map(inner => {
     if (inner.code === 'invalid_value') return inner.values.map(String).join(' or ')
@@ -85,7 +88,11 @@ function missing(path: Path): Flaw {
 function unknownKeys(path: Path, keys: readonly string[]): Flaw[] {
   const known = [...new Set(keysAt(path))]
   const what = isFault(path) ? 'no fault and no key of one' : 'no key that is known here'
-  return keys.map(key => ({ path: [...path, key], isKey: true, message: `is ${what}`, hint: meant(key, known) }))
+  return keys.map(key => {
+    const place = { path: [...path, key], isKey: true }
+    if (known.includes(key)) return { ...place, message: 'does not go with the keys beside it', hint: 'leave one out' }
+    return { ...place, message: `is ${what}`, hint: meant(key, known) }
+  })
 }
 
 const count = (value: number | bigint, origin: string): string =>

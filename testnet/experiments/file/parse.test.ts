@@ -33,6 +33,14 @@ const told = (text: string): string[] =>
   })
 
 describe('parseManifest', () => {
+  it('explains a wrong value under the key that was written, and not as an unknown key', () => {
+    const problems = told('faults:\n  - {delay: {links: {between: [[v1, v2], [v3, v4]]}, by: 1ms}}')
+    expect(problems).toEqual([0, 1].map(at => expect.stringContaining(`links.between[${at}]: must be a text`)))
+    expect(told('faults:\n  - {delay: {links: {of: v1, between: [v1, v2]}, by: 1ms}}')).toEqual([
+      expect.stringContaining('links.between: does not go with the keys beside it'),
+    ])
+  })
+
   it('reads merge keys like the file with everything written out', () => {
     const first = 'faults:\n  - &crash {at: 1s, for: 1s, kill: {nodes: v1}}\n'
     expect(parseManifest(`${head}${first}  - {<<: *crash, at: 4s}`, 'a.yaml')).toEqual(

@@ -23,6 +23,13 @@ const split = having(
 )
 
 describe('a report', () => {
+  test('shows a validator as halted from the first sample that says so', () => {
+    const sample = run.history.find(event => event.type === 'sample')!
+    const halts = [50_000, 50_500].map(at => ({ ...sample, at, node: 'v2', state: 'halted' }))
+    const { nodes } = buildReport(plausibleManifest, having([...run.history, ...halts]), command)
+    expect(nodes[1]!.states).toEqual([...report.nodes[1]!.states, { fromMs: 50_000, state: 'halted' }])
+  })
+
   test('passes if every rule and expectation holds, and names what repeats it', () => {
     expect(report.reasons).toEqual([])
     expect(report).toMatchObject({ outcome: 'pass', command, seed: 7, format: 'mupib-experiment/1' })

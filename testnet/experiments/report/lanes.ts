@@ -14,6 +14,7 @@ export const laneColours: Readonly<Record<string, string>> = {
   paused: 'var(--paused)',
   down: 'var(--down)',
   refuses: 'var(--refuses)',
+  halted: 'var(--refuses)',
   adversary: 'var(--adversary)',
 }
 

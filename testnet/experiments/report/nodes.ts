@@ -22,9 +22,12 @@ const stateNames: Readonly<Record<EventOf<'life'>['state'], string>> = {
 function statesOf(run: Run, name: string): ReportedNode['states'] {
   const states: { fromMs: number; state: string }[] = []
   let running = 'voting'
-  for (const { at, node, state } of eventsOf(run, 'life')) {
-    if (node !== name) continue
-    const next = state === 'resumed' ? running : stateNames[state]
+  for (const event of run.history) {
+    // Only its status tells that a validator has halted, so only samples show it.
+    const isChange = event.type === 'life' || (event.type === 'sample' && event.state === 'halted')
+    if (!isChange || event.node !== name) continue
+    const { at, type, state } = event
+    const next = state === 'resumed' ? running : type === 'life' ? stateNames[state] : state
     if (next !== 'paused') running = next
     if (at < 0 || states.at(-1)?.state === next) continue
     states.push({ fromMs: at, state: next })
