@@ -271,7 +271,7 @@ describe('withdrawing', () => {
     const wallet = await world.wallet('alice', 10)
     await world.restartBank(keepCopy)
     // as if the bank lacked the key for its lost publication
-    vi.spyOn(BankStore.prototype, 'unclaimed').mockResolvedValueOnce([])
+    vi.spyOn(BankStore.prototype, 'holderless').mockResolvedValueOnce([])
     await loseFilledOrder(world, wallet)
     await wallet.recover()
     await world.restartBank(() => {}, true)
