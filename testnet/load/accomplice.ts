@@ -39,7 +39,11 @@ export class Accomplice {
    * Presents a copy of an overheard payment to the auditor, with an approval that the thief has signed. Throws the
    * auditor's error.
    */
-  async claim(thief: GenesisClient, { tokens, details }: PresentedPayment, random: SeededRandom): Promise<void> {
+  async presentForged(
+    thief: GenesisClient,
+    { tokens, details }: PresentedPayment,
+    random: SeededRandom,
+  ): Promise<void> {
     const { network, key, certificate } = this.#user
     const { home } = this.#vendor
     const holder = key.publicKey

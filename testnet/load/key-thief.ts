@@ -92,7 +92,8 @@ async function signBlocks(thief: GenesisClient, theft: KeyTheft, user: WalletSho
       if (entry.kind !== 'payment' || entry.payment.auditor !== thief.name || heard.has(entry.number)) continue
       heard.set(entry.number, entry.payment)
       if (chosen.length > 0 && isDrawn()) await steal(entry.payment).catch(unlessBug)
-      if (theft.accomplice && isDrawn()) await theft.accomplice.claim(thief, entry.payment, random).catch(unlessBug)
+      if (theft.accomplice && isDrawn())
+        await theft.accomplice.presentForged(thief, entry.payment, random).catch(unlessBug)
     }
 }
 

@@ -1,0 +1,31 @@
+// A token is spent, and its verdict is checked with nothing but the genesis file. An altered proof fails.
+import { execFile } from 'node:child_process'
+import { once } from 'node:events'
+import { readFileSync } from 'node:fs'
+import { createServer } from 'node:http'
+import { promisify } from 'node:util'
+import { openTill, openWallet, paywall, startTestnet, verify } from 'mupib'
+
+const net = await startTestnet({ validators: 1, users: ['alice'], vendors: ['shop'], denominations: false })
+const till = await openTill(net.vendorDir('shop'))
+const wall = paywall(till, { 'GET /tea': 1 })
+const server = createServer((request, response) => wall(request, response, () => response.end('tea')))
+await once(server.listen(0, '127.0.0.1'), 'listening')
+const wallet = await openWallet(net.userDir('alice'))
+await wallet.fetch({ maxPrice: 1, topUp: 1 })(`http://127.0.0.1:${server.address().port}/tea`)
+
+// The auditor submits what it has queued, and hands out the proof for the bank's first token.
+const auditor = (...words) => promisify(execFile)('npx', ['--no', 'mupib', 'auditor', ...words, '--dir', net.dir])
+await auditor('flush')
+const { stdout: proof } = await auditor('proof', 'bank-1-0')
+const genesis = readFileSync(net.genesisFile, 'utf8')
+
+server.close()
+await Promise.all([wallet.close(), till.close()])
+await net.stop()
+
+const { token } = await verify(proof, genesis)
+console.log(token.serial, token.reason) // → bank-1-0 valid
+
+const altered = JSON.stringify({ ...JSON.parse(proof), stateRoot: '00'.repeat(32) })
+console.log(await verify(altered, genesis).catch(error => error.code)) // → bad_proof

@@ -1,0 +1,62 @@
+// README's ways in and the programs in docs/examples/, run as they are printed.
+import * as fs from 'node:fs'
+import * as path from 'node:path'
+import { expect, test } from 'vitest'
+import { root } from '../../cli/built.js'
+import { processesUnder } from '../network/process-table.ts'
+import { runToEnd } from '../shared/run-program.ts'
+import { inScratch } from '../shared/scratch.ts'
+
+const timeout = 300_000
+const read = file => fs.readFileSync(path.join(root, file), 'utf8')
+
+/** Returns the code blocks of one section of README, by language. */
+function wayIn(title) {
+  const section = read('README.md')
+    .split(/^##+ /m)
+    .find(text => text.startsWith(title))
+  return Object.fromEntries([...section.matchAll(/^```(\w+)\n(.*?)^```$/gms)].map(([, name, code]) => [name, code]))
+}
+
+/** Runs a script in an empty folder that has the package and the manual. Returns its stdout. */
+const run = (script, inspect = _folder => {}) =>
+  inScratch('examples', async cwd => {
+    fs.mkdirSync(path.join(cwd, 'node_modules/.bin'), { recursive: true })
+    fs.symlinkSync(path.join(root, 'cli/mupib.js'), path.join(cwd, 'node_modules/.bin/mupib'))
+    fs.symlinkSync(path.join(root, 'docs'), path.join(cwd, 'docs'))
+    // Without the link above, npx must fail rather than download a package of that name.
+    const env = { ...process.env, TMPDIR: cwd, npm_config_yes: 'false' }
+    const { exitCode, output, errors } = await runToEnd('sh', ['-ec', script], { cwd, env })
+    const left = processesUnder(cwd)
+    if (left.length > 0) await runToEnd('npx', ['mupib', 'testnet', 'down'], { cwd, env })
+    expect({ exitCode, left }, output + errors).toEqual({ exitCode: 0, left: [] })
+    inspect(cwd)
+    return output
+  })
+
+/** An example states each line that it prints in a comment that begins with an arrow. */
+const promisedBy = program => [...program.matchAll(/\/\/ → (.*\n)/g)].map(([, line]) => line).join('')
+
+test('a local network delivers with a dead validator', { timeout }, async () => {
+  expect(await run(wayIn('A local network').sh)).toContain('"state":"delivered"')
+})
+
+test('the experiment passes and writes its report', { timeout }, async () => {
+  const report = 'experiments-out/leader-crash-simulated-1/report.html'
+  const output = await run(wayIn('An experiment').sh, cwd => expect(fs.existsSync(path.join(cwd, report))).toBe(true))
+  expect(JSON.parse(output)).toMatchObject({ outcome: 'pass' })
+})
+
+test('the paid API is the program that README shows', { timeout }, async () => {
+  const { sh, js } = wayIn('A paid API')
+  expect(js).toBe(read(sh.trim().split(' ').at(-1)))
+  expect(await run(sh)).toBe(promisedBy(js))
+})
+
+const others = fs.readdirSync(path.join(root, 'docs/examples')).filter(name => !wayIn('A paid API').sh.includes(name))
+
+test.for(others)('%s prints what it says', { timeout }, async name => {
+  const promised = promisedBy(read(`docs/examples/${name}`))
+  expect(promised).not.toBe('')
+  expect(await run(`node docs/examples/${name}`)).toBe(promised)
+})
