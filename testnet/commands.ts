@@ -5,6 +5,7 @@ import { Option } from 'commander'
 import { type Output, pairs, table } from '../cli/terminal/output.ts'
 import { type Command, wholeNumber } from '../cli/terminal/program.ts'
 import { aborted, interruptible } from '../node/common/runtime/interrupt.ts'
+import { parseIban } from '../proto/joining/iban.ts'
 import { parseCurrency } from '../proto/money.ts'
 import { trustModels } from '../proto/records.ts'
 import { addReportCommand } from './experiments/report/commands.ts'
@@ -85,6 +86,7 @@ function addUpAndDown(testnet: Command): void {
     .option('--withholding <bp>', 'what auditors withhold, in basis points (default: 2000)', wholeNumber(0, 10_000))
     .option('--denominations', 'have the bank issue tokens of 1, 2, 4, … so that any price takes few tokens')
     .option('--currency <code>', 'currency of the bank, such as EUR, or EUR:4 with other decimals', parseCurrency)
+    .option('--iban <iban>', "the bank's account at a real bank, so that strangers can join; implies EUR", parseIban)
     .option('--postgres <url>', 'keep the stores of bank and auditors in this PostgreSQL database')
     .option('--base-port <port>', 'use the ports from this one on (default: free ones)', wholeNumber(1, 65_535))
     .option(

@@ -13,6 +13,7 @@ import { BooksDraft } from './accounts/books-draft.ts'
 import { RefundStore } from './accounts/refund-store.ts'
 import { ReputationStore } from './channels/reputation-store.ts'
 import type { BankHome } from './home.ts'
+import { ApplicationStore } from './joining/application-store.ts'
 import type { RecoveryHooks } from './recovery-hooks.ts'
 import { OwnRecordStore } from './tokens/own-record-store.ts'
 import { BankStore } from './tokens/store.ts'
@@ -33,6 +34,7 @@ export class Context {
   readonly tokens: BankStore
   readonly records: OwnRecordStore
   readonly accounts: AccountStore
+  readonly applications: ApplicationStore
   readonly refunds: RefundStore
   readonly channels: ChannelStore
   readonly reputations: ReputationStore
@@ -58,6 +60,7 @@ export class Context {
     this.tokens = new BankStore(database)
     this.records = new OwnRecordStore(database)
     this.accounts = new AccountStore(database)
+    this.applications = new ApplicationStore(database, this.accounts, home.network)
     this.refunds = new RefundStore(database)
     this.channels = new ChannelStore(database)
     this.reputations = new ReputationStore(database, this.accounts)

@@ -1,8 +1,10 @@
 // A bank's config.json, in addition to what all parties have: {"lifetime": {"payByMs", "settlementMs"},
-// "redemptionMs", "formerKeys": [{"key", "upTo"}], "policy": {"auditor", "minimumBlockSize"}, "denominations"}.
+// "redemptionMs", "formerKeys": [{"key", "upTo"}], "policy": {"auditor", "minimumBlockSize"}, "denominations",
+// "iban", "accountHolder", "bic", "namesPerIban"}.
 import { resolve } from 'node:path'
 import type { SigningKey } from '../../proto/crypto/keys.ts'
 import { FieldReader } from '../../proto/field-reader.ts'
+import { ibanOf, isBic, isHolder, type RealAccount } from '../../proto/joining/iban.ts'
 import { limits } from '../../proto/limits.ts'
 import { type ActorHome, openActorHome } from '../common/party/party-home.ts'
 import { readIdentity } from '../common/runtime/network-files.ts'
@@ -26,6 +28,10 @@ export interface BankSettings {
   readonly formerKeys: readonly { readonly file: string; readonly key: SigningKey; readonly upTo: number }[]
   /** The auditor whose trust a user needs in order to get tokens. If absent, anybody with an account gets some. */
   readonly policy: { readonly auditor: string; readonly minimumBlockSize: number } | undefined
+  /** The bank's account at a real bank. Without one, it takes no applications. */
+  readonly realAccount: RealAccount | undefined
+  /** How many new users the transfers from one IBAN admit. Each gets credit at the auditor. */
+  readonly namesPerIban: number
 }
 
 export type BankHome = ActorHome & { readonly own: BankSettings }
@@ -38,6 +44,16 @@ function readPolicy(config: FieldReader): BankSettings['policy'] {
   if (auditor === undefined && fields.has('minimumBlockSize')) fields.fail('auditor', 'the name of the auditor to ask')
   fields.end()
   return auditor === undefined ? undefined : { auditor, minimumBlockSize }
+}
+
+function readRealAccount(config: FieldReader, bank: string): RealAccount | undefined {
+  if (!['iban', 'accountHolder', 'bic'].some(name => config.has(name))) return undefined
+  const iban = ibanOf(config.text('iban')) ?? config.fail('iban', 'an IBAN with the right check digits')
+  const holder = config.text('accountHolder', bank)
+  if (!isHolder(holder)) config.fail('accountHolder', 'one line of at most 70 characters')
+  const bic = config.has('bic') ? config.text('bic') : undefined
+  if (bic !== undefined && !isBic(bic)) config.fail('bic', 'a BIC of 8 or 11 capitals and digits')
+  return { iban, holder, bic }
 }
 
 /** Reads `formerKeys` of the config in a folder. Throws `bad_config`, `bad_key`. */
@@ -53,7 +69,7 @@ export function readFormerKeys(config: FieldReader, folder: string): BankSetting
 
 /** Opens a bank's home. Throws `bad_config`, `bad_genesis`, `bad_key`, `permission`. */
 export function openBankHome(dir: string): BankHome {
-  return openActorHome(dir, 'bank', (config, { genesis, dir: folder }) => {
+  return openActorHome(dir, 'bank', (config, { genesis, name, dir: folder }) => {
     const { settlementMs } = genesis.timing
     const fields = config.object('lifetime')
     const lifetime = {
@@ -72,6 +88,8 @@ export function openBankHome(dir: string): BankHome {
       formerKeys: readFormerKeys(config, folder),
       redemptionMs: config.integer('redemptionMs', 0, tenYearsMs, defaultRedemptionMs),
       policy: readPolicy(config),
+      realAccount: readRealAccount(config, name),
+      namesPerIban: config.integer('namesPerIban', 1, 1_000_000, 5),
     }
   })
 }

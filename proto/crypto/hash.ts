@@ -60,6 +60,9 @@ export const domains = {
   sealedOrders: 'mupib/1/sealed-orders',
   charter: 'mupib/1/charter',
   charterSignature: 'mupib/1/charter-signature',
+  paymentReference: 'mupib/1/payment-reference',
+  application: 'mupib/1/application',
+  enrolment: 'mupib/1/enrolment',
 } as const
 
 export type Domain = keyof typeof domains

@@ -95,6 +95,10 @@ const bank: Section = {
   files: ['bank'],
   settings: [
     ['denominations', 'issues tokens of the base value times a power of two, under rules 3 or later', is(false)],
+    ['iban', "the bank's account at a real bank, to which customers transfer money", means('nobody can apply')],
+    ['accountHolder', 'the name in which that account is held', means("the bank's name")],
+    ['bic', 'the BIC of the real bank', means('the IBAN is enough')],
+    ['namesPerIban', 'how many new users the transfers from one IBAN admit', is(5)],
     ['lifetime.payByMs', 'how long users can pay with a new token', is(30 * dayMs)],
     [
       'lifetime.settlementMs',

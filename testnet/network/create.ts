@@ -46,6 +46,8 @@ export interface NetworkOptions extends Partial<NetworkNames> {
   readonly rules?: number
   /** True has the banks issue tokens of several values. */
   readonly denominations?: boolean
+  /** The first bank's account at a real bank. */
+  readonly iban?: string | undefined
   /** The URL of the database that is the system of record of all banks and auditors. It may hold a password. */
   readonly postgres?: string | undefined
   /** What the banks' certificates name. */
@@ -242,7 +244,8 @@ export function actorConfig(
     case 'bank': {
       const { tokenLifeMs: ms } = options
       const life = ms === undefined ? {} : { lifetime: { payByMs: ms, settlementMs: ms }, redemptionMs: ms }
-      return { ...member, ...life, ...(options.denominations && { denominations: true }) }
+      const iban = options.iban !== undefined && name === banks[0] && { iban: options.iban }
+      return { ...member, ...life, ...iban, ...(options.denominations && { denominations: true }) }
     }
     case 'auditor': {
       const w0 = options.blockSize ?? defaultBlockSize

@@ -11,7 +11,7 @@ import { readCertificateFile } from '../../node/common/party/party-home.ts'
 import { checkedUrl, withPaths } from '../../node/common/postgres/setting.ts'
 import { readJson, removeIfEmpty } from '../../node/common/runtime/files.ts'
 import { MupibError } from '../../proto/errors.ts'
-import type { Currency } from '../../proto/money.ts'
+import { type Currency, parseCurrency } from '../../proto/money.ts'
 import { inScratch, reapAbandoned } from '../shared/scratch.ts'
 import { forAll } from '../shared/waiting.ts'
 import { openAccounts } from './accounts.ts'
@@ -98,6 +98,7 @@ function networkOptions({ validators, banks, auditors, vendors, relay, clients, 
   const names = validatorNames(validators ?? defaultValidators)
   return {
     ...same,
+    currency: same.currency ?? (same.iban === undefined ? undefined : parseCurrency('EUR')),
     validators: names,
     relay: relay === true && names.length > 1 && names.length <= relayedValidatorsMax,
     banks: numbered('bank', banks ?? 1),
@@ -191,6 +192,7 @@ function checkSameOptions(network: NetworkFiles, options: UpOptions): void {
       `has no denominations: its bank needs "denominations": true in ${network.bank.configFile}`,
       '--denominations',
     )
+  compare('--iban', options.iban, readConfigFile(network.bank).iban)
   const members = [...network.banks, ...network.auditors]
   const isElsewhere = (member: Actor, url: string): boolean =>
     ![url, forConfigs(url)].includes(readConfigFile(member).postgres ?? '')
@@ -210,6 +212,7 @@ interface ConfigFile {
   trust?: { w0?: number; model?: string }
   withholding?: number
   denominations?: boolean
+  iban?: string
   postgres?: string
 }
 

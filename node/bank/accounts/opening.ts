@@ -39,6 +39,9 @@ export async function openAccount(context: Context, certificate: Certificate): P
   }
   // Move the money only to the person's newest key. This certificate may have been replaced too.
   if (replacedKeys.length > 0 && accounts.accountNamed(role, name) === key) await moveMoney(context, replacedKeys, key)
+  // The application ends last. After a crash it is therefore in the next batch again, which finishes the steps above.
+  const keys = [key, ...replacedKeys].filter(each => accounts.account(accounts.heirOf(each)))
+  if (role !== 'auditor') await context.write(keys.flatMap(each => context.applications.putOpened(each)))
 }
 
 /** Moves what earlier keys have, and owe, to the newest. */

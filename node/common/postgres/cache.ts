@@ -7,7 +7,7 @@ import { MupibError } from '../../../proto/errors.ts'
 import { makeFolder, syncPath } from '../runtime/folders.ts'
 import { type Database, type WriteOp, wholeRange } from '../storage/database.ts'
 import { toStoreError } from '../storage/errors.ts'
-import { formatKey, newestFormat, newestFormatOperation } from '../storage/format.ts'
+import { formatKey, formatOperation, newestFormat } from '../storage/format.ts'
 import { metaKey, prefixes } from '../storage/keys.ts'
 import { openLevelDatabase } from '../storage/level-database.ts'
 import { emptyStore, finishReplacement } from '../storage/replacement.ts'
@@ -36,6 +36,9 @@ const read = <T>(database: Database, key: Uint8Array): T | undefined => {
 }
 
 export const isCache = (database: Database): boolean => database.has(termsKey)
+
+/** The first format whose programs know what a cache is. */
+const cacheFormat = 4
 
 const pageBytes = 1024 * 1024
 
@@ -144,7 +147,11 @@ export class Cache {
         hint: 'Use the version of mupib that wrote it, or a newer one.',
       })
     const { terms = [], batch = 0 } = position ?? {}
-    return this.#write(rows, [put(termsKey, terms), put(batchKey, batch), newestFormatOperation])
+    return this.#write(rows, [
+      put(termsKey, terms),
+      put(batchKey, batch),
+      formatOperation(Math.max(format, cacheFormat)),
+    ])
   }
 
   #write(rows: readonly Row[], own: readonly WriteOp[]): Promise<void> {

@@ -3,17 +3,38 @@
 // 3 brought rows that leave out what follows from others.
 // 4 brought rows that earlier programs would misread: charters, what pruning leaves, and paid HTTP calls. A store gets
 //   this format only with the first such row, so that its operator can go back to the earlier program until then.
-import type { WriteOp } from './database.ts'
+// 6 brought, in the same way, a bank's rows for bank transfers and for the credit of expired tokens.
+import type { Database, WriteOp } from './database.ts'
 import { metaKey } from './keys.ts'
 
 /** The format that a store gets with its first write. */
 export const usualFormat = 3
-export const newestFormat = 4
+export const newestFormat = 6
 
 // The rows that a store keeps about itself.
 export const formatKey = metaKey('format')
 export const genesisKey = metaKey('genesis')
 export const valueLogKey = metaKey('value-log')
 
+/** Raises a store's format to this one. A store that has a later format keeps it. */
+export const formatOperation = (format: number): WriteOp => ({
+  type: 'put',
+  key: formatKey,
+  value: Uint8Array.of(format),
+})
+
 /** Belongs in every batch that writes a row of format 4. */
-export const newestFormatOperation: WriteOp = { type: 'put', key: formatKey, value: Uint8Array.of(newestFormat) }
+export const newestFormatOperation = formatOperation(4)
+
+/** Belongs in every batch that writes a bank's row of format 6. */
+export const bankFormatOperation = formatOperation(6)
+
+/** Returns a filter for the operations of one batch, which drops each `formatOperation` that would lower the format. */
+export function keepingFormat(database: Pick<Database, 'get'>): (op: WriteOp) => boolean {
+  let format: number | undefined
+  return op => {
+    if (op.key !== formatKey || op.type !== 'put') return true
+    format = Math.max(format ?? database.get(formatKey)?.[0] ?? 0, op.value[0]!)
+    return op.value[0] === format
+  }
+}

@@ -8,7 +8,7 @@ import { afterEach, describe, expect, test, vi } from 'vitest'
 import { rowsOf } from '../../testing/storage/database-suite.ts'
 import { runWriter, withTempFolder } from '../../testing/storage/temp-folder.ts'
 import { toStored } from './database.ts'
-import { newestFormatOperation } from './format.ts'
+import { bankFormatOperation, newestFormat, newestFormatOperation } from './format.ts'
 import { batchMarkerKey, blockKey, metaKey, newestVotesKey, prefixes, rangeOf } from './keys.ts'
 import { checkStore, copyStore, type LevelDatabase, openLevelDatabase } from './level-database.ts'
 import * as files from './leveldb-files.ts'
@@ -158,8 +158,18 @@ describe('opening', () => {
       }
     }))
 
+  test('a row of an earlier format does not lower the format', () =>
+    withTempFolder(async folder => {
+      const database = await open(folder)
+      for (const operations of [[bankFormatOperation, newestFormatOperation], [newestFormatOperation]]) {
+        await database.write(operations, { sync: true })
+        expect(database.get(metaKey('format'))).toEqual(Uint8Array.of(6))
+      }
+      await database.close()
+    }))
+
   test.for([
-    [5, 'store_newer'],
+    [newestFormat + 1, 'store_newer'],
     [0, 'store_corrupt'],
   ] as const)('format %i is refused as %s', ([format, code]) =>
     withTempFolder(async folder => {

@@ -23,7 +23,7 @@ import {
   wholeRange,
 } from './database.ts'
 import { CorruptionError, storeLocked, toStoreError } from './errors.ts'
-import { formatKey, genesisKey, newestFormat, usualFormat, valueLogKey } from './format.ts'
+import { formatKey, genesisKey, keepingFormat, newestFormat, usualFormat, valueLogKey } from './format.ts'
 import { type KeyRange, prefixes, rangeOf } from './keys.ts'
 import { LazyTables } from './lazy-tables.ts'
 import { type FilesReport, storeFolderState, verifyStoreFiles } from './leveldb-files.ts'
@@ -485,9 +485,11 @@ class LevelStore implements LevelDatabase {
       else if (op.type === 'put') batch.put(op.key, toStored(op.key, op.value, spare))
       else batch.del(op.key)
     }
+    // `this.get` refuses once the store is closing. A stored value begins with its payload.
+    const isKept = keepingFormat({ get: key => this.#snapshots.get(key) })
     // First, so that the batch itself may name a newer format.
     if (!this.#isLabelled) add({ type: 'put', key: formatKey, value: Uint8Array.of(usualFormat) })
-    for (const { ops } of joined) ops.forEach(add)
+    for (const { ops } of joined) for (const op of ops) if (isKept(op)) add(op)
     if (pointers) add({ type: 'put', key: valueLogKey, value: new Writer(8).u64(this.#values.length).finish() })
     // Last, so that every record of the log ends in a batch number and a checksum.
     add(batchMarker(number))

@@ -1,0 +1,138 @@
+// The bank's stored applications, and the keys that payment references stand for. Reads are synchronous. Changes are
+// returned as operations, and the caller holds the `books` mutex until it has written them.
+import type { Digest } from '../../../proto/crypto/hash.ts'
+import { nameOfKey, paymentReference } from '../../../proto/joining/payment-reference.ts'
+import { codec, column, table } from '../../common/party/table.ts'
+import type { Database, WriteOp } from '../../common/storage/database.ts'
+import type { AccountStore } from '../accounts/account-store.ts'
+import type { AccountId } from '../accounts/accounts.ts'
+
+/** A key that waits for its certificate and its account. */
+export interface StoredApplication {
+  readonly key: AccountId
+  readonly role: 'user' | 'vendor'
+  readonly name: string
+  /** True if the key is to replace that of an existing account with this name. */
+  readonly replaces: boolean
+  /** The applicant's, in hex. */
+  readonly signature: string
+  /** Counts the bank's applications, from 1. */
+  readonly number: number
+  /** In milliseconds since 1970. */
+  readonly appliedAt: number
+}
+
+/** The first transfer that came under a reference. */
+export interface FirstTransfer {
+  /** The sender's; empty if the statement names none. */
+  readonly iban: string
+  /** When the bank booked it, in milliseconds since 1970. */
+  readonly time: number
+}
+
+/** Whom money under a reference is for: an open account, or an applicant whose money has to wait. */
+export type Addressee = { readonly account: AccountId } | { readonly application: StoredApplication }
+
+/** Payment reference → the application, until its account is open. */
+const applications = table(0xc0, [column.text], codec.json<StoredApplication>())
+/** Number of an application → its reference, while nobody has paid for it. */
+const unpaid = table(0xc1, [column.number], codec.json<string>())
+const lastApplication = table(0xc2, [], codec.number)
+/** Payment reference → the key, which has an account or an heir. */
+const keys = table(0xc3, [column.text], codec.hex)
+/** Payment reference → its first transfer. Only for applicants, and for users who were admitted by that transfer. */
+const firstTransfers = table(0xc4, [column.text], codec.json<FirstTransfer>())
+/** Sender's IBAN, time, payment reference: the first transfer of a new user. */
+const usersByIban = table(0xc5, [column.terminatedText, column.number, column.text], codec.flag)
+
+export class ApplicationStore {
+  readonly #database: Database
+  readonly #accounts: AccountStore
+  readonly #network: Digest
+
+  constructor(database: Database, accounts: AccountStore, network: Digest) {
+    this.#database = database
+    this.#accounts = accounts
+    this.#network = network
+  }
+
+  referenceOf(key: AccountId): string {
+    return paymentReference(this.#network, key)
+  }
+
+  application(reference: string): StoredApplication | undefined {
+    return applications.get(this.#database, [reference])
+  }
+
+  /** Returns whom money under a reference is for. The account is the newest of the key's owner. */
+  addressee(reference: string): Addressee | undefined {
+    const key = keys.get(this.#database, [reference])
+    if (key !== undefined) return { account: this.#accounts.heirOf(key) }
+    const application = this.application(reference)
+    return application && { application }
+  }
+
+  firstTransfer(reference: string): FirstTransfer | undefined {
+    return firstTransfers.get(this.#database, [reference])
+  }
+
+  /** Returns the IBAN whose transfer admitted the user of this name; undefined if the user did not join in that way. */
+  admittingIban(name: string): string | undefined {
+    const newest = this.#accounts.accountNamed('user', name)
+    const first = newest && this.#accounts.keysOf(newest).find(key => nameOfKey(this.#network, 'user', key) === name)
+    return (first && this.firstTransfer(this.referenceOf(first))?.iban) || undefined
+  }
+
+  /**
+   * Notes that a transfer came under a reference, which makes an application paid. Call it for every credit that has an
+   * addressee, but only once for each reference in one write. After a restore, that also tells again which IBAN admitted
+   * a user.
+   */
+  putTransfer(reference: string, transfer: FirstTransfer): WriteOp[] {
+    const application = this.application(reference)
+    const key = application?.key ?? keys.get(this.#database, [reference])
+    const party = application ?? (key === undefined ? undefined : this.#accounts.account(key))
+    if (!party) return []
+    const isNewUser = party.name === nameOfKey(this.#network, 'user', party.key)
+    // Whoever replaces a key may first have paid from another account than the one that the operator asks for.
+    const isProof = application?.replaces && transfer.iban === this.admittingIban(application.name)
+    if (!(application || isNewUser) || (this.firstTransfer(reference) && !isProof)) return []
+    return [
+      firstTransfers.put([reference], transfer),
+      ...(isNewUser ? [usersByIban.put([transfer.iban, transfer.time, reference], true)] : []),
+      ...(application ? [unpaid.delete([application.number])] : []),
+    ]
+  }
+
+  /** Stores a new application, which is unpaid. */
+  putApplication(applied: Omit<StoredApplication, 'number'>): WriteOp[] {
+    const number = (lastApplication.get(this.#database, []) ?? 0) + 1
+    const reference = this.referenceOf(applied.key)
+    return [
+      applications.put([reference], { ...applied, number }),
+      unpaid.put([number], reference),
+      lastApplication.put([], number),
+    ]
+  }
+
+  /** Forgets an application that is unpaid, or whose money was sent back. Its applicant can apply again. */
+  dropApplication(reference: string): WriteOp[] {
+    const application = this.application(reference)
+    if (!application) return []
+    const first = this.firstTransfer(reference)
+    return [
+      applications.delete([reference]),
+      unpaid.delete([application.number]),
+      ...(first ? [firstTransfers.delete([reference]), usersByIban.delete([first.iban, first.time, reference])] : []),
+    ]
+  }
+
+  /** Ends a key's application, if it has one, and lets its reference lead to its account. Empty if that is done. */
+  putOpened(key: AccountId): WriteOp[] {
+    const reference = this.referenceOf(key)
+    if (keys.has(this.#database, [reference])) return []
+    const application = this.application(reference)
+    const ended = application ? [applications.delete([reference]), unpaid.delete([application.number])] : []
+    return [keys.put([reference], key), ...ended]
+  }
+}
