@@ -66,9 +66,11 @@ export function addGenerate(testnet: Command): void {
             { head: 'key', cell: row => (row.key ? 'in the folder' : 'the member adds its key.json') },
           ]),
           'the .service file in each folder says how to install it',
-          `keep ${authority} offline: its key admits and revokes`,
+          `keep ${authority} offline, except while it admits, renews, ends or revokes`,
           `${made.threshold} of ${governors.map(({ name }) => name).join(', ')} can change the validators and the rules`,
-          ...governors.flatMap(({ folder }) => (folder ? [`give ${folder} to its governor, to keep offline`] : [])),
+          ...governors.map(({ name, folder }) =>
+            folder ? `give ${folder} to its governor, to keep offline` : `give ${name} a copy of genesis.json`,
+          ),
           `banks and auditors can make the disk of a validator grow by ${bytesPerDay / gigabyte} GB a day`,
         ].join('\n'),
       )

@@ -122,8 +122,10 @@ StateDirectoryMode=0700
 UMask=0077
 WorkingDirectory=${installedAt(name)}
 Environment=PATH=/usr/local/bin:/usr/bin:/bin
+# for PGPASSWORD, NODE_EXTRA_CA_CERTS, and further options in ARGUMENTS, such as --standby
+EnvironmentFile=-/etc/mupib/${name}.env
 # Node takes these heap flags only on its command line
-ExecStart=/usr/bin/env node ${heapFlags.join(' ')} /usr/local/bin/mupib ${command}
+ExecStart=/usr/bin/env node ${heapFlags.join(' ')} /usr/local/bin/mupib ${command} $ARGUMENTS
 # 2: wrong configuration, which a restart does not mend
 Restart=on-failure
 RestartSec=2

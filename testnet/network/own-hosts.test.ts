@@ -1,9 +1,11 @@
 // Commands and their hints where a member has only its own folder, and no local network around it.
+
 import * as fs from 'node:fs'
 import * as os from 'node:os'
 import * as path from 'node:path'
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
 import { certificateOf } from '../../cli/bank/arguments.ts'
+import { createProgram } from '../../cli/main.ts'
 import { run } from '../../cli/testing/in-process.ts'
 import { foundersOn, generateNetwork } from './generate.ts'
 
@@ -52,4 +54,19 @@ it("a party's command needs no --dir in that party's folder", async () => {
 
 it("the hint for a folder without a config names the party's own first", async () => {
   expect((await errorOf('bank', 'books', '--dir', scratch)).hint).toMatch(/^name the bank's own folder/)
+})
+
+it("the till's unit differs from a generated one only in what it starts", () => {
+  const settingsIn = text => text.split('\n').filter(line => !/^(#|Description=|Environment=ARGUMENTS=)/.test(line))
+  const till = fs.readFileSync('docs/operating/mupib-till@.service', 'utf8')
+  const asBank = till.replaceAll('%i', 'bank').replace('vendor $ARGUMENTS --dir .', 'bank serve --dir . $ARGUMENTS')
+  expect(settingsIn(asBank)).toEqual(settingsIn(fs.readFileSync(at('net/bank/mupib-bank.service'), 'utf8')))
+})
+
+it('the production page says of each act of the authority whether it needs the validators', async () => {
+  const rows = fs.readFileSync('docs/operating/production.md', 'utf8').match(/^\| `authority .*/gm) ?? []
+  const authority = (await createProgram('authority')).commands.find(command => command.name() === 'authority')
+  // The hosts above have issued a certificate while no validator ran.
+  for (const act of authority.commands.map(command => command.name()))
+    expect(rows.find(row => row.includes(`authority ${act}`))).toMatch(act === 'issue' ? 'no network' : 'a connection')
 })

@@ -1,0 +1,173 @@
+// Types the commands of docs/operating/production.md. It substitutes only:
+// - hosts: each is a folder with its own /etc, /var and so on, and has its own address on loopback (`localize`);
+// - what needs root or a registry: users, `npm ci` and systemd (`standIns`, testing/systemd.ts);
+// - what the page asks its reader for: TLS certificates, PostgreSQL, a server to sell, variables and a passphrase.
+import { execFile, execFileSync } from 'node:child_process'
+import { randomInt } from 'node:crypto'
+import { once, setMaxListeners } from 'node:events'
+import * as fs from 'node:fs'
+import { createServer } from 'node:http'
+import * as os from 'node:os'
+import * as path from 'node:path'
+import { text as textOf } from 'node:stream/consumers'
+import { promisify } from 'node:util'
+import { expect, it, onTestFinished } from 'vitest'
+import { root as checkout } from '../../cli/built.js'
+import { PostgresServer, postgresPrograms } from '../postgres/server.ts'
+import { Systemd } from './testing/systemd.ts'
+
+const hostNames = 'v1 v2 v3 v4 b1 b2 a1 a2 db shop g1 g2 g3 authority laptop'.split(' ')
+const memberAt = { b1: 'bank', b2: 'bank', a1: 'auditor', a2: 'auditor' }
+const chosen = { FEE: '150', CREDIT: '500', BANK_PASSWORD: 'of-bank', AUDITOR_PASSWORD: 'of-auditor' }
+
+const standIns = `
+npm() { :; }; useradd() { :; }; chown() { :; }
+runuser() { shift 3; "$@"; }
+systemctl() { curl --fail-with-body -sS --data "$*" "$SYSTEMD"; }
+mupib() { case "$*" in authority* | *--encrypt*) set -- "$@" --passphrase-file "$PASSPHRASE" ;; esac; command mupib "$@"; }`
+
+/** Returns the commands of the page, in parts that each run on some hosts. */
+function partsOfPage() {
+  const page = fs.readFileSync(path.join(checkout, 'docs/operating/production.md'), 'utf8')
+  return [...page.matchAll(/^ *```sh\n(.*?)^ *```$/gms)].flatMap(([, block]) =>
+    block.split(/^(?=# on )/m).map(script => {
+      const [, named] = /^# on (.*)/.exec(script)
+      return { hosts: named === 'every host' ? hostNames : named.split(' '), script }
+    }),
+  )
+}
+
+/** Makes a CA, and returns a function that puts a certificate for one name into a folder. */
+function createCa(cwd) {
+  const request = 'req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes'
+  const openssl = args => execFileSync('openssl', `${request} ${args}`.split(' '), { cwd, stdio: 'pipe' })
+  openssl('-subj /CN=ca -keyout ca-key.pem -out ca.pem')
+  return (name, folder) => {
+    const signed = `-CA ca.pem -CAkey ca-key.pem -addext basicConstraints=CA:FALSE -addext subjectAltName=${name}`
+    openssl(`-subj /CN=host ${signed} -keyout tls-key.pem -out fullchain.pem`)
+    for (const file of ['ca.pem', 'fullchain.pem', 'tls-key.pem'])
+      fs.copyFileSync(path.join(cwd, file), path.join(folder, file))
+  }
+}
+
+async function turnOnTls(postgres, certify) {
+  const { dataFolder } = postgres
+  certify('DNS:localhost', dataFolder)
+  const { uid, gid } = fs.statSync(dataFolder)
+  fs.chownSync(path.join(dataFolder, 'tls-key.pem'), uid, gid)
+  const settings = "ssl = on\nssl_cert_file = 'fullchain.pem'\nssl_key_file = 'tls-key.pem'\n"
+  fs.appendFileSync(path.join(dataFolder, 'postgresql.conf'), settings)
+  await postgres.crash()
+  await postgres.start()
+}
+
+function createHost(name, { scratch, subnet, database, port, certify }) {
+  const [root, member] = [path.join(scratch, name), memberAt[name] ?? name]
+  const addressOf = host => `${subnet}.${hostNames.indexOf(host) + 1}`
+  const localize = text =>
+    text
+      .replaceAll('$NAME.example.org', addressOf(name))
+      .replaceAll('db.example.org:5432', `localhost:${database.port}`)
+      .replace(/(\w+)\.example\.org/g, (_, host) => addressOf(host))
+      .replaceAll('127.0.0.1:3000', `127.0.0.1:${port}`)
+      .replaceAll('0.0.0.0', addressOf(name))
+      .replace(/(?<![\w./])\/(etc|home|media|mnt|opt|root|run|srv|tmp|usr\/local|var)\b/g, `${root}/$1`)
+  for (const folder of 'etc/profile.d etc/ssl/mupib etc/systemd/system media opt root tmp usr/local/bin'.split(' '))
+    fs.mkdirSync(path.join(root, folder), { recursive: true })
+  fs.symlinkSync(checkout, path.join(root, 'opt/mupib'))
+  fs.symlinkSync(process.execPath, path.join(root, 'usr/local/bin/node'))
+  fs.symlinkSync(path.join(scratch, 'stick'), path.join(root, 'media/stick'))
+  certify(`IP:${addressOf(name)}`, path.join(root, 'etc/ssl/mupib'))
+  const { hostname: PGHOST, port: PGPORT, username: PGUSER, password: PGPASSWORD } = database
+  const env = {
+    ...chosen,
+    ...(name === 'db' && { PGHOST, PGPORT, PGUSER, PGPASSWORD, PGDATABASE: 'postgres' }),
+    NAME: member,
+    PASSWORD: `of-${member}`,
+    PASSPHRASE: path.join(scratch, 'passphrase'),
+    SYSTEMD: `http://127.0.0.1:${port}/systemd/${name}`,
+    PATH: `${root}/usr/local/bin:${postgresPrograms()}:/usr/bin:/bin`,
+    HOME: path.join(root, 'root'),
+    TMPDIR: path.join(root, 'tmp'),
+  }
+  const type = async (script, signal) => {
+    const login = 'if [ -e /etc/profile.d/mupib.sh ]; then . /etc/profile.d/mupib.sh; fi'
+    const args = ['--norc', '-eo', 'pipefail', '-c', `${standIns}\n${localize(`${login}\n${script}`)}`]
+    return (await promisify(execFile)('bash', args, { cwd: env.HOME, env, signal })).stdout
+  }
+  return { type, systemd: new Systemd({ root, localize }) }
+}
+
+async function createHosts() {
+  const scratch = fs.mkdtempSync(path.join(os.tmpdir(), 'mupib-production-'))
+  const postgres = await PostgresServer.open()
+  const hosts = {}
+  // It is the vendor's own server, and takes the calls of `systemctl`.
+  const server = createServer(async (request, response) => {
+    const [, host] = /^\/systemd\/(\w+)$/.exec(request.url) ?? []
+    if (!host) return response.end(`the content of ${request.url}\n`)
+    await hosts[host].systemd.control(await textOf(request)).then(
+      () => response.end(),
+      error => response.writeHead(500).end(error.message),
+    )
+  })
+  onTestFinished(async () => {
+    server.close().closeAllConnections()
+    await Promise.all(Object.values(hosts).map(({ systemd }) => systemd.close()))
+    postgres.close()
+    fs.rmSync(scratch, { recursive: true })
+  })
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  fs.mkdirSync(path.join(scratch, 'stick'))
+  fs.writeFileSync(path.join(scratch, 'passphrase'), 'what the operator would type')
+  const certify = createCa(scratch)
+  await turnOnTls(postgres, certify)
+  // The hosts keep the page's ports, so each run has other addresses.
+  const subnet = `127.${randomInt(10, 100)}.${randomInt(256)}`
+  const world = { scratch, subnet, database: new URL(postgres.url), port: server.address().port, certify }
+  for (const name of hostNames) hosts[name] = createHost(name, world)
+  return hosts
+}
+
+// Only Linux has all of 127.0.0.0/8 on loopback.
+const canRun = process.platform === 'linux' && postgresPrograms() && fs.existsSync('/usr/bin/jq')
+
+it.skipIf(!canRun)(
+  'the production page leads to paid calls, a takeover and a restore',
+  { timeout: 600_000 },
+  async ({ signal }) => {
+    setMaxListeners(hostNames.length + 10, signal)
+    const hosts = await createHosts()
+    const journals = () => hostNames.map(name => `${name}:\n${hosts[name].systemd.journal}`).join('\n')
+    const printed = Object.fromEntries(hostNames.map(name => [name, '']))
+    let beforeTakeover = 'no takeover'
+    for (const { hosts: named, script } of partsOfPage()) {
+      if (script.includes('# on b1 a1\nsystemctl stop')) {
+        beforeTakeover = journals()
+        const car = 'mupib user pay --vendor shop --item car --price 1 --dir wallets/users/alice 2>&1'
+        await expect(hosts.laptop.type(car, signal)).rejects.toMatchObject({ stdout: expect.stringMatching(/list/) })
+      }
+      const results = await Promise.allSettled(named.map(name => hosts[name].type(script, signal)))
+      for (const [at, { value, reason }] of results.entries()) {
+        if (reason)
+          throw new Error(`${script}\nfails on ${named[at]}:\n${reason.stdout}${reason.stderr}\n${journals()}`)
+        printed[named[at]] += value
+      }
+    }
+
+    expect(beforeTakeover).toContain('"event":"ready"')
+    expect(beforeTakeover).not.toMatch(/"level":[456]0|warning|peer_refused/)
+    for (const host of ['b1', 'b2', 'a1', 'a2']) expect(printed[host]).toContain('"state":"standby"')
+    expect(printed.laptop.match(/the content of \/api\/report/g)).toHaveLength(3)
+    const accounts = JSON.parse(await hosts.b2.type('as_service bank accounts', signal))
+    // The shop has sold for 30 + 3 × 199 cents, and gets 98.5 % of that.
+    expect(Object.fromEntries(accounts.map(({ name, balance }) => [name, balance]))).toMatchObject({
+      shop: '617',
+      alice: '3000',
+    })
+    const refund = `cd /var/lib/mupib/shop
+      mupib vendor refund "$(mupib vendor sales | jq -r '.[0].payment')" --vendor shop`
+    expect(JSON.parse(await hosts.shop.type(refund, signal))).toMatchObject({ buyer: 'alice', amount: '199' })
+    expect(await hosts.g1.type('cat g1/genesis.json', signal)).toContain('"governors"')
+  },
+)
