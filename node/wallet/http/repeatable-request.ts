@@ -3,6 +3,7 @@
 import { type Digest, sha256Hex } from '../../../proto/crypto/hash.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import { headerNames } from '../../../proto/x402/headers.ts'
+import { tlsHint } from '../../common/http/exchange.ts'
 import type { PaidRequestInit } from './public-types.ts'
 
 /** Returns the form in which an idempotency key is stored. */
@@ -106,8 +107,10 @@ export class RepeatableRequest {
       return await fetch(url, init)
     } catch (cause) {
       this.signal?.throwIfAborted()
-      const { message } = ((cause as Error).cause ?? cause) as Error
-      throw new MupibError('unreachable', `no answer from ${this.origin}${message ? `: ${message}` : ''}`, { cause })
+      const reason = ((cause as Error).cause ?? cause) as Error
+      const message = `no answer from ${this.origin}${reason.message ? `: ${reason.message}` : ''}`
+      const hint = tlsHint(new URL(url), reason)
+      throw new MupibError('unreachable', message, { cause, ...(hint && { hint }) })
     }
   }
 
