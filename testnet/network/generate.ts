@@ -122,6 +122,7 @@ StateDirectoryMode=0700
 UMask=0077
 WorkingDirectory=${installedAt(name)}
 Environment=PATH=/usr/local/bin:/usr/bin:/bin
+Environment=ARGUMENTS=
 # for PGPASSWORD, NODE_EXTRA_CA_CERTS, and further options in ARGUMENTS, such as --standby
 EnvironmentFile=-/etc/mupib/${name}.env
 # Node takes these heap flags only on its command line

@@ -1,5 +1,4 @@
 // Commands and their hints where a member has only its own folder, and no local network around it.
-
 import * as fs from 'node:fs'
 import * as os from 'node:os'
 import * as path from 'node:path'
