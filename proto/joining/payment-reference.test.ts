@@ -15,7 +15,7 @@ test('a reference has the check digits of ISO 11649, and depends on network and 
 })
 
 test('a reference is found among other words, split, and in lower case, but not with a typing error', () => {
-  const split = `for mupib RF12 ${reference.slice(0, 7).toLowerCase()}\n${reference.slice(7, 12)}-${reference.slice(12)}thanks`
+  const split = `for mupib RF13 ${reference.slice(0, 7).toLowerCase()}\n${reference.slice(7, 12)}-${reference.slice(12)}thanks`
   expect(paymentReferencesIn(`${split} ${reference}`)).toEqual([reference])
   expect(paymentReferencesIn(reference.slice(0, -1) + (reference.endsWith('2') ? '3' : '2'))).toEqual([])
 })

@@ -32,7 +32,10 @@ export const nameOfKey = (network: Digest, role: 'user' | 'vendor', key: string)
 
 const candidates = new RegExp(`(?=(RF[0-9]{2}[${alphabet}]{${bodyLength}}))`, 'g')
 
-/** Returns the different payment references in a text, whatever their case, and whatever spaces or signs split them. */
+/**
+ * Returns the different payment references in a text, whatever their case, and whatever spaces or signs split them. Of
+ * other words that begin like one, 1 in 97 has the right check digits by chance, so the caller looks all of them up.
+ */
 export function paymentReferencesIn(text: string): string[] {
   const joined = text.replace(/[^0-9A-Za-z]/g, '').toUpperCase()
   const found = [...joined.matchAll(candidates)].map(([, candidate]) => candidate!)
