@@ -131,6 +131,18 @@ it('sells at any price through the proxy, follows the sales, and refunds one', a
   expect(await refund()).toMatchObject({ error: { code: 'insufficient_funds' } })
 }, 120_000)
 
+it('believes a front proxy, and lets a page of another origin read the terms, if its flags say so', async () => {
+  const origin = 'https://app.example'
+  const { url } = await paywall('0', '--trust-proxy', '--cors', origin, '--cors', 'https://second.example')
+  const init = { headers: { origin, 'x-forwarded-host': 'shop.example', 'x-forwarded-proto': 'https' } }
+  const { headers } = await fetch(`${url}/api/a`, init)
+  expect(JSON.parse(atob(headers.get(headerNames.required))).resource.url).toBe('https://shop.example/api/a')
+  expect(headers.get('access-control-allow-origin')).toBe(origin)
+  const arriving = once(upstream, 'request')
+  await fetch(`${url}/free`, init)
+  expect((await arriving)[0].headers['x-forwarded-host']).toBe('shop.example')
+})
+
 it('runs nothing twice and charges for nothing unfinished if the paywall is killed', async () => {
   const first = await paywall()
   const prepare = async (path: string) => {
