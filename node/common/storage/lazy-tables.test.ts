@@ -57,6 +57,22 @@ test('an opening compacts a backlog of outdated rows, so that the next has littl
     expect([value, database.opened!.tableBytesSkipped < 10_000]).toEqual([Uint8Array.of(0), true])
   }))
 
+test('a history that is compacted once is not rewritten by the next opening', () =>
+  withTempFolder(async folder => {
+    const value = new Uint8Array(storeLimits.backlogBytes)
+    const tablesAfter = async rows => {
+      const database = await openLevelDatabase(folder, options)
+      await database.write(rows, { sync: true })
+      await database.close()
+      return readdirSync(folder).filter(name => name.endsWith('.ldb'))
+    }
+    await tablesAfter([{ type: 'put', key: blockKey(1), value }])
+    const write = () => tablesAfter([{ type: 'put', key: blockKey(0), value: Uint8Array.of(0) }])
+    await write()
+    const compacted = await write()
+    expect(await write()).toEqual(expect.arrayContaining(compacted))
+  }))
+
 test('bisection finds the newest batch in every lap of the ring, and a missing one near it', async () => {
   const database = createMemoryDatabase()
   const { batchRing } = storeLimits

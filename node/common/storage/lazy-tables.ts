@@ -27,19 +27,22 @@ const overlap = (a: Span, b: Span): boolean => a.first <= b.last && b.first <= a
 
 export class LazyTables {
   #tables: Table[] = []
-  #backlogBytes = 0
+  /** The bytes of each of LevelDB's levels, up to the deepest that has a table. */
+  readonly #levelBytes: number[] = []
 
   /**
    * Whether the upper levels hold so much that every opening would be slow. Their outdated rows are verified and skipped
-   * each time, and LevelDB begins a compaction that a short command ends before it is done.
+   * each time, and LevelDB begins a compaction that a short command ends before it is done. While level 1 is the deepest,
+   * it has no outdated rows, and a compaction would not shrink it.
    */
   get needsCompaction(): boolean {
-    return this.#backlogBytes > storeLimits.backlogBytes
+    const [level0 = 0, level1 = 0, ...deeper] = this.#levelBytes
+    return level0 + (deeper.length > 0 ? level1 : 0) > storeLimits.backlogBytes
   }
 
   /** Takes on a table of a store that LevelDB has not opened yet. */
   add(location: string, { file, level, size, smallest, largest }: TableFile): void {
-    if (level <= 1) this.#backlogBytes += size
+    this.#levelBytes[level] = (this.#levelBytes[level] ?? 0) + size
     const descriptor = openSync(join(location, file), 'r')
     const read = (offset: number, length: number): Uint8Array => {
       const buffer = Buffer.allocUnsafe(length)
