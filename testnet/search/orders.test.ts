@@ -30,7 +30,9 @@ test('only bugs that their known seed has not found get further timings', () => 
   const [easy, hard] = ['duplicate-accepted', 'answers-stored-with-gap']
   let wanted = [easy, hard]
   const hunts = huntsOf({ jobs: 1, tries: 3 }, () => wanted)
-  expect(hunts.next().value).toEqual({ seed: knownSeeds[easy], bugs: [easy] })
+  expect(hunts.next().value).toEqual({ seed: knownSeeds[easy], bugs: [easy], isKnown: true })
   wanted = [hard]
-  expect([...hunts]).toEqual([0, 1e8, 2e8].map(later => ({ seed: knownSeeds[hard]! + later, bugs: [hard] })))
+  expect([...hunts]).toEqual(
+    [0, 1e8, 2e8].map(later => ({ seed: knownSeeds[hard]! + later, bugs: [hard], isKnown: true })),
+  )
 })

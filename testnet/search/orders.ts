@@ -25,6 +25,6 @@ export function* huntsOf({ seeds, tries }: SearchOptions, wanted: () => string[]
   for (let timing = 0; timing < tries!; timing++)
     for (const seed of new Set(wanted().map(name => knownSeeds[name]!))) {
       const bugs = wanted().filter(name => knownSeeds[name] === seed)
-      if (bugs.length > 0) yield { seed: retimed(seed, timing), bugs }
+      if (bugs.length > 0) yield { seed: retimed(seed, timing), bugs, isKnown: true }
     }
 }

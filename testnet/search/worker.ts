@@ -1,4 +1,4 @@
-// A process of its own that runs simulated seeds: started by run.ts, ends with it.
+// A worker process that runs simulated seeds. It ends with the process that started it.
 import { type HuntOrder, hunt } from './hunt.ts'
 import { type Order, runSeeds } from './seeds.ts'
 
@@ -9,5 +9,5 @@ process.on('message', (order: Order | HuntOrder) => {
   void ('bugs' in order ? hunt(order) : runSeeds(order)).then(answer => process.send?.(answer))
 })
 process.on('disconnect', () => process.exit(0))
-// Ctrl-C reaches the whole group of processes: the one that started this one ends it, once it has its figures.
+// Ctrl-C reaches the whole process group. The parent ends this worker once it has collected the results.
 process.on('SIGINT', () => {})
