@@ -1,10 +1,11 @@
-// Bugs planted in the programs: random schedules of the whole system must find them, so that their checks are known to
-// be able to fail. All are bundled together, and one is switched on at a time.
+// Bugs planted in the programs: schedules of the whole system must find them, which shows that the checks can fail.
+// One build contains all of them, and a run switches one on.
 import { auditorBugs } from './bugs/auditor.ts'
 import { bankBugs } from './bugs/bank.ts'
 import type { PlantedBug } from './bugs/change.ts'
 import { commonBugs } from './bugs/common.ts'
 import { ledgerBugs } from './bugs/ledger.ts'
+import { writtenSeeds } from './bugs/schedules.ts'
 import seeds from './bugs/seeds.json' with { type: 'json' }
 import { tillBugs } from './bugs/till.ts'
 import { validatorBugs } from './bugs/validator.ts'
@@ -20,8 +21,8 @@ export const plantedBugs: readonly PlantedBug[] = [
   ...commonBugs,
 ]
 
-/** By name, a seed that has found the bug. After a change of the programs, it may take another timing of its schedule. */
-export const knownSeeds: Readonly<Record<string, number>> = seeds
+/** By name, a seed that has found the bug. `npm run renew` replaces those in seeds.json that no longer do. */
+export const knownSeeds: Readonly<Record<string, number>> = { ...seeds, ...writtenSeeds }
 
 export const plantedBugNamed = (name: string): PlantedBug | undefined => plantedBugs.find(bug => bug.name === name)
 

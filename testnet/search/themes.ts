@@ -1,4 +1,5 @@
 // Which seeds draw which kind of schedule, in words, for `mupib search … --list seeds`.
+import { writtenFrom } from './bugs/schedules.ts'
 import { changesFrom } from './changes.ts'
 import { clientLinksFrom, feignedLagFrom, overtakenAnswersFrom } from './client-links.ts'
 import { otherLoadsFrom } from './loads.ts'
@@ -65,6 +66,7 @@ const system: Themes = {
     range(slowMotionFrom, 'all ranges above again, events included, in slow motion: faults last for minutes'),
     range(tightLimitsFrom, 'all ranges above again, with tiny windows, pages and caches'),
     range(changesFrom, 'validators change amid crashes, partitions and twins; pruning, denominations and refunds'),
+    range(writtenFrom, 'the schedules that are written for planted bugs, then more of the range before'),
     range(retimed(0, 1), 'each multiple of this seed: all ranges above again, in another timing'),
   ],
   events: [

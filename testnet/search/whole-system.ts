@@ -4,6 +4,7 @@ import type { Manifest } from '../experiments/file/manifest.ts'
 import { nodesOf } from '../experiments/file/validators.ts'
 import { loadSimulated } from '../simulated/build.ts'
 import { type PlantedBug, patchesOf, plant } from './bugs/change.ts'
+import { writtenManifest } from './bugs/schedules.ts'
 import { checkWhole } from './checks/index.ts'
 import { drawExperiment } from './draw-experiment.ts'
 import { plantedBugs } from './planted-bugs.ts'
@@ -32,8 +33,8 @@ export interface WholeOptions {
 }
 
 /**
- * Ten times what a usual schedule takes, for each minute of faults. Every validator sends its votes to every other, and a
- * crowd has twice the work.
+ * Returns the number of events after which a run is given up: ten times the usual number, for each minute of faults. It
+ * grows with the square of the validators, and doubles with many users.
  */
 const eventsMaxOf = (manifest: Manifest): number =>
   (manifest.load.users > 4 ? 25_000 : 12_500) *
@@ -41,15 +42,16 @@ const eventsMaxOf = (manifest: Manifest): number =>
   Math.max(1, manifest.phases.faults / 60_000)
 
 /** Runs the schedule of a seed to its end. */
-export const runWholeSchedule = (seed: number, options?: WholeOptions): Promise<WholeResult> =>
-  runChecked(drawExperiment(scheduleSeedOf(seed)), seed, options)
+export async function runWholeSchedule(seed: number, options?: WholeOptions): Promise<WholeResult> {
+  const schedule = scheduleSeedOf(seed)
+  const written = writtenManifest(schedule)
+  if (!written) return runChecked(drawExperiment(schedule), seed, options)
+  // Every written schedule runs as a timing of seed 1, so that its place in the list does not change its run.
+  return { ...(await runChecked(written, seed - schedule + 1, options)), seed }
+}
 
 /** Simulates an experiment, and holds the run against every rule of the search. */
-export async function runChecked(
-  manifest: Manifest,
-  seed: number,
-  { bug, print }: WholeOptions = {},
-): Promise<WholeResult> {
+async function runChecked(manifest: Manifest, seed: number, { bug, print }: WholeOptions = {}): Promise<WholeResult> {
   const { runSimulated } = await loadSimulated<typeof import('../simulated/experiment.ts')>(
     'testnet/simulated/experiment.ts',
     [
