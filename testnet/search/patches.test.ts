@@ -3,8 +3,11 @@ import * as fs from 'node:fs'
 import { expect, test } from 'vitest'
 import type { Patch } from '../simulated/build.ts'
 import { type PlantedBug, patchesOf } from './bugs/change.ts'
+import { writtenSeeds } from './bugs/schedules.ts'
+import seeds from './bugs/seeds.json' with { type: 'json' }
 import { writtenBugs } from './bugs/written.ts'
 import { consensusBugs } from './consensus/bugs.ts'
+import consensusSeeds from './consensus/seeds.json' with { type: 'json' }
 import { plantedBugs } from './planted-bugs.ts'
 import { shortDays } from './spent-budgets.ts'
 import { tightLimits } from './tight-limits.ts'
@@ -38,4 +41,10 @@ test('every patch matches exactly once', () => {
 test('the test that finds a written bug exists', () => {
   const lost = writtenBugs.filter(({ test: [file, name] }) => !sourceOf(file).includes(name))
   expect(lost.map(({ name, test }) => `${name}: ${test.join(' has no test ')}`)).toEqual([])
+})
+
+test('every bug has either a seed or a written schedule', () => {
+  const namesOf = (bugs: readonly PlantedBug[]) => bugs.map(({ name }) => name).sort()
+  expect([...Object.keys(seeds), ...Object.keys(writtenSeeds)].sort()).toEqual(namesOf(plantedBugs))
+  expect(Object.keys(consensusSeeds).sort()).toEqual(namesOf(consensusBugs))
 })

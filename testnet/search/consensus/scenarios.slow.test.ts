@@ -1,19 +1,10 @@
 // Replays scenarios/*.txt on real validators and compares what happens with what the file says.
-// `UPDATE_SCENARIOS=1 npx vitest run testnet/search/consensus/scenarios.slow.test.ts` rewrites them, for review as a diff.
 import * as fs from 'node:fs'
 import * as path from 'node:path'
 import { expect, test } from 'vitest'
-import { loadSimulated } from '../../simulated/build.ts'
+import { replayScenario, scenarioFiles } from './recorded.ts'
 
-const folder = path.join(import.meta.dirname, 'scenarios')
-
-test.for(fs.readdirSync(folder))('%s', async name => {
-  const { replay } = await loadSimulated<typeof import('../../testing/consensus-scenarios.ts')>(
-    'testnet/testing/consensus-scenarios.ts',
-  )
-  const file = path.join(folder, name)
+test.for(scenarioFiles().map(file => [path.basename(file), file] as const))('%s', async ([, file]) => {
   const text = fs.readFileSync(file, 'utf8')
-  const actual = await replay(text)
-  if (process.env.UPDATE_SCENARIOS === '1') fs.writeFileSync(file, actual)
-  else expect(actual).toBe(text)
+  expect(await replayScenario(text), 'if the change is intended, run: npm run renew -- --tests').toBe(text)
 })

@@ -3,10 +3,11 @@ import { describe, expect, test } from 'vitest'
 import { adversaryNames } from '../../../consensus/adversaries/index.ts'
 import { faultsTolerated } from '../../../proto/chain.ts'
 import { type Outcome, play, runSeed, type Search } from '../seeds.ts'
-import { consensusBugs } from './bugs.ts'
 import { drawChanges } from './changes.ts'
 import { faultyLeaders } from './liveness.ts'
 import { drawScenario, type Scenario } from './scenario.ts'
+import knownSeeds from './seeds.json' with { type: 'json' }
+import traces from './traces.json' with { type: 'json' }
 import { exhaustiveCases, twinsScenario } from './twins.ts'
 
 const run = (seed: number, search: Partial<Search> = {}): Promise<Outcome> =>
@@ -92,81 +93,23 @@ describe('slow links', () => {
   })
 })
 
-/** A seed that brings each bug out, and the rule that it breaks. */
-const found: Readonly<Record<string, readonly [number, string]>> = {
-  'quorum-one-short': [54, 'I1'],
-  'vote-not-persisted': [3, 'I7'],
-  'proposal-not-persisted': [3, 'I7'],
-  'journal-unsynced': [4, 'I7'],
-  'body-not-persisted': [2, 'I9'],
-  'state-ahead-of-journal': [5, 'bug'],
-  'gaps-not-checked': [6, 'I9'],
-  'parent-not-checked': [3, 'I1'],
-  'outcome-not-compared': [1, 'I5'],
-  'nullify-and-finalize': [8, 'I7'],
-  'notarize-twice': [8, 'I7'],
-  'held-votes-not-asked': [31, 'I7'],
-  'nullify-without-repeat': [9, 'I9'],
-  'late-notarization-ignored': [18, 'I9'],
-  'timeout-fixed': [1, 'I9'],
-  'fetch-pinned': [6, 'I9'],
-  'records-not-announced': [4, 'I9'],
-  'certificates-unverified': [2, 'I7'],
-  'catch-up-unverified': [50, 'bug'],
-  'successors-wait-forever': [14, 'bug'],
-  'refused-of-another-sequence': [2215, 'bug'],
-  'refused-proposed-again': [153, 'bug'],
-  'waiting-not-reconsidered': [2428, 'I9'],
-  'fetched-predecessor-missed': [17, 'bug'],
-  'empty-proposal-before-commit': [551, 'bug'],
-  'unfinished-block-no-work': [1_000_006, 'I9'],
-  'straggler-not-helped': [1_000_170, 'I9'],
-  'height-not-checked': [11, 'bug'],
-  'time-stands-still': [24, 'I1'],
-  'network-not-checked': [7, 'I1'],
-  'future-block-accepted': [3, 'I1'],
-  'rejoins-at-once': [45, 'I7'],
-  'rejoins-from-tip': [18, 'I7'],
-  'proposed-record-not-taken-up': [2279, 'I9'],
-  'straggler-helped-once': [488, 'I9'],
-  'closing-block-committed': [7, 'I15'],
-  'closing-block-with-records': [3, 'I3'],
-  'held-votes-forgotten': [108, 'I7'],
-  'run-before-seal-unserved': [14, 'I9'],
-  'seal-not-passed-on': [3, 'I9'],
-  'own-approval': [8, 'I15'],
-}
+const renewal = 'if you have changed what validators do or what seeds draw, run: npm run renew -- --tests'
 
-describe('planted bugs are found', () => {
-  test('each has a seed here', () => {
-    expect(consensusBugs.map(({ name }) => name)).toEqual(Object.keys(found))
-  })
-
-  test.for(Object.entries(found))('%s', async ([bug, [seed, rule]]) => {
-    const { violations, scenario } = await run(seed, { bug })
-    expect(violations[0]?.invariant).toBe(rule)
-    // a bug may ask for another schedule than the seed's own
-    expect((await play(seed, scenario!)).violations).toEqual([])
-  })
+test.for(Object.entries(knownSeeds))('the planted bug %s is found', async ([bug, { seed, rule }]) => {
+  const { violations, scenario } = await run(seed, { bug })
+  expect(violations[0]?.invariant, renewal).toBe(rule)
+  // a bug may ask for another schedule than the seed's own
+  expect((await play(seed, scenario!)).violations).toEqual([])
 })
 
 test('a seed gives one trace, on every machine, whether it is printed or not', async () => {
   const lines: string[] = []
   const printed = await runSeed({ of: 'consensus' }, 3, line => lines.push(line))
   expect(lines.some(line => line.includes('commits'))).toBe(true)
-  const traces: string[] = []
-  for (const seed of [3, 4, 5, 6, 7]) traces.push((await run(seed)).traceHash)
-  expect(traces[0]).toBe(printed.traceHash)
-  // Rewritten with `-u` when what a seed draws or what validators do has changed, never for another reason.
-  expect(traces).toMatchInlineSnapshot(`
-    [
-      "a0ffbfcd",
-      "a4a0b712",
-      "464873c8",
-      "9c4ee066",
-      "32c6523d",
-    ]
-  `)
+  const now: Record<string, string> = {}
+  for (const seed of Object.keys(traces)) now[seed] = (await run(Number(seed))).traceHash
+  expect(now[3]).toBe(printed.traceHash)
+  expect(now, renewal).toEqual(traces)
 })
 
 describe('what is drawn', () => {
