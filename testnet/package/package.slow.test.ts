@@ -79,7 +79,8 @@ async function expectToWork(project) {
   const printed = JSON.parse(await run(project, process.execPath, 'app.js'))
   expect(printed).toEqual({ body: 'paid for', schemes: ['exact', 'exact', 'function'], refusal: 'bad_input' })
   // the demo ends with an error unless the books hold
-  expect(JSON.parse(await run(project, 'npx', '--no', 'mupib', 'testnet', 'demo'))).toBeTypeOf('object')
+  expect(JSON.parse(await run(project, 'sh', '-c', 'npx --no mupib testnet demo 2>demo.log'))).toBeTypeOf('object')
+  expect(fs.readFileSync(path.join(project, 'demo.log'), 'utf8')).toContain('paid to vendors')
 }
 
 const commonJsApplication = `import express from 'express'
