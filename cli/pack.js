@@ -10,7 +10,7 @@ import { isOwnSource, packagedName, packageFolder, root } from './built.js'
 import { licensesOf } from './licenses.js'
 
 /** What `exports` in package.json offers. */
-const libraries = ['index.ts', 'x402.ts']
+const libraries = ['index.ts', 'x402.ts', 'experiments.ts']
 
 /** Lets a bundled source find the files beside it, wherever the package is installed. */
 const ownSources = {

@@ -28,6 +28,11 @@ export type Answer =
       readonly records: readonly Uint8Array[]
     }
 
+/**
+ * A validator's part in consensus: it takes one input at a time, and returns the effects to perform.
+ * @example
+ * const deaf = (machine: Machine): Machine => ({ ...machine, isWanted: () => false })
+ */
 export interface Machine {
   /** `origin` is the peer whose stream the input came from, if any. Honest cores ignore it. */
   step(input: Input, now: number, origin: number | undefined): readonly Effect[]

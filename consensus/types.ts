@@ -39,7 +39,11 @@ export interface CoreConfig {
   readonly genesis: FinalBlock
 }
 
-/** Messages between validators that the core sends and understands. */
+/**
+ * Messages between validators that the core sends and understands.
+ * @example
+ * const isNullify = (message: Message) => message.type === 'vote' && message.vote.kind === 'nullify'
+ */
 export type Message =
   | { readonly type: 'proposal'; readonly proposal: Proposal }
   | { readonly type: 'vote'; readonly vote: Vote }
@@ -55,6 +59,8 @@ export interface HeldVotes {
 /**
  * Inputs. `now` is the local clock at the step, in milliseconds since 1970. Signatures, signers and network of
  * proposals, votes, certificates and held votes are verified before they come in.
+ * @example
+ * const isProposal = (input: Input) => input.type === 'proposal'
  */
 export type Input =
   /** First input after creation or restart. */
@@ -136,6 +142,8 @@ export type Evidence =
 /**
  * Effects, in the order in which to perform them. An urgent `persist` is on disk before any later effect is
  * performed; other entries may wait for the next urgent one.
+ * @example
+ * const toFirst = (message: Message): Effect => ({ type: 'send', to: 0, message })
  */
 export type Effect =
   | { readonly type: 'persist'; readonly entries: readonly JournalEntry[]; readonly urgent: boolean }

@@ -2,7 +2,11 @@
 import type { Machine } from '../machine.ts'
 import type { Effect, Message } from '../types.ts'
 
-/** A machine whose messages leave after so many milliseconds; 0 for at once. */
+/**
+ * A machine whose messages leave after so many milliseconds; 0 for at once.
+ * @example
+ * const lateVoter: Wrap = machine => withDelays(machine, message => (message.type === 'vote' ? 300 : 0))
+ */
 export function withDelays(machine: Machine, delayOf: (message: Message) => number): Machine {
   const held: { readonly at: number; readonly effect: Effect }[] = []
   let ownTimer: number | undefined

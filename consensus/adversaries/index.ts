@@ -13,6 +13,11 @@ import { twin } from './twin.ts'
 import { withholder } from './withholder.ts'
 import type { Wrap } from './wrap.ts'
 
+/**
+ * The adversaries that ship, by name. An adversary of your own can build on them.
+ * @example
+ * const slowTwin: Wrap = (machine, context) => withDelays(adversaries.twin(machine, context), () => 100)
+ */
 export const adversaries = {
   twin,
   'equivocating-proposer': equivocatingProposer,

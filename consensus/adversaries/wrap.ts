@@ -5,7 +5,11 @@ import type { CoreConfig, Effect, Input, Restored } from '../types.ts'
 
 export { createMachine, type Machine }
 
-/** What an adversary gets: its own keys, chance, and the means to run cores. Never the keys of others. */
+/**
+ * What an adversary gets: its own keys, chance, and the means to run cores. Never the keys of others.
+ * @example
+ * const isFirst = ({ config }: WrapContext) => config.self === 0
+ */
 export interface WrapContext {
   readonly config: CoreConfig
   readonly restored: Restored
@@ -20,10 +24,27 @@ export interface WrapContext {
   readonly create: (config: CoreConfig, restored: Restored) => Machine
 }
 
-/** Makes a machine around the honest one. */
+/**
+ * Makes a machine around the honest one.
+ * @example
+ * const moody: Wrap = (machine, { random }) => withDelays(machine, () => (random.chance(0.5) ? 200 : 0))
+ */
 export type Wrap = (machine: Machine, context: WrapContext) => Machine
 
-/** A machine whose effects pass through a function; all else stays as it is. */
+/**
+ * The default export of an adversary's file. It gets the settings that an experiment writes beside `file`, with times
+ * in milliseconds. A search gives it none.
+ * @example
+ * const slow: Adversary<{ delay?: number }> = ({ delay = 300 }) => machine => withDelays(machine, () => delay)
+ * export default slow
+ */
+export type Adversary<Settings = Readonly<Record<string, string | number | boolean>>> = (settings: Settings) => Wrap
+
+/**
+ * A machine whose effects pass through a function; all else stays as it is.
+ * @example
+ * const mute: Wrap = machine => withEffects(machine, effects => effects.filter(effect => !('message' in effect)))
+ */
 export function withEffects(
   machine: Machine,
   change: (effects: readonly Effect[], input: Input, now: number, origin: number | undefined) => readonly Effect[],
@@ -34,7 +55,11 @@ export function withEffects(
   }
 }
 
-/** A machine whose inputs pass through a function; undefined swallows one. */
+/**
+ * A machine whose inputs pass through a function; undefined swallows one.
+ * @example
+ * const blind: Wrap = machine => withInputs(machine, input => (input.type === 'proposal' ? undefined : input))
+ */
 export function withInputs(
   machine: Machine,
   change: (input: Input, now: number, origin: number | undefined) => Input | undefined,

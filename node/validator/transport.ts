@@ -295,18 +295,22 @@ export class Transport implements Peers {
 
   #takeFrame(from: number, frame: ConsensusFrame): void {
     const replica = this.#options.replica()
+    const receive = (message: Message): void => {
+      this.traffic.received(from, message)
+      replica.receive(from, message)
+    }
     switch (frame.type) {
       case 'announcement':
         replica.announced(from, frame.digests)
         break
       case 'vote':
-        replica.receive(from, { type: 'vote', vote: decodeVote(frame.bytes) })
+        receive({ type: 'vote', vote: decodeVote(frame.bytes) })
         break
       case 'certificate':
-        replica.receive(from, { type: 'certificate', certificate: decodeQuorumCertificate(frame.bytes) })
+        receive({ type: 'certificate', certificate: decodeQuorumCertificate(frame.bytes) })
         break
       case 'proposal':
-        replica.receive(from, { type: 'proposal', proposal: decodeProposal(frame.bytes) })
+        receive({ type: 'proposal', proposal: decodeProposal(frame.bytes) })
         break
     }
   }

@@ -3,7 +3,7 @@
 
 import * as path from 'node:path'
 import type { Output } from '../../cli/terminal/output.ts'
-import { outputFolder } from '../../cli/terminal/output-paths.ts'
+import { outputFile, outputFolder, writeOutput } from '../../cli/terminal/output-paths.ts'
 import { type Command, wholeNumber } from '../../cli/terminal/program.ts'
 import { exitCodes } from '../../node/common/runtime/errors.ts'
 import { writeAtomic } from '../../node/common/runtime/files.ts'
@@ -12,13 +12,15 @@ import { MupibError } from '../../proto/errors.ts'
 import { toJson } from '../../proto/formatting.ts'
 import { limits } from '../../proto/limits.ts'
 import { allReport } from './all.ts'
+import { jsonSchemaText } from './file/json-schema.ts'
 import { type Problem, parseManifest, problemText } from './file/parse.ts'
 import { pathText } from './file/schema.ts'
 import { readSetting, type Setting } from './file/settings.ts'
 import { inFolder, workFolders } from './folder.ts'
 import { type Experiment, findExperiment, portableText, shippedExperiments } from './library.ts'
 import type { Measures, RunResult } from './measures.ts'
-import { compared, readRecorded } from './replay.ts'
+import { traceFile } from './messages/trace-events.ts'
+import { checkTraceable, compared, readRecorded } from './replay.ts'
 import type { ExperimentReport } from './report.ts'
 import type { PartResult, Wanted } from './runner/endurance.ts'
 import { seedsReport } from './seeds.ts'
@@ -205,14 +207,25 @@ function addReplay(group: Command): void {
     .argument('<report>', 'a report.json, or the folder that a run left')
     .description('run the experiment of a report again, and compare')
     .option('--out <dir>', 'keep the second run there', outputFolder)
-    .examples('mupib experiment replay experiments-out/leader-crash-simulated-1')
-    .does(async (output, name: string, options: { out?: string }) => {
+    .option('--trace <file>', 'of a simulation: write the messages between validators there, for Perfetto', outputFile)
+    .examples(
+      'mupib experiment replay experiments-out/leader-crash-simulated-1',
+      'mupib experiment replay experiments-out/leader-crash-simulated-1 --trace trace.json',
+    )
+    .does(async (output, name: string, { out, trace }: { out?: string; trace?: string }) => {
       const recorded = readRecorded(name)
-      const { inScratch } = await import('../shared/scratch.ts')
+      const keepsMessages = trace !== undefined
+      if (keepsMessages) checkTraceable(recorded, trace)
+      const [{ inScratch }, { recordInto }] = await Promise.all([import('../shared/scratch.ts'), import('./run.ts')])
       await interruptible(async signal => {
-        const again = (folder: string): Promise<ExperimentReport> => runAlone(recorded.trial, folder, output, signal)
-        const { out } = options
-        const report = await (out === undefined ? inScratch('replay', again) : inFolder(out, '', again))
+        const progress = (line: string): void => output.progress(line)
+        const again = (folder: string) =>
+          recordInto(recorded.trial, { folder, progress, signal, isRepeated: true, keepsMessages })
+        const { report, run } = await (out === undefined ? inScratch('replay', again) : inFolder(out, '', again))
+        if (keepsMessages) {
+          writeOutput(trace, traceFile(run, run.messages!))
+          progress(`${run.messages!.length} messages are in ${trace}; open it in Perfetto`)
+        }
         const replay = compared(recorded, report)
         output.result(replay, replayText)
         if (!replay.same) process.exitCode = exitCodes.refused
@@ -275,6 +288,13 @@ export function addExperimentCommands(program: Command): void {
     .examples('mupib experiment show leader-crash > my.yaml')
     .does(async (output, name: string) => {
       await tellingAll(output, async () => process.stdout.write(portableText(findExperiment(name))))
+    })
+  group
+    .command('schema')
+    .description('print the JSON Schema of experiment files, with which an editor completes and checks them')
+    .examples('mupib experiment schema > experiment.schema.json')
+    .does(() => {
+      process.stdout.write(jsonSchemaText())
     })
   addRun(group)
   addReplay(group)

@@ -2,6 +2,7 @@
 
 import type { Manifest } from './file/manifest.ts'
 import type { Run } from './history.ts'
+import type { Delivery } from './messages/messages.ts'
 
 export interface EngineOptions {
   readonly seed: number
@@ -12,6 +13,8 @@ export interface EngineOptions {
   readonly signal: AbortSignal
   /** The bundled code of custom adversaries, by the file name that the experiment uses. */
   readonly adversaryCode?: Readonly<Record<string, string>>
+  /** A simulation also returns the messages between validators. That costs memory, and does not change the run. */
+  readonly keepsMessages?: boolean
 }
 
 export interface EngineRun extends Run {
@@ -23,6 +26,10 @@ export interface EngineRun extends Run {
   /** The wall-clock time of the start; undefined in a simulation. */
   readonly startedAt: string | undefined
   readonly durationMs: number
+  /** Time 0 of the history, by the engine's `performance.now`. */
+  readonly loadBeganAt?: number
+  /** With `keepsMessages`. */
+  readonly messages?: readonly Delivery[] | undefined
 }
 
 /**

@@ -5,8 +5,8 @@ import { checkFree } from '../../cli/terminal/output-paths.ts'
 import { removeIfEmpty, statOf, writeAtomic } from '../../node/common/runtime/files.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { toJson } from '../../proto/formatting.ts'
+import type { EngineRun } from './engine.ts'
 import type { AdversaryCode } from './file/adversaries.ts'
-import type { HistoryEvent } from './history.ts'
 import type { ExperimentReport } from './report.ts'
 
 /** Where runs go unless a folder is named. */
@@ -74,21 +74,22 @@ export const runFiles = {
   page: 'report.html',
   history: 'history.jsonl',
   manifest: 'manifest.yaml',
+  diagram: 'violation.svg',
 } as const
 
 export interface RunRecord {
   readonly report: ExperimentReport
-  readonly history: readonly HistoryEvent[]
+  readonly run: EngineRun
   /** The experiment file. */
   readonly text: string
   readonly code: AdversaryCode
 }
 
 /** Writes what a run left into its folder. */
-export function writeRun(folder: string, { report, history, text, code }: RunRecord, page: string): void {
+export function writeRun(folder: string, { report, run, text, code }: RunRecord, page: string): void {
   for (const [name, content] of Object.entries(code)) writeAtomic(path.join(folder, name), content)
   writeAtomic(path.join(folder, runFiles.manifest), text)
-  writeAtomic(path.join(folder, runFiles.history), history.map(event => `${toJson(event)}\n`).join(''))
+  writeAtomic(path.join(folder, runFiles.history), run.history.map(event => `${toJson(event)}\n`).join(''))
   writeAtomic(path.join(folder, runFiles.page), page)
   // The report is written last, so a folder that has one is complete.
   writeAtomic(path.join(folder, runFiles.report), `${toJson(report, 2)}\n`)

@@ -392,10 +392,18 @@ export type Seen =
       readonly shows?: InvariantId
     }
 
-/** What was seen, and when: milliseconds since the run began (virtual ones in a simulation). */
+/**
+ * What was seen, and when: milliseconds since the run began (virtual ones in a simulation).
+ * @example
+ * const isOfV1 = (event: HistoryEvent) => event.type === 'final' && event.node === 'v1'
+ */
 export type HistoryEvent = { readonly at: number } & Seen
 
-/** A run to be checked. Checkers ignore what the nodes in `adversaries` report. */
+/**
+ * A run to be checked. Checkers ignore what the nodes in `adversaries` report.
+ * @example
+ * const honest = (run: Run) => run.validators.filter(name => !run.adversaries.includes(name))
+ */
 export interface Run {
   readonly engine: 'simulated' | 'real'
   /** All that are validators or standbys at some time. */
@@ -422,7 +430,22 @@ export interface Finding {
   readonly checked: number
   /** The first few violations, or the evidence that the rule holds. */
   readonly evidence: readonly string[]
+  /** Where a rule of consensus was first broken, as far as its checker knows. */
+  readonly place?: Place
 }
+
+export interface Place {
+  readonly nodes: readonly string[]
+  readonly views: readonly number[]
+}
+
+/**
+ * A check of your own. It returns its violations in words, or whether it holds. A check that throws fails.
+ * @example
+ * const quick: Check = ({ history }) =>
+ *   history.flatMap(event => (event.type === 'verdict' && event.latencyMs > 500 ? `${event.record} was late` : []))
+ */
+export type Check = (run: Run) => boolean | readonly string[] | Promise<boolean | readonly string[]>
 
 /** An independent checker of one rule: a pure function of the run's history. */
 export type Checker = (run: Run) => Finding

@@ -2,6 +2,7 @@
 
 import * as path from 'node:path'
 import * as z from 'zod'
+import { checkNotInput } from '../../cli/terminal/output-paths.ts'
 import { readJson, statOf } from '../../node/common/runtime/files.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { formatManifest } from './file/format.ts'
@@ -25,6 +26,8 @@ const reportSchema = z.object({
 
 /** A run to be replayed, and its recorded outcome. */
 export interface Recorded {
+  /** The report's file. */
+  readonly file: string
   readonly trial: Trial
   readonly outcome: ExperimentReport['outcome']
   readonly traceHash: string | undefined
@@ -50,6 +53,7 @@ export function readRecorded(name: string): Recorded {
   const { engine, seed, command, outcome, traceHash, manifest } = read.data
   const text = textOf(manifest, file)
   return {
+    file,
     trial: { text, file: `${file} (its manifest)`, folder: path.dirname(file), engine, seed, command },
     outcome,
     traceHash,
@@ -66,6 +70,15 @@ function textOf(manifest: unknown, file: string): string {
   }
   parseManifest(text, `${file} (its manifest)`)
   return text
+}
+
+/** Throws `usage` unless the run's messages can be traced into the file `trace`. */
+export function checkTraceable({ file, trial }: Recorded, trace: string): void {
+  checkNotInput([trace], file)
+  if (trial.engine === 'real')
+    throw new MupibError('usage', 'only a simulated run can be traced', {
+      hint: 'run the experiment with --simulated, and replay that',
+    })
 }
 
 /** Compares a run with the one that it repeats: simulations by their trace, real ones by their outcome. */

@@ -56,6 +56,42 @@ export interface Expectation {
   readonly holds: boolean
 }
 
+/** A row of a sequence diagram: a validator sends a message, or makes a block final. */
+export interface DiagramStep {
+  readonly atMs: number
+  readonly node: string
+  readonly kind: 'proposal' | 'vote' | 'certificate' | 'final'
+  readonly view: number
+  /** The block's digest; empty for a nullification. */
+  readonly block: string
+  readonly text: string
+  /** The sender has signed another message that conflicts with this one. */
+  readonly isEvidence: boolean
+  /** The receivers, each with the time of arrival; undefined if the message was lost. */
+  readonly to: readonly { readonly node: string; readonly atMs: number | undefined }[]
+}
+
+/** What validators did in the views of the first violation of a rule of consensus, and in the views next to those. */
+export interface ViolationDiagram {
+  readonly invariant: Finding['invariant']
+  readonly text: string
+  readonly views: readonly number[]
+  readonly lanes: readonly {
+    readonly name: string
+    readonly isAdversary: boolean
+    /** The validators that hold evidence against it at some time of the run. */
+    readonly accusedBy: readonly string[]
+  }[]
+  readonly steps: readonly DiagramStep[]
+  /** How many did not fit. */
+  readonly leftOut: { readonly validators: number; readonly steps: number }
+}
+
+/**
+ * The report of a run, as `report.json` holds it.
+ * @example
+ * const broken = (report: ExperimentReport) => report.findings.filter(({ verdict }) => verdict === 'broken')
+ */
 export interface ExperimentReport {
   readonly format: typeof reportFormat
   readonly engine: 'simulated' | 'real'
@@ -74,6 +110,8 @@ export interface ExperimentReport {
   /** For a simulation: a hash that is the same on every machine for the same seed. */
   readonly traceHash: string | undefined
   readonly findings: readonly Finding[]
+  /** Of a simulation that broke a rule of consensus. */
+  readonly diagram?: ViolationDiagram | undefined
   /** Work that should have finished and did not. Reports of earlier versions lack this field. */
   readonly unfinished?: readonly string[]
   readonly expectations: readonly Expectation[]

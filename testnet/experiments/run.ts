@@ -2,12 +2,16 @@
 
 import { mkdirSync } from 'node:fs'
 import * as path from 'node:path'
-import { removeIfEmpty } from '../../node/common/runtime/files.ts'
+import { removeIfEmpty, writeAtomic } from '../../node/common/runtime/files.ts'
+import { ownExpectations } from './checkers/own.ts'
 import type { Engine, EngineOptions } from './engine.ts'
 import { withAdversaries } from './file/adversaries.ts'
 import { formatManifest } from './file/format.ts'
 import { parseManifest } from './file/parse.ts'
-import { type RunRecord, workFolders, writeRun } from './folder.ts'
+import { type RunRecord, runFiles, workFolders, writeRun } from './folder.ts'
+import type { Check } from './history.ts'
+import { drawDiagram } from './messages/diagram.ts'
+import { consensusViolation, diagramOf } from './messages/violation.ts'
 import { buildReport } from './report/build.ts'
 import { reportPage } from './report/page.ts'
 import type { ExperimentReport } from './report.ts'
@@ -22,29 +26,46 @@ const engines: Readonly<Record<EngineName, () => Promise<Engine>>> = {
 interface RunTrialOptions extends Omit<EngineOptions, 'seed'> {
   /** Run a simulation twice, and have the report say whether its trace was the same (I13). */
   readonly isRepeated: boolean
+  /** Draw no violation, which saves a second run where nobody will see the report. */
+  readonly skipsDiagram?: boolean
+  readonly checks?: Readonly<Record<string, Check>> | undefined
 }
 
 /** Runs a trial to its end. Throws `usage` if the engine cannot run it at all, `stopped` if the signal came. */
-export async function runTrial(trial: Trial, { isRepeated, ...options }: RunTrialOptions): Promise<RunRecord> {
+export async function runTrial(trial: Trial, given: RunTrialOptions): Promise<RunRecord> {
+  const { isRepeated, skipsDiagram = false, checks = {}, ...options } = given
   const { manifest, code } = await withAdversaries(parseManifest(trial.text, trial.file), trial.folder)
   const engine = await engines[trial.engine]()
   const own = { ...options, seed: trial.seed, adversaryCode: code }
   const run = await engine(manifest, own)
-  const runsAgain = isRepeated && trial.engine === 'simulated'
-  if (runsAgain) options.progress('the same seed runs again, to compare the traces')
-  const again = runsAgain ? await engine(manifest, { ...own, progress: () => {} }) : undefined
-  const report = buildReport(manifest, { ...run, repeatedTraceHash: again?.traceHash }, trial.command)
+  const isSimulated = trial.engine === 'simulated'
+  // Messages take much memory, so only the repeat of a run that needs a diagram keeps them.
+  const isDrawn = isSimulated && !skipsDiagram && consensusViolation(run) !== undefined
+  const runsAgain = isSimulated && (isRepeated || isDrawn)
+  if (runsAgain)
+    options.progress(`the same seed runs again, to ${isDrawn ? 'draw the violation' : 'compare the traces'}`)
+  const again = runsAgain ? await engine(manifest, { ...own, progress: () => {}, keepsMessages: isDrawn }) : undefined
+  const built = buildReport(manifest, { ...run, repeatedTraceHash: again?.traceHash }, trial.command, {
+    ownExpectations: await ownExpectations(checks, run),
+  })
+  const report = again?.messages ? { ...built, diagram: diagramOf(again, again.messages) } : built
   // With custom adversaries, save the manifest that names their bundles, which are stored beside the report.
   const text = Object.keys(code).length === 0 ? trial.text : formatManifest(manifest)
-  return { report, history: run.history, text, code }
+  return { report, run, text, code }
 }
 
 /** Runs a trial and leaves everything of it in the folder. */
-export async function runInto(trial: Trial, { folder, ...options }: RunTrialOptions): Promise<ExperimentReport> {
+export async function recordInto(trial: Trial, { folder, ...options }: RunTrialOptions): Promise<RunRecord> {
   const own = path.join(folder, workFolders.run)
   mkdirSync(own, { recursive: true })
   const record = await runTrial(trial, { ...options, folder: own })
   removeIfEmpty(own)
+  const { diagram } = record.report
+  if (diagram) writeAtomic(path.join(folder, runFiles.diagram), drawDiagram(diagram))
   writeRun(folder, record, reportPage(record.report))
-  return record.report
+  return record
 }
+
+/** Does the same, and returns only the report. */
+export const runInto = async (trial: Trial, options: RunTrialOptions): Promise<ExperimentReport> =>
+  (await recordInto(trial, options)).report

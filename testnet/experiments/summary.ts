@@ -1,8 +1,10 @@
 // What the experiment commands print for people.
 
+import * as path from 'node:path'
 import { type Column, pairs, table } from '../../cli/terminal/output.ts'
 import { rounded } from '../../cli/terminal/statistics.ts'
 import type { AllReport } from './all.ts'
+import { runFiles } from './folder.ts'
 import type { Experiment } from './library.ts'
 import type { Measures, RunsReport } from './measures.ts'
 import type { ReplayReport } from './replay.ts'
@@ -98,6 +100,7 @@ export function reportText(report: ExperimentReport, folder: string | undefined)
       ['after the faults', recoveryText(report)],
       ['not given', skippedText(report)],
       ['trace', traceHash],
+      ['diagram', folder && report.diagram && path.join(folder, runFiles.diagram)],
       ['report', folder],
       ['again', report.command],
     ]),

@@ -21,7 +21,7 @@ async function answer({ trial, keepIn }: WorkOrder): Promise<WorkAnswer> {
     // No folder is needed, because a simulation writes only to its own in-memory files.
     const options = { folder: '', progress: () => {}, signal: new AbortController().signal, isRepeated: false }
     const report = await (keepIn === undefined
-      ? runTrial(trial, options).then(record => record.report)
+      ? runTrial(trial, { ...options, skipsDiagram: true }).then(record => record.report)
       : runInto(trial, { ...options, folder: keepIn }))
     return { result: resultOf(report) }
   } catch (error) {

@@ -1,6 +1,7 @@
 // The pages of the manual that are generated from the code.
 import { fileURLToPath } from 'node:url'
 import { createProgram } from '../../cli/main.ts'
+import { jsonSchemaText } from '../experiments/file/json-schema.ts'
 import { commandsPage } from './commands-page.ts'
 import { settingsPage } from './settings-page.ts'
 
@@ -11,5 +12,6 @@ export async function generatedPages(): Promise<ReadonlyMap<string, string>> {
   return new Map([
     [referenceFile('commands.md'), commandsPage(await createProgram('all'))],
     [referenceFile('settings.md'), settingsPage()],
+    [referenceFile('experiment.schema.json'), jsonSchemaText()],
   ])
 }

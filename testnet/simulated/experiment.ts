@@ -3,6 +3,7 @@
 import { toJson } from '../../proto/formatting.ts'
 import type { EngineOptions, EngineRun } from '../experiments/engine.ts'
 import type { Manifest } from '../experiments/file/manifest.ts'
+import { MessageLog } from '../experiments/messages/messages.ts'
 import { realEngine } from '../experiments/runner/engine.ts'
 import { worldFiles } from './files.ts'
 import { processTable } from './machine.ts'
@@ -59,6 +60,7 @@ export const runSimulated = async (manifest: Manifest, options: SimulatedOptions
     })
   })
   const onError = (error: unknown): void => (currentLife()?.onError ?? fail)(error)
+  const log = options.keepsMessages ? new MessageLog(() => scheduler.now) : undefined
   process.on('unhandledRejection', onError).on('uncaughtException', onError)
   try {
     const { warmUp, faults, settle, rest = 0 } = manifest.phases
@@ -67,6 +69,7 @@ export const runSimulated = async (manifest: Manifest, options: SimulatedOptions
     const isDone = (): boolean => result !== undefined || failure !== undefined || signal.aborted
     await scheduler.run({ until, eventsMax: options.eventsMax ?? Number.POSITIVE_INFINITY, isDone })
   } finally {
+    log?.close()
     freeHttp()
     freeSignals()
     process.off('unhandledRejection', onError).off('uncaughtException', onError)
@@ -84,5 +87,6 @@ export const runSimulated = async (manifest: Manifest, options: SimulatedOptions
     traceHash: scheduler.hash,
     startedAt: undefined,
     durationMs: Math.round(scheduler.now),
+    messages: log?.deliveries(result.loadBeganAt!),
   }
 }

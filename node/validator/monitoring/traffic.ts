@@ -22,6 +22,16 @@ export interface SentMessage {
 /** Publishes every `SentMessage`. Subscribers run inside the sender's call, and must change nothing. */
 export const sentMessages = channel('mupib:validator:sent')
 
+/** A message of consensus, at the moment when its receiver has decoded it, and before it verifies it. */
+export interface ReceivedMessage {
+  readonly from: string
+  readonly to: string
+  readonly message: Message
+}
+
+/** Publishes every `ReceivedMessage`, on the same terms. */
+export const receivedMessages = channel('mupib:validator:received')
+
 function viewOf(message: Message): number {
   if (message.type === 'proposal') return message.proposal.block.header.view
   return message.type === 'vote' ? message.vote.view : message.certificate.view
@@ -56,5 +66,11 @@ export class Traffic {
     const names = this.#names()
     const [to, view] = [peers.map(peer => names.nameOf(peer)), message && viewOf(message)]
     sentMessages.publish({ from: names.name, to, kind, bytes, view, message } satisfies SentMessage)
+  }
+
+  received(peer: number, message: Message): void {
+    if (!receivedMessages.hasSubscribers) return
+    const names = this.#names()
+    receivedMessages.publish({ from: names.nameOf(peer), to: names.name, message } satisfies ReceivedMessage)
   }
 }

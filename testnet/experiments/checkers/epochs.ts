@@ -20,6 +20,7 @@ export const epochsFollow: Checker = run => {
     if (epochOfView(view) !== epoch)
       inquiry.broken(
         `height ${height} is in epoch ${epoch}, but ${node} has a block of epoch ${epochOfView(view)} there`,
+        { nodes: [node], views: [view] },
       )
   }
   return inquiry.finding()

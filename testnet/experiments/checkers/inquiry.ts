@@ -1,7 +1,7 @@
 // What all checkers share: counting observations, keeping the first few violations, and building a finding.
 
 import type { InvariantId } from '../file/manifest.ts'
-import type { Finding, HistoryEvent, Run, Seen } from '../history.ts'
+import type { Finding, HistoryEvent, Place, Run, Seen } from '../history.ts'
 
 /** A finding lists this many violations, and only counts the rest. */
 const evidenceMax = 5
@@ -13,6 +13,7 @@ export class Inquiry {
   readonly #violations: string[] = []
   readonly #grounds: string[] = []
   #violationCount = 0
+  #place: Place | undefined
   checked = 0
 
   constructor(invariant: InvariantId, rule: string) {
@@ -21,7 +22,8 @@ export class Inquiry {
   }
 
   /** Records a violation of the rule. */
-  broken(text: string): void {
+  broken(text: string, place?: Place): void {
+    if (this.#violationCount === 0) this.#place = place
     this.#violationCount += 1
     if (this.#violations.length < evidenceMax) this.#violations.push(text)
   }
@@ -36,7 +38,8 @@ export class Inquiry {
     const head = { invariant: this.#invariant, rule: this.#rule, checked: this.checked }
     if (this.#violationCount > 0) {
       const more = this.#violationCount - this.#violations.length
-      return { ...head, verdict: 'broken', evidence: [...this.#violations, ...(more > 0 ? [`and ${more} more`] : [])] }
+      const evidence = [...this.#violations, ...(more > 0 ? [`and ${more} more`] : [])]
+      return { ...head, verdict: 'broken', evidence, ...(this.#place && { place: this.#place }) }
     }
     return this.checked === 0
       ? { ...head, verdict: 'idle', evidence: [] }

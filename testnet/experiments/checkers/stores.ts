@@ -2,7 +2,7 @@
 // state roots at every height.
 
 import type { ActionName } from '../file/manifest.ts'
-import type { Checker, Run } from '../history.ts'
+import type { Checker, Place, Run } from '../history.ts'
 import { brief, counted, type EventOf, eventsOf, honestOf, Inquiry, soundOf } from './inquiry.ts'
 
 /** Faults that kill a process without a graceful shutdown. */
@@ -57,6 +57,10 @@ export const equalStateRoots: Checker = run => {
   const honest = new Set(honestOf(run))
   const first = new Map<number, { readonly root: string; readonly node: string }>()
   const verdictRoots = new Map<number, string>()
+  const placeOf = (height: number, ...nodes: string[]): Place => {
+    const finals = [...eventsOf(run, 'final')].filter(final => final.height === height && nodes.includes(final.node))
+    return { nodes, views: finals.map(({ view }) => view) }
+  }
   const compare = (node: string, height: number, root: string, where: string): void => {
     const other = first.get(height)
     if (!other) {
@@ -65,7 +69,10 @@ export const equalStateRoots: Checker = run => {
     }
     if (other.node !== node) inquiry.checked += 1
     if (other.root !== root)
-      inquiry.broken(`height ${height}: state ${brief(other.root)} at ${other.node}, ${brief(root)} ${where} ${node}`)
+      inquiry.broken(
+        `height ${height}: state ${brief(other.root)} at ${other.node}, ${brief(root)} ${where} ${node}`,
+        placeOf(height, other.node, node),
+      )
   }
   for (const event of run.history) {
     if (event.type === 'final' && honest.has(event.node)) {
@@ -73,7 +80,10 @@ export const equalStateRoots: Checker = run => {
       const verdictRoot = verdictRoots.get(event.height)
       if (verdictRoot === undefined) verdictRoots.set(event.height, event.verdictRoot)
       else if (verdictRoot !== event.verdictRoot)
-        inquiry.broken(`height ${event.height}: ${event.node} has other verdicts than the nodes before it`)
+        inquiry.broken(`height ${event.height}: ${event.node} has other verdicts than the nodes before it`, {
+          nodes: [event.node],
+          views: [event.view],
+        })
     } else if (
       event.type === 'store' &&
       event.check !== 'unread' &&

@@ -24,11 +24,13 @@ export const votesOnce: Checker = run => {
   const sign = (signer: Signer, vote: EventOf<'signed'>): void => {
     const { node, view, kind, digest, outcome } = vote
     const before = signer.votes.get(`${view} ${kind}`)
+    const place = { nodes: [node], views: [view] }
     inquiry.checked += 1
     if (before) {
       if (before.digest !== digest || before.outcome !== outcome)
         inquiry.broken(
           `${node} in view ${view}: two different ${kind} votes (${brief(before.digest)}, ${brief(digest)})`,
+          place,
         )
       // A stored vote that is sent again is not a new vote.
       return
@@ -38,7 +40,7 @@ export const votesOnce: Checker = run => {
     // Votes are observed with a delay, so only a vote's view tells whether it was signed before or after the store was
     // replaced.
     if (signer.replacedAfter === undefined || view <= signer.replacedAfter) return
-    inquiry.broken(`${node} votes in view ${view} with a store that lacks votes, without having been suspended`)
+    inquiry.broken(`${node} votes in view ${view} with a store that lacks votes, without having been suspended`, place)
     signer.replacedAfter = undefined
   }
   let epoch = 0
@@ -50,14 +52,20 @@ export const votesOnce: Checker = run => {
       const signer = signers.get(event.node)
       if (signer) sign(signer, event)
     } else if (event.type === 'accused' && signers.has(event.node)) {
-      inquiry.broken(`${event.by} holds evidence against ${event.node}, which is honest`)
+      inquiry.broken(`${event.by} holds evidence against ${event.node}, which is honest`, {
+        nodes: [event.node, event.by],
+        views: [],
+      })
     } else if (event.type === 'replaced') {
       const signer = signers.get(event.node)
       // If the new store holds all the node's votes, the node may go on voting.
       if (signer && signer.view > event.keptView) signer.replacedAfter = event.lastView
     } else if (event.type === 'life' && event.state === 'votes') {
       if (signers.get(event.node)?.replacedAfter !== undefined)
-        inquiry.broken(`${event.node} may vote with a store that lacks votes, without having been suspended`)
+        inquiry.broken(`${event.node} may vote with a store that lacks votes, without having been suspended`, {
+          nodes: [event.node],
+          views: [signers.get(event.node)!.view],
+        })
     } else if (event.type === 'life' && (event.state === 'suspended' || event.state === 'refuses')) {
       const signer = signers.get(event.node)
       if (signer) signer.replacedAfter = undefined

@@ -19,6 +19,10 @@ const builtBy = '// An adversary, built by mupib experiment'
 const placeOf = (name: string, folder: string): string =>
   name.startsWith('mupib/') ? path.join(root, name.slice('mupib/'.length)) : path.resolve(folder, name)
 
+/** An adversary runs inside a validator, so it gets only the part of `mupib/experiments` that is for adversaries. */
+const importedAs = (name: string): string =>
+  placeOf(name === 'mupib/experiments' ? 'mupib/consensus/adversaries/kit.ts' : name, root)
+
 /** Builds an adversary with what it imports. Throws `bad_input`. */
 async function codeOf(file: string): Promise<string> {
   try {
@@ -39,8 +43,7 @@ async function codeOf(file: string): Promise<string> {
       plugins: [
         {
           name: 'own-sources',
-          setup: ({ onResolve }) =>
-            onResolve({ filter: /^mupib\// }, ({ path: name }) => ({ path: placeOf(name, root) })),
+          setup: ({ onResolve }) => onResolve({ filter: /^mupib\// }, ({ path: name }) => ({ path: importedAs(name) })),
         },
       ],
     })

@@ -486,6 +486,13 @@ export const manifestSchema = z.strictObject({
   expect,
 })
 
+/**
+ * An experiment as its file has it, with units on times. docs/reference/experiment-files.md explains every key.
+ * @example
+ * const file: ExperimentFile = { name: 'cut', title: 'v1 is cut off', faults: [{ for: '2s', isolate: { nodes: 'v1' } }] }
+ */
+export type ExperimentFile = z.input<typeof manifestSchema>
+
 /** A validated experiment, with defaults filled in. */
 export type Manifest = z.infer<typeof manifestSchema>
 

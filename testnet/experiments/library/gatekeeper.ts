@@ -1,7 +1,6 @@
 // An adversary for a quorum that depends on it. It keeps records from becoming final while block times look normal,
 // so the ledger counts no outage (docs/design/ledger.md#outages-extend-deadlines).
-import { type Wrap, withEffects, withInputs } from 'mupib/consensus/adversaries/wrap.ts'
-import type { Effect } from 'mupib/consensus/types.ts'
+import { type Effect, type Wrap, withEffects, withInputs } from 'mupib/experiments'
 
 /** Votes for no block but its own, which are empty. */
 const censor: Wrap = machine =>

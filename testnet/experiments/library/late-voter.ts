@@ -1,9 +1,8 @@
 // An adversary in a file of its own, for late-voter.yaml: votes come too late. docs/researching/adversaries.md explains it line by line.
-import { withDelays } from 'mupib/consensus/adversaries/delays.ts'
-import type { Wrap } from 'mupib/consensus/adversaries/wrap.ts'
+import { type Adversary, withDelays } from 'mupib/experiments'
 
-const lateVoter =
-  ({ delay }: { readonly delay: number }): Wrap =>
+const lateVoter: Adversary<{ delay?: number }> =
+  ({ delay = 300 }) =>
   machine =>
     withDelays(machine, message => (message.type === 'vote' ? delay : 0))
 

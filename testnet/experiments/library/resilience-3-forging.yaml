@@ -10,4 +10,4 @@ load:
   cheats: { altered: 0.1, forged: 0.1 }
 phases: { warmUp: 2s, faults: 10s, settle: 4s }
 expect:
-  verdicts: { 01: 1, 11: 20 }
+  verdicts: { "01": 1, 11: 20 }

@@ -1,13 +1,11 @@
 // The adversary of attack-51.yaml: shows each half of the network its own block, and agrees with whatever each votes for.
-import { equivocatingProposer } from 'mupib/consensus/adversaries/equivocating-proposer.ts'
-import { type Wrap, withEffects } from 'mupib/consensus/adversaries/wrap.ts'
-import type { Effect } from 'mupib/consensus/types.ts'
+import { adversaries, type Effect, type Wrap, withEffects } from 'mupib/experiments'
 
 const isVoteForBlock = (effect: Effect): boolean =>
   'message' in effect && effect.message.type === 'vote' && effect.message.vote.kind !== 'nullify'
 
 const splitter = (): Wrap => (machine, context) => ({
-  ...withEffects(equivocatingProposer(machine, context), (effects, input) => {
+  ...withEffects(adversaries['equivocating-proposer'](machine, context), (effects, input) => {
     const others = effects.filter(effect => !isVoteForBlock(effect))
     if (input.type !== 'vote' || input.vote.kind !== 'notarize') return others
     const { signer: to, view, digest, outcome } = input.vote

@@ -113,12 +113,18 @@ function loadOf(run: Run): PurchaseCounts | undefined {
 const latencyOf = (events: Iterable<{ readonly latencyMs: number }>): Percentiles | undefined =>
   percentilesOf([...events].map(sinceDueMs))
 
+interface ReportOptions {
+  readonly isByHand?: boolean
+  /** The results of the caller's own checks. */
+  readonly ownExpectations?: readonly Expectation[]
+}
+
 /** `command` repeats the run. */
 export function buildReport(
   manifest: Manifest,
   run: EngineRun,
   command: string,
-  { isByHand = false }: { readonly isByHand?: boolean } = {},
+  { isByHand = false, ownExpectations = [] }: ReportOptions = {},
 ): ExperimentReport {
   const findings = findingsOf(run)
   const recovery = recoveryOf(run)
@@ -126,7 +132,7 @@ export function buildReport(
   for (const block of loadFinals(run))
     for (const [verdict, tokens] of Object.entries(block.verdicts))
       verdicts[verdict] = (verdicts[verdict] ?? 0) + tokens
-  const expectations = expectationsOf(manifest, run, verdicts, recovery)
+  const expectations = [...expectationsOf(manifest, run, verdicts, recovery), ...ownExpectations]
   const faults = faultsOf(manifest, run)
   const failed = failures(manifest, run, findings, expectations)
   const unknown = failed.length > 0 ? [] : doubts(manifest, run, findings, faults)

@@ -1,4 +1,5 @@
 // The page of a report.
+import { drawDiagram } from '../messages/diagram.ts'
 import type { ExperimentReport } from '../report.ts'
 import { faultChart, latencyChart, purchasesChart, tokensChart, viewsChart } from './charts.ts'
 import { laneColours, lanesChart } from './lanes.ts'
@@ -68,6 +69,13 @@ function lanesPart(report: ExperimentReport): string {
   return `<section><h2>Validators</h2>${legendOf([...legend, ...lines])}<figure>${lanesChart(report)}</figure>${nodesTable(report)}</section>`
 }
 
+function diagramPart({ diagram }: ExperimentReport): string {
+  if (!diagram) return ''
+  const note =
+    'The views of the first violation, between their paler neighbours. Rows show order, not distance in time.'
+  return `<section><h2>How the rule was broken</h2><p class="note">${note}</p><figure class="scroll">${drawDiagram(diagram)}</figure></section>`
+}
+
 /** The page as HTML text. */
 export const reportPage = (report: ExperimentReport): string =>
   pageOf(
@@ -76,6 +84,7 @@ export const reportPage = (report: ExperimentReport): string =>
       headPart(report),
       tilesPart(report),
       report.isByHand ? '' : triedPart(report),
+      diagramPart(report),
       timePart(report),
       lanesPart(report),
       rulesPart(report),

@@ -340,6 +340,7 @@ export async function runReal(manifest: Manifest, options: EngineOptions, breaki
       seed: options.seed,
       traceHash: undefined,
       startedAt,
+      loadBeganAt: run.recorder.beganAt,
       durationMs: Math.round(performance.now() - start),
       validators: run.field.validators,
       adversaries: run.adversaries,

@@ -16,6 +16,11 @@ export class Recorder {
     this.#zero = this.now
   }
 
+  /** When the load began, by `performance.now`. */
+  get beganAt(): number {
+    return this.#start + this.#zero
+  }
+
   see(seen: Seen, at: number = this.now): void {
     this.#events.push({ at, ...seen })
   }
