@@ -21,7 +21,7 @@ import type { Paid, Progress } from './paying.ts'
 const operationsModule = () => import('./operations.ts')
 
 const currencyFor = async ({ dir }: Output): Promise<Currency | undefined> =>
-  (await import('../../node/common/party/currency.ts')).currencyIn(dir)
+  (await import('../../node/common/party/currency-note.ts')).currencyIn(dir)
 
 /** Formats an amount for people; one that is not known yet stays empty. */
 type Money = (amount: bigint | number | string | null | undefined) => string

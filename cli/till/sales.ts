@@ -1,6 +1,6 @@
 // `vendor sales` and `vendor refund`.
 
-import { currencyIn } from '../../node/common/party/currency.ts'
+import { currencyIn } from '../../node/common/party/currency-note.ts'
 import { interruptible, underWay } from '../../node/common/runtime/interrupt.ts'
 import { followSales } from '../../node/till/follow.ts'
 import type { SaleRow } from '../../node/till/json.ts'

@@ -13,7 +13,6 @@ import { type CallLimits, type Peer, readPage, replyBytes, signedCall } from '..
 import { CertificateChecks } from '../common/http/identity.ts'
 import type { PartyName } from '../common/http/signed-http.ts'
 import type { MemberNews } from '../common/party/members/member-news.ts'
-import { identityOf } from '../common/party/party-home.ts'
 import { serviceNamed } from '../common/party/services.ts'
 import type { PaidVendor } from './entries.ts'
 import type { WalletHome } from './home.ts'
@@ -138,7 +137,7 @@ export class Counterparties {
   }
 
   async #ask<T>(peer: Peer, method: 'GET' | 'POST', path: string, body: unknown, limits: CallLimits = {}): Promise<T> {
-    const caller = { identity: identityOf(this.#home), checks: this.#checks, news: this.#news, signal: this.#ending }
+    const caller = { identity: this.#home, checks: this.#checks, news: this.#news, signal: this.#ending }
     return signedCall({ ...caller, ...limits }, peer, method, path, body)
   }
 

@@ -132,14 +132,3 @@ export function renewHome(dir: string, user: string | undefined, file: string): 
   writeAtomic(place, certificateToPem(renewed))
   return renewed
 }
-
-/**
- * Throws `certificate_dead` if the wallet's bank was removed. A wallet that is restored from an old backup may still
- * name such a bank.
- */
-export function checkBankServes({ members, own }: WalletHome): void {
-  if (members.hasEnded('bank', own.bank))
-    throw new MupibError('certificate_dead', `${own.bank} was removed, and nobody takes its tokens any more`, {
-      hint: 'name your present bank in config.json, and run mupib user recover',
-    })
-}

@@ -29,6 +29,17 @@ export const issuerOf = ({ members, own }: WalletHome, [first]: readonly LooseTo
 export const isLarge = ({ members }: WalletHome, { bank, value }: TokenGroup): boolean =>
   value > (members.bankOf(bank)?.tokenValue ?? value)
 
+/**
+ * Throws `certificate_dead` if the wallet's bank was removed. A wallet that is restored from an old backup may still
+ * name such a bank.
+ */
+export function checkBankServes({ members, own }: WalletHome): void {
+  if (members.hasEnded('bank', own.bank))
+    throw new MupibError('certificate_dead', `${own.bank} was removed, and nobody takes its tokens any more`, {
+      hint: 'name your present bank in config.json, and run mupib user recover',
+    })
+}
+
 export class WalletState {
   readonly store: WalletStore
   readonly spending: Spending

@@ -1,6 +1,7 @@
 // A wallet: withdraws tokens, pays with them, and returns them. Everything that it signs is on disk before it is sent,
 // and everything that it receives is verified before it is used. This file also connects the wallet to recovery/, which
 // finishes interrupted work. Commands and other programs use this class alike, so nothing here prints.
+
 import { setMaxListeners } from 'node:events'
 import { bytesOfHex, toHex } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
@@ -8,7 +9,7 @@ import { type Refund, refundsFromJson, refundsPerPage } from '../../proto/paymen
 import type { CallLimits } from '../common/http/client.ts'
 import { currencyOf } from '../common/party/currency.ts'
 import { MemberNews } from '../common/party/members/member-news.ts'
-import { checkUnexpired } from '../common/party/party-home.ts'
+import { checkUnexpired } from '../common/party/own-certificate.ts'
 import { toMupibError } from '../common/runtime/errors.ts'
 import { abandon, shutDown } from '../common/runtime/shut-down.ts'
 import type { Database } from '../common/storage/database.ts'
@@ -18,7 +19,7 @@ import { Counterparties } from './counterparties.ts'
 import type { Entry, PaymentEntry, ReturnEntry, Withdrawal } from './entries.ts'
 import { EntryRunner, type Outcome } from './entry-runner.ts'
 import { Funds } from './funds.ts'
-import { checkBankServes, type WalletHome } from './home.ts'
+import type { WalletHome } from './home.ts'
 import { CallPayments } from './http/call-payments.ts'
 import { Orders } from './orders.ts'
 import { deadlineMsOf, Payments, type Purchase } from './payments.ts'
@@ -27,7 +28,7 @@ import { type Recovered, Recovery } from './recovery/recovery.ts'
 import { returnToBank } from './returns.ts'
 import { worthOf } from './rules.ts'
 import { firstMinuteOf } from './spending.ts'
-import { WalletState } from './state.ts'
+import { checkBankServes, WalletState } from './state.ts'
 import { historyRanges, type Restoration, WalletStore } from './store.ts'
 
 export interface WalletOptions {

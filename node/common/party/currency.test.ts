@@ -10,7 +10,8 @@ import { parseCurrency } from '../../../proto/money.ts'
 import { Members } from '../../../proto/payment/members.ts'
 import type { Membership } from '../../../proto/records.ts'
 import { keyOf, testGenesis } from '../../../proto/testing/fixtures.ts'
-import { currencyIn, currencyOf, noteCurrency } from './currency.ts'
+import { currencyOf } from './currency.ts'
+import { currencyIn, noteCurrency } from './currency-note.ts'
 
 const genesis = await testGenesis(1)
 const issuer = parseCertificate(genesis.roots[0]!.der)

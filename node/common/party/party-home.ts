@@ -2,7 +2,7 @@
 // process.
 import { readdirSync } from 'node:fs'
 import { basename, join } from 'node:path'
-import { bytesEqual, toHex } from '../../../proto/bytes.ts'
+import { bytesEqual } from '../../../proto/bytes.ts'
 import { type Certificate, checkIssuer, parseCertificate } from '../../../proto/certificates.ts'
 import { Epochs } from '../../../proto/charter/epochs.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'
@@ -205,20 +205,6 @@ export function openActorHome<T>(dir: string, role: MemberRole, readOwn: ReadOwn
   const peersFile = besideFile(file, config.text('peers'))
   const postgres = readPostgresSetting(config, file)
   return { ...withOwn(service, config, readOwn), role, peersFile, postgres }
-}
-
-/** Throws `certificate_dead` if a party's own certificate has expired. Others would only hang up, or be blamed for it. */
-export function checkUnexpired({ certificate: { name, role, facts } }: Pick<PartyHome, 'certificate'>): void {
-  if (Date.now() <= facts.notAfter) return
-  const issue = `mupib authority issue ${name} --role ${role} --public-key ${toHex(facts.publicKey)} --out FOLDER`
-  const hint =
-    role === 'user'
-      ? `${issue}, then mupib user renew FOLDER/certificate.pem --user ${name}`
-      : role === 'vendor'
-        ? `${issue}, then put FOLDER/certificate.pem into its folder`
-        : `while validators run: mupib authority renew ${name} --out ITS-FOLDER/certificate.pem`
-  const date = new Date(facts.notAfter).toISOString()
-  throw new MupibError('certificate_dead', `the certificate of ${name} expired at ${date}`, { hint })
 }
 
 /** Reads a certificate file. Throws `bad_certificate`, `permission`. */

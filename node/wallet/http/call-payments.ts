@@ -1,5 +1,6 @@
 // The payments for HTTP calls: signs them within the user's limits, and stores what servers and the auditor say about
 // them. It sends none of them; paying-client.ts or an x402 client does that (U10).
+
 import { randomBytes } from 'node:crypto'
 import type { Digest } from '../../../proto/crypto/hash.ts'
 import { type ErrorCode, MupibError } from '../../../proto/errors.ts'
@@ -16,16 +17,16 @@ import {
   shortHeaderBytes,
 } from '../../../proto/x402/payload.ts'
 import { currencyOf } from '../../common/party/currency.ts'
-import { checkUnexpired } from '../../common/party/party-home.ts'
+import { checkUnexpired } from '../../common/party/own-certificate.ts'
 import { atMost } from '../../common/runtime/timers.ts'
 import type { WriteOp } from '../../common/storage/database.ts'
 import type { RecoveryHooks, WalletContext } from '../context.ts'
 import type { PaymentEntry } from '../entries.ts'
 import type { Outcome } from '../entry-runner.ts'
 import type { Funds } from '../funds.ts'
-import { checkBankServes } from '../home.ts'
 import type { Payments, VendorReply } from '../payments.ts'
 import type { Budget } from '../spending.ts'
+import { checkBankServes } from '../state.ts'
 import { OverdueCalls } from './overdue-calls.ts'
 
 /** Amounts in minor units. */

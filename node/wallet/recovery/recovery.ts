@@ -6,16 +6,17 @@
 // 4. If the store may be old, auditor and bank are asked for a payment or return that it lacks (old-copy.ts).
 // 5. Auditor and bank are asked about every unchecked token (restored.ts).
 // 6. If the store may be old and neither step 1 nor 4 has failed, tokens too old to pay with go back to the bank.
+
 import type { MupibError } from '../../../proto/errors.ts'
 import { toMupibError } from '../../common/runtime/errors.ts'
 import { Mutex } from '../../common/runtime/mutex.ts'
 import type { RecoveryHooks, WalletContext } from '../context.ts'
 import type { Entry, KeyEpoch, ReturnEntry } from '../entries.ts'
 import type { Outcome } from '../entry-runner.ts'
-import { checkBankServes } from '../home.ts'
 import type { Orders } from '../orders.ts'
 import type { Payments } from '../payments.ts'
 import { returnToBank } from '../returns.ts'
+import { checkBankServes } from '../state.ts'
 import { type LeftAtBank, MissingOrders } from './missing-orders.ts'
 import { refuseOldCopy, unconfirmed } from './old-copy.ts'
 import { OpenEntries } from './open-entries.ts'

@@ -8,9 +8,8 @@ import { isoTime } from '../../../proto/time.ts'
 import type { LooseToken } from '../../../proto/token.ts'
 import { partsOf } from '../../common/runtime/parts.ts'
 import type { WalletContext } from '../context.ts'
-import { checkBankServes } from '../home.ts'
 import { type OwnToken, tokenName } from '../rules.ts'
-import { issuerOf } from '../state.ts'
+import { checkBankServes, issuerOf } from '../state.ts'
 import type { Restoration } from '../store.ts'
 
 /** The most tokens that one request asks about. */

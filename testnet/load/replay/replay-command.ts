@@ -1,7 +1,7 @@
 // Replays purchases on a running network, or on one of its own that is removed afterwards.
 
 import type { Output } from '../../../cli/terminal/output.ts'
-import { currencyIn } from '../../../node/common/party/currency.ts'
+import { currencyIn } from '../../../node/common/party/currency-note.ts'
 import { unlessAborted } from '../../../node/common/runtime/interrupt.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import type { Currency } from '../../../proto/money.ts'

@@ -13,7 +13,7 @@ import type { PartyName } from '../../http/signed-http.ts'
 import { createBackoff } from '../../runtime/backoff.ts'
 import { toMupibError } from '../../runtime/errors.ts'
 import type { Database } from '../../storage/database.ts'
-import { identityOf, type MemberRole, type PartyHome } from '../party-home.ts'
+import type { MemberRole, PartyHome } from '../party-home.ts'
 import type { PartyLog } from '../party-log.ts'
 import { serviceNamed } from '../services.ts'
 import { learnCharters } from './charters.ts'
@@ -110,7 +110,7 @@ export class MemberNews {
     const shown = newest ? `&newest=${newest}` : ''
     const numbers = `membership=${known.membership.number}&revocation=${known.revocation.number}${loss}${shown}`
     const limits = { signal: this.#closing.signal, limitMs: limitMs ?? longPollLimitMs }
-    const caller = { identity: identityOf(home), checks: this.#checks, ...limits }
+    const caller = { identity: home, checks: this.#checks, ...limits }
     const peer = serviceNamed(home.servicesFile, name, role)
     const reply = await signedCall(caller, peer, 'GET', `/members?${numbers}${limitMs === undefined ? '&wait=1' : ''}`)
     const told = new FieldReader(reply, `the news of ${name}`, 'malformed')

@@ -19,7 +19,7 @@ import {
 import { decodeRecordAnswer, encodeRecordAnswer, type RecordAnswer } from '../../../../proto/wire/client-messages.ts'
 import { Mutex } from '../../runtime/mutex.ts'
 import type { Database } from '../../storage/database.ts'
-import { noteCurrency } from '../currency.ts'
+import { noteCurrency } from '../currency-note.ts'
 import { type Column, codec, column, table } from '../table.ts'
 
 /** Sequences of the authority. */

@@ -1,0 +1,36 @@
+// currency.json: the network's currency for commands that open no store.
+import { dirname, join } from 'node:path'
+import { genesisHash } from '../../../proto/genesis.ts'
+import { type Currency, currencyText, parseCurrency } from '../../../proto/money.ts'
+import { Members } from '../../../proto/payment/members.ts'
+import { genesisFileOf, readConfig, statOf, writeAtomic } from '../runtime/files.ts'
+import { readGenesis } from '../runtime/network-files.ts'
+import { currencyOf, type Knowledge } from './currency.ts'
+
+const noteBeside = (genesisFile: string): string => join(dirname(genesisFile), 'currency.json')
+
+/** Returns the currency for a command that opens no store; undefined if there is none, or the folder has no genesis. */
+export const currencyIn = (dir: string): Currency | undefined => currencyByGenesis(genesisFileOf(dir))
+
+/** Does the same for a genesis file. */
+export function currencyByGenesis(file: string): Currency | undefined {
+  if (!statOf(file)) return undefined
+  const genesis = readGenesis(file)
+  const note = statOf(noteBeside(file)) && readConfig(noteBeside(file))
+  if (note?.text('network') !== genesisHash(genesis)) return currencyOf({ genesis, members: new Members(genesis) })
+  return note.has('currency') ? parseCurrency(note.text('currency')) : undefined
+}
+
+/**
+ * Notes beside the genesis file that the ledger has changed the currency, so that `currencyIn` finds it. Several parties
+ * may share that file, so one that knows fewer membership records than the note's writer leaves it alone.
+ */
+export function noteCurrency(home: Knowledge & { readonly dir: string }, membership: number): void {
+  const [now, noted] = [currencyOf(home), currencyIn(home.dir)].map(currency => currency && currencyText(currency))
+  if (now === noted) return
+  const [file, network] = [noteBeside(genesisFileOf(home.dir)), genesisHash(home.genesis)]
+  const earlier = statOf(file) && readConfig(file)
+  if (earlier?.text('network') === network && earlier.integer('membership', 1, Number.MAX_SAFE_INTEGER) > membership)
+    return
+  writeAtomic(file, `${JSON.stringify({ network, membership, currency: now }, undefined, 2)}\n`)
+}
