@@ -36,4 +36,4 @@ export type AdversaryName = keyof typeof adversaries
 
 export const adversaryNames = Object.keys(adversaries) as readonly AdversaryName[]
 
-export const isAdversaryName = (name: string): name is AdversaryName => name in adversaries
+export const isAdversaryName = (name: string): name is AdversaryName => Object.hasOwn(adversaries, name)

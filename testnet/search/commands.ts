@@ -5,7 +5,7 @@ import { InvalidArgumentError, Option } from 'commander'
 import { timeIn } from '../../cli/terminal/durations.ts'
 import { outputFile } from '../../cli/terminal/output-paths.ts'
 import { type Command, wholeNumber } from '../../cli/terminal/program.ts'
-import { adversaryNames } from '../../consensus/adversaries/index.ts'
+import { adversaryNames, isAdversaryName } from '../../consensus/adversaries/index.ts'
 import type { SearchOptions, SeedRange } from './options.ts'
 import { checkOptions } from './options.ts'
 import type { Search } from './seeds.ts'
@@ -14,6 +14,11 @@ function parseSeeds(text: string): SeedRange {
   const [from, to = from] = /^\d{1,15}(-\d{1,15})?$/.test(text) ? text.split('-').map(Number) : []
   if (from === undefined || to! < from) throw new InvalidArgumentError('A seed such as 17, or a range such as 1-1000.')
   return { from, to: to! }
+}
+
+function parseAdversary(text: string): string {
+  if (isAdversaryName(text) || /[./]/.test(text)) return text
+  throw new InvalidArgumentError(`A file such as ./mine.ts, or one of ${adversaryNames.join(', ')}.`)
 }
 
 /** Adds `search consensus` and `search system`. */
@@ -26,7 +31,11 @@ export function addSearchCommands(program: Command): void {
     .option('--validators <list>', 'numbers of validators to choose from (default: 4 to 7, mostly 4)', text =>
       text.split(',').map(wholeNumber(1, 31)),
     )
-    .addOption(new Option('--adversary <name>', 'what faulty validators do').choices(adversaryNames))
+    .addOption(
+      new Option('--adversary <name>', 'what faulty validators do; also takes a file of your own')
+        .choices(adversaryNames)
+        .argParser(parseAdversary),
+    )
     .option(
       '--byzantine <n>',
       'how many are adversaries, also more than are tolerated, but not all',
@@ -40,6 +49,7 @@ export function addSearchCommands(program: Command): void {
     .examples(
       'mupib search consensus --seeds 17 --trace',
       'mupib search consensus --changes --seeds 1-1000',
+      'mupib search consensus --adversary ./late-voter.ts',
       'mupib search consensus --twins --seeds 0-65535',
       'mupib search consensus --bug notarize-twice --shrink',
       'mupib search consensus --list bugs',

@@ -1,5 +1,6 @@
 // Runs a search as its options say, and reports what it found.
 
+import { quoted } from '../../cli/terminal/advice.ts'
 import { type Output, table } from '../../cli/terminal/output.ts'
 import { exitCodes } from '../../node/common/runtime/errors.ts'
 import { interruptible } from '../../node/common/runtime/interrupt.ts'
@@ -60,7 +61,7 @@ export function runSearch(of: Search['of'], options: SearchOptions, output: Outp
 /** Returns the command that shows a schedule. */
 function commandFor({ search: { of, ...wishes }, options: { scenario } }: Context, seed: number): string {
   const words = Object.entries(wishes).flatMap(([name, value]) =>
-    value === undefined ? [] : [value === true ? `--${name}` : `--${name} ${value}`],
+    value === undefined ? [] : [value === true ? `--${name}` : `--${name} ${quoted(String(value))}`],
   )
   const what = scenario === undefined ? `--seeds ${seed}` : `--scenario ${scenario}`
   return ['mupib search', of, what, ...words, '--trace'].join(' ')

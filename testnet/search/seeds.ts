@@ -1,12 +1,12 @@
 // Runs simulated schedules one after the other, of consensus alone or of the whole system. `mupib search` does this on
 // every core.
 import * as fs from 'node:fs'
-import type { AdversaryName } from '../../consensus/adversaries/index.ts'
 import { Random } from '../../consensus/random.ts'
 import { readJson } from '../../node/common/runtime/files.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { misbehaviourOf } from '../experiments/file/misbehaviour.ts'
 import { buildSimulated, loadSimulated } from '../simulated/build.ts'
+import { ownAdversaries } from './adversary-files.ts'
 import { patchesOf, plant } from './bugs/change.ts'
 import { consensusBugs } from './consensus/bugs.ts'
 import type { Scenario } from './consensus/scenario.ts'
@@ -19,7 +19,8 @@ export interface Search {
   readonly of: 'consensus' | 'system'
   /** Numbers of validators to choose from. */
   readonly validators?: readonly number[] | undefined
-  readonly adversary?: AdversaryName | undefined
+  /** The name of an adversary that ships, or a file. */
+  readonly adversary?: string | undefined
   readonly byzantine?: number | undefined
   /** Some validators run twice. A number says how many of four. */
   readonly twins?: boolean | number | undefined
@@ -77,8 +78,9 @@ async function loadConsensus(bug: string | undefined): Promise<typeof import('./
   return loadSimulated(consensusEntry, patchesFor(bug))
 }
 
-/** Builds what the search runs, so that its processes need not each do so. */
-export async function prepare({ of, bug }: Search): Promise<void> {
+/** Builds what the search runs, so that its processes need not each do so. Throws `bad_input` for a broken adversary. */
+export async function prepare({ of, bug, adversary }: Search): Promise<void> {
+  if (adversary) await ownAdversaries([adversary])
   if (of === 'consensus') await buildSimulated(consensusEntry, patchesFor(bug))
 }
 
@@ -89,7 +91,7 @@ async function scenarioOf(seed: number, search: Search): Promise<Scenario> {
   if (twins) return twinsScenario(seed, twins === true ? undefined : twins)
   const size = validators && new Random(seed).fork(100).pick(validators)
   const wished = consensusBugNamed(bug)?.wish
-  const adversaries = adversary && [adversary]
+  const adversaries = adversary === undefined ? undefined : [adversary]
   const wish = Object.entries({ validators: size, adversaries, byzantine }).filter(([, value]) => value !== undefined)
   const draw = changes || consensusBugNamed(bug)?.needsChanges ? drawChanges : drawScenario
   return draw(seed, { ...wished, ...Object.fromEntries(wish) })
@@ -98,7 +100,7 @@ async function scenarioOf(seed: number, search: Search): Promise<Scenario> {
 /** Plays a scenario of consensus alone. */
 export async function play(seed: number, scenario: Scenario, bug?: string, print?: Print): Promise<Outcome> {
   const { runSchedule } = await loadConsensus(bug)
-  const result = await runSchedule(seed, scenario, print)
+  const result = await runSchedule(seed, scenario, print, await ownAdversaries(Object.values(scenario.byzantine)))
   const { height, view, recoveryMs, boundMs } = result
   const liars = Object.entries(scenario.byzantine).map(([node, name]) => `v${node} ${name}`)
   const lists = scenario.changes?.steps.map(({ validators }) => `then v${validators.join(' v')}`) ?? []
@@ -180,7 +182,8 @@ const format = 'mupib/scenario/2'
 /** Makes a failing schedule smaller, and stores it in a file. */
 export async function shrinkTo(file: string, { seed, scenario, violations }: Outcome, bug?: string): Promise<string> {
   const { shrink } = await loadConsensus(bug)
-  const { failure, runs } = await shrink({ seed, scenario: scenario!, ...violations[0]! })
+  const own = await ownAdversaries(Object.values(scenario!.byzantine))
+  const { failure, runs } = await shrink({ seed, scenario: scenario!, ...violations[0]! }, own)
   fs.writeFileSync(file, `${JSON.stringify({ format, bug, ...failure } satisfies ScenarioFile, undefined, 2)}\n`)
   const { validators, faults, submissions } = failure.scenario
   return `shrunk in ${runs} schedules to ${validators} validators, ${faults.length} faults and ${submissions.length} records`

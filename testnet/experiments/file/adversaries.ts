@@ -24,7 +24,8 @@ const importedAs = (name: string): string =>
   placeOf(name === 'mupib/experiments' ? 'mupib/consensus/adversaries/kit.ts' : name, root)
 
 /** Builds an adversary with what it imports. Throws `bad_input`. */
-async function codeOf(file: string): Promise<string> {
+export async function bundleAdversary(name: string, folder: string): Promise<string> {
+  const file = placeOf(name, folder)
   try {
     const source = readFileSync(file, 'utf8')
     // The file is the bundle of an earlier run. Use it unchanged, so that a replay runs the same code.
@@ -68,7 +69,7 @@ export async function withAdversaries(
   for (const [node, entry] of Object.entries(byzantine)) {
     const { file } = misbehaviourOf(entry)
     if (file === undefined || typeof entry === 'string') continue
-    const built = await codeOf(placeOf(file, folder))
+    const built = await bundleAdversary(file, folder)
     const plain = `${path.parse(file).name}.js`
     const name = (code[plain] ?? built) === built ? plain : `${node}-${plain}`
     code[name] = built

@@ -23,7 +23,12 @@ export function customAdversary(code: string, options: AdversaryOptions): Wrap {
     throw new MupibError('bad_input', 'the file of an adversary has no function as its default export', {
       hint: 'see docs/researching/adversaries.md',
     })
-  return make(options) as Wrap
+  const wrap: unknown = make(options)
+  if (typeof wrap !== 'function')
+    throw new MupibError('bad_input', 'the default export of an adversary returns no function', {
+      hint: 'it takes settings, and returns a Wrap; see docs/researching/adversaries.md',
+    })
+  return wrap as Wrap
 }
 
 /** An adversary that sees everything from the start, but does what the honest core does until it begins. */

@@ -1,5 +1,5 @@
 // What a consensus simulation plays: plain JSON, so that it can be stored, read and made smaller.
-import { type AdversaryName, adversaryNames } from '../../../consensus/adversaries/index.ts'
+import { adversaryNames } from '../../../consensus/adversaries/index.ts'
 import { Random } from '../../../consensus/random.ts'
 import type { Timing } from '../../../consensus/types.ts'
 import { faultsTolerated, type VoteKind } from '../../../proto/chain.ts'
@@ -94,8 +94,8 @@ export interface Scenario {
   readonly network: { readonly delayMs: number; readonly jitterMs: number; readonly redialMs: number }
   readonly linkFaults: LinkFaults
   readonly sieve?: SieveRates | undefined
-  /** Adversaries by validator. */
-  readonly byzantine: Readonly<Record<number, AdversaryName>>
+  /** Adversaries by validator: the name of one that ships, or a file. */
+  readonly byzantine: Readonly<Record<number, string>>
   readonly deadAtEnd: readonly number[]
   /** From which height on a validator's execution goes wrong. */
   readonly wrongFrom: Readonly<Record<number, number>>
@@ -136,7 +136,7 @@ type Temporary = Exclude<Fault['type'], 'loseStore' | 'vanish'>
 export interface Wish {
   readonly validators?: number | undefined
   /** What faulty validators do. */
-  readonly adversaries?: readonly AdversaryName[] | undefined
+  readonly adversaries?: readonly string[] | undefined
   /** How many are adversaries; more than f are beyond what the protocol tolerates. */
   readonly byzantine?: number | undefined
   /** Prefer this fault, without adversaries. */
@@ -272,7 +272,7 @@ type Roles = Pick<Scenario, 'byzantine' | 'deadAtEnd' | 'wrongFrom' | 'skewMs'> 
 /** Chooses at most f faulty validators, and one fault for each. */
 function drawRoles(random: Random, validators: number, wish: Wish): Roles {
   const all = [...Array(validators).keys()]
-  const byzantine: Record<number, AdversaryName> = {}
+  const byzantine: Record<number, string> = {}
   const wrongFrom: Record<number, number> = {}
   const deadAtEnd: number[] = []
   const losesStore: number[] = []

@@ -1,5 +1,6 @@
 // One schedule of consensus alone: validators run in virtual time under a scenario's faults until all of these end. Then a new record must become
 // final everywhere in time. Everything follows from the seed.
+import { isAdversaryName } from '../../../consensus/adversaries/index.ts'
 import { createAgreement } from '../../../consensus/invariants/agreement.ts'
 import { createClosings, createEpochs } from '../../../consensus/invariants/epochs.ts'
 import type { Invariant, Observed, Violation } from '../../../consensus/invariants/invariant.ts'
@@ -20,6 +21,7 @@ import { FaultInjector } from './faults.ts'
 import { Links } from './links.ts'
 import { boundOf, HealingTimeouts } from './liveness.ts'
 import { Bank, banks, genesisOf, revocationOf } from './network.ts'
+import { type OwnAdversaries, watched } from './own-adversaries.ts'
 import { peersOf } from './peers.ts'
 import { isTangled, leadMsOf, nodesOf, type Scenario } from './scenario.ts'
 import { Sieve } from './sieve.ts'
@@ -49,8 +51,12 @@ export type Print = (line: string) => void
 
 const eventsMax = 2_000_000
 
-export const runSchedule = (seed: number, scenario: Scenario, print?: Print): Promise<ScheduleResult> =>
-  new Schedule(seed, scenario, print).run()
+export const runSchedule = (
+  seed: number,
+  scenario: Scenario,
+  print?: Print,
+  own: OwnAdversaries = {},
+): Promise<ScheduleResult> => new Schedule(seed, scenario, print, own).run()
 
 class Schedule implements World {
   readonly scheduler: Scheduler
@@ -71,7 +77,7 @@ class Schedule implements World {
   /** Up to this view, the sides have come together again. */
   #joinedView = 0
 
-  constructor(seed: number, scenario: Scenario, print: Print | undefined) {
+  constructor(seed: number, scenario: Scenario, print: Print | undefined, own: OwnAdversaries) {
     this.#seed = seed
     this.#scenario = scenario
     this.#print = print
@@ -90,7 +96,7 @@ class Schedule implements World {
     const all = [...Array(nodesOf(scenario)).keys()]
     const conspiracy = new WeakMap()
     this.validators = [...all, ...(scenario.twins?.of ?? [])].map((index, position) => {
-      const injected = this.#adversaryOf(index, conspiracy)
+      const injected = this.#adversaryOf(index, conspiracy, own)
       return new Validator(this, position, { index, injected, wrongFrom: scenario.wrongFrom[index] })
     })
     this.links = new Links(this.scheduler, this.validators, scenario.network)
@@ -98,10 +104,12 @@ class Schedule implements World {
     this.#sieve = scenario.sieve && new Sieve(scenario.sieve, scenario.timing.timeoutMs, this.scheduler.fork('sieve'))
   }
 
-  #adversaryOf(node: number, conspiracy: WeakMap<object, 0 | 1>): InjectedMachineFor | undefined {
+  #adversaryOf(node: number, conspiracy: WeakMap<object, 0 | 1>, own: OwnAdversaries): InjectedMachineFor | undefined {
     const { byzantine } = this.#scenario
-    const adversary = byzantine[node]
-    if (!adversary) return undefined
+    const name = byzantine[node]
+    if (!name) return undefined
+    const threw = (error: unknown): void => this.#violate('adversary', `${name} throws at v${node}: ${error}`)
+    const adversary = isAdversaryName(name) ? name : watched(own[name]!(), threw)
     return (honest, config, restored) => {
       // a core knows others by their places in its epoch's list
       const list = this.validators[node]!.listAt(firstViewOf(config.seals?.length ?? 0))

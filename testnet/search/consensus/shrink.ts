@@ -2,6 +2,7 @@
 // simplification after which the same rule still breaks.
 import { faultsTolerated } from '../../../proto/chain.ts'
 import { faultyLeaders } from './liveness.ts'
+import type { OwnAdversaries } from './own-adversaries.ts'
 import type { Fault, Scenario } from './scenario.ts'
 import { runSchedule } from './schedule.ts'
 
@@ -25,7 +26,10 @@ const isTolerable = (scenario: Scenario): boolean =>
   faultyLeaders(scenario).size <= faultsTolerated(scenario.validators)
 
 /** Returns the smallest schedule found that breaks the same rule, and how many it took. */
-export async function shrink(failure: Failure): Promise<{ readonly failure: Failure; readonly runs: number }> {
+export async function shrink(
+  failure: Failure,
+  own?: OwnAdversaries,
+): Promise<{ readonly failure: Failure; readonly runs: number }> {
   const mustBeTolerable = isTolerable(failure.scenario)
   let smallest = failure
   let runs = 0
@@ -33,7 +37,7 @@ export async function shrink(failure: Failure): Promise<{ readonly failure: Fail
     if (mustBeTolerable && !isTolerable(scenario)) return false
     for (let seed = smallest.seed; seed < smallest.seed + seedsTried && runs < runsMax; seed++) {
       runs++
-      const [violation] = (await runSchedule(seed, scenario)).violations
+      const [violation] = (await runSchedule(seed, scenario, undefined, own)).violations
       if (violation?.invariant !== failure.invariant) continue
       smallest = { ...smallest, seed, scenario, text: violation.text }
       return true
