@@ -25,6 +25,8 @@ import { addGenerate } from './network/generate-command.ts'
 import type { NetworkReport, RunningNetwork, UpOptions } from './network/network.ts'
 import { listProcesses, processesOf } from './network/process-table.ts'
 import { addPrograms } from './network/programs.ts'
+import { parseBandwidth, parseRegions } from './network/relay/geography.ts'
+import { shippedRegions } from './network/relay/round-trips.ts'
 import { endText } from './network/start-process.ts'
 import { currentLeader } from './network/status.ts'
 import { addValidatorCommands } from './network/validator-commands.ts'
@@ -90,6 +92,12 @@ function addUpAndDown(testnet: Command): void {
     .option('--postgres <url>', 'keep the stores of bank and auditors in this PostgreSQL database')
     .option('--base-port <port>', 'use the ports from this one on (default: free ones)', wholeNumber(1, 65_535))
     .option(
+      '--regions <list>',
+      'deal the validators out over these regions, and delay their links to match',
+      parseRegions,
+    )
+    .option('--bandwidth <rate>', 'what each validator can send to all others, such as 100Mbit', parseBandwidth)
+    .option(
       '--no-relay',
       'have validators reach each other directly: partition, heal and delay need a relay between them',
     )
@@ -98,7 +106,9 @@ function addUpAndDown(testnet: Command): void {
       'after',
       '\nA network that exists keeps what it was made with: options that differ from that are refused.\n' +
         'It keeps its ports too, unless one is taken or --base-port is given.\n' +
-        '\nExamples:\n  mupib testnet up\n  mupib testnet up --validators 7 --detach --dir /tmp/seven\n  mupib testnet up --no-relay',
+        `Regions: ${shippedRegions.slice(0, 5).join(', ')},\n${shippedRegions.slice(5).join(', ')}.\n` +
+        '\nExamples:\n  mupib testnet up\n  mupib testnet up --validators 7 --detach --dir /tmp/seven\n  mupib testnet up --no-relay' +
+        '\n  mupib testnet up --regions us-east-1,eu-west-1,ap-northeast-1 --bandwidth 100Mbit',
     )
     .does(async (output, options: UpOptions & { detach?: boolean }) => {
       const { upNetwork } = await import('./network/network.ts')

@@ -6,6 +6,7 @@ import { interruptible } from '../node/common/runtime/interrupt.ts'
 import { printable, printableLine } from '../proto/formatting.ts'
 import { actorNamed, openNetwork } from './network/folders.ts'
 import { logLineJson, logLineText, readLogs } from './network/logs.ts'
+import { geographyLines } from './network/relay/geography.ts'
 import { linksText } from './network/relay/rules.ts'
 import { type ActorStatus, type NetworkStatus, networkStatus } from './network/status.ts'
 import { pause } from './shared/waiting.ts'
@@ -46,6 +47,7 @@ function statusText(status: NetworkStatus): string {
   return [
     rows,
     ...epochLines(status),
+    ...(status.geography ? geographyLines(status.geography) : []),
     ...linksText(
       validators.map(({ name }) => name),
       links ?? [],

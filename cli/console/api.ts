@@ -76,6 +76,13 @@ export interface Fault {
   readonly to?: number
 }
 
+export interface Region {
+  readonly name: string
+  readonly validators: readonly string[]
+  /** To each region, in the order of the list. */
+  readonly roundTripsMs: readonly number[]
+}
+
 /** The answer to `GET /api/now`. */
 export interface Now {
   /** The server's clock, in milliseconds since 1970. */
@@ -98,6 +105,10 @@ export interface Now {
   readonly purchases: readonly Purchase[]
   /** Oldest first; only where the page has controls. */
   readonly faults?: readonly Fault[]
+  /** Only for a local network whose validators were placed in regions. */
+  readonly regions?: readonly Region[]
+  /** What each validator of a local network can send, such as `100Mbit`. */
+  readonly bandwidth?: string | undefined
 }
 
 /** A list from several parties, and why it may be incomplete. */

@@ -12,6 +12,7 @@ import { killActor, pauseActor, restartActor, resumeActor } from '../network/con
 import { actorNamed, type NetworkFiles, openNetwork } from '../network/folders.ts'
 import { listProcesses, processesOf } from '../network/process-table.ts'
 import { RelayClient } from '../network/relay/client.ts'
+import { type Geography, roundTripMs } from '../network/relay/geography.ts'
 import { directionsBetween, directionsOf, partitionRules } from '../network/relay/rules.ts'
 import { Steps } from './steps.ts'
 
@@ -31,8 +32,18 @@ const control = z.discriminatedUnion('action', [
 
 export type Control = z.infer<typeof control>
 
+function shownGeography(geography: Geography): Pick<Now, 'regions' | 'bandwidth'> {
+  const regions = Object.entries(geography.regions).map(([name, validators]) => ({
+    name,
+    validators,
+    roundTripsMs: Object.keys(geography.regions).map(other => roundTripMs(geography, name, other)!),
+  }))
+  return { ...(regions.length > 0 && { regions }), bandwidth: geography.bandwidth }
+}
+
 export class Controls {
   readonly #dir: string
+  readonly #hasGeography: boolean
   readonly #steps = new Steps()
   /** Serializes controls, because two browser tabs may send them at once. */
   readonly #turn = new Mutex()
@@ -40,6 +51,7 @@ export class Controls {
 
   constructor(network: NetworkFiles) {
     this.#dir = network.dir
+    this.#hasGeography = network.names.geography !== undefined
   }
 
   /** Read anew each time, because validators come and go. */
@@ -58,8 +70,8 @@ export class Controls {
   }
 
   /**
-   * Adds to the page's state what validators cannot report themselves: which of them are paused, and which faults the
-   * user has injected.
+   * Adds to the page's state what validators cannot report themselves: which of them are paused, where they are, and
+   * which faults the user has injected.
    */
   amend(now: Now): Now {
     if (!this.#isChecking && this.#steps.open().length > 0) void this.#noticeMended()
@@ -70,7 +82,8 @@ export class Controls {
     const validators = now.validators.map(shown =>
       shown.state === 'silent' && isPaused(shown.name) ? { ...shown, state: 'paused' } : shown,
     )
-    return { ...now, validators, faults: this.#steps.faults() }
+    const geography = this.#hasGeography && this.#network.names.geography
+    return { ...now, validators, faults: this.#steps.faults(), ...(geography && shownGeography(geography)) }
   }
 
   /** Ends the steps whose fault the user has undone from the command line. */

@@ -47,13 +47,20 @@ export class Steps {
   }
 
   /** Returns an experiment file with the same faults and the same timing. */
-  experiment({ names: { validators, auditors, byzantine } }: NetworkFiles): string {
+  experiment({ names: { validators, auditors, byzantine, geography } }: NetworkFiles): string {
     const start = this.#steps[0]?.from ?? Date.now()
     const end = Math.max(Date.now(), ...this.#steps.map(({ to }) => to ?? 0))
+    const regions = Object.keys(geography?.regions ?? {}).length > 0 ? geography?.regions : undefined
     return stringify({
       name: 'by-hand',
       title: 'What was broken by hand',
-      network: { validators: validators.length, auditors: Math.min(4, auditors.length), byzantine },
+      network: {
+        validators: validators.length,
+        auditors: Math.min(4, auditors.length),
+        byzantine,
+        regions,
+        bandwidth: geography?.bandwidth,
+      },
       phases: { warmUp: '2s', faults: timeText(end - start + 1_000), settle: '5s' },
       faults: this.#steps.map(({ from, to, given }) => ({
         at: timeText(from - start),

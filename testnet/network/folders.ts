@@ -8,6 +8,7 @@ import { toJson } from '../../proto/formatting.ts'
 import { limits } from '../../proto/limits.ts'
 import { isName } from '../../proto/records.ts'
 import type { AdversaryOptions } from './byzantine/custom.ts'
+import { type Geography, isGeography, withNodes } from './relay/geography.ts'
 
 /** The kinds of process that have a key and a certificate. */
 export type PartyKind = 'validator' | 'bank' | 'auditor' | 'vendor'
@@ -45,6 +46,8 @@ export interface NetworkNames {
   readonly vendors: readonly string[]
   /** True where a relay stands between the validators: see docs/design/tooling.md#the-relay. */
   readonly relay?: boolean
+  /** The validators' regions and bandwidth, which the relay applies. */
+  readonly geography?: Geography | undefined
   /** Validators that misbehave on purpose, and how. */
   readonly byzantine?: Byzantine
   /** The seed of the adversaries' randomness. */
@@ -154,6 +157,7 @@ export function networkFiles(dir: string, given: NetworkNames): NetworkFiles {
     auditors: given.auditors,
     vendors: given.vendors,
     relay: given.relay === true,
+    geography: given.geography && withNodes(given.geography, given.validators),
     byzantine: given.byzantine ?? {},
     seed: given.seed ?? 1,
   }
@@ -220,6 +224,10 @@ export function openNetwork(dir: string): NetworkFiles {
   if (version !== 2 || !hasEveryRole || !areNames(vendors) || !areAdversaries(byzantine ?? {}))
     throw new MupibError('bad_config', `${file} does not list the network's processes`, {
       hint: 'remove the directory and start a new network',
+    })
+  if (names.geography !== undefined && !isGeography(names.geography))
+    throw new MupibError('bad_config', `${file} has regions or a bandwidth that cannot be used`, {
+      hint: 'correct "geography" there, or remove it',
     })
   return networkFiles(dir, names)
 }

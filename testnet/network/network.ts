@@ -31,6 +31,7 @@ import {
 import { releasePorts } from './port-blocks.ts'
 import { keepPorts, renewPorts } from './ports.ts'
 import { listProcesses, processesOf } from './process-table.ts'
+import { dealOut } from './relay/geography.ts'
 import { ownNetwork, type StartedProcess, startProcess } from './start-process.ts'
 import { killStrays } from './strays.ts'
 
@@ -47,6 +48,10 @@ export interface UpOptions extends Omit<NetworkOptions, 'validators' | 'banks' |
   readonly auditors?: number
   /** How many vendors, or their names. */
   readonly vendors?: number | readonly string[]
+  /** Regions that ship, over which the validators are dealt out in turn. An alternative to `geography`. */
+  readonly regions?: readonly string[]
+  /** What each validator can send to all others together, such as `100Mbit`. */
+  readonly bandwidth?: string
   /** True leaves the processes running when this one ends. Default false: they end with it, whatever ends it. */
   readonly detach?: boolean
   /** False starts the validators alone. Default true. */
@@ -94,13 +99,21 @@ export const numbered = (word: string, count: number): string[] =>
 /** Processes that start at the same time: more would only make each wait longer for the few cores. */
 const startedTogether = 6
 
-function networkOptions({ validators, banks, auditors, vendors, relay, clients, ...same }: UpOptions): NetworkOptions {
+function networkOptions(options: UpOptions): NetworkOptions {
+  const { validators, banks, auditors, vendors, relay, clients, regions, bandwidth, ...same } = options
   const names = validatorNames(validators ?? defaultValidators)
+  const mayRelay = relay === true && names.length <= relayedValidatorsMax
+  const geography = regions || bandwidth ? { regions: dealOut(regions ?? [], names), bandwidth } : same.geography
+  if (geography && !mayRelay && names.length > 1)
+    throw new MupibError('usage', 'regions and a bandwidth need a relay between the validators', {
+      hint: relay ? `use at most ${relayedValidatorsMax} validators` : 'leave --no-relay out',
+    })
   return {
     ...same,
     currency: same.currency ?? (same.iban === undefined ? undefined : parseCurrency('EUR')),
     validators: names,
-    relay: relay === true && names.length > 1 && names.length <= relayedValidatorsMax,
+    relay: mayRelay && names.length > 1,
+    geography,
     banks: numbered('bank', banks ?? 1),
     auditors: numbered('auditor', auditors ?? 1),
     vendors:
@@ -205,6 +218,9 @@ function checkSameOptions(network: NetworkFiles, options: UpOptions): void {
     const text = (currency: Currency | undefined) => currency && `${currency.code}:${currency.decimals}`
     compare('--currency', text(options.currency), text(readCertificateFile(network.bank.certificateFile).currency))
   }
+  const { geography } = network.names
+  compare('--regions', options.regions, Object.keys(geography?.regions ?? {}).join() || undefined)
+  compare('--bandwidth', options.bandwidth, geography?.bandwidth)
   if (options.relay === false && network.relay) refuse('was made with a relay', '--no-relay')
 }
 

@@ -8,6 +8,7 @@ import { type ClockShift, clockShiftOf } from './clock/clock.ts'
 import type { Actor, NetworkFiles } from './folders.ts'
 import { errorInLog, lastLogLines } from './logs.ts'
 import { listProcesses, type ProcessEntry, processesOf } from './process-table.ts'
+import type { Geography } from './relay/geography.ts'
 import type { LinkRule, LinkState } from './relay/rules.ts'
 
 /** Milliseconds that a process gets to answer for its status. */
@@ -44,6 +45,8 @@ export interface NetworkStatus {
   readonly relay?: ActorStatus
   /** The leader of the highest view that more than f validators report, so that liars alone cannot raise it. */
   readonly leader?: string
+  /** The validators' regions and bandwidth, if the network was made with any. */
+  readonly geography?: Geography
   /** Links that are broken or slow, in each direction; absent if no relay tells of them. */
   readonly links?: readonly LinkRule[]
 }
@@ -156,6 +159,7 @@ export async function networkStatus(network: NetworkFiles): Promise<NetworkStatu
     ...services,
     ...(relay && { relay }),
     ...(leader !== undefined && { leader }),
+    ...(network.names.geography && { geography: network.names.geography }),
     ...(links && { links }),
   }
 }

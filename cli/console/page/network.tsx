@@ -4,7 +4,7 @@ import { useState } from 'preact/hooks'
 import { quorumOf } from '../../../proto/chain.ts'
 import { formatAmount } from '../../../proto/money.ts'
 import { epochOfView, firstViewOf } from '../../../proto/views.ts'
-import { type NewBlock, type Now, type Purchase, spanMs } from '../api.ts'
+import { type NewBlock, type Now, type Purchase, type Region, spanMs } from '../api.ts'
 import { Chart, type Point } from './chart.tsx'
 import { Card, count, lasting, milliseconds, recordsText, tokenCount, verdicts } from './parts.tsx'
 import { bestInformed, Ring } from './ring.tsx'
@@ -117,6 +117,38 @@ export const PurchaseTable = ({ purchases, now }: { purchases: readonly Purchase
   </div>
 )
 
+/** Shows who is in which region, and the round trips from each region to those in the columns. */
+const RegionTable = ({ regions }: { regions: readonly Region[] }) => (
+  <div class="scroll">
+    <table>
+      <thead>
+        <tr>
+          <th>region</th>
+          <th>validators</th>
+          {regions.map(({ name }) => (
+            <th key={name} class="number">
+              {name}
+            </th>
+          ))}
+        </tr>
+      </thead>
+      <tbody>
+        {regions.map(({ name, validators, roundTripsMs }) => (
+          <tr key={name}>
+            <td>{name}</td>
+            <td>{validators.join(' ')}</td>
+            {regions.map((other, at) => (
+              <td key={other.name} class="number">
+                {roundTripsMs[at]}
+              </td>
+            ))}
+          </tr>
+        ))}
+      </tbody>
+    </table>
+  </div>
+)
+
 const tokensPerSecond = (value: number): string => count(Math.round(value))
 
 /** Acts on the validators that are chosen in the ring. */
@@ -162,10 +194,11 @@ export function Network({ now, Controls }: { now: Now; Controls: ControlsView | 
               : `block ${count(best.height)}, view ${count(best.view! - firstViewOf(epochOfView(best.view!)))}`
           }
         >
-          <Ring validators={now.validators} chosen={chosen} onChoose={choose} />
+          <Ring validators={now.validators} regions={now.regions} chosen={chosen} onChoose={choose} />
           <p class="legend">
             <span class="leads" /> leads <span class="voted" /> has voted <span class="cut" /> no link
           </p>
+          {now.bandwidth && <p class="note">Each validator sends at most {now.bandwidth}/s.</p>}
           {now.epoch && (
             <p class="note">
               Epoch {now.epoch.number}, rules {now.epoch.rules}, standbys: {now.epoch.standbys.join(', ') || 'none'}
@@ -215,6 +248,11 @@ export function Network({ now, Controls }: { now: Now; Controls: ControlsView | 
           </Card>
         </div>
       </div>
+      {now.regions && (
+        <Card title="Regions" note="round trips in milliseconds">
+          <RegionTable regions={now.regions} />
+        </Card>
+      )}
       {now.purchases.length > 0 && (
         <Card title="Newest purchases">
           <PurchaseTable purchases={now.purchases.slice(0, 12)} now={now} />

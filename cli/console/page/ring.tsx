@@ -1,6 +1,6 @@
 // The validators in a ring: who leads, who has voted, who reaches whom, and why one does not take part.
 import { faultsTolerated } from '../../../proto/chain.ts'
-import type { ShownValidator } from '../api.ts'
+import type { Region, ShownValidator } from '../api.ts'
 
 const size = 400
 const centre = size / 2
@@ -29,18 +29,20 @@ export const bestInformed = (validators: readonly ShownValidator[]): ShownValida
 
 interface Props {
   readonly validators: readonly ShownValidator[]
+  readonly regions?: readonly Region[] | undefined
   readonly chosen: ReadonlySet<string>
   readonly onChoose: (name: string) => void
 }
 
-export function Ring({ validators, chosen, onChoose }: Props) {
+export function Ring({ validators, regions, chosen, onChoose }: Props) {
   const best = bestInformed(validators)
   const isDense = validators.length > 9
   const radius = Math.min(30, 360 / validators.length)
   const distance = centre - (isDense ? 10 : 34) - radius
   const places = validators.map((validator, at) => {
     const angle = (2 * Math.PI * at) / validators.length - Math.PI / 2
-    return { ...validator, x: centre + distance * Math.cos(angle), y: centre + distance * Math.sin(angle) }
+    const region = regions?.find(one => one.validators.includes(validator.name))?.name
+    return { ...validator, region, x: centre + distance * Math.cos(angle), y: centre + distance * Math.sin(angle) }
   })
   return (
     <svg
@@ -64,9 +66,11 @@ export function Ring({ validators, chosen, onChoose }: Props) {
           )
         }),
       )}
-      {places.map(({ name, state, reason, height, x, y }) => {
+      {places.map(({ name, region, state, reason, height, x, y }) => {
         const hasVoted = best?.voted?.includes(name) ?? false
-        const words = [name, state, best?.leader === name && 'leads', hasVoted && 'has voted', reason].filter(Boolean)
+        const words = [name, region, state, best?.leader === name && 'leads', hasVoted && 'has voted', reason].filter(
+          Boolean,
+        )
         return (
           // biome-ignore lint/a11y/useSemanticElements: there is no button within an SVG
           <g
@@ -94,6 +98,11 @@ export function Ring({ validators, chosen, onChoose }: Props) {
             {!isDense && (
               <text class="below" x={x} y={y + radius + 20}>
                 {height === undefined ? state : height}
+              </text>
+            )}
+            {!isDense && region && (
+              <text class="below" x={x} y={y - radius - 11}>
+                {region}
               </text>
             )}
           </g>

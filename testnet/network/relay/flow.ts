@@ -15,9 +15,18 @@ export interface Treatment {
   readonly waits: boolean
 }
 
+/** The line on which a validator sends to all others. Bytes pass it in the order in which they came. */
+export interface Uplink {
+  readonly bytesPerSecond: number
+  /** Monotonic milliseconds until which it is taken. */
+  takenUntil: number
+}
+
 /** The state that all flows of one direction share: their rules, bandwidth, random source and byte count. */
 export interface Lane {
   treatment: Treatment
+  /** The sender's, if its bandwidth is limited. */
+  readonly uplink: Uplink | undefined
   /** Monotonic milliseconds until which its bandwidth is taken. */
   takenUntil: number
   /** Uniform in [0, 1). */
@@ -25,7 +34,11 @@ export interface Lane {
   bytes: number
 }
 
-type Item = { at: number } & ({ readonly type: 'bytes'; readonly bytes: Buffer } | { readonly type: 'end' | 'reset' })
+/** `sentAt` is when bytes have passed the uplink, and `at` when the item is handed on. */
+type Item = { at: number; sentAt?: number } & (
+  | { readonly type: 'bytes'; readonly bytes: Buffer }
+  | { readonly type: 'end' | 'reset' }
+)
 
 /** Bytes that a flow holds at most: what a link of 16 MB/s has under way in 250 ms. */
 const heldBytesMax = 4 * 1024 * 1024
@@ -37,7 +50,13 @@ const queueMsMax = 250
 const piecesPerSecond = 50
 const pieceBytesMin = 1_024
 
-function heldMost({ waits, bytesPerSecond, delayMs, jitterMs }: Treatment): number {
+/** Returns the bytes per second of the narrower of link and uplink; undefined if neither is limited. */
+const rateOf = ({ treatment: { bytesPerSecond }, uplink }: Lane): number | undefined =>
+  uplink ? Math.min(uplink.bytesPerSecond, bytesPerSecond ?? Number.POSITIVE_INFINITY) : bytesPerSecond
+
+function heldMost(lane: Lane): number {
+  const { waits, delayMs, jitterMs } = lane.treatment
+  const bytesPerSecond = rateOf(lane)
   if (waits) return heldBytesMin
   if (bytesPerSecond === undefined) return heldBytesMax
   const underWay = (bytesPerSecond * (delayMs + jitterMs + queueMsMax)) / 1_000
@@ -95,14 +114,15 @@ export class Flow {
     const { bytesPerSecond } = this.#lane.treatment
     this.#lastAt = 0
     for (const item of this.#queue) {
-      const at = this.#dueAt(item.type === 'bytes' ? item.bytes.length : 0)
+      const at = this.#dueAt(item.type === 'bytes' ? item.bytes.length : 0, item.sentAt)
       item.at = bytesPerSecond === undefined ? Math.min(item.at, at) : at
     }
     this.#pump()
   }
 
   #take(bytes: Buffer): void {
-    const { delayMs, jitterMs, bytesPerSecond, lossRate, waits } = this.#lane.treatment
+    const { delayMs, jitterMs, lossRate, waits } = this.#lane.treatment
+    const bytesPerSecond = rateOf(this.#lane)
     const isPlain = delayMs + jitterMs + lossRate === 0 && bytesPerSecond === undefined && !waits
     if (isPlain && this.#queue.length === 0) {
       this.#write(bytes)
@@ -120,17 +140,22 @@ export class Flow {
   #hold(item: Item): void {
     if (this.#sink.destroyed) return
     const length = item.type === 'bytes' ? item.bytes.length : 0
-    item.at = this.#dueAt(length)
+    const { uplink } = this.#lane
+    if (uplink) {
+      uplink.takenUntil = Math.max(performance.now(), uplink.takenUntil) + (length * 1_000) / uplink.bytesPerSecond
+      item.sentAt = uplink.takenUntil
+    }
+    item.at = this.#dueAt(length, item.sentAt)
     this.#queue.push(item)
     this.#heldBytes += length
-    if (this.#heldBytes >= heldMost(this.#lane.treatment)) this.#source.pause()
+    if (this.#heldBytes >= heldMost(this.#lane)) this.#source.pause()
     if (this.#queue.length === 1) this.#pump()
   }
 
-  #dueAt(length: number): number {
+  #dueAt(length: number, sentAt = 0): number {
     const lane = this.#lane
     const { delayMs, jitterMs, bytesPerSecond, lossRate } = lane.treatment
-    let at = performance.now()
+    let at = Math.max(performance.now(), sentAt)
     if (bytesPerSecond !== undefined) {
       lane.takenUntil = Math.max(at, lane.takenUntil) + (length * 1_000) / bytesPerSecond
       at = lane.takenUntil
@@ -156,7 +181,7 @@ export class Flow {
       this.#queue.shift()
       this.#pass(next)
     }
-    if (!this.#isSinkFull && this.#heldBytes < heldMost(this.#lane.treatment)) this.#source.resume()
+    if (!this.#isSinkFull && this.#heldBytes < heldMost(this.#lane)) this.#source.resume()
   }
 
   #pass(item: Item): void {

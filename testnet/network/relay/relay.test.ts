@@ -1,6 +1,7 @@
 // The relay on plain sockets: an echo behind it, and what each rule does to the bytes that pass.
 import * as net from 'node:net'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import type { Geography } from './geography.ts'
 import { Relay } from './relay.ts'
 import { directionsBetween, type LinkRules, partitionRules, ruleAll } from './rules.ts'
 
@@ -270,4 +271,32 @@ test('opens links for a newcomer and closes those of a leaver, while the others 
     each.write('b')
     expect(String(await read(each, 1))).toBe('b')
   }
+})
+
+describe('with a geography', () => {
+  const placed = async (geography: Geography): Promise<void> => {
+    await relay.close()
+    const addressOf = () => ({ host: '127.0.0.1', port: (server.address() as net.AddressInfo).port })
+    const validators = ['v1', 'v2', 'v3']
+    relay = await Relay.start({ validators, ports: {}, addressOf, geography: () => geography, random: () => 0.5 })
+  }
+
+  test('regions delay a link without being a fault: delays add to it, and healing keeps it', async () => {
+    await placed({ regions: { a: ['v1'], b: ['v2', 'v3'] }, roundTrips: { a: { b: 40 }, b: { a: 160 } } })
+    const socket = dial()
+    expect(await echo(socket, some)).toBeGreaterThanOrEqual(100)
+    expect(relay.links().filter(({ rules }) => Object.keys(rules).length > 0)).toEqual([])
+    both({ delayMs: 50 })
+    expect(await echo(socket, some)).toBeGreaterThanOrEqual(200)
+    relay.heal()
+    expect(await echo(socket, some)).toBeGreaterThanOrEqual(100)
+  })
+
+  test("a validator's links share its bandwidth", async () => {
+    await placed({ regions: {}, bandwidth: '8Mbit' })
+    const bytes = many.subarray(0, 200_000)
+    // A limit on each link alone would let both pass in 200 ms.
+    const times = await Promise.all([echo(dial('v1', 'v2'), bytes), echo(dial('v1', 'v3'), bytes)])
+    expect(Math.max(...times)).toBeGreaterThanOrEqual(395)
+  })
 })

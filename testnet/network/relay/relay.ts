@@ -2,7 +2,8 @@
 // `to`'s own address. The rules for from → to apply to bytes in that direction, whichever validator dialled.
 import * as net from 'node:net'
 import { MupibError } from '../../../proto/errors.ts'
-import { Flow, type Lane, resetSocket, type Treatment } from './flow.ts'
+import { Flow, type Lane, resetSocket, type Treatment, type Uplink } from './flow.ts'
+import { bytesPerSecondOf, type Geography, travelMs } from './geography.ts'
 import type { Direction, LinkRule, LinkRules, LinkState } from './rules.ts'
 
 /** The port on which `from` dials `to` is ports[from][to]. */
@@ -14,6 +15,8 @@ export interface RelayOptions {
   readonly ports: LinkPorts
   /** Returns the address on which a validator currently listens, or undefined if it is not known yet. */
   addressOf(validator: string): { readonly host: string; readonly port: number } | undefined
+  /** Asked whenever validators join, because a new one gets its region then. */
+  geography?(): Geography | undefined
   /** Uniform in [0, 1). */
   readonly random: () => number
 }
@@ -32,6 +35,8 @@ interface Flapping {
 }
 
 interface LinkLane extends Lane, Direction {
+  /** The delay between the regions of the two validators, to which the rules add. */
+  readonly travelMs: number
   rules: LinkRules
   flapping: Flapping | undefined
   readonly server: net.Server
@@ -58,7 +63,7 @@ const isSame = (some: LinkRules, others: LinkRules): boolean => {
 const isCut = ({ rules, flapping }: LinkLane): boolean => rules.cut === true || flapping?.isDown === true
 
 const treatmentOf = (lane: LinkLane): Treatment => ({
-  delayMs: lane.rules.delayMs ?? 0,
+  delayMs: lane.travelMs + (lane.rules.delayMs ?? 0),
   jitterMs: lane.rules.jitterMs ?? 0,
   bytesPerSecond: lane.rules.bytesPerSecond,
   lossRate: lane.rules.lossRate ?? 0,
@@ -76,6 +81,7 @@ const sameTreatment: Treatment = {
 export class Relay {
   readonly #options: RelayOptions
   readonly #lanes = new Map<string, Map<string, LinkLane>>()
+  readonly #uplinks = new Map<string, Uplink>()
 
   private constructor(options: RelayOptions) {
     this.#options = options
@@ -99,10 +105,16 @@ export class Relay {
     await this.#close(unwanted)
     for (const { from, to } of unwanted) this.#lanes.get(from)!.delete(to)
     for (const [from, lanes] of this.#lanes) if (lanes.size === 0) this.#lanes.delete(from)
+    const geography = this.#options.geography?.()
+    if (geography?.bandwidth !== undefined)
+      for (const name of validators.filter(one => !this.#uplinks.has(one)))
+        this.#uplinks.set(name, { bytesPerSecond: bytesPerSecondOf(geography.bandwidth), takenUntil: 0 })
     const isNew = (from: string, to: string): boolean => to !== from && !this.#lanes.get(from)?.has(to)
     await Promise.all(
       validators.flatMap(from =>
-        validators.filter(to => isNew(from, to)).map(to => this.#open(from, to, ports[from]?.[to] ?? 0)),
+        validators
+          .filter(to => isNew(from, to))
+          .map(to => this.#open(from, to, ports[from]?.[to] ?? 0, travelMs(geography, from, to))),
       ),
     )
   }
@@ -187,7 +199,7 @@ export class Relay {
     return this.#lane(to, from)
   }
 
-  async #open(from: string, to: string, port: number): Promise<void> {
+  async #open(from: string, to: string, port: number, delayMs: number): Promise<void> {
     const server = net.createServer({ allowHalfOpen: true, noDelay: true })
     const lane: LinkLane = {
       from,
@@ -195,7 +207,9 @@ export class Relay {
       server,
       port,
       rules: {},
-      treatment: sameTreatment,
+      travelMs: delayMs,
+      treatment: { ...sameTreatment, delayMs },
+      uplink: this.#uplinks.get(from),
       flapping: undefined,
       takenUntil: 0,
       random: this.#options.random,

@@ -8,7 +8,7 @@ import { toMupibError } from '../../../node/common/runtime/errors.ts'
 import { besideFile, readConfig } from '../../../node/common/runtime/files.ts'
 import { readPeers } from '../../../node/common/runtime/network-files.ts'
 import { isName } from '../../../proto/records.ts'
-import { writeJson } from '../folders.ts'
+import { networkExists, openNetwork, writeJson } from '../folders.ts'
 import { readLinkPorts } from '../ports.ts'
 import { Relay } from './relay.ts'
 import type { Direction, LinkRule } from './rules.ts'
@@ -128,10 +128,12 @@ function createControl(relay: Relay, keepPorts: () => void): FastifyInstance {
 /** Runs the relay of a network until SIGINT or SIGTERM. Throws why it could not start or go on. */
 export async function serveRelay(folder: string, progress: (line: string) => void): Promise<void> {
   const home = openRelayHome(folder)
+  const dir = path.dirname(home.peersFile)
   const relay = await Relay.start({
     validators: home.validators,
     ports: readLinkPorts(home.portsFile),
     addressOf: validator => addressIn(home.peersFile, validator),
+    geography: () => (networkExists(dir) ? openNetwork(dir).names.geography : undefined),
     // in a simulated world, this follows from the seed
     random: systemRandom,
   })
