@@ -55,7 +55,12 @@ describe('run refuses', () => {
   it.each<readonly [what: string, args: readonly string[], code: string, hint: string | undefined]>([
     ['a name that it does not know', ['leader-crush'], 'bad_input', 'did you mean leader-crash?'],
     ['two engines', ['calm', '--real', '--simulated'], 'usage', 'run it twice'],
-    ['two sweeps', ['calm', '--sweep', 'rate=1,2', '--sweep', 'users=1,2'], 'usage', 'set the other one with --set'],
+    [
+      'three sweeps',
+      ['calm', '--sweep', 'rate=1,2', '--sweep', 'users=1,2', '--sweep', 'tokens=1,2'],
+      'usage',
+      'set the third one with --set',
+    ],
     ['a value that is none', ['calm', '--set', 'validatros=7'], 'usage', 'did you mean validators?'],
     ['nothing at all', [], 'usage', 'mupib experiment list shows what there is'],
     ['one and all', ['calm', '--all'], 'usage', 'mupib experiment list shows what there is'],

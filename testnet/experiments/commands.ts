@@ -24,7 +24,7 @@ import { checkTraceable, compared, readRecorded } from './replay.ts'
 import type { ExperimentReport } from './report.ts'
 import type { PartResult, Wanted } from './runner/endurance.ts'
 import { seedsReport } from './seeds.ts'
-import { readSweep, type Sweep, sweepReport, sweepTrials, valueFolder } from './series/sweep.ts'
+import { addSweep, type Sweeps, sweepReport, sweepTrials, valueFolder } from './series/sweep.ts'
 import { allText, listed, listText, replayText, reportText, seedsText, sweepText } from './summary.ts'
 import type { EngineName } from './support.ts'
 import { seedMax, seedsFrom, type Trial, trialOf } from './trial.ts'
@@ -37,7 +37,7 @@ interface RunOptions {
   readonly seed: number
   readonly seeds?: number
   readonly set: readonly Setting[]
-  readonly sweep?: Sweep
+  readonly sweep?: Sweeps
   readonly keep?: true
   readonly out?: string
 }
@@ -81,13 +81,20 @@ async function runSeries(experiment: Experiment, options: RunOptions, output: Ou
   const trials = sweep
     ? sweepTrials(experiment, set, sweep, engine, seeds)
     : seeds.map(each => trialOf(experiment, set, engine, each))
-  const what = sweep ? fileNameOf(pathText(sweep.path)) : `${seeds[0]}-to-${seeds.at(-1)}`
+  const what = sweep
+    ? fileNameOf(sweep.map(({ path: key }) => pathText(key)).join(' '))
+    : `${seeds[0]}-to-${seeds.at(-1)}`
   const { report, folder } = await inFolder(
     options.out,
     `${experiment.manifest.name}-${engine}-${what}`,
     async folder => {
       const folderOf = (trial: Trial): string =>
-        path.join(folder, workFolders.kept, valueFolder(trial.value ?? ''), String(trial.seed))
+        path.join(
+          folder,
+          workFolders.kept,
+          ...[trial.value ?? '', trial.secondValue ?? ''].map(valueFolder),
+          String(trial.seed),
+        )
       const keepIn = options.keep && trials.map(folderOf)
       const results = await runMany(trials, { folder, endsAtFailure: !sweep, keepIn }, output, signal)
       const report = sweep
@@ -169,12 +176,6 @@ function engineOf({ simulated, real }: RunOptions): EngineName {
 
 const collect = (text: string, before: readonly Setting[]): Setting[] => [...before, readSetting(text)]
 
-function once(text: string, before: Sweep | undefined): Sweep {
-  if (before)
-    throw new MupibError('usage', 'one value can be swept at a time', { hint: 'set the other one with --set' })
-  return readSweep(text)
-}
-
 function addRun(group: Command): void {
   group
     .command('run')
@@ -186,7 +187,11 @@ function addRun(group: Command): void {
     .option('--seed <n>', 'everything drawn at random follows from it', wholeNumber(0, seedMax), 1)
     .option('--seeds <n>', 'so many seeds from that one on, up to the first that fails', wholeNumber(1, 1_000_000))
     .option('--set <key=value>', 'another value for a part of the experiment; may be repeated', collect, [])
-    .option('--sweep <key=values>', 'all seeds with each of these values, such as validators=4,7,10', once)
+    .option(
+      '--sweep <key=values>',
+      'all seeds with each of these values, such as validators=4,7,10; at most twice',
+      addSweep,
+    )
     .option('--keep', 'of many runs, keep everything of each, its history included')
     .option('--out <dir>', 'write everything there (default: a new folder under ./experiments-out)', outputFolder)
     .examples(
@@ -195,6 +200,7 @@ function addRun(group: Command): void {
       'mupib experiment run my.yaml --seeds 1000',
       'mupib experiment run --all --real --out ./all',
       'mupib experiment run slow-link --sweep validators=4,7,10 --seeds 5',
+      'mupib experiment run five-regions --sweep rate=20,40,80 --sweep bandwidth=1Mbit,100Mbit',
     )
     .does(async (output, name: string | undefined, options: RunOptions) => {
       await interruptible(signal => tellingAll(output, () => runWanted(name, options, output, signal)))

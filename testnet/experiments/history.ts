@@ -67,6 +67,9 @@ export interface TokenSpent {
 /** `ok`: decided. `refused`: certainly without effect. `unknown`: no answer came; it may have happened, may happen yet, or never. */
 export type CallResult = 'ok' | 'refused' | 'unknown'
 
+/** What all validators sent to each other, by kind of message. A message counts once for each receiver. */
+export type Traffic = Readonly<Record<string, { readonly messages: number; readonly bytes: number }>>
+
 export type Seen =
   | { readonly type: 'phase'; readonly phase: 'warmUp' | 'faults' | 'healed' | 'settled' | 'ends' }
   /** A fault began or ended. If the engine cannot inject it, `edge` is `skipped` and `text` gives the reason. */
@@ -129,6 +132,8 @@ export type Seen =
       readonly height: number
       readonly validators: readonly string[]
     }
+  /** At the end of all faults: the traffic since the first payment. */
+  | { readonly type: 'traffic'; readonly sent: Traffic }
   /** A vote of a node, as another one holds it. */
   | {
       readonly type: 'signed'
@@ -416,6 +421,8 @@ export interface Run {
   readonly redialCapMs: number
   /** The longest that a message takes on a healthy link between validators, in milliseconds. */
   readonly linkMs: number
+  /** What a correct clock showed at time 0 of the history, in milliseconds since 1970. */
+  readonly zeroTime?: number
   readonly history: readonly HistoryEvent[]
 }
 

@@ -22,6 +22,12 @@ export interface Measures {
   /** From the end of all faults to the next verdict, in milliseconds, and what was allowed. */
   readonly recoveryMs: number | null
   readonly recoveryBoundMs: number | null
+  /** The figures of consensus; null where the run gave none. Finality and verdicts are medians. */
+  readonly blockPeriodMs: number | null
+  readonly finalityMs: number | null
+  readonly verdictP50: number | null
+  readonly messagesPerBlock: number | null
+  readonly bytesPerBlock: number | null
   readonly traceHash: string | null
 }
 
@@ -30,6 +36,7 @@ export interface RunResult {
   readonly measures: Measures
   readonly series: ExperimentReport['series']
   readonly environment: Environment
+  readonly hasProbes: boolean
 }
 
 /** Many runs of one experiment. */
@@ -43,8 +50,13 @@ export interface RunsReport {
   readonly command: string
   /** For a sweep: the path of the value that varies. */
   readonly parameter?: string
+  /** For a sweep over two keys: the path of the second. */
+  readonly secondParameter?: string
+  /** Whether any run had probes, which count in the figures of consensus. */
+  readonly hasProbes: boolean
   readonly runs: readonly (Measures & {
     readonly value?: string
+    readonly secondValue?: string
     readonly seed: number
     /** The command that repeats this run alone, with a full report. */
     readonly command: string
@@ -65,7 +77,7 @@ function throughputOf({ phases, series, durationMs }: ExperimentReport): number 
 }
 
 function measuresOf(report: ExperimentReport): Measures {
-  const { outcome, reasons, load, latency, recovery, traceHash } = report
+  const { outcome, reasons, load, latency, recovery, consensus, verdictLatency, traceHash } = report
   return {
     outcome,
     reasons,
@@ -81,6 +93,11 @@ function measuresOf(report: ExperimentReport): Measures {
     latencyP99: latency?.p99 ?? null,
     recoveryMs: recovery?.ms ?? null,
     recoveryBoundMs: recovery?.boundMs ?? null,
+    blockPeriodMs: consensus?.blockPeriodMs ?? null,
+    finalityMs: consensus?.finality?.p50 ?? null,
+    verdictP50: verdictLatency?.p50 ?? null,
+    messagesPerBlock: consensus?.messagesPerBlock ?? null,
+    bytesPerBlock: consensus?.bytesPerBlock ?? null,
     traceHash: traceHash ?? null,
   }
 }
@@ -89,6 +106,7 @@ export const resultOf = (report: ExperimentReport): RunResult => ({
   measures: measuresOf(report),
   series: report.series,
   environment: report.environment,
+  hasProbes: report.manifest.load.probes > 0,
 })
 
 /** Returns `fail` if any run failed, else `pass` if any run passed, else `unknown`. */
@@ -110,8 +128,15 @@ export const runsOf = (
   engine: trials[0]!.engine,
   outcome: outcomeOf(results.map(({ measures }) => measures)),
   environment: results[0]!.environment,
+  hasProbes: results.some(({ hasProbes }) => hasProbes),
   runs: results.map(({ measures }, at) => {
-    const { value, seed, command } = trials[at]!
-    return { ...(value === undefined ? {} : { value }), seed, ...measures, command }
+    const { value, secondValue, seed, command } = trials[at]!
+    return {
+      ...(value === undefined ? {} : { value }),
+      ...(secondValue && { secondValue }),
+      seed,
+      ...measures,
+      command,
+    }
   }),
 })

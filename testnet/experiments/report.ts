@@ -24,6 +24,21 @@ export interface PurchaseCounts {
   readonly unanswered: number
 }
 
+/** From the first payment to the end of all faults. */
+export interface ConsensusFigures {
+  /** Blocks that became final. */
+  readonly blocks: number
+  /** The mean time from one final block to the next. A network without records to decide makes no blocks. */
+  readonly blockPeriodMs: number | undefined
+  /** From a block's proposal until it is final, over all blocks and honest validators, in milliseconds. */
+  readonly finality: Percentiles | undefined
+  /** What all validators together sent to each other; undefined for a network that was run by hand. */
+  readonly messagesPerBlock: number | undefined
+  readonly bytesPerBlock: number | undefined
+  /** The same by kind of message, the most bytes first. */
+  readonly kinds: readonly { readonly kind: string; readonly messages: number; readonly bytes: number }[]
+}
+
 export interface ReportedFault {
   readonly fault: number
   readonly action: string
@@ -127,6 +142,8 @@ export interface ExperimentReport {
     readonly blocks: readonly number[]
     /** Views used up for each final block. */
     readonly viewsPerBlock: readonly (number | undefined)[]
+    /** From proposal to finality. Reports of earlier versions lack this field. */
+    readonly finalityP50?: readonly (number | undefined)[]
     /** Of purchases. */
     readonly latencyP50: readonly (number | undefined)[]
     readonly latencyP99: readonly (number | undefined)[]
@@ -141,6 +158,8 @@ export interface ExperimentReport {
   readonly waiting: Percentiles | undefined
   /** From an auditor's submission of a token block to its verified verdict, in milliseconds. */
   readonly verdictLatency: Percentiles | undefined
+  /** Undefined if no block became final. */
+  readonly consensus?: ConsensusFigures | undefined
   /** Tokens that purchases spent, by verdict: those of probes are left out. */
   readonly verdicts: Readonly<Record<string, number>>
   readonly insurance: readonly {

@@ -8,11 +8,11 @@ import { runFiles } from './folder.ts'
 import type { Experiment } from './library.ts'
 import type { Measures, RunsReport } from './measures.ts'
 import type { ReplayReport } from './replay.ts'
-import { loadText, warningsOf } from './report/text.ts'
+import { countText, loadText, probesNote, warningsOf } from './report/text.ts'
 import type { ExperimentReport, Percentiles } from './report.ts'
 import type { SeedsReport } from './seeds.ts'
 import { type Quantities, quantities } from './series/quantities.ts'
-import type { SweepReport } from './series/sweep.ts'
+import { type SweepReport, sweptColumns } from './series/sweep.ts'
 import { type EngineName, engineNames, enginesFor, leftOutBy } from './support.ts'
 
 /** An experiment that ships, as `experiment list` shows it. */
@@ -52,6 +52,18 @@ function recoveryText({ recovery }: ExperimentReport): string | undefined {
   if (!recovery) return undefined
   const allowed = `${rounded(recovery.boundMs)} ms allowed`
   return recovery.ms === undefined ? `no verdict came, ${allowed}` : `${rounded(recovery.ms)} ms, ${allowed}`
+}
+
+function consensusPairs({ consensus, manifest }: ExperimentReport): [string, string | undefined][] {
+  if (!consensus) return []
+  const { blocks, blockPeriodMs, finality, messagesPerBlock, bytesPerBlock = 0 } = consensus
+  const sent = `${messagesPerBlock} messages, ${countText(bytesPerBlock)} bytes`
+  return [
+    ['block period', blockPeriodMs === undefined ? undefined : `${blockPeriodMs} ms, mean of ${blocks} blocks`],
+    ['final after', finality && percentilesText(finality)],
+    ['for each block', messagesPerBlock === undefined ? undefined : sent],
+    ['note', manifest.load.probes > 0 ? probesNote : undefined],
+  ]
 }
 
 const verdictsText = ({ verdicts }: ExperimentReport): string =>
@@ -97,6 +109,7 @@ export function reportText(report: ExperimentReport, folder: string | undefined)
       ['latency', latency && percentilesText(latency)],
       ['with a wait', waiting && percentilesText(waiting)],
       ['verdict after', verdictLatency && percentilesText(verdictLatency)],
+      ...consensusPairs(report),
       ['after the faults', recoveryText(report)],
       ['not given', skippedText(report)],
       ['trace', traceHash],
@@ -162,7 +175,7 @@ export function allText({ engine, outcome, experiments }: AllReport): string {
 
 /** A sweep's medians, and what did not pass. */
 export function sweepText(report: SweepReport, folder: string): string {
-  const { experiment, title, engine, parameter, medians, runs, seeds, outcome, command } = report
+  const { experiment, title, engine, medians, runs, seeds, outcome, command } = report
   const number = (value: number | null): string => (value === null ? '' : String(rounded(value)))
   const measured = quantities.map(
     ({ of, shortHead }): Column<Quantities> => ({ head: shortHead, cell: row => number(row[of]), right: true }),
@@ -171,8 +184,9 @@ export function sweepText(report: SweepReport, folder: string): string {
   return [
     `${experiment}: ${title} (${engine}, seeds ${seeds[0]} to ${seeds.at(-1)}; medians)`,
     '',
-    table(medians, [{ head: parameter, cell: ({ value }) => value }, ...measured]),
+    table(medians, [...sweptColumns(report), ...measured]),
     '',
+    ...(report.hasProbes ? [probesNote] : []),
     ...failures.map(run => `${run.outcome}: ${run.reasons.join('; ')}: ${run.command}`),
     ...warningLines(report),
     pairs([

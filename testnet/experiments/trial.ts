@@ -18,6 +18,8 @@ export interface Trial {
   readonly seed: number
   /** In a sweep: this trial's value. */
   readonly value?: string
+  /** In a sweep over two keys: the value of the second. */
+  readonly secondValue?: string
   /** The command that repeats this trial. */
   readonly command: string
 }

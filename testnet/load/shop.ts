@@ -1,5 +1,6 @@
 // Runs the purchases of all users: as fast as they are answered, or each when it is due.
 import { setMaxListeners } from 'node:events'
+import { asUser } from '../experiments/runner/links/placement.ts'
 import { forAll, pause } from '../shared/waiting.ts'
 import type { Outcome, Shopper } from './shopper.ts'
 import type { Purchase } from './trace/trace.ts'
@@ -25,7 +26,7 @@ export interface ShoppingOptions {
 export async function shop(customers: readonly Customer[], options: ShoppingOptions): Promise<void> {
   // every user and every waiting purchase adds a listener
   setMaxListeners(0, options.ending)
-  await forAll(customers, customer => shopOne(customer, options))
+  await forAll(customers, customer => asUser(customer.shopper.name, () => shopOne(customer, options)))
 }
 
 async function shopOne({ shopper, purchases }: Customer, options: ShoppingOptions): Promise<void> {

@@ -61,6 +61,8 @@ const rowGap = 14
 /** Padding for the outer halves of the first and the last tick label. */
 const namedInset = 32
 const headHeight = 72
+const legendY = 58
+const legendRowHeight = 18
 const sideMargins = 100
 /** What was broken is named above the plot, in rows of this height. */
 const markRowHeight = 15
@@ -75,7 +77,9 @@ function coloursOf(labels: readonly string[]): Map<string, string> {
   return new Map(
     labels.map((label, at) => {
       const step = labels.length < 2 ? 0 : Math.round((at * (orderedColours.length - 1)) / (labels.length - 1))
-      return [label, modelColours[label] ?? orderedColours[step]!]
+      // With more lines than ordered colours, the hues are spread evenly, so that no two lines share one.
+      const spread = `hsl(${Math.round(280 - (280 * at) / (labels.length - 1))},70%,${at % 2 === 0 ? 35 : 55}%)`
+      return [label, modelColours[label] ?? (labels.length > orderedColours.length ? spread : orderedColours[step]!)]
     }),
   )
 }
@@ -86,22 +90,20 @@ export function drawChart(chart: Chart): string {
   const columns = Math.min(chart.panels.length, panelsPerRow)
   const panelWidth = columns === 1 ? panelWidths[0] : panelWidths[1]
   const width = columns * panelWidth
-  const height = headHeight + Math.ceil(chart.panels.length / columns) * (panelHeight + rowGap)
+  const legend = legendOf(colours, width)
+  const top = headHeight + legend.extraHeight
+  const height = top + Math.ceil(chart.panels.length / columns) * (panelHeight + rowGap)
   const panels = chart.panels.map((panel, at) => {
     const marks = drawPanel(panel, chart, colours, panelWidth)
     const x = (at % columns) * panelWidth
-    const y = headHeight + Math.floor(at / columns) * (panelHeight + rowGap)
+    const y = top + Math.floor(at / columns) * (panelHeight + rowGap)
     return `<g transform="translate(${x},${y})" ${panelFont}>${marks}</g>`
   })
   const open = `<svg xmlns="http://www.w3.org/2000/svg" width="${width}" height="${height}" viewBox="0 0 ${width} ${height}"`
   const background = `<rect width="${width}" height="${height}" fill="white"/>`
-  const body = [
-    `<title>${escapeText(chart.title)}</title>`,
-    background,
-    headOf(chart),
-    legendOf(colours),
-    ...panels,
-  ].join('\n')
+  const body = [`<title>${escapeText(chart.title)}</title>`, background, headOf(chart), legend.svg, ...panels].join(
+    '\n',
+  )
   return `${shortNumbers(`${open} font-family="${fontFamily}">\n${body}`)}\n</svg>\n`
 }
 
@@ -218,16 +220,19 @@ function headOf({ title, subtitle }: Chart): string {
   ].join('')
 }
 
-function legendOf(colours: ReadonlyMap<string, string>): string {
-  let x = 16
-  return [...colours]
+/** Entries that do not fit the width go into further rows, which take `extraHeight`. */
+function legendOf(colours: ReadonlyMap<string, string>, width: number): { svg: string; extraHeight: number } {
+  let [x, y] = [16, legendY]
+  const svg = [...colours]
     .map(([label, colour]) => {
+      if (x > 16 && x + 28 + label.length * 6.6 > width) [x, y] = [16, y + legendRowHeight]
       const entry =
-        `<line x1="${x}" x2="${x + 22}" y1="58" y2="58" stroke="${colour}" stroke-width="2"/>` +
-        `<circle cx="${x + 11}" cy="58" r="3" fill="${colour}"/>` +
-        `<text x="${x + 28}" y="62" text-anchor="start" font-size="13">${escapeText(label)}</text>`
+        `<line x1="${x}" x2="${x + 22}" y1="${y}" y2="${y}" stroke="${colour}" stroke-width="2"/>` +
+        `<circle cx="${x + 11}" cy="${y}" r="3" fill="${colour}"/>` +
+        `<text x="${x + 28}" y="${y + 4}" text-anchor="start" font-size="13">${escapeText(label)}</text>`
       x += 50 + label.length * 7.2
       return entry
     })
     .join('')
+  return { svg, extraHeight: y - legendY }
 }

@@ -45,6 +45,8 @@ const forOurs: Readonly<Record<string, string>> = {
   'testnet/experiments/runner/disks.ts': 'disks.ts',
   'testnet/experiments/runner/faults/machine.ts': 'faults/machine.ts',
   'testnet/experiments/runner/faults/takeovers.ts': 'faults/takeovers.ts',
+  'testnet/experiments/runner/links/placement.ts': 'links/placement.ts',
+  'testnet/experiments/runner/links/traffic.ts': 'links/traffic.ts',
   'testnet/experiments/runner/store-files.ts': 'store-files.ts',
   'testnet/experiments/simulated-engine.ts': 'no-simulation.ts',
   'testnet/network/folder-lock.ts': 'folder-lock.ts',

@@ -9,6 +9,7 @@ import { lockSuites } from '../../../proto/channel/terms.ts'
 import { newestRules } from '../../../proto/charter/charter.ts'
 import { limits } from '../../../proto/limits.ts'
 import { dishonestClients, dishonestVendors } from '../../load/dishonest/index.ts'
+import { bandwidthForm, bandwidthPattern } from '../../network/relay/geography.ts'
 
 const duration = z
   .string()
@@ -283,6 +284,14 @@ const byzantine = z
   )
   .default({})
 
+const region = z.string().regex(/^[a-z][a-z0-9-]*$/, 'a region, such as us-east-1')
+const resident = z
+  .string()
+  .regex(
+    /^(v\d+|bank(-2)?|auditor(-\d+)?|vendor-\d+|till|client-\d+|users|user-\d+)$/,
+    'a party, such as v1, bank or users',
+  )
+
 const network = z
   .strictObject({
     validators: z.number().int().min(1).max(limits.validators).default(4),
@@ -298,6 +307,12 @@ const network = z
     jitter: duration.default(0),
     /** The bandwidth of every link, apart from faults; unlimited by default. */
     kilobytesPerSecond: z.number().int().min(1).optional(),
+    /** Regions, or each region with its parties. Validators that are not named are dealt out over the regions in turn. */
+    regions: z.union([z.array(region).min(1), z.record(region, z.array(resident))]).optional(),
+    /** Round trips from region to region. They add to those that ship, and take precedence. */
+    roundTrips: z.record(region, z.record(region, duration)).optional(),
+    /** What each validator can send to all others together; unlimited by default. */
+    bandwidth: z.string().regex(bandwidthPattern, bandwidthForm).optional(),
     /**
      * In a simulation, the number of processors that all processes share. By default, computing takes no virtual time.
      */

@@ -9,6 +9,7 @@ import { stretchesOf } from '../runner/schedule.ts'
 import type { Flaw } from './explain.ts'
 import { auditorTricks, bankTricks, type Fault, floodsBy, type Manifest, newcomersOf } from './manifest.ts'
 import { misbehaviourOf } from './misbehaviour.ts'
+import { regionsIn } from './regions.ts'
 import { type Path, timeText } from './schema.ts'
 import { archivesIn, changesIn, nodesOf } from './validators.ts'
 
@@ -360,6 +361,7 @@ export function checkManifest(manifest: Manifest): Flaw[] {
   })
   return [
     ...timingOf(manifest),
+    ...regionsIn(manifest, known),
     ...adversariesOf(manifest),
     ...misbehavioursOf(manifest),
     ...cheatsOf(manifest),

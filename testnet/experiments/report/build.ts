@@ -18,6 +18,7 @@ import {
 } from '../report.ts'
 import { leftOutBy } from '../support.ts'
 import { plannedMs } from '../timeline.ts'
+import { consensusOf } from './consensus.ts'
 import { expectationsOf, faultPhase } from './expectations.ts'
 import { faultsOf, nodesOf } from './nodes.ts'
 import { deliveries, loadFinals, percentilesOf, seriesOf } from './series.ts'
@@ -160,6 +161,7 @@ export function buildReport(
     latency: latencyOf(deliveries(run)),
     waiting: latencyOf([...eventsOf(run, 'payment')].filter(({ waited }) => waited)),
     verdictLatency: latencyOf(eventsOf(run, 'verdict')),
+    consensus: consensusOf(run),
     verdicts,
     insurance: [...eventsOf(run, 'insurance')].map(({ auditor, loss, withheld, deficit }) => ({
       auditor,

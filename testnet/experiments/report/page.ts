@@ -2,6 +2,7 @@
 import { drawDiagram } from '../messages/diagram.ts'
 import type { ExperimentReport } from '../report.ts'
 import { faultChart, latencyChart, purchasesChart, tokensChart, viewsChart } from './charts.ts'
+import { consensusPart } from './consensus-part.ts'
 import { laneColours, lanesChart } from './lanes.ts'
 import { footPart, headPart, moneyPart, nodesTable, repeatPart, rulesPart, tilesPart, triedPart } from './parts.ts'
 import { pageOf } from './style.ts'
@@ -85,6 +86,7 @@ export const reportPage = (report: ExperimentReport): string =>
       tilesPart(report),
       report.isByHand ? '' : triedPart(report),
       diagramPart(report),
+      consensusPart(report),
       timePart(report),
       lanesPart(report),
       rulesPart(report),

@@ -1,8 +1,10 @@
 // The sections of a report's page, each from the report to HTML. All text from outside goes through `escapeText`.
+import { geographyLines } from '../../network/relay/geography.ts'
 import { escapeText } from '../../shared/drawing.ts'
 import { environmentText } from '../../shared/environment.ts'
 import { groupBy, sum } from '../../shared/lists.ts'
 import { misbehaviourText } from '../file/misbehaviour.ts'
+import { geographyOf } from '../file/regions.ts'
 import type { ExperimentReport, Percentiles, ReportedFault } from '../report.ts'
 import { amountText, countText, digestText, loadText, roleText, timeText, warningsOf } from './text.ts'
 
@@ -53,6 +55,10 @@ ${manifest.about === '' ? '' : `<p class="about">${e(manifest.about)}</p>`}
 </header>`
 }
 
+/** One figure, with its name above it and a remark below. */
+export const tile = (name: string, value: string, more: string): string =>
+  `<div><dt>${e(name)}</dt><dd>${e(value)}<small>${e(more)}</small></dd></div>`
+
 function recoveryTile({ recovery }: ExperimentReport): string {
   if (!recovery) return ''
   const { ms, boundMs } = recovery
@@ -69,8 +75,6 @@ export function tilesPart(report: ExperimentReport): string {
   const tested = findings.filter(({ verdict }) => verdict !== 'idle')
   const holding = tested.filter(({ verdict }) => verdict === 'holds').length
   const idle = findings.length - tested.length
-  const tile = (name: string, value: string, more: string): string =>
-    `<div><dt>${e(name)}</dt><dd>${e(value)}<small>${e(more)}</small></dd></div>`
   return `<dl class="tiles">
 ${tile('Rules that hold', `${holding} of ${tested.length}`, idle === 0 ? 'all were put to the test' : `${idle} not put to the test`)}
 ${tile('Tokens decided', countText(tokens), `in ${countText(blocks)} blocks by ${nodes.length} validators`)}
@@ -118,6 +122,7 @@ function lengthText(times: FaultTimes): string {
 export function triedPart({ manifest, faults }: ExperimentReport): string {
   const { network, load, phases } = manifest
   const byzantine = Object.entries(network.byzantine).map(([name, entry]) => `${name}: ${misbehaviourText(entry)}`)
+  const geography = geographyOf(manifest)
   const facts = factsOf([
     [
       'Network',
@@ -129,13 +134,19 @@ export function triedPart({ manifest, faults }: ExperimentReport): string {
         ? `${timeText(network.delay)}, jitter ${timeText(network.jitter)}`
         : undefined,
     ],
+    ['Geography', geography && geographyLines(geography).join('; ')],
     ['Adversaries', byzantine.join(', ')],
     [
       'Load',
       `${load.users} users pay ${load.vendors} vendors, ${load.rate} payments a second of up to ${load.tokens} tokens; first blocks of ${load.blockSize} tokens`,
     ],
     ['Cheats', cheatText(load.cheats)],
-    ['Probes', load.probes === 0 ? 'none' : `${load.probes} token blocks a second, which the figures leave out`],
+    [
+      'Probes',
+      load.probes === 0
+        ? 'none'
+        : `${load.probes} token blocks a second, which the figures of purchases and tokens leave out`,
+    ],
     [
       'Phases',
       `warm-up ${timeText(phases.warmUp)}, faults ${timeText(phases.faults)}, settling ${timeText(phases.settle)}`,

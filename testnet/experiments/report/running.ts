@@ -234,6 +234,7 @@ export async function runningNetwork(network: NetworkFiles): Promise<{ manifest:
     timeoutMs: timing.timeoutMs,
     redialCapMs: networkLimits.redialCapMs,
     linkMs: 0,
+    zeroTime: startedAt,
     history,
     seed: 0,
     traceHash: undefined,

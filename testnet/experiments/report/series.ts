@@ -1,11 +1,11 @@
 // The time series of a run, in intervals of equal length: tokens, blocks, views per block and latencies.
 
-import { percentile } from '../../../cli/terminal/statistics.ts'
+import { percentile, rounded } from '../../../cli/terminal/statistics.ts'
 import { epochOfView, firstViewOf } from '../../../proto/views.ts'
 import { floodClient } from '../../load/flood-records.ts'
 import { sinceDueMs } from '../../load/shopper.ts'
 import { sum } from '../../shared/lists.ts'
-import { type EventOf, endOf, eventsOf, firstFinals } from '../checkers/inquiry.ts'
+import { type EventOf, endOf, eventsOf, firstFinals, honestFinals } from '../checkers/inquiry.ts'
 import type { Run } from '../history.ts'
 import type { ExperimentReport, Percentiles } from '../report.ts'
 
@@ -61,6 +61,21 @@ export function loadFinals(run: Run): EventOf<'final'>[] {
 export const deliveries = (run: Run): EventOf<'payment'>[] =>
   [...eventsOf(run, 'payment')].filter(({ outcome }) => outcome === 'delivered')
 
+/**
+ * Returns the time from each block's proposal to these observations of its finality. A block's time is its leader's
+ * clock at the proposal, so blocks count only until a fault first sets a clock wrong. If a node did not log
+ * when it got a block, the observation has the block's own time, and is left out.
+ */
+export function finalities(run: Run, finals: readonly EventOf<'final'>[]): { at: number; ms: number }[] {
+  const { zeroTime } = run
+  if (zeroTime === undefined) return []
+  const skew = [...eventsOf(run, 'fault')].find(({ action, edge }) => action.startsWith('clock') && edge === 'begins')
+  return finals
+    .filter(({ at }) => at >= 0 && (!skew || at < skew.at))
+    .map(({ at, time }) => ({ at, ms: zeroTime + at - time }))
+    .filter(({ ms }) => ms > 0)
+}
+
 /** The series of a report. Runs of the same planned length have the same stretches, and can be compared. */
 export function seriesOf(run: Run, plannedMs: number): ExperimentReport['series'] {
   const end = endOf(run)
@@ -72,6 +87,7 @@ export function seriesOf(run: Run, plannedMs: number): ExperimentReport['series'
     views: [] as number[],
     latencies: [] as number[],
     verdictLatencies: [] as number[],
+    finalities: [] as number[],
   }))
   const stretchAt = (at: number): (typeof stretches)[number] =>
     stretches[Math.min(count - 1, Math.floor(at / everyMs))]!
@@ -93,7 +109,8 @@ export function seriesOf(run: Run, plannedMs: number): ExperimentReport['series'
   const finalAt = new Map(firstFinals(run).flatMap(({ at, records }) => records.map(record => [record, at] as const)))
   for (const { at, record, latencyMs } of eventsOf(run, 'verdict'))
     stretchAt(Math.max(0, finalAt.get(record) ?? at)).verdictLatencies.push(latencyMs)
-  const percentiles = (of: 'latencies' | 'verdictLatencies', share: number): (number | undefined)[] =>
+  for (const { at, ms } of finalities(run, honestFinals(run))) stretchAt(at).finalities.push(rounded(ms))
+  const percentiles = (of: 'latencies' | 'verdictLatencies' | 'finalities', share: number): (number | undefined)[] =>
     stretches.map(stretch => percentile(stretch[of], share))
   return {
     everyMs,
@@ -101,6 +118,7 @@ export function seriesOf(run: Run, plannedMs: number): ExperimentReport['series'
     tokens: stretches.map(({ tokens }) => tokens),
     blocks: stretches.map(({ blocks }) => blocks),
     viewsPerBlock: stretches.map(({ views }) => (views.length === 0 ? undefined : sum(views) / views.length)),
+    finalityP50: percentiles('finalities', 0.5),
     latencyP50: percentiles('latencies', 0.5),
     latencyP99: percentiles('latencies', 0.99),
     verdictP50: percentiles('verdictLatencies', 0.5),

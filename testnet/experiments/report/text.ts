@@ -1,5 +1,6 @@
 // Numbers and times as the page says them.
 import { misbehaviourText } from '../file/misbehaviour.ts'
+import { placedParties } from '../file/regions.ts'
 import type { ExperimentReport, PurchaseCounts } from '../report.ts'
 
 const number = new Intl.NumberFormat('en')
@@ -34,12 +35,19 @@ export function loadText({ offered, sent, delivered, declined, unanswered }: Pur
   return `${countText(offered)} purchases due, ${countText(sent)} sent: ${answers}`
 }
 
+/** Stands beside the figures of consensus of a run that has probes. */
+export const probesNote =
+  'Probes count in the figures of consensus: their records add gossip, and blocks where the network would be idle. Set load.probes to 0 to leave them out.'
+
 /** If a smaller share of the scheduled purchases was sent, the report warns that the load was not reached. */
 const sentShareMin = 0.95
 
-/** Returns warnings about unfinished work and a load that was not reached, even if the run passed. */
-export function warningsOf({ load, unfinished = [] }: ExperimentReport): string[] {
+/** Returns warnings about unfinished work, regions that had no effect and a load that was not reached. */
+export function warningsOf({ load, engine, manifest, unfinished = [] }: ExperimentReport): string[] {
   const warnings = unfinished.map(what => `At the end, ${what}`)
+  const unplaced = engine === 'real' ? placedParties(manifest) : []
+  if (unplaced.length > 0)
+    warnings.push(`Only a simulation gives a region to ${unplaced.join(', ')}: they had no delay`)
   if (!load || load.sent >= sentShareMin * load.offered) return warnings
   return [
     `The load was not reached: ${countText(load.sent)} of ${countText(load.offered)} purchases were sent`,

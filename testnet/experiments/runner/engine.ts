@@ -28,6 +28,7 @@ import { whenPassed } from '../../shared/waiting.ts'
 import type { Engine, EngineOptions, EngineRun } from '../engine.ts'
 import { defraudedBanks, type Manifest, newcomersOf } from '../file/manifest.ts'
 import { misbehaviourOf } from '../file/misbehaviour.ts'
+import { geographyOf, longestTravelMs } from '../file/regions.ts'
 import { addedIn, changesOf } from '../file/validators.ts'
 import type { Seen } from '../history.ts'
 import { flushAll } from './books.ts'
@@ -40,6 +41,8 @@ import { openPostgres } from './faults/takeovers.ts'
 import { startStandbys } from './faults/validators.ts'
 import { Field } from './field.ts'
 import { bringBack, finishCertifying, finishStoreChecks } from './healing.ts'
+import { placeParties } from './links/placement.ts'
+import { countTraffic } from './links/traffic.ts'
 import { Observer } from './observer.ts'
 import { readPromises } from './promises.ts'
 import { finishReading, settle } from './reading.ts'
@@ -103,6 +106,7 @@ async function openNetwork(
     blockSize: manifest.load.blockSize,
     clientAuditors: [...probeClients, floodClient, ...(manifest.load.thefts > 0 ? [thiefClient] : [])],
     relay: validators > 1,
+    geography: geographyOf(manifest),
     byzantine: byzantineOf(manifest, adversaryCode, scratch),
     timeoutMs: timeout,
     ...(tokenLife === undefined ? {} : { tokenLifeMs: tokenLife }),
@@ -188,6 +192,8 @@ async function open(manifest: Manifest, options: RealOptions, cleanups: Cleanup[
   const links = new LinkBook(network.files.relay && RelayClient.of(network.files), field.validators)
   const rules = baseRules(manifest)
   if (rules) await links.put(baseLinks, ruleAll(directionsOf(field.validators), rules))
+  const geography = geographyOf(manifest)
+  if (geography) placeParties(network.files, geography)
   progress('users get certificates, accounts and tokens')
   const defrauded = defraudedBanks(manifest)
   if (defrauded.length > 0) await openBystanders(market)
@@ -278,12 +284,21 @@ async function heal(run: RealRun): Promise<void> {
   await Promise.all(field.parties.filter(name => !field.robbed.has(name)).map(name => bringBack(run, name)))
 }
 
-async function conduct(run: RealRun, breaking: FaultPhase): Promise<void> {
+/** Counts the validators' traffic until the returned function is called, and then records it. */
+function recordTraffic({ field, recorder }: RealRun, cleanups: Cleanup[]): () => void {
+  const ending = new AbortController()
+  cleanups.push(async () => ending.abort())
+  countTraffic(field, ending.signal, sent => recorder.see({ type: 'traffic', sent }))
+  return () => ending.abort()
+}
+
+async function conduct(run: RealRun, breaking: FaultPhase, cleanups: Cleanup[]): Promise<void> {
   const { manifest, recorder, observer, purchases, probes, progress, signal } = run
   const { phases } = manifest
   progress('warm-up: payments begin')
   recorder.begin()
   recorder.see({ type: 'phase', phase: 'warmUp' })
+  const endTraffic = recordTraffic(run, cleanups)
   purchases.start()
   probes.start()
   await startChannels(run)
@@ -293,6 +308,7 @@ async function conduct(run: RealRun, breaking: FaultPhase): Promise<void> {
   progress('all faults stop; whoever is away comes back')
   await heal(run)
   recorder.see({ type: 'phase', phase: 'healed' })
+  endTraffic()
   const since = performance.now()
   const decided = observer.nextDecision().then(() => performance.now() - since)
   // Without probes, the next verdict would have to wait until a user fills a token block, so flush the auditors.
@@ -334,7 +350,7 @@ export async function runReal(manifest: Manifest, options: EngineOptions, breaki
   const cleanups: Cleanup[] = []
   const work = async (): Promise<EngineRun> => {
     const run = await open(manifest, { ...options, scratch: scratch.folder }, cleanups)
-    await conduct(run, breaking)
+    await conduct(run, breaking, cleanups)
     return {
       engine: 'real',
       seed: options.seed,
@@ -347,7 +363,8 @@ export async function runReal(manifest: Manifest, options: EngineOptions, breaki
       lost: [...run.lost],
       timeoutMs: manifest.network.timeout,
       redialCapMs: networkLimits.redialCapMs,
-      linkMs: manifest.network.delay + manifest.network.jitter,
+      linkMs: manifest.network.delay + manifest.network.jitter + longestTravelMs(manifest),
+      zeroTime: run.recorder.zeroTime,
       history: run.recorder.history,
     }
   }

@@ -5,6 +5,8 @@ export class Recorder {
   readonly #start = performance.now()
   readonly #events: HistoryEvent[] = []
   #zero = 0
+  /** The wall clock's time when the load began, in milliseconds since 1970. */
+  zeroTime = 0
 
   /** Milliseconds on this recorder's own clock, as `see` takes them. */
   get now(): number {
@@ -14,6 +16,7 @@ export class Recorder {
   /** The load begins: the history counts from here, and what was before has negative times. */
   begin(): void {
     this.#zero = this.now
+    this.zeroTime = Date.now()
   }
 
   /** When the load began, by `performance.now`. */

@@ -30,6 +30,41 @@ export const quantities = [
     chart: { name: 'sweep-recovery', title: 'Next verdict after the faults', label: 'recovery' },
     unit: 'milliseconds',
   },
+  {
+    of: 'blockPeriodMs',
+    head: 'block period (ms)',
+    shortHead: 'block ms',
+    chart: { name: 'sweep-block-period', title: 'Block period, mean of each run', label: 'block period' },
+    unit: 'milliseconds',
+  },
+  {
+    of: 'finalityMs',
+    head: 'finality (ms)',
+    shortHead: 'final ms',
+    chart: { name: 'sweep-finality', title: 'Proposal to finality, median of each run', label: 'finality' },
+    unit: 'milliseconds',
+  },
+  {
+    of: 'verdictP50',
+    head: 'verdict p50 (ms)',
+    shortHead: 'verdict ms',
+    chart: { name: 'sweep-verdict-p50', title: 'Latency of verdicts, median of each run', label: 'verdict p50' },
+    unit: 'milliseconds',
+  },
+  {
+    of: 'messagesPerBlock',
+    head: 'messages/block',
+    shortHead: 'msgs/block',
+    chart: { name: 'sweep-messages', title: 'Messages between validators', label: 'messages' },
+    unit: 'messages for each block',
+  },
+  {
+    of: 'bytesPerBlock',
+    head: 'bytes/block',
+    shortHead: 'bytes/block',
+    chart: { name: 'sweep-bytes', title: 'Bytes between validators', label: 'bytes' },
+    unit: 'bytes for each block',
+  },
 ] as const
 
 export type Quantity = (typeof quantities)[number]['of']

@@ -7,13 +7,14 @@ import { toJson } from '../../../proto/formatting.ts'
 import type { Manifest } from '../file/manifest.ts'
 import type { RunResult } from '../measures.ts'
 import type { SeedsReport } from '../seeds.ts'
+import { curveChart } from './curve.ts'
 import { runsPage } from './runs-page.ts'
 import type { SweepReport } from './sweep.ts'
 import { sweepCharts } from './sweep-picture.ts'
 import { runsCsv, seriesCsv } from './tables.ts'
 import { timeCharts } from './time-charts.ts'
 
-/** `manifests` has one for each value of a sweep, else one. `results` are those of the report's runs, in their order. */
+/** `manifests` has one for each point of a sweep, else one. `results` are those of the report's runs, in their order. */
 export function writeRuns(
   folder: string,
   manifests: readonly Manifest[],
@@ -21,7 +22,10 @@ export function writeRuns(
   results: readonly RunResult[],
 ): void {
   const isSweep = 'medians' in report
-  const charts = new Map([...(isSweep ? sweepCharts(report) : []), ...timeCharts(manifests, report, results)])
+  const charts = new Map([
+    ...(isSweep ? [...curveChart(report), ...sweepCharts(report)] : []),
+    ...timeCharts(manifests, report, results),
+  ])
   mkdirSync(path.join(folder, 'charts'))
   for (const [chart, svg] of charts) writeAtomic(path.join(folder, 'charts', `${chart}.svg`), svg)
   writeAtomic(path.join(folder, 'runs.csv'), runsCsv(report))

@@ -5,8 +5,9 @@ import { environmentText } from '../../shared/environment.ts'
 import type { RunsReport } from '../measures.ts'
 import { type Column, tableOf } from '../report/parts.ts'
 import { pageOf } from '../report/style.ts'
+import { probesNote } from '../report/text.ts'
 import { type Quantities, quantities } from './quantities.ts'
-import type { SweepReport } from './sweep.ts'
+import { pointText, type SweepReport, sweptColumns } from './sweep.ts'
 
 const measured = quantities.map(
   ({ of, head }): Column<Quantities> => ({
@@ -19,15 +20,15 @@ const measured = quantities.map(
 /** `charts` are SVGs. */
 export function runsPage(report: RunsReport | SweepReport, charts: Iterable<string>): string {
   const { experiment, title, outcome, command, parameter, runs, environment } = report
-  const over = parameter === undefined ? '' : ` over <code>${escapeText(parameter)}</code>`
-  const varied: Column<{ readonly value?: string }>[] =
-    parameter === undefined ? [] : [{ head: parameter, cell: ({ value = '' }) => value }]
+  const varied = sweptColumns(report)
+  const keys = varied.map(({ head }) => `<code>${escapeText(head)}</code>`)
+  const over = keys.length === 0 ? '' : ` over ${keys.join(' and ')}`
   const medians = 'medians' in report ? tableOf(report.medians, [...varied, ...measured]) : ''
   const failures = runs
     .filter(run => run.outcome !== 'pass')
-    .map(({ value, seed, reasons }) => {
-      const where = parameter === undefined ? '' : `${parameter}=${value}, `
-      return `<li>${escapeText(`${where}seed ${seed}: ${reasons.join('; ')}`)}</li>`
+    .map(run => {
+      const where = [...pointText(report, run), `seed ${run.seed}`].join(', ')
+      return `<li>${escapeText(`${where}: ${run.reasons.join('; ')}`)}</li>`
     })
   const all = tableOf(runs, [
     ...varied,
@@ -41,6 +42,7 @@ export function runsPage(report: RunsReport | SweepReport, charts: Iterable<stri
     `<h1>${escapeText(title)}</h1>
 <p><span class="badge ${outcome}">${outcome}</span> ${runs.length} runs of <code>${escapeText(experiment)}</code>${over}.
 Again: <code>${escapeText(command)}</code></p>
+${report.hasProbes ? `<p class="note">${escapeText(probesNote)}</p>` : ''}
 ${[...charts].join('\n')}
 ${medians === '' ? '' : `<h2>Medians over the seeds</h2>\n${medians}`}
 ${failures.length === 0 ? '' : `<h2>Not passed</h2>\n<ul>\n${failures.join('\n')}\n</ul>`}

@@ -1,4 +1,5 @@
-// A sweep's charts: one for each quantity, all runs as dots, and a line through their medians.
+// A sweep's charts: one for each quantity, all runs as dots, and a line through their medians. With two
+// swept keys, the first is the x axis, and each value of the second has a line.
 import { unitsMs } from '../../../cli/terminal/durations.ts'
 import { percentile } from '../../../cli/terminal/statistics.ts'
 import { type Chart, type ChartSeries, drawChart } from '../../shared/chart.ts'
@@ -14,7 +15,7 @@ function placeOf(value: string): number | undefined {
 }
 
 /** Places of all values: their sizes if all have one, else their order. */
-function placesOf(values: readonly string[]): Map<string, number> {
+export function placesOf(values: readonly string[]): Map<string, number> {
   const sizes = values.map(placeOf)
   return new Map(values.map((value, at) => [value, sizes.includes(undefined) ? at : sizes[at]!]))
 }
@@ -22,10 +23,10 @@ function placesOf(values: readonly string[]): Map<string, number> {
 /** An SVG for each quantity that any run gave, by name. */
 export function sweepCharts(report: SweepReport): ReadonlyMap<string, string> {
   const places = placesOf(report.values)
-  const lineOf = (label: string, of: Quantity | 'recoveryBoundMs'): ChartSeries => {
+  const lineOf = (label: string, of: Quantity | 'recoveryBoundMs', secondValue?: string): ChartSeries => {
     const seen = report.runs.flatMap(run => {
       const y = run[of]
-      return y === null ? [] : [{ x: places.get(run.value!)!, y }]
+      return y === null || run.secondValue !== secondValue ? [] : [{ x: places.get(run.value!)!, y }]
     })
     const points = [...places.values()].flatMap(x => {
       const median = percentile(
@@ -36,7 +37,7 @@ export function sweepCharts(report: SweepReport): ReadonlyMap<string, string> {
     })
     return { label, points: points.toSorted((a, b) => a.x - b.x), dots: of === 'recoveryBoundMs' ? [] : seen }
   }
-  const { experiment, title, parameter, values, seeds, engine } = report
+  const { experiment, title, parameter, values, secondParameter, secondValues, seeds, engine } = report
   const isTime = timeAt(parameterPath(parameter)) !== undefined
   const isSized = !values.map(placeOf).includes(undefined)
   const common: Omit<Chart, 'panels'> = {
@@ -47,7 +48,8 @@ export function sweepCharts(report: SweepReport): ReadonlyMap<string, string> {
   }
   const drawn = quantities.flatMap(({ of, chart: { name, title: what, label }, unit: yLabel }) => {
     const bound = of === 'recoveryMs' ? [lineOf('allowed (I9)', 'recoveryBoundMs')] : []
-    const series = [lineOf(label, of), ...bound].filter(({ points }) => points.length > 0)
+    const lines = secondValues?.map(value => lineOf(`${secondParameter}=${value}`, of, value))
+    const series = (lines ?? [lineOf(label, of), ...bound]).filter(({ points }) => points.length > 0)
     if (series.length === 0) return []
     return [[name, drawChart({ ...common, panels: [{ title: what, yLabel, isLogarithmic: false, series }] })] as const]
   })

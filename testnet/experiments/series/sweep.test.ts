@@ -8,8 +8,9 @@ import { buildReport } from '../report/build.ts'
 import { seedsReport } from '../seeds.ts'
 import { seedsText, sweepText } from '../summary.ts'
 import { trialOf } from '../trial.ts'
+import { curveChart } from './curve.ts'
 import { runsPage } from './runs-page.ts'
-import { readSweep, sweepReport, sweepTrials, valueFolder } from './sweep.ts'
+import { addSweep, sweepReport, sweepTrials, valueFolder } from './sweep.ts'
 import { sweepCharts } from './sweep-picture.ts'
 import { runsCsv, seriesCsv } from './tables.ts'
 import { timeCharts } from './time-charts.ts'
@@ -27,6 +28,11 @@ const measured = (change: Partial<Measures>): RunResult => ({
     latencyP99: 90,
     recoveryMs: 400,
     recoveryBoundMs: 3_000,
+    blockPeriodMs: 104,
+    finalityMs: 155,
+    verdictP50: 207,
+    messagesPerBlock: 27,
+    bytesPerBlock: 5_000,
     traceHash: 'abc',
     ...change,
   },
@@ -35,7 +41,7 @@ const measured = (change: Partial<Measures>): RunResult => ({
 const experiment = findExperiment('calm')
 
 function swept(parameter: string, measuresFor: (value: string, seed: number) => Partial<Measures>) {
-  const sweep = readSweep(parameter)
+  const sweep = addSweep(parameter, undefined)
   const trials = sweepTrials(experiment, [], sweep, 'simulated', [1, 2, 3])
   const results = trials.map(({ value = '', seed }) => measured(measuresFor(value, seed)))
   return sweepReport(experiment, sweep, trials, results, trialOf(experiment, [], 'simulated', 1).command)
@@ -67,10 +73,10 @@ describe('a sweep', () => {
   it('is a table for others to read', () => {
     const lines = runsCsv(report).trimEnd().split('\n')
     expect(lines[0]).toBe(
-      'network.validators,seed,outcome,purchases_due,purchases_sent,purchases_delivered,purchases_declined,latency_p50_ms,latency_p99_ms,tokens_per_s,recovery_ms,recovery_bound_ms,trace_hash',
+      'network.validators,seed,outcome,purchases_due,purchases_sent,purchases_delivered,purchases_declined,latency_p50_ms,latency_p99_ms,tokens_per_s,recovery_ms,recovery_bound_ms,trace_hash,block_period_ms,finality_ms,verdict_p50_ms,messages_per_block,bytes_per_block',
     )
-    expect(lines[4]).toBe('7,1,pass,30,29,25,4,20,90,143.857,400,3000,abc')
-    expect(lines[8]).toBe('10,2,fail,30,29,25,4,20,90,102,,3000,abc')
+    expect(lines[4]).toBe('7,1,pass,30,29,25,4,20,90,143.857,400,3000,abc,104,155,207,27,5000')
+    expect(lines[8]).toBe('10,2,fail,30,29,25,4,20,90,102,,3000,abc,104,155,207,27,5000')
   })
 
   it('is charts with a dot for each run, and a page that needs nothing else', () => {
@@ -80,7 +86,7 @@ describe('a sweep', () => {
       expect(chart).not.toMatch(/NaN|undefined/)
     }
     // nine runs each, recovery with eight; three medians in each line; one entry of the legend for each line
-    expect(charts.map(chart => chart.match(/<circle/g)!.length)).toEqual([13, 13, 13, 8 + 6 + 2])
+    expect(charts.map(chart => chart.match(/<circle/g)!.length)).toEqual([13, 13, 13, 8 + 6 + 2, 13, 13, 13, 13, 13])
     const page = runsPage(report, charts)
     expect(charts.filter(chart => !page.includes(chart))).toEqual([])
     expect(page).toContain('I1 &lt;broken&gt;')
@@ -88,7 +94,7 @@ describe('a sweep', () => {
   })
 
   it('draws each value for as long as it ran, and marks only what all values share', () => {
-    const sweep = readSweep('phases.warmUp=1s,10s')
+    const sweep = addSweep('phases.warmUp=1s,10s', undefined)
     const chartOf = (...changes: Partial<Manifest>[]): string => {
       const trials = sweepTrials(experiment, [], sweep, 'simulated', [1])
       const results = trials.map(() => measured({}))
@@ -116,11 +122,45 @@ describe('a sweep', () => {
       recoveryBoundMs: null,
     }))
     for (const word of ['silent', 'twin', 'forger']) expect(words.get('sweep-throughput')).toContain(`>${word}</text>`)
-    expect([...words.keys()]).toEqual(['sweep-throughput', 'sweep-latency-p50', 'sweep-latency-p99'])
+    expect([...words.keys()].filter(name => /recovery|finality/.test(name))).toEqual(['sweep-finality'])
   })
 
   it('says in short what did not pass, and how to repeat it', () => {
     expect(sweepText(report, 'out')).toContain(`fail: I1 <broken>: ${report.runs[7]!.command}`)
+  })
+})
+
+describe('a sweep over two keys', () => {
+  const sweeps = addSweep('rate=40,10,20', addSweep('validators=4,7', undefined))
+  const trials = sweepTrials(experiment, [], sweeps, 'simulated', [1])
+  const results = trials.map(({ value, secondValue }) =>
+    measured({ tokensPerSecond: 2 * Number(secondValue), verdictP50: Number(value) * Number(secondValue) }),
+  )
+  const report = sweepReport(experiment, sweeps, trials, results, 'run')
+
+  it('runs every combination, and names both values everywhere', () => {
+    expect(report.medians.map(({ verdictP50 }) => verdictP50)).toEqual([160, 40, 80, 280, 70, 140])
+    expect(trials[4]!.command).toContain('--set network.validators=7 --set load.rate=10')
+    expect(report.command).toBe('run --seeds 1 --sweep network.validators=4,7 --sweep load.rate=40,10,20')
+    expect(runsCsv(report)).toMatch(/^network\.validators,load\.rate,seed,.*\n4,40,1,/)
+    expect(sweepText(report, 'out')).toMatch(/^7 +10 /m)
+    expect(sweepCharts(report).get('sweep-finality')).toContain('>load.rate=20<')
+    const manifests = trials.map(() => plausibleManifest)
+    expect(timeCharts(manifests, report, results).get('tokens')).toContain('>network.validators=7 load.rate=10<')
+  })
+
+  it('draws latency against throughput in the order of the load, with a line for each value of the other key', () => {
+    const curve = curveChart(report).get('latency-throughput')!
+    expect(curve.match(/>network\.validators=\d</g)).toHaveLength(2)
+    const lines = [...curve.matchAll(/d="M([\d.]+),[\d.]+L([\d.]+),[\d.]+L([\d.]+),[\d.]+"/g)]
+    expect(lines.map(([, a, b, c]) => Number(a) < Number(b) && Number(b) < Number(c))).toEqual([true, true, true, true])
+    expect(curveChart(swept('rate=10,20', () => ({}))).size).toBe(1)
+    expect(curveChart(swept('validators=4,7', () => ({}))).size).toBe(0)
+  })
+
+  it('refuses a third key, and one key twice', () => {
+    expect(() => addSweep('users=1,2', sweeps)).toThrow('two keys can be swept at a time')
+    expect(() => addSweep('load.rate=1,2', addSweep('rate=3,4', undefined))).toThrow('load.rate is swept twice')
   })
 })
 

@@ -1,4 +1,4 @@
-// A sweep: one value of an experiment varied, each variant run with the same seeds. Reports of it as JSON and as CSV.
+// A sweep: one or two values of an experiment varied, each variant run with the same seeds. Reports of it as JSON and as CSV.
 
 import { quoted } from '../../../cli/terminal/advice.ts'
 import { percentile } from '../../../cli/terminal/statistics.ts'
@@ -17,14 +17,23 @@ export interface Sweep {
   readonly values: readonly string[]
 }
 
+export type Sweeps = readonly [Sweep] | readonly [Sweep, Sweep]
+
+/** One variant of the experiment: a value of each swept key. */
+export interface SweepPoint {
+  readonly value: string
+  readonly secondValue?: string
+}
+
 export interface SweepReport extends RunsReport {
   readonly format: 'mupib-sweep/1'
   /** Path of the value in the experiment file. */
   readonly parameter: string
   readonly values: readonly string[]
+  readonly secondValues?: readonly string[]
   readonly seeds: readonly number[]
-  /** Over the seeds of each value; null if no seed gave one. */
-  readonly medians: readonly ({ readonly value: string } & Quantities)[]
+  /** Over the seeds of each point; null if no seed gave one. */
+  readonly medians: readonly (SweepPoint & Quantities)[]
 }
 
 const valuesMax = 64
@@ -46,39 +55,56 @@ export const valueFolder = (value: string): string =>
 
 const present = (values: readonly (number | null)[]): number[] => values.filter(value => value !== null)
 
-/** All runs of a sweep, value by value. Throws as withSettings does. */
+/** Adds a sweep to those that a command line has named before. Throws `usage`. */
+export function addSweep(text: string, before: Sweeps | undefined): Sweeps {
+  const sweep = readSweep(text)
+  if (!before) return [sweep]
+  if (before[1])
+    throw new MupibError('usage', 'two keys can be swept at a time', { hint: 'set the third one with --set' })
+  if (pathText(before[0].path) === pathText(sweep.path))
+    throw new MupibError('usage', `${pathText(sweep.path)} is swept twice`, { hint: 'list all its values at once' })
+  return [before[0], sweep]
+}
+
+/** Returns every combination of values. The second key changes fastest. */
+const pointsOf = ([first, second]: Sweeps): SweepPoint[] =>
+  first.values.flatMap(value => second?.values.map(secondValue => ({ value, secondValue })) ?? [{ value }])
+
+/** All runs of a sweep, point by point. Throws as withSettings does. */
 export const sweepTrials = (
   experiment: Experiment,
   fixed: readonly Setting[],
-  { path, values }: Sweep,
+  sweeps: Sweeps,
   engine: EngineName,
   seeds: readonly number[],
 ): Trial[] =>
-  values.flatMap(value => {
-    const settings = [...fixed, { path, value }]
-    return seeds.map(seed => ({ ...trialOf(experiment, settings, engine, seed), value }))
+  pointsOf(sweeps).flatMap(point => {
+    const swept = sweeps.map(({ path }, at) => ({ path, value: at === 0 ? point.value : point.secondValue! }))
+    return seeds.map(seed => ({ ...trialOf(experiment, [...fixed, ...swept], engine, seed), ...point }))
   })
 
 /** The report of a sweep whose trials came to these results; `command` repeats the first seed without the sweep. */
 export function sweepReport(
   experiment: Experiment,
-  { path, values }: Sweep,
+  sweeps: Sweeps,
   trials: readonly Trial[],
   results: readonly RunResult[],
   command: string,
 ): SweepReport {
   const report = runsOf(experiment, trials, results)
-  const parameter = pathText(path)
+  const [first, second] = sweeps
   const seeds = [...new Set(trials.map(({ seed }) => seed))]
+  const options = sweeps.map(({ path, values }) => `--sweep ${quoted(`${pathText(path)}=${values.join(',')}`)}`)
   return {
     format: 'mupib-sweep/1',
     ...report,
     outcome: worstOf(report.runs),
-    parameter,
-    values,
+    parameter: pathText(first.path),
+    values: first.values,
+    ...(second && { secondParameter: pathText(second.path), secondValues: second.values }),
     seeds,
-    command: `${command} --seeds ${seeds.length} --sweep ${quoted(`${parameter}=${values.join(',')}`)}`,
-    medians: mediansOf(values, report.runs),
+    command: `${command} --seeds ${seeds.length} ${options.join(' ')}`,
+    medians: mediansOf(pointsOf(sweeps), report.runs),
   }
 }
 
@@ -86,10 +112,20 @@ export function sweepReport(
 const worstOf = (runs: RunsReport['runs']): RunsReport['outcome'] =>
   (['fail', 'unknown'] as const).find(bad => runs.some(({ outcome }) => outcome === bad)) ?? 'pass'
 
-/** Medians of the runs, value by value. */
-const mediansOf = (values: readonly string[], runs: RunsReport['runs']): SweepReport['medians'] =>
-  values.map(value => {
-    const own = runs.filter(run => run.value === value)
+/** Medians of the runs, point by point. */
+const mediansOf = (points: readonly SweepPoint[], runs: RunsReport['runs']): SweepReport['medians'] =>
+  points.map(point => {
+    const own = runs.filter(run => run.value === point.value && run.secondValue === point.secondValue)
     const median = (of: Quantity): number | null => percentile(present(own.map(run => run[of])), 0.5) ?? null
-    return { value, ...(Object.fromEntries(quantities.map(({ of }) => [of, median(of)])) as Quantities) }
+    return { ...point, ...(Object.fromEntries(quantities.map(({ of }) => [of, median(of)])) as Quantities) }
   })
+
+/** Returns a table's column for each swept key; none for a series of seeds. */
+export const sweptColumns = ({ parameter, secondParameter }: RunsReport) =>
+  [parameter, secondParameter].flatMap((head, at) =>
+    head === undefined ? [] : { head, cell: (row: Partial<SweepPoint>) => (at === 0 ? row.value : row.secondValue)! },
+  )
+
+/** Returns a run's swept values as KEY=VALUE. */
+export const pointText = (report: RunsReport, point: Partial<SweepPoint>): string[] =>
+  sweptColumns(report).map(({ head, cell }) => `${head}=${cell(point)}`)

@@ -8,9 +8,10 @@ const digits = 3
 /** The values of a sweep are kept as they were typed. A negative number must not be written as text. */
 const cellOf = (value = ''): string | number => (/^-\d+(\.\d{1,3})?$/.test(value) ? Number(value) : value)
 
-/** Returns the columns that identify a run: the swept value, if any, and the seed. */
-const keysOf = ({ parameter, runs }: RunsReport, at: number) => ({
+/** Returns the columns that identify a run: the swept values, if any, and the seed. */
+const keysOf = ({ parameter, secondParameter, runs }: RunsReport, at: number) => ({
   ...(parameter === undefined ? {} : { [parameter]: cellOf(runs[at]!.value) }),
+  ...(secondParameter === undefined ? {} : { [secondParameter]: cellOf(runs[at]!.secondValue) }),
   seed: runs[at]!.seed,
 })
 
@@ -29,6 +30,11 @@ export const runsCsv = (report: RunsReport): string =>
       recovery_ms: run.recoveryMs,
       recovery_bound_ms: run.recoveryBoundMs,
       trace_hash: run.traceHash,
+      block_period_ms: run.blockPeriodMs,
+      finality_ms: run.finalityMs,
+      verdict_p50_ms: run.verdictP50,
+      messages_per_block: run.messagesPerBlock,
+      bytes_per_block: run.bytesPerBlock,
     })),
     { digits },
   )
@@ -49,6 +55,7 @@ export const seriesCsv = (report: RunsReport, results: readonly RunResult[]): st
         verdict_p99_ms: series.verdictP99[at],
         blocks: series.blocks[at],
         views_per_block: series.viewsPerBlock[at],
+        finality_ms: series.finalityP50?.[at],
       })),
     ),
     { digits },

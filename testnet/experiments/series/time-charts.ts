@@ -7,6 +7,7 @@ import type { Manifest } from '../file/manifest.ts'
 import type { RunResult, RunsReport } from '../measures.ts'
 import { givesFault } from '../support.ts'
 import { marksOf, plannedMs } from '../timeline.ts'
+import { pointText } from './sweep.ts'
 
 type Series = RunResult['series']
 /** A run's value in each stretch; null where it has none. */
@@ -88,7 +89,7 @@ function sharedMarks(manifests: readonly Manifest[]): { marks: ChartMark[]; isPa
 }
 
 /**
- * An SVG for each quantity, by name; a line for each value of a sweep. `manifests` has one for each line, and `results` are those of the
+ * An SVG for each quantity, by name; a line for each point of a sweep. `manifests` has one for each line, and `results` are those of the
  * report's runs, in their order.
  */
 export function timeCharts(
@@ -96,11 +97,11 @@ export function timeCharts(
   report: RunsReport,
   results: readonly RunResult[],
 ): ReadonlyMap<string, string> {
-  const { experiment, title, engine, parameter, runs } = report
+  const { experiment, title, engine, runs } = report
   const seeds = new Set(runs.map(({ seed }) => seed)).size
-  const labels = [...new Set(runs.map(({ value }) => (parameter === undefined ? 'median' : `${parameter}=${value}`)))]
-  const resultsOf = (label: string): RunResult[] =>
-    results.filter((_, at) => parameter === undefined || `${parameter}=${runs[at]!.value}` === label)
+  const labelOfRun = runs.map(run => pointText(report, run).join(' ') || 'median')
+  const labels = [...new Set(labelOfRun)]
+  const resultsOf = (label: string): RunResult[] => results.filter((_, at) => labelOfRun[at] === label)
   const { marks, isPartial } = sharedMarks(
     manifests.map(manifest => ({
       ...manifest,

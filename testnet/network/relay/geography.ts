@@ -29,13 +29,13 @@ export function bytesPerSecondOf(bandwidth: string): number {
  */
 export function dealOut(given: Regions | readonly string[], validators: readonly string[]): Regions {
   const entries = Array.isArray(given) ? given.map(region => [region, []]) : Object.entries(given)
-  const regions = (entries as [string, string[]][]).map(([region, names]) => [region, [...names]] as const)
+  const regions = (entries as [string, string[]][]).map(([region, names]) => ({ region, names: [...names] }))
   for (const validator of validators) {
-    if (regions.some(([, names]) => names.includes(validator))) continue
-    const counts = regions.map(([, names]) => names.filter(name => validators.includes(name)).length)
-    regions[counts.indexOf(Math.min(...counts))]?.[1].push(validator)
+    if (regions.some(({ names }) => names.includes(validator))) continue
+    const counts = regions.map(({ names }) => names.filter(name => validators.includes(name)).length)
+    regions[counts.indexOf(Math.min(...counts))]?.names.push(validator)
   }
-  return Object.fromEntries(regions)
+  return Object.fromEntries(regions.map(({ region, names }) => [region, names]))
 }
 
 /** Returns the geography after validators have come or gone. Those that stay keep their regions. */

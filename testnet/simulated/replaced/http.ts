@@ -2,6 +2,7 @@
 import * as real from 'node:http'
 import type { Duplex } from 'node:stream'
 import { currentLife, currentScheduler, type Life } from '../scheduler.ts'
+import { currentUser } from './links/placement.ts'
 import * as net from './net.ts'
 
 export * from 'node:http'
@@ -37,11 +38,11 @@ export function freeHttp(): void {
 
 /**
  * Gives each simulated process its own HTTP agent. The processes share their modules, so they would otherwise share
- * connections.
+ * connections. A user with a region of its own also gets its own agent.
  */
 export class Agent extends real.Agent {
   readonly #settings: real.AgentOptions
-  readonly #ofLife = new WeakMap<Life, SimulatedAgent>()
+  readonly #ofLife = new WeakMap<Life, Map<string | undefined, SimulatedAgent>>()
 
   constructor(settings: real.AgentOptions = {}) {
     super(settings)
@@ -50,8 +51,10 @@ export class Agent extends real.Agent {
 
   addRequest(...parts: unknown[]): void {
     const life = currentLife()
-    const agent = (life && this.#ofLife.get(life)) ?? new SimulatedAgent(this.#settings)
-    if (life) this.#ofLife.set(life, agent)
+    const user = currentUser()
+    const agents = (life && this.#ofLife.get(life)) ?? new Map<string | undefined, SimulatedAgent>()
+    const agent = agents.get(user) ?? Object.assign(new SimulatedAgent(this.#settings), { user })
+    if (life) this.#ofLife.set(life, agents.set(user, agent))
     agent.addRequest(...parts)
   }
 }
@@ -61,8 +64,10 @@ interface RequestAgent {
 }
 
 class SimulatedAgent extends (real.Agent as unknown as new (settings: real.AgentOptions) => real.Agent & RequestAgent) {
+  user: string | undefined
+
   override createConnection(options: { port: number }): Duplex {
-    return tracked(net.connect({ port: Number(options.port) }))
+    return tracked(Object.assign(net.connect({ port: Number(options.port) }), { user: this.user }))
   }
 }
 

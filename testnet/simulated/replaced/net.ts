@@ -8,6 +8,7 @@ import type { PacketFault } from '../../experiments/runner/faults/machine.ts'
 import { chargePacket } from '../costs.ts'
 import { systemError } from '../files.ts'
 import { currentLife, currentScheduler, type Life, perWorld, type ScheduledEvent } from '../scheduler.ts'
+import { travelBetween } from './links/placement.ts'
 
 export * from 'node:net'
 
@@ -86,6 +87,8 @@ export class Socket extends Duplex {
   bytesRead = 0
   bytesWritten = 0
   timeout = 0
+  /** The user for whom the runner has opened it, if that user has a region of its own. */
+  user: string | undefined
   readonly #life: Life | undefined
   #peer: Socket | undefined
   /** When the last packet reaches the peer: later ones do not overtake it. */
@@ -127,8 +130,10 @@ export class Socket extends Duplex {
     this.localPort = ports().free()
     if (onConnect) this.once('connect', onConnect)
     if (signal) addAbortSignal(signal, this)
+    // The handshake takes a round trip, once a listener has accepted the connection.
+    const handshakeMs = (): number => (this.#peer ? this.#travelTo(this.#peer) + this.#peer.#travelTo(this) : 0)
     const answer = (run: () => void): void =>
-      void scheduler.after(packetMs(), this.#life, () => !this.destroyed && run())
+      void scheduler.after(packetMs() + handshakeMs(), this.#life, () => !this.destroyed && run())
     scheduler.after(packetMs(), undefined, () => {
       const listener = ports().listeners.get(port)
       if (!listener) {
@@ -158,6 +163,10 @@ export class Socket extends Duplex {
     if (packet !== 'reset') this.#life?.sent()
   }
 
+  #travelTo(peer: Socket): number {
+    return travelBetween({ life: this.#life, user: this.user }, { life: peer.#life, user: peer.user })
+  }
+
   #transmit(packet: Packet): void {
     const scheduler = currentScheduler()
     const peer = this.#peer
@@ -165,7 +174,7 @@ export class Socket extends Duplex {
     const lateMs = drawLateMs([this.#life, peer.#life])
     const arriving = lateMs === undefined ? 'reset' : packet
     if (lateMs === undefined) scheduler.after(packetMs(), this.#life, () => this.#arrive('reset'))
-    this.#lastArrival = Math.max(scheduler.now + packetMs() + (lateMs ?? 0), this.#lastArrival)
+    this.#lastArrival = Math.max(scheduler.now + packetMs() + (lateMs ?? 0) + this.#travelTo(peer), this.#lastArrival)
     if (typeof arriving !== 'string') peer.#heldBytes += arriving.length
     scheduler.after(this.#lastArrival - scheduler.now, peer.#life, () => peer.#arrive(arriving))
   }

@@ -1,0 +1,16 @@
+name: five-regions
+title: Five validators on five continents
+about: |
+  One validator each in Virginia, Ireland, Tokyo, São Paulo and Sydney, with the round trips that were measured between these
+  cloud regions. Nothing is broken. A quorum is four of the five, so every vote has to cross an ocean, and a verdict takes most of a
+  second. Purchases do not wait for it: the auditor approves them on credit. Sweep the rate and the bandwidth to see where the
+  validators' lines fill up. Bank, auditor, vendors and users have no region, so that both engines run the same network.
+network:
+  validators: 5
+  regions: [us-east-1, eu-west-1, ap-northeast-1, sa-east-1, ap-southeast-2]
+  bandwidth: 100Mbit
+load: { users: 8, rate: 20, blockSize: 10, probes: 0 }
+phases: { warmUp: 1s, faults: 7s, settle: 2s }
+expect:
+  verdicts: { 11: 100 }
+  delivered: 60

@@ -1,0 +1,44 @@
+// The figures of consensus: how often blocks come, how soon they are final, and what validators send for each.
+import { rounded } from '../../../cli/terminal/statistics.ts'
+import { sum } from '../../shared/lists.ts'
+import { type EventOf, eventsOf, firstFinals, honestFinals, phaseAt } from '../checkers/inquiry.ts'
+import type { Run } from '../history.ts'
+import type { ConsensusFigures } from '../report.ts'
+import { finalities, percentilesOf } from './series.ts'
+
+/**
+ * Returns the mean time between two blocks. It includes the wait for the first block after `until`, so that a stall at
+ * the end of the faults counts too.
+ */
+function blockPeriodOf(blocks: readonly EventOf<'final'>[], until: number): number | undefined {
+  const [first, last] = [blocks[0], blocks.find(({ at }) => at > until) ?? blocks.at(-1)]
+  if (!first || !last || last.height <= first.height) return undefined
+  return rounded((last.at - first.at) / (last.height - first.height))
+}
+
+/** Covers the time from the first payment to the end of all faults. Returns undefined if no block became final in it. */
+export function consensusOf(run: Run): ConsensusFigures | undefined {
+  const until = phaseAt(run, 'healed') ?? Number.POSITIVE_INFINITY
+  const isWithin = ({ at }: { readonly at: number }): boolean => at >= 0 && at <= until
+  const finals = firstFinals(run).filter(({ at }) => at >= 0)
+  const blocks = finals.filter(isWithin).length
+  if (blocks === 0) return undefined
+  const [counted] = eventsOf(run, 'traffic')
+  const kinds = Object.entries(counted?.sent ?? {}).filter(([, { messages }]) => messages > 0)
+  const perBlock = (unit: 'messages' | 'bytes'): number | undefined =>
+    counted && rounded(sum(kinds.map(([, total]) => total[unit])) / blocks)
+  return {
+    blocks,
+    blockPeriodMs: blockPeriodOf(finals, until),
+    finality: percentilesOf(finalities(run, honestFinals(run).filter(isWithin)).map(({ ms }) => ms)),
+    messagesPerBlock: perBlock('messages'),
+    bytesPerBlock: perBlock('bytes'),
+    kinds: kinds
+      .map(([kind, { messages, bytes }]) => ({
+        kind,
+        messages: rounded(messages / blocks),
+        bytes: rounded(bytes / blocks),
+      }))
+      .sort((a, b) => b.bytes - a.bytes),
+  }
+}

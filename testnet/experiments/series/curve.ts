@@ -1,0 +1,45 @@
+// The curve of a sweep over the load: latency against the throughput that was reached, with a line for each value of
+// the other swept key.
+import { type ChartPanel, drawChart } from '../../shared/chart.ts'
+import { groupBy } from '../../shared/lists.ts'
+import { type SweepReport, sweptColumns } from './sweep.ts'
+import { placesOf } from './sweep-picture.ts'
+
+const latencies = [
+  { of: 'verdictP50', title: 'Verdict on a token block, median' },
+  { of: 'latencyP50', title: 'Purchase, median' },
+] as const
+
+/** Returns the SVG under its name; nothing if the sweep leaves the load alone, or no run gave a latency. */
+export function curveChart(report: SweepReport): ReadonlyMap<string, string> {
+  const { experiment, title, engine, seeds, medians, runs } = report
+  const keys = sweptColumns(report)
+  const load = keys.find(({ head }) => head.endsWith('.rate') && isLoad(head)) ?? keys.find(({ head }) => isLoad(head))
+  if (!load) return new Map()
+  const other = keys.find(key => key !== load)
+  const labelOf = (row: (typeof medians | typeof runs)[number]): string =>
+    other ? `${other.head}=${other.cell(row)}` : 'median'
+  const places = placesOf([...new Set(medians.map(load.cell))])
+  // A line follows the offered load. Beyond saturation the throughput may fall, and the line then bends back.
+  const rising = medians.toSorted((a, b) => places.get(load.cell(a))! - places.get(load.cell(b))!)
+  const panels = latencies.flatMap(({ of, title: what }): ChartPanel[] => {
+    const placed = (rows: typeof medians | typeof runs) =>
+      rows.flatMap(({ tokensPerSecond: x, [of]: y }) =>
+        x === null || y === null ? [] : { x, y, low: null, high: null },
+      )
+    const series = [...groupBy(rising, labelOf)].map(([label, rows]) => ({
+      label,
+      points: placed(rows),
+      dots: placed(runs.filter(run => labelOf(run) === label)),
+    }))
+    if (series.every(({ points }) => points.length === 0)) return []
+    return [{ title: what, yLabel: 'milliseconds', isLogarithmic: false, series }]
+  })
+  if (panels.length === 0) return new Map()
+  const loads = [...new Set(rising.map(load.cell))].join(', ')
+  const subtitle = `${engine}; ${load.head} = ${loads}; seeds ${seeds[0]} to ${seeds.at(-1)}, each a dot; lines: medians`
+  const xLabel = 'throughput (tokens decided per second)'
+  return new Map([['latency-throughput', drawChart({ title: `${experiment}: ${title}`, subtitle, xLabel, panels })]])
+}
+
+const isLoad = (key: string): boolean => key.startsWith('load.')

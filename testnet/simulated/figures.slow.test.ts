@@ -1,0 +1,52 @@
+// The figures of consensus against the theory of Simplex, and what regions and a bandwidth do to a simulated run.
+import { expect, test } from 'vitest'
+import { percentile } from '../../cli/terminal/statistics.ts'
+import { eventsOf } from '../experiments/checkers/inquiry.ts'
+import { manifestSchema } from '../experiments/file/manifest.ts'
+import { buildReport } from '../experiments/report/build.ts'
+import { simulatedEngine } from '../experiments/simulated-engine.ts'
+
+async function run(network: object, load: object, faults: string) {
+  const phases = { warmUp: '0s', faults, settle: '0s' }
+  const manifest = manifestSchema.parse({ name: 'a', title: 'a', network, load: { probes: 0, ...load }, phases })
+  const options = { seed: 1, folder: '', progress: () => {}, signal: new AbortController().signal }
+  const seen = await simulatedEngine(manifest, options)
+  return { seen, report: buildReport(manifest, seen, '') }
+}
+
+const isNear = (expected: number) => (ms: number) => Math.abs(ms - expected) <= expected / 10
+
+test('with a uniform delay δ, a block comes every 2δ and is final after 3δ', { timeout: 120_000 }, async () => {
+  const { report } = await run({ delay: '100ms' }, { rate: 15, blockSize: 1 }, '3s')
+  const { blocks, blockPeriodMs, finality, kinds } = report.consensus!
+  expect([report.outcome, blocks > 10]).toEqual(['pass', true])
+  expect(blockPeriodMs).toSatisfy(isNear(200))
+  expect(finality!.p50).toSatisfy(isNear(300))
+  // The leader sends its proposal to 3 others, and each of 4 validators sends them 2 votes. Blocks that are still under
+  // way at the end add a little.
+  const sent = Object.fromEntries(kinds.map(({ kind, messages }) => [kind, messages]))
+  expect([Math.floor(sent.proposal! / 3), Math.floor(sent.vote! / 24)]).toEqual([1, 1])
+  expect(sent.vote).toBeLessThan(24 * 1.2)
+})
+
+test('regions delay validators, the auditor and each user', { timeout: 120_000 }, async () => {
+  const regions = { a: ['v1', 'vendor-1', 'auditor', 'users'], b: ['v2'], c: ['v3'], d: ['v4', 'user-2'] }
+  const [ms, names] = ['200ms', Object.keys(regions)]
+  const roundTrips = Object.fromEntries(
+    names.map((one, at) => [one, Object.fromEntries(names.slice(0, at).map(other => [other, ms]))]),
+  )
+  const { seen, report } = await run({ regions, roundTrips }, { users: 2, vendors: 1, rate: 8 }, '3s')
+  expect(report.outcome).toBe('pass')
+  expect(report.consensus!.finality!.p50).toSatisfy(isNear(300))
+  // A token block first travels to the leader, and its verdict is final 3δ after the proposal.
+  expect(report.verdictLatency!.p50).toBeGreaterThan(400)
+  const quickest = (name: string) =>
+    percentile(
+      [...eventsOf(seen, 'payment')].flatMap(({ user, outcome, latencyMs }) =>
+        user === name && outcome === 'delivered' ? latencyMs : [],
+      ),
+      0,
+    )!
+  expect(quickest('user-1')).toBeLessThan(100)
+  expect(quickest('user-2')).toBeGreaterThan(200)
+})
