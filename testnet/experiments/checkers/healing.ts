@@ -4,7 +4,7 @@
 import { faultsTolerated } from '../../../proto/chain.ts'
 import { sum } from '../../shared/lists.ts'
 import type { ActionName } from '../file/manifest.ts'
-import type { Checker, Run } from '../history.ts'
+import type { Checker, Place, Run } from '../history.ts'
 import { counted, endOf, epochAt, eventsOf, firstFinals, honestOf, Inquiry, phaseAt, soundOf } from './inquiry.ts'
 
 /** How long the ledger took to decide again after one fault or all faults ended, and the bound, in milliseconds. */
@@ -177,13 +177,24 @@ function heightsAt(run: Run, until: number): Map<string, number> {
   return heights
 }
 
+/** Returns the view that the foremost honest validator was last seen in, up to a moment. */
+function placeAt(run: Run, until: number): Place {
+  const honest = honestOf(run)
+  const seen = [...eventsOf(run, 'sample')].filter(({ at, node }) => at <= until && honest.includes(node))
+  return { nodes: [], views: [seen.reduce((highest, { view }) => Math.max(highest, view), 1)] }
+}
+
 function judge(inquiry: Inquiry, run: Run, healedAt: number, { ms, boundMs }: Recovery): void {
   inquiry.checked += 1
   if (ms === undefined) {
     const text = `no verdict came in the ${Math.round(endOf(run) - healedAt)} ms after healing, where ${boundMs} ms are allowed`
     // If the run ended before the bound had passed, a missing verdict is no violation.
-    if (endOf(run) - healedAt > boundMs) inquiry.broken(text)
-  } else if (ms > boundMs) inquiry.broken(`the next verdict took ${Math.round(ms)} ms, where ${boundMs} ms are allowed`)
+    if (endOf(run) - healedAt > boundMs) inquiry.broken(text, placeAt(run, healedAt))
+  } else if (ms > boundMs)
+    inquiry.broken(
+      `the next verdict took ${Math.round(ms)} ms, where ${boundMs} ms are allowed`,
+      placeAt(run, healedAt),
+    )
   else inquiry.restsOn(`next verdict after ${Math.round(ms)} ms, ${boundMs} ms allowed`)
 }
 
@@ -208,7 +219,12 @@ export const recoversAfterHealing: Checker = run => {
   for (const node of sound) {
     inquiry.checked += 1
     const height = after.get(node) ?? 0
-    if (height < wanted) inquiry.broken(`${node} ends at height ${height}, where the network was at ${wanted} before`)
+    if (height >= wanted) continue
+    const views = firstFinals(run).flatMap(missed => (missed.height === height + 1 ? missed.view : []))
+    inquiry.broken(`${node} ends at height ${height}, where the network was at ${wanted} before`, {
+      nodes: [node],
+      views,
+    })
   }
   inquiry.restsOn(`${counted(sound.length, 'node')} at height ${wanted} or above`)
   return inquiry.finding()

@@ -5,7 +5,7 @@ import { epochOfView, firstViewOf } from '../../../proto/views.ts'
 import { agreement } from '../checkers/agreement.ts'
 import { epochsFollow } from '../checkers/epochs.ts'
 import { recoversAfterHealing } from '../checkers/healing.ts'
-import { brief, eventsOf, honestFinals, phaseAt } from '../checkers/inquiry.ts'
+import { brief, eventsOf, honestFinals } from '../checkers/inquiry.ts'
 import { equalStateRoots } from '../checkers/stores.ts'
 import { votesOnce } from '../checkers/votes.ts'
 import type { Finding, Run } from '../history.ts'
@@ -54,15 +54,11 @@ function evidenceIn(messages: readonly Message[]): Set<Message> {
   return new Set([...signed.values()].flatMap(own => own.filter(one => own.some(other => conflict(one, other)))))
 }
 
-/** Returns the views of a violation. Where its checker knows none, the messages tell. */
-function viewsOf(run: Run, finding: Finding, messages: readonly Message[], evidence: ReadonlySet<Message>): number[] {
+/** Returns the views of a violation. Where its checker knows none, the evidence tells, or else the last message. */
+function viewsOf(finding: Finding, messages: readonly Message[], evidence: ReadonlySet<Message>): number[] {
   const { views = [], nodes = [] } = finding.place ?? {}
   if (views.length > 0) return [...new Set(views)]
-  const healedAt = phaseAt(run, 'healed') ?? 0
-  const first =
-    messages.find(message => evidence.has(message) && nodes.includes(message.from)) ??
-    messages.find(({ sentAt, from }) => sentAt >= healedAt && !run.adversaries.includes(from)) ??
-    messages.at(-1)
+  const first = messages.find(message => evidence.has(message) && nodes.includes(message.from)) ?? messages.at(-1)
   return first ? [first.content.view] : []
 }
 
@@ -108,7 +104,7 @@ export function diagramOf(run: Run, deliveries: readonly Delivery[]): ViolationD
   if (!finding) return undefined
   const messages = consensusMessages(run, deliveries)
   const evidence = evidenceIn(messages)
-  const views = viewsOf(run, finding, messages, evidence)
+  const views = viewsOf(finding, messages, evidence)
   const distance = (view: number): number => Math.min(...views.map(own => Math.abs(own - view)))
   const near = messages.filter(({ content }) => distance(content.view) <= 1)
   const proposers = near.filter(({ kind }) => kind === 'proposal').map(({ from }) => from)

@@ -1,0 +1,70 @@
+// Which views, validators and messages a diagram shows.
+import { expect, test } from 'vitest'
+import { drawDiagram } from './diagram.ts'
+import { diagramOf } from './violation.ts'
+
+const names = count => Array.from({ length: count }, (_, at) => `v${at + 1}`)
+const runOf = (history, count = 4) => ({
+  ...{ engine: 'simulated', validators: names(count), adversaries: [], lost: [] },
+  ...{ timeoutMs: 1_000, redialCapMs: 1_000, linkMs: 0, history },
+})
+const vote = (from, to, view, ballot, digest, more = {}) => ({
+  ...{ from, to, kind: 'vote', bytes: 100, sentAt: 10 * view, arrivedAt: 10 * view + 5, ...more },
+  content: { view, ballot, digest, outcome: '', signer: more.signer ?? Number(from.slice(1)) - 1 },
+})
+const final = (node, view, digest) => ({ type: 'final', at: 10 * view + 9, node, height: 1, view, digest, parent: '' })
+const accused = [{ type: 'accused', at: 900, node: 'v2', by: 'v1' }]
+
+test('a run that keeps the rules of consensus has none', () => {
+  expect(
+    diagramOf(runOf([final('v1', 1, 'a'), final('v2', 1, 'a')]), [vote('v1', 'v2', 1, 'notarize', 'a')]),
+  ).toBeUndefined()
+})
+
+test('an accusation is shown in the view of its evidence, which a vote in the name of another is not', () => {
+  const messages = [
+    vote('v2', 'v1', 2, 'notarize', 'a'),
+    vote('v3', 'v1', 2, 'notarize', 'b', { signer: 1 }),
+    vote('v2', 'v1', 6, 'notarize', 'c'),
+    vote('v2', 'v1', 7, 'notarize', 'd'),
+    vote('v2', 'v1', 7, 'finalize', 'd'),
+    vote('v2', 'v3', 7, 'nullify', '', { arrivedAt: undefined }),
+  ]
+  const { invariant, views, lanes, steps } = diagramOf(runOf(accused), messages)
+  expect([invariant, views, lanes[1].accusedBy]).toEqual(['I7', [7], ['v1']])
+  expect(steps.map(({ text, isEvidence, to }) => [text, isEvidence, to[0].atMs])).toEqual([
+    ['notarize vote c', false, 65],
+    ['notarize vote d', false, 75],
+    ['finalize vote d', true, 75],
+    ['nullify vote', true, undefined],
+  ])
+})
+
+const healed = [
+  { type: 'phase', phase: 'healed', at: 50 },
+  { type: 'phase', phase: 'ends', at: 90_000 },
+]
+
+test('a network that does not recover is shown in the view in which its faults ended', () => {
+  const samples = [1, 5, 9].map(view => ({ type: 'sample', at: 10 * view, node: 'v1', view, height: 0 }))
+  const waiting = { type: 'invoke', at: 40, call: 1, record: 'r', tokens: [] }
+  const messages = [1, 5, 9].map(view => vote('v1', 'v2', view, 'nullify', ''))
+  const diagram = diagramOf(runOf([waiting, ...samples, ...healed]), messages)
+  expect(diagram).toMatchObject({ invariant: 'I9', views: [5], steps: [{ view: 5 }] })
+})
+
+test('a validator that stays behind is shown at the first block that it lacks', () => {
+  const finals = names(3).map(node => ({ ...final(node, 3, 'a'), records: [] }))
+  expect(diagramOf(runOf([...finals, ...healed]), [])).toMatchObject({ invariant: 'I9', views: [3] })
+})
+
+test('a large network keeps the validators of the violation and their final blocks, and says what is left out', () => {
+  const everybody = (view, ballot) => names(31).flatMap(from => names(31).map(to => vote(from, to, view, ballot, 'a')))
+  const messages = [3, 4, 5, 7, 8, 9].flatMap(view => [...everybody(view, 'notarize'), ...everybody(view, 'finalize')])
+  const diagram = diagramOf(runOf([final('v30', 4, 'a'), final('v31', 8, '<b>')], 31), messages)
+  expect(diagram.lanes.map(({ name }) => name)).toEqual([...names(8), 'v30', 'v31'])
+  expect(diagram.steps.filter(({ kind }) => kind === 'final').map(({ node }) => node)).toEqual(['v30', 'v31'])
+  const picture = drawDiagram(diagram)
+  expect(picture).toContain('Not shown: 21 validators and 2 steps.')
+  expect(picture).not.toContain('<b>')
+})
