@@ -111,6 +111,46 @@ async function expectToWorkFromCommonJs(project) {
   expect(JSON.parse(await run(project, process.execPath, 'server.cjs'))).toEqual(['bad_config', 'function'])
 }
 
+const adversary = `import { type Adversary, type Effect, withEffects } from 'mupib/experiments'
+
+const isProposal = (effect: Effect) => 'message' in effect && effect.message.type === 'proposal'
+const lazyLeader: Adversary = () => machine => withEffects(machine, effects => effects.filter(one => !isProposal(one)))
+export default lazyLeader
+`
+
+const study = `import { type Check, type ExperimentFile, runExperiment } from 'mupib/experiments'
+
+const file: ExperimentFile = {
+  name: 'lazy',
+  title: 'A leader proposes nothing',
+  network: { timeout: '200ms', byzantine: { v4: { file: './lazy-leader.ts' } } },
+  load: { users: 1 },
+  phases: { warmUp: '0s', faults: '2s', settle: '0s' },
+}
+// @ts-expect-error: a time has a unit
+const wrong: ExperimentFile = { ...file, phases: { faults: 2 } }
+const noViewIsLost: Check = ({ history }) => history.every(event => event.type !== 'final' || event.view === event.height)
+const { report } = await runExperiment(file, { checks: { 'no view is lost': noViewIsLost } })
+console.log(JSON.stringify(report.reasons))
+`
+
+async function expectOwnExperiment(project) {
+  fs.writeFileSync(path.join(project, 'lazy-leader.ts'), adversary)
+  fs.writeFileSync(path.join(project, 'study.ts'), study)
+  const tsc = [process.execPath, 'node_modules/typescript/bin/tsc', 'study.ts', 'lazy-leader.ts', '--strict']
+  await run(project, ...tsc, '--module', 'nodenext', '--target', 'es2023')
+  // The simulated build goes to the user's cache.
+  const inProject = ['env', `XDG_CACHE_HOME=${path.join(project, 'cache')}`]
+  const reasons = JSON.parse(await run(project, ...inProject, process.execPath, 'study.js'))
+  expect(reasons).toEqual(['expected: no view is lost: the check returned false'])
+  const search = ['search', 'consensus', '--adversary', './lazy-leader.ts', '--seeds', '1-2', '--jobs', '1']
+  expect(JSON.parse(await run(project, ...inProject, 'npx', '--no', 'mupib', ...search))).toMatchObject({
+    ran: 2,
+    failures: [],
+  })
+  expect(fs.existsSync(path.join(project, 'node_modules/mupib/docs/reference/experiment.schema.json'))).toBe(true)
+}
+
 function expectNotices(licenses) {
   const [, ...entries] = licenses.split(/^(?=## \S+@\d\S+ \(|# The terms of )/m)
   expect(entries.filter(entry => !entry.trim().includes('\n'))).toEqual([])
@@ -137,6 +177,7 @@ test('from npm pack, it has no tests, runs the libraries that we test, and works
   expect(bundled.filter(library => !tested.includes(library))).toEqual([])
   expectNotices(licenses)
   await expectToWorkFromCommonJs(project)
+  await expectOwnExperiment(project)
   await expectToWork(project)
 })
 
