@@ -1,21 +1,17 @@
 // The commands `bank open|accounts|deposit|debit|statement|last-statement|books`: accounts and what moved on them.
 import { randomUUID } from 'node:crypto'
-import type { AccountJson, BooksJson, StatementOfJson, StatementRowJson } from '../../node/bank/api/json.ts'
+import type { AccountJson, BooksJson, StatementRowJson } from '../../node/bank/api/json.ts'
 import { naming } from '../../node/common/runtime/errors.ts'
 import { underWay } from '../../node/common/runtime/interrupt.ts'
 import { short } from '../../proto/formatting.ts'
 import { type Column, pairs, table } from '../terminal/output.ts'
 import type { Command } from '../terminal/program.ts'
-import { withBank, withBooks } from './lazy.ts'
+import { offline, withBank, withBooks } from './lazy.ts'
 import { amountIn, type Money, moneyIn } from './money.ts'
+import type { PeriodOptions, PeriodStatement } from './period.ts'
 
 // loaded only when a command runs, so that `mupib --help` is quick
 const argumentsModule = () => import('./arguments.ts')
-
-const offline = [
-  '--offline',
-  'if no bank runs, do without the validators, as after its removal; an old copy of the store goes unnoticed',
-] as const
 
 interface Offline {
   readonly offline?: boolean
@@ -28,9 +24,9 @@ const accountColumns = (money: Money): Column<AccountJson>[] => [
   { head: 'key', cell: row => short(row.key) },
 ]
 
-/** A vendor's own name for a refund follows the payment's digest. */
-const referenceText = ({ kind, reference }: StatementRowJson): string =>
-  kind === 'vendor_refund' ? short(reference.slice(0, 64)) + reference.slice(64) : short(reference)
+/** Shortens digests and keys, but not the ids of wires and payouts, which commands take. */
+const referenceText = ({ reference }: StatementRowJson): string =>
+  reference.replace(/\b(?:[0-9a-f]{32}){1,2}\b/g, short)
 
 const rowColumns = (money: Money): Column<StatementRowJson>[] => [
   { head: 'entry', cell: row => row.entry, right: true },
@@ -116,38 +112,47 @@ function addStatement(bank: Command): void {
     .command('statement [user]')
     .description('what moved on an account, with its running balance; without a user, on every account')
     .option('--after <entry>', 'only what follows the entry with this number, which an earlier statement shows')
+    .option('--from <date>', 'the first day (in UTC), or a time with its zone')
+    .option('--to <date>', 'the last day, or the time at which the period ends')
     .option('--csv', 'as CSV')
     .option(...offline)
     .examples(
       'mupib bank statement alice',
       'mupib bank statement alice --csv > alice.csv',
+      'mupib bank statement alice --from 2027-01-01 --to 2027-01-31',
       'mupib bank statement --after 1200',
     )
-    .does(async (output, user: string | undefined, options: Offline & { csv?: boolean; after?: string }) => {
-      const [{ accountOf, numberOf }, { statementToCsv, statementsToCsv, wholeStatement }] = await Promise.all([
-        argumentsModule(),
-        import('../../node/bank/api/json.ts'),
-      ])
-      const money = await moneyIn(output.dir)
-      const text = (statement: StatementOfJson): string => statementText(statement, money)
-      const { after = '0' } = options
-      const since = after === '0' ? 0 : numberOf(after, 'journal entry')
-      await withBooks(output, options, async operations => {
-        const statementOf = (key: string) => wholeStatement(after => operations.statement(key, after), since)
-        if (user !== undefined) {
-          const account = await accountOf(operations, output.dir, user)
-          const statement = await statementOf(account).catch(naming(account, user))
-          if (options.csv === true) process.stdout.write(statementToCsv(statement))
-          else output.result(statement, text)
-          return
-        }
-        const { accounts } = await operations.accounts()
-        const statements: StatementOfJson[] = []
-        for (const { key } of accounts) statements.push(await statementOf(key))
-        if (options.csv === true) process.stdout.write(statementsToCsv(statements))
-        else output.result(statements, all => (all.length === 0 ? 'no accounts' : all.map(text).join('\n\n')))
-      })
-    })
+    .does(
+      async (
+        output,
+        user: string | undefined,
+        options: Offline & PeriodOptions & { csv?: boolean; after?: string },
+      ) => {
+        const [{ accountOf, numberOf }, { statementToCsv, statementsToCsv }, { periodOf, statementIn }] =
+          await Promise.all([argumentsModule(), import('../../node/bank/api/json.ts'), import('./period.ts')])
+        const period = periodOf(options)
+        const money = await moneyIn(output.dir)
+        const text = (statement: PeriodStatement): string => statementText(statement, money)
+        const { after = '0' } = options
+        const since = after === '0' ? 0 : numberOf(after, 'journal entry')
+        await withBooks(output, options, async operations => {
+          const statementOf = (key: string) =>
+            statementIn(({ after, from }) => operations.statement(key, after, from), period, since)
+          if (user !== undefined) {
+            const account = await accountOf(operations, output.dir, user)
+            const statement = await statementOf(account).catch(naming(account, user))
+            if (options.csv === true) process.stdout.write(statementToCsv(statement))
+            else output.result(statement, text)
+            return
+          }
+          const { accounts } = await operations.accounts()
+          const statements: PeriodStatement[] = []
+          for (const { key } of accounts) statements.push(await statementOf(key))
+          if (options.csv === true) process.stdout.write(statementsToCsv(statements))
+          else output.result(statements, all => (all.length === 0 ? 'no accounts' : all.map(text).join('\n\n')))
+        })
+      },
+    )
 }
 
 function addLastStatement(bank: Command): void {
@@ -166,8 +171,34 @@ function addLastStatement(bank: Command): void {
     })
 }
 
-const statementText = ({ account, rows }: StatementOfJson, money: Money): string =>
-  `${account.role} ${account.name}, balance ${money(account.balance)}\n${table(rows, rowColumns(money), 'nothing moved')}`
+const statementText = ({ account, opening, closing, rows }: PeriodStatement, money: Money): string =>
+  [
+    `${account.role} ${account.name}, balance ${money(account.balance)}`,
+    table(rows, rowColumns(money), 'nothing moved'),
+    `opening balance ${money(opening)}, closing balance ${money(closing)}`,
+  ].join('\n')
+
+function realAccountText(real: NonNullable<BooksJson['realAccount']>, money: Money): string {
+  const { steps, iban, date, closingBalance, surplus, arrears } = real
+  const owing = Object.values(arrears).map(({ name, amount }) => `${name} owes ${money(amount)}`)
+  const rows = [
+    ['money in the books (cash)', steps.cash],
+    ['difference at the first statement', steps.openingDifference],
+    ['booked by hand', steps.byHand],
+    ['booked by recoveries and thefts', steps.recoveries],
+    ['pending payouts', steps.pendingPayouts],
+    ['your own entries, such as fees', steps.ownEntries],
+    ['debits that wait', steps.waitingDebits],
+    ['your loss, until accounts cover it', steps.losses],
+    [`closing balance of ${date}`, closingBalance],
+    [BigInt(surplus) < 0n ? 'missing for all that the bank owes' : 'beyond all that the bank owes', surplus],
+  ] as const
+  const listed = table(rows, [
+    { head: `real account ${iban}`, cell: ([name]) => name },
+    { head: '', cell: ([, amount]) => money(amount), right: true },
+  ])
+  return [listed, ...owing].join('\n')
+}
 
 function doubtedText(rows: BooksJson['doubtedChannels'], money: Money): string {
   const listed = table(rows, [
@@ -193,6 +224,7 @@ function booksText(books: BooksJson, money: Money): string {
     ...(openOrders.count > 0 ? [['of that, not issued yet', money(openOrders.amount)] as const] : []),
     ['expired', money(own.expired)],
     ['in escrow', money(own.escrow)],
+    ['unmatched', books.realAccount && money(own.unmatched)],
     ...(first
       ? [['issued by thieves', `${money(stolen.amount)}, from publication ${first} on; counted as cash`] as const]
       : []),
@@ -208,13 +240,16 @@ function booksText(books: BooksJson, money: Money): string {
     right: true,
   }))
   const doubted = doubtedChannels.length > 0 ? [doubtedText(doubtedChannels, money)] : []
-  return [head, ...doubted, table(outstandingTokens.slice(-20), columns, 'no publications')].join('\n\n')
+  const real = books.realAccount ? [realAccountText(books.realAccount, money)] : []
+  return [head, ...real, ...doubted, table(outstandingTokens.slice(-20), columns, 'no publications')].join('\n\n')
 }
 
 function addBooks(bank: Command): void {
   bank
     .command('books')
-    .description("the bank's whole position, checked against its journal; exit 1 where it does not hold")
+    .description(
+      "the bank's whole position, checked against its journal and its last statement; exit 1 where it does not hold",
+    )
     .option(...offline)
     .examples('mupib bank books')
     .does(async (output, options: Offline) => {

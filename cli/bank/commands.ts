@@ -11,6 +11,7 @@ import { addAccountCommands } from './account-commands.ts'
 import { withBank } from './lazy.ts'
 import { amountIn, type Money, moneyIn } from './money.ts'
 import type { ServeOptions } from './serve.ts'
+import { addWireCommands } from './wires/wire-commands.ts'
 
 // loaded only when a command runs, so that `mupib --help` is quick
 const argumentsModule = () => import('./arguments.ts')
@@ -30,6 +31,7 @@ export function addBankCommands(program: Command): void {
     .examples('mupib bank serve --dir .mupib', 'mupib bank serve --standby', 'mupib bank serve --recover --no-spending')
     .does(async (output, options: ServeOptions) => (await import('./serve.ts')).serveBank(output, options))
   addAccountCommands(bank)
+  addWireCommands(bank)
   addIssue(bank)
   addPublish(bank)
   addReturn(bank)

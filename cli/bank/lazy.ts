@@ -7,3 +7,9 @@ export const withBank: typeof operations.withBank = async (output, work) =>
 
 export const withBooks: typeof operations.withBooks = async (output, options, work) =>
   (await import('../../node/bank/api/operations.ts')).withBooks(output, options, work)
+
+/** The option of the commands that use `withBooks`. */
+export const offline = [
+  '--offline',
+  'if no bank runs, do without the validators, as after its removal; an old copy of the store goes unnoticed',
+] as const

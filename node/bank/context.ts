@@ -17,6 +17,7 @@ import { ApplicationStore } from './joining/application-store.ts'
 import type { RecoveryHooks } from './recovery-hooks.ts'
 import { OwnRecordStore } from './tokens/own-record-store.ts'
 import { BankStore } from './tokens/store.ts'
+import { WireStore } from './wires/store.ts'
 
 interface ContextOptions {
   readonly allowsSpending: boolean
@@ -36,6 +37,7 @@ export class Context {
   readonly accounts: AccountStore
   readonly applications: ApplicationStore
   readonly refunds: RefundStore
+  readonly wires: WireStore
   readonly channels: ChannelStore
   readonly reputations: ReputationStore
   readonly recovery: RecoveryHooks
@@ -62,6 +64,7 @@ export class Context {
     this.accounts = new AccountStore(database)
     this.applications = new ApplicationStore(database, this.accounts, home.network)
     this.refunds = new RefundStore(database)
+    this.wires = new WireStore(database)
     this.channels = new ChannelStore(database)
     this.reputations = new ReputationStore(database, this.accounts)
     this.shares = new LedgerShares(home.genesis, database)

@@ -135,6 +135,17 @@ export class AccountStore implements BooksView {
     return number === undefined ? undefined : this.entry(number)
   }
 
+  /** Returns the number of the last entry before a time (milliseconds since 1970), or 0. */
+  lastEntryBefore(time: number): number {
+    let [before, from] = [0, this.lastEntry() + 1]
+    while (from - before > 1) {
+      const middle = Math.floor((before + from) / 2)
+      if (this.entry(middle)!.time < time) before = middle
+      else from = middle
+    }
+    return before
+  }
+
   /** Yields the journal after the entry with this number, in order. */
   async *journal(after: number): AsyncIterable<Entry> {
     for await (const { key, value } of journal.scan(this.#database, { from: [after + 1] }))

@@ -2,7 +2,7 @@
 // BA1 Every event is one numbered entry whose postings sum to 0, so all balances together sum to 0.
 // BA2 Money that came in is a negative balance of `cash`. What the bank owes is positive: to account holders, to
 //    holders of issued tokens (`tokens`), to whoever the ledger will name (`channel/…`, a channel's escrow), and, for
-//    tokens that expired unspent, to itself (`expired`).
+//    tokens that expired unspent, to itself (`expired`). Credits of the real account that nobody has got yet are `unmatched`.
 // BA3 Only `cash` goes below zero, and not below -(2^63 - 1). An entry that would break this is refused.
 // BA4 An event is named by kind, scope and reference, and is booked once. Booking is idempotent; other content
 //    under the same name is a conflict.
@@ -14,7 +14,7 @@ import type { Amount } from '../../../proto/money.ts'
 
 /** A party's public key in hex, or one of the bank's own accounts. */
 export type AccountId = string
-const ownAccounts = ['cash', 'tokens', 'expired'] as const
+const ownAccounts = ['cash', 'tokens', 'expired', 'unmatched'] as const
 
 const escrowPrefix = 'channel/'
 
@@ -27,6 +27,11 @@ export const channelOfAccount = (account: AccountId): Digest | undefined =>
 
 export const isOwnAccount = (account: AccountId): boolean =>
   (ownAccounts as readonly string[]).includes(account) || account.startsWith(escrowPrefix)
+
+/** Kinds of the entries that follow from the real account's statements and payouts. */
+const wireKinds = { wire: 16, payout: 17, payout_return: 18, chargeback: 19 } as const
+export type WireKind = keyof typeof wireKinds
+export const isWireKind = (kind: EntryKind): boolean => kind in wireKinds
 
 /** Kinds of entries, with their numbers in the store. */
 export const entryKinds = {
@@ -43,6 +48,7 @@ export const entryKinds = {
   repay: 11,
   debit: 12,
   vendor_refund: 13,
+  ...wireKinds,
 } as const
 export type EntryKind = keyof typeof entryKinds
 
@@ -114,6 +120,15 @@ export const depositEvent = ({ reference, time, amount }: Occasion, account: Acc
 /** Money leaves the books: it is paid out, or its deposit was a mistake. */
 export const debitEvent = ({ reference, time, amount }: Occasion, account: AccountId): BookedEvent =>
   event('debit', '', reference, time, ...move(account, 'cash', amount))
+
+/** Money moves because of the real account. The scope is the party's account, if one takes part. */
+export const wireEvent = (
+  kind: WireKind,
+  { reference, time, amount }: Occasion,
+  from: AccountId,
+  to: AccountId,
+): BookedEvent =>
+  event(kind, [from, to].find(account => !isOwnAccount(account)) ?? '', reference, time, ...move(from, to, amount))
 
 /** Tokens are issued for an account's money. The reference is the order. */
 export const issueEvent = ({ reference, time, amount }: Occasion, account: AccountId): BookedEvent =>

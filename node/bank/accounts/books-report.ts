@@ -9,6 +9,7 @@ import type { Context } from '../context.ts'
 import { type DoubtedChannels, isDoubted, neededFor, sumDoubted } from '../recovery/doubted-channels.ts'
 import { isDisowned } from '../recovery/lost-tokens.ts'
 import { outstandingOf, type TokenCounts } from '../tokens/token-use.ts'
+import { type Reconciliation, reconcile, UnwiredCash } from '../wires/reconciliation.ts'
 import type { AccountStore } from './account-store.ts'
 import { type AccountId, channelOfAccount, type Entry, escrowAccount, isOwnAccount } from './accounts.ts'
 import { orderOf } from './statements.ts'
@@ -26,10 +27,12 @@ export interface BooksReport {
   readonly entries: number
   readonly accounts: { readonly count: number; readonly total: bigint }
   /**
-   * Money that came in (negative), what is owed to holders of tokens, what expired, and what is in escrow for
-   * channels.
+   * Money that came in (negative), what is owed to holders of tokens, what expired, what is in escrow for
+   * channels, and the credits of the real account that wait.
    */
-  readonly own: { readonly cash: bigint; readonly tokens: bigint; readonly expired: bigint; readonly escrow: bigint }
+  readonly own: Readonly<Record<'cash' | 'tokens' | 'expired' | 'escrow' | 'unmatched', bigint>>
+  /** How `cash` leads to the last closing balance. Absent until a statement is imported. */
+  readonly realAccount?: Reconciliation
   /** Channels whose escrow has not been paid out, and its total. */
   readonly openChannels: { readonly count: number; readonly amount: bigint }
   /**
@@ -52,8 +55,8 @@ export interface BooksReport {
     /** Sum of all balances, which must be 0. */
     readonly sum: bigint
     /**
-     * True if the journal yields every balance, the outstanding tokens are worth what the books owe for them, and
-     * every channel has its whole escrow, or none after the payout.
+     * True if the journal yields every balance, the outstanding tokens are worth what the books owe for them,
+     * every channel has its whole escrow, or none after the payout, and the books lead to the real account's balance.
      */
     readonly holds: boolean
     readonly faults: readonly string[]
@@ -65,7 +68,7 @@ export async function reportBooks(context: Context): Promise<BooksReport> {
   const { accounts, sequences, books } = context
   // Entries never change, so the bank keeps working while they are read. The second pass reads those that were added
   // during the first.
-  const replay = new Replay(accounts, amount => amountText(context.home, amount))
+  const replay = new Replay(accounts, new UnwiredCash(context), amount => amountText(context.home, amount))
   await replay.catchUp()
   await replay.catchUp()
   // Read the rest under both mutexes, so that all rows show the same moment.
@@ -90,7 +93,9 @@ async function readPosition(context: Context, replay: Replay): Promise<BooksRepo
     tokens: accounts.balanceOf('tokens') ?? 0n,
     expired: accounts.balanceOf('expired') ?? 0n,
     escrow: [...balances].reduce((sum, [key, of]) => (channelOfAccount(key) === undefined ? sum : sum + of), 0n),
+    unmatched: accounts.balanceOf('unmatched') ?? 0n,
   }
+  const realAccount = await reconcile(context, replay.unwired, faults)
   const channels = await checkEscrow(context, balances, faults)
   const total = parties.reduce((sum, { key }) => sum + accounts.balanceOf(key)!, 0n)
   const openOrders = { count: open.length, amount: open.reduce((sum, { amount }) => sum + amount, 0n) }
@@ -113,12 +118,13 @@ async function readPosition(context: Context, replay: Replay): Promise<BooksRepo
       faults.push(
         `account ${account} is owed ${money(-amount)} for tokens that it gave back to a lost store: open it again`,
       )
-  const sum = total + own.cash + own.tokens + own.expired + own.escrow
+  const sum = total + own.cash + own.tokens + own.expired + own.escrow + own.unmatched
   if (sum !== 0n) faults.push(`all balances sum to ${money(sum)}`)
   return {
     entries: accounts.lastEntry(),
     accounts: { count: parties.length, total },
     own,
+    ...(realAccount && { realAccount }),
     openOrders,
     refunds: replay.refunds,
     ...channels,
@@ -200,12 +206,14 @@ class Replay {
   readonly balances = new Map<AccountId, bigint>()
   readonly faults: string[] = []
   readonly refunds = { count: 0, amount: 0n }
+  readonly unwired: UnwiredCash
   readonly #accounts: AccountStore
   readonly #money: (amount: bigint) => string
   #count = 0
   #last = 0
 
-  constructor(accounts: AccountStore, money: (amount: bigint) => string) {
+  constructor(accounts: AccountStore, unwired: UnwiredCash, money: (amount: bigint) => string) {
+    this.unwired = unwired
     this.#money = money
     this.#accounts = accounts
   }
@@ -219,6 +227,7 @@ class Replay {
     const { number, kind, postings } = entry
     const { balances, faults } = this
     this.#last = number
+    this.unwired.take(entry)
     if (number !== ++this.#count) faults.push(`entry ${number} where ${this.#count} belongs`)
     if (kind === 'transfer' && !orderOf(this.#accounts, entry))
       faults.push(`entry ${number} pays a vendor without an order`)

@@ -12,6 +12,7 @@ import { Context } from '../context.ts'
 import { noAccountError } from '../errors.ts'
 import type { BankHome } from '../home.ts'
 import { createRecoveryHooks } from '../recovery/hooks.ts'
+import { type WireOperations, wireOperations } from '../wires/operations.ts'
 import { type Account, partyRoles } from './account-tables.ts'
 import type { AccountId } from './accounts.ts'
 import { type BooksReport, reportBooks } from './books-report.ts'
@@ -32,10 +33,13 @@ export interface CashBooked extends AccountWithBalance {
 }
 
 export class Books {
+  /** The operations on the bank's real account. */
+  readonly wires: WireOperations
   readonly #context: Context
 
   constructor(context: Context) {
     this.#context = context
+    this.wires = wireOperations(context, () => checkRecovered(context))
   }
 
   /** Throws `no_account`. */
@@ -85,12 +89,16 @@ export class Books {
     return refundsOf(this.#context, account, after)
   }
 
-  /** Returns a page of an account's entries after the one with a number, oldest first. Throws `no_account`. */
-  statement(account: AccountId, after = 0): Promise<StatementRow[]> {
-    return statementOf(this.#context, account, after)
+  /**
+   * Returns a page of an account's entries after the one with a number and from a time on (milliseconds since 1970),
+   * oldest first. Throws `no_account`.
+   */
+  statement(account: AccountId, after = 0, from = 0): Promise<StatementRow[]> {
+    const earlier = from > 0 ? this.#context.accounts.lastEntryBefore(from) : 0
+    return statementOf(this.#context, account, Math.max(after, earlier))
   }
 
-  /** Returns what the bank owes in minor units: for tokens, and to accounts, the escrow of channels included (BA2). */
+  /** Returns what the bank owes in minor units: for tokens, and to accounts, the escrow of channels and unmatched credits included (BA2). */
   liabilities(): Record<'tokens' | 'accounts', bigint> {
     const own = (account: AccountId): bigint => this.#context.accounts.balanceOf(account) ?? 0n
     return { tokens: own('tokens'), accounts: -own('cash') - own('tokens') - own('expired') }

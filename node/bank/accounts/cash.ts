@@ -11,7 +11,7 @@ import { referenceBytesMax } from './account-tables.ts'
 import { type AccountId, debitEvent, depositEvent } from './accounts.ts'
 
 /** Half of what the books can hold. The rest is for a recovery, which must book whatever a thief has published. */
-const depositsMax = limits.amount / 2n
+export const depositsMax = limits.amount / 2n
 
 const events = { deposit: depositEvent, debit: debitEvent } as const
 

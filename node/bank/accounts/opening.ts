@@ -5,6 +5,7 @@ import type { Certificate } from '../../../proto/certificates.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import { createAmount } from '../../../proto/money.ts'
 import type { Context } from '../context.ts'
+import { releaseWaiting } from '../wires/imports.ts'
 import { partyRoles } from './account-tables.ts'
 import { type AccountId, moveEvent } from './accounts.ts'
 
@@ -41,6 +42,7 @@ export async function openAccount(context: Context, certificate: Certificate): P
   if (replacedKeys.length > 0 && accounts.accountNamed(role, name) === key) await moveMoney(context, replacedKeys, key)
   // The application ends last. After a crash it is therefore in the next batch again, which finishes the steps above.
   const keys = [key, ...replacedKeys].filter(each => accounts.account(accounts.heirOf(each)))
+  await releaseWaiting(context, keys)
   if (role !== 'auditor') await context.write(keys.flatMap(each => context.applications.putOpened(each)))
 }
 

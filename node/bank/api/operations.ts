@@ -27,6 +27,7 @@ import {
   returnedToJson,
   statementToJson,
 } from './json.ts'
+import { remoteWires } from './wire-paths.ts'
 
 /** A request for tokens; keys and order in hex. */
 interface IssueJson {
@@ -62,9 +63,10 @@ export function booksOperations(bank: Books) {
       cashToJson(await bank.deposit(account, parseAmount(amount), reference)),
     debit: async (account: string, amount: string, reference: string) =>
       cashToJson(await bank.debit(account, parseAmount(amount), reference)),
-    /** Returns a page for `wholeStatement`. */
-    statement: async (account: string, after: number) =>
-      statementToJson(bank.account(account), await bank.statement(account, after)),
+    /** Returns a page for `wholeStatement`. `from` is in milliseconds since 1970. */
+    statement: async (account: string, after: number, from?: number) =>
+      statementToJson(bank.account(account), await bank.statement(account, after, from)),
+    wires: bank.wires,
     async books() {
       const books = withFormerNames(booksToJson(await bank.books()))
       return plain({ ...books, ...(await bank.formerLists(books.entries)) })
@@ -121,7 +123,9 @@ function remoteBank(home: BankHome, base: string): BankOperations {
     returnTokens: given => call('POST', '/returns', given),
     redeem: answers => call('POST', '/redemptions', { answers }),
     redeemEnded: (auditor, after) => scan('POST', '/redemptions/ended', { auditor, after }),
-    statement: (account, after) => call('GET', `/statement/${account}?after=${after}`),
+    statement: (account, after, from) =>
+      call('GET', `/statement/${account}?after=${after}${from ? `&from=${from}` : ''}`),
+    wires: remoteWires(call),
     books: () => scan('GET', '/books'),
     proof: publication => call('GET', `/publications/${publication}/proof`),
     status: () => call('GET', '/status'),

@@ -55,10 +55,13 @@ const statementRow = object(
   },
   { payee: hex(32) },
 )
-const statementAbout = `entries of an account, oldest first. A page has ${statementRowsMax} at most; ask again with after= its last entry. format=csv gives text/csv`
+const statementAbout = `entries of an account, oldest first. A page has ${statementRowsMax} at most; ask again with after= its last entry. from= leaves out those before a time, in milliseconds since 1970. format=csv gives text/csv`
 const statementPage = object({ account, rows: list(statementRow) })
 const publicationNumber = { type: 'string', pattern: '^[1-9][0-9]{0,14}$' }
-const statementQuery = object({}, { format: { type: 'string', enum: ['json', 'csv'] }, after: countText })
+const statementQuery = object(
+  {},
+  { format: { type: 'string', enum: ['json', 'csv'] }, after: countText, from: countText },
+)
 const publicationRow = object({
   publication: number,
   tokens: number,
@@ -94,7 +97,7 @@ const books = object(
   {
     entries: count,
     accounts: object({ count, total: amount }),
-    own: object({ cash: signedAmount, tokens: amount, expired: amount, escrow: amount }),
+    own: object({ cash: signedAmount, tokens: amount, expired: amount, escrow: amount, unmatched: amount }),
     openChannels: object({ count, amount }),
     doubtedChannels: list(
       object({ clientKey: text, channels: count, open: text, claimed: text }, { client: text, vendor: text }),
@@ -116,7 +119,7 @@ const books = object(
     ),
     check: object({ sum: signedAmount, holds: { type: 'boolean' }, faults: list(text) }),
   },
-  { openSessions: formerField, transfers: formerField, redemptions: formerField },
+  { realAccount: report, openSessions: formerField, transfers: formerField, redemptions: formerField },
 )
 
 const misconduct = { type: 'string', enum: Object.keys(misconducts) } as const

@@ -29,6 +29,7 @@ import type { BankOperations } from './operations.ts'
 import { addRefundRoutes } from './refund-routes.ts'
 import { checkSignedSince } from './refusals.ts'
 import { bankSchemas } from './schemas.ts'
+import { addWireRoutes } from './wire-routes.ts'
 
 const isOwn = (request: FastifyRequest, bank: Bank): boolean =>
   bytesEqual(callerOf(request).facts.publicKey, bank.home.key.publicKey)
@@ -55,6 +56,7 @@ type CashJson = Readonly<Record<'account' | 'amount' | 'reference', string>>
 interface StatementQuery {
   readonly format?: 'json' | 'csv'
   readonly after?: string
+  readonly from?: string
 }
 
 /** Creates the routes of a bank. `operations` are its operator's, on the same bank. */
@@ -66,14 +68,15 @@ export function createBankServer(bank: Bank, operations: BankOperations, options
   addOperatorRoutes(server, operations, bank)
   addTokenRoutes(server, operations, bank)
   addRefundRoutes(server, bank)
+  addWireRoutes(server, bank)
   addChannelRoutes(server, bank)
   addMemberRoutes(server, bank.members, () => bank.startedAt)
   return server
 }
 
 async function sendStatement(reply: FastifyReply, query: StatementQuery, bank: Bank, key: AccountId): Promise<unknown> {
-  const { format = 'json', after = '0' } = query
-  const statement = statementToJson(bank.account(key), await bank.statement(key, Number(after)))
+  const { format = 'json', after = '0', from = '0' } = query
+  const statement = statementToJson(bank.account(key), await bank.statement(key, Number(after), Number(from)))
   const next = nextPageAfter(statement)
   // RFC 8288
   if (next !== undefined) reply.header('link', `<?format=${format}&after=${next}>; rel="next"`)

@@ -1,0 +1,55 @@
+// The period of a statement: `--from` and `--to`, and the rows and balances in it.
+import { nextPageAfter, type StatementOfJson } from '../../node/bank/api/json.ts'
+import { MupibError } from '../../proto/errors.ts'
+
+export interface PeriodOptions {
+  readonly from?: string
+  readonly to?: string
+}
+
+/** In milliseconds since 1970. `end` is no longer part of it. */
+interface Period {
+  readonly start: number
+  readonly end: number
+}
+
+export interface PeriodStatement extends StatementOfJson {
+  readonly opening: string
+  readonly closing: string
+}
+
+const dayMs = 86_400_000
+
+/** Reads a day in UTC, or a time with its zone. `--to` includes its day, and excludes its time. */
+function timeOf(text: string, flag: '--from' | '--to'): number {
+  const [, day, clock] = /^(\d{4}-\d\d-\d\d)(T[\d:.]+(?:Z|[+-]\d\d:\d\d))?$/.exec(text) ?? []
+  const time = Date.parse(text)
+  // Date takes 30 February for a day in March.
+  if (day && time >= 0 && new Date(day).toJSON()?.startsWith(day)) return time + (flag === '--to' && !clock ? dayMs : 0)
+  throw new MupibError('usage', `${flag} "${text}" is no date`, { hint: 'write 2027-01-31, or 2027-01-31T00:00+01:00' })
+}
+
+/** Throws `usage`. */
+export function periodOf({ from, to }: PeriodOptions): Period {
+  const start = from === undefined ? 0 : timeOf(from, '--from')
+  const end = to === undefined ? Number.POSITIVE_INFINITY : timeOf(to, '--to')
+  if (end <= start) throw new MupibError('usage', '--to is before --from')
+  return { start, end }
+}
+
+/** Joins the pages of a statement in a period, after entry `since`. `page` gets the query of each. */
+export async function statementIn(
+  page: (query: { after: number; from?: number }) => Promise<StatementOfJson>,
+  { start, end }: Period,
+  since = 0,
+): Promise<PeriodStatement> {
+  const pages = [await page({ after: since, ...(start > 0 && { from: start }) })]
+  const isLate = ({ time }: { readonly time: string }): boolean => Date.parse(time) >= end
+  for (let last = pages[0]!; nextPageAfter(last) !== undefined && !last.rows.some(isLate); pages.push(last))
+    last = await page({ after: nextPageAfter(last)! })
+  const { account } = pages.at(-1)!
+  const all = pages.flatMap(({ rows }) => rows)
+  const rows = all.some(isLate) ? all.slice(0, all.findIndex(isLate)) : all
+  const opening = all[0] ? String(BigInt(all[0].balance) - BigInt(all[0].amount)) : account.balance
+  return { account, opening, closing: rows.at(-1)?.balance ?? opening, rows }
+}

@@ -1,0 +1,105 @@
+import * as fs from 'node:fs'
+import * as os from 'node:os'
+import * as path from 'node:path'
+import { afterAll, expect, it } from 'vitest'
+import { run } from '../../testing/in-process.ts'
+import { camtOf, senderIban, type TestEntry } from './testing/statements.ts'
+
+const folder = fs.mkdtempSync(path.join(os.tmpdir(), 'camt-'))
+afterAll(() => fs.rmSync(folder, { recursive: true }))
+const file = path.join(folder, 'statement.xml')
+
+async function dryRun(text: string | Buffer | undefined, ...flags: string[]) {
+  if (text !== undefined) fs.writeFileSync(file, text)
+  const { output, errors } = await run('bank', 'import', file, '--dry-run', '--dir', folder, ...flags)
+  return { output, error: errors && JSON.parse(errors).error }
+}
+const day = { id: 'one', date: '2027-01-04', opening: -50 }
+const camt = (entries: TestEntry[], version?: '02' | '04' | '08') => camtOf([{ ...day, entries }], version)
+const entriesOf = async (text: string | Buffer) => JSON.parse((await dryRun(text)).output).statements[0].entries
+
+it.for(['02', '04', '08'] as const)('reads the booked entries of version %s, and their sums', async version => {
+  const entries = [
+    { amount: 1999, name: 'Müller & <Söhne>', text: ['first', 'second'], reference: 'RF18539007547034' },
+    { amount: 700, status: 'PDNG' },
+    { amount: -30, isReversal: true },
+    { amount: 5, isReturn: true },
+  ]
+  const { output, error } = await dryRun(camt(entries, version))
+  expect(error).toBe('')
+  const first = { name: 'Müller & <Söhne>', iban: senderIban, text: 'first second', reference: 'RF18539007547034' }
+  expect(JSON.parse(output)).toMatchObject({
+    credits: '2004',
+    debits: '30',
+    statements: [
+      {
+        opening: '-50',
+        closing: '1924',
+        notBooked: 1,
+        entries: [
+          { position: '1', amount: '1999', isReturn: false, ...first },
+          { position: '3', amount: '-30', isReturn: true },
+          { position: '4', amount: '5', isReturn: true },
+        ],
+      },
+    ],
+  })
+  expect((await dryRun(undefined, '--no-json')).output).toMatch(/1 +2027-01-04 +19\.99 EUR +Müller & <Söhne>/)
+})
+
+it.for([
+  ['details that add up', [{ amount: 10 }, { amount: 20 }], ['10', '20'], false],
+  ['a debit among the details', [{ amount: 35 }, { amount: -5 }], ['35', '-5'], false],
+  ['details that do not add up', [{ amount: 10 }, { amount: 30 }], ['30'], true],
+  ['a detail without its amount', [{ amount: 30 }, {}], ['30'], true],
+  ['only one of its details', [{ amount: 10, text: 'mine' }], ['30'], true],
+  ['no details', [], ['30'], true],
+] as const)('takes a batch with %s either as a whole or in parts', async ([, details, amounts, isSum]) => {
+  const entries = await entriesOf(camt([{ amount: 30, batch: { id: 'b', count: 2 }, details }]))
+  expect(entries).toMatchObject(amounts.map(amount => ({ amount, isSum, text: '' })))
+})
+
+it("takes the entry's amount where its only detail has another", async () => {
+  expect(await entriesOf(camt([{ amount: 30, details: [{ amount: 64, text: 'mine' }] }]))).toMatchObject([
+    { amount: '30', text: 'mine' },
+  ])
+})
+
+it('reads amounts in any decimal form, prefixes of namespaces, UTF-16, and a return that only RRTN marks', async () => {
+  const text = camt([{ amount: 100 }, { amount: 47_440 }, { amount: 50 }])
+    .replace('>1.00<', '>01.00000<')
+    .replace('>474.40<', '>474.4<')
+    .replaceAll('>0.50<', '>.5<')
+    .replace('ESCT', 'RRTN')
+    .replace(/<(\/?)(?=[A-Z])/g, '<$1c:')
+    .replace('xmlns=', 'xmlns:c=')
+  expect(await entriesOf(Buffer.from(`\ufeff${text}`, 'utf16le'))).toMatchObject([
+    { amount: '100', isReturn: true },
+    { amount: '47440', isReturn: false },
+    { amount: '50' },
+  ])
+})
+
+const good = camt([{ amount: 100, text: 'words' }])
+it.for([
+  ['wrong sums', camtOf([{ ...day, entries: [], closing: 1 }]), 'do not add up'],
+  ['an entry in another currency', good.replace('"EUR">1.00', '"CHF">1.00'), 'entry 1 is in CHF'],
+  ['a part of a cent', good.replace('>1.00<', '>1.001<'), 'no amount in EUR'],
+  ['a negative amount', good.replace('>1.00<', '>-1.00<'), 'no amount in EUR'],
+  ['no closing balance', good.replace('CLBD', 'CLAV'), 'no closing balance'],
+  ['a notification', good.replace('camt.053', 'camt.054'), 'is camt.054.001.08'],
+  ['other XML', '<html/>', 'no ISO 20022 document'],
+  ['no statement', camtOf([]), 'holds no statement'],
+  ['a file that was cut off', good.slice(0, -30), 'not well-formed'],
+  ['an empty file', '', 'not well-formed'],
+  ['entities', good.replace('<Document', '<!DOCTYPE d [<!ENTITY e "x">]><Document').replace('words', '&e;'), 'DOCTYPE'],
+  ['endless nesting', good.replace('words', '<a>'.repeat(100)), 'too many elements'],
+  ['an endless text', good.replace('words', 'x'.repeat(2 ** 21)), 'too much text'],
+] as const)('refuses %s, and names the cause', async ([, text, cause]) => {
+  expect((await dryRun(text)).error).toMatchObject({ code: 'bad_input', message: expect.stringContaining(cause) })
+})
+
+it('refuses an oversized file without reading it', async () => {
+  fs.truncateSync(file, 2 ** 28 + 1)
+  expect((await dryRun(undefined)).error).toMatchObject({ code: 'too_large' })
+})

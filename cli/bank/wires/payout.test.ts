@@ -1,0 +1,222 @@
+import * as fs from 'node:fs'
+import { expect, it } from 'vitest'
+import { bookBatch } from '../../../node/bank/wires/payouts.ts'
+import { planBatch } from '../../../node/bank/wires/plan.ts'
+import { painOf } from './pain.ts'
+import { bankIban, senderIban } from './testing/statements.ts'
+import { bankWithRealAccount, payeeIban } from './testing/world.ts'
+
+/** The payees kiosk and shop have got 500 and 300. */
+async function withPayees() {
+  const world = await bankWithRealAccount()
+  const putBack = world.backUp()
+  await world.book({ amount: 500, text: world.reference('kiosk') }, { amount: 300, text: world.reference('shop') })
+  for (const name of ['kiosk', 'shop']) await world.cli('iban', name, payeeIban, '--holder', `${name} <&> "Söhne"`)
+  return { ...world, putBack }
+}
+
+const debitOf = ({ id, amount }) => ({ amount: -Number(amount), endToEndId: id })
+
+it('writes the file that the schema of pain.001.001.09 has accepted', async () => {
+  const payout = { id: 'MUPIB3FA2C1P5D1E0C4B7A92F3E80B17', source: 'RF470123456789ABCDEF', iban: payeeIban }
+  const payouts = [{ ...payout, amount: '1990000', holder: 'Müller & <Söhne> ]]> "GmbH"' }]
+  const batch = {
+    id: 'MUPIB3FA2C1B5D1E0C4B7A92F3E8',
+    number: 12,
+    time: 1_799_000_000_000,
+    iban: bankIban,
+    holder: 'Tokens & Co',
+    bic: '',
+    payouts,
+  }
+  await expect(painOf(batch, { code: 'EUR', decimals: 4 })).toMatchFileSnapshot('testing/batch.xml')
+})
+
+it('BW8: a batch debits first, and its name gives the same file after a crash', async () => {
+  const { cli, refusal, file, balances, inStore, books, book, reference } = await withPayees()
+  await cli('iban', 'kiosk', payeeIban, '--holder', 'Kiosk', '--reserve', '1EUR')
+  await cli('deposit', 'shop', '1', '--reference', 'a gift')
+  const payout = (name, out = name) => ['payout', '--batch', name, '--out', file(`${out}.xml`)]
+  expect((await refusal(...payout('a'))).notices).toEqual([
+    expect.stringContaining(`the IBAN of vendor kiosk was set to ${payeeIban}`),
+    expect.stringContaining('the IBAN of vendor shop'),
+    expect.stringContaining('holds 0.01 EUR less than the bank owes'),
+    expect.stringMatching(/shop got 0.01 EUR by hand .* "a gift"/),
+  ])
+  expect((await refusal(...payout('a', 'day-1'), '--yes')).message).toContain('is there already')
+  expect(await balances()).toEqual({ kiosk: 500, shop: 301 })
+
+  await inStore(async context => {
+    const { batch, reviewed } = await planBatch(context, { name: 'a' })
+    for (const isNew of [true, false]) expect(await bookBatch(context, batch, { name: 'a', reviewed })).toBe(isNew)
+  })
+  expect(await balances()).toEqual({ kiosk: 100 })
+  await book({ amount: 50, text: reference('shop') }, { amount: 1 }, { amount: 1 })
+  expect((await refusal(...payout('b'), '--yes')).hint).toContain('--batch a')
+  for (const out of ['a', 'a', 'copy'])
+    expect(await cli(...payout('a', out))).toMatchObject({ repeated: true, total: '701' })
+  expect(fs.readFileSync(file('copy.xml'))).toEqual(fs.readFileSync(file('a.xml')))
+  expect(await balances()).toEqual({ kiosk: 100, shop: 50 })
+  expect((await books()).realAccount.steps.pendingPayouts).toBe('701')
+
+  await cli('debit', 'kiosk', '1')
+  expect(await cli(...payout('b'), '--previous', file('a.xml'))).toMatchObject({ total: '50', notices: [] })
+  expect(await refusal(...payout('c'), '--previous', file('a.xml'))).toMatchObject({
+    message: 'the previous batch is b',
+  })
+  expect(await cli(...payout('c'), '--previous', file('b.xml'))).toMatchObject({ payouts: [] })
+  expect(fs.existsSync(file('c.xml'))).toBe(false)
+})
+
+it('BW9: a plan is not booked once an IBAN or a balance has changed', async () => {
+  const { cli, inStore, balances, refusal } = await withPayees()
+  const { batch, reviewed } = await inStore(context => planBatch(context, { name: 'a' }))
+  const booking = () => inStore(context => bookBatch(context, batch, { name: 'a', reviewed }))
+  await cli('debit', 'shop', '1')
+  await expect(booking()).rejects.toThrow('the balance of shop has changed')
+  await cli('iban', 'kiosk', '--remove')
+  await expect(booking()).rejects.toThrow('the IBAN of kiosk has changed')
+  expect(await balances()).toEqual({ kiosk: 500, shop: 299 })
+  for (const [iban, holder] of [
+    [`${payeeIban}1`, 'x'],
+    [bankIban, 'x'],
+    [payeeIban, 'two\nlines'],
+    [payeeIban, 'x'.repeat(71)],
+  ])
+    expect(await refusal('iban', 'shop', iban, '--holder', holder)).toMatchObject({ code: 'bad_input' })
+})
+
+it('BW2, BW3: statements mark payouts as paid, and credit back once what returns', async () => {
+  const { cli, book, payOut, balances, books } = await withPayees()
+  const [kiosk, shop] = (await payOut('a')).payouts
+  const states = async () => (await cli('payouts', 'a')).map(({ state }) => state)
+  await book(
+    { amount: -1, endToEndId: kiosk.id },
+    { ...debitOf(kiosk), iban: senderIban },
+    { ...debitOf(kiosk), isReversal: true },
+    { amount: 1, endToEndId: kiosk.id },
+  )
+  expect(await states()).toEqual(['pending', 'pending'])
+  await book(
+    { amount: -502, endToEndId: kiosk.id },
+    { amount: -300, text: [`Payout ${shop.id.slice(0, 28)}`, shop.id.slice(28)] },
+  )
+  expect(await states()).toEqual(['paid', 'paid'])
+  const back = { amount: 490, endToEndId: kiosk.id, isReturn: true }
+  await book(back, back)
+  expect(await states()).toEqual(['returned', 'paid'])
+  expect(await balances()).toEqual({ kiosk: 490 })
+  expect((await books()).realAccount.steps).toMatchObject({ pendingPayouts: '0', ownEntries: '-2' })
+  expect((await payOut('b')).notices).toContainEqual(expect.stringContaining('kiosk has come back'))
+})
+
+it('BW2: one debit pays a whole batch, less what is cancelled; a payout that leaves again is charged', async () => {
+  const { cli, book, payOut, balances, books, decide, refusal, file } = await withPayees()
+  const {
+    id,
+    payouts: [kiosk, shop],
+  } = await payOut('a')
+  await book({ amount: -500, batch: { id: `${id}-1`, count: 2 }, details: [] })
+  expect(await cli('unmatched')).toMatchObject([{ reason: 'payout_differs' }])
+  for (const repeated of [false, true]) expect(await decide('cancel-payout', shop.id)).toMatchObject({ repeated })
+  expect([await cli('unmatched'), await cli('payouts'), await balances()]).toEqual([[], [], { shop: 300 }])
+  expect((await refusal('cancel-payout', kiosk.id, '--decisions', file('decisions.json'))).message).toContain(
+    'not pending',
+  )
+  await book(debitOf(shop), debitOf(kiosk))
+  expect(await balances()).toEqual({})
+  expect((await books()).realAccount.arrears).toEqual([{ name: 'kiosk', amount: '500' }])
+})
+
+it('BW9: a credit goes back only to its sender, and not while a debit may have undone it', async () => {
+  const { cli, book, payOut, decide, refusal, file, books } = await bankWithRealAccount()
+  await book(
+    { amount: 5, name: 'N'.repeat(90) },
+    { amount: 6, iban: '' },
+    { amount: 7 },
+    { amount: -7, isReversal: true },
+  )
+  const [good, nameless, undone] = await cli('unmatched')
+  expect((await refusal('send-back', nameless.id, '--decisions', file('decisions.json'))).message).toContain('no IBAN')
+  for (const { id } of [good, undone]) await decide('send-back', id)
+  const { payouts } = await payOut('a')
+  expect(payouts).toMatchObject([{ credit: good.id, amount: '5', iban: senderIban, holder: 'N'.repeat(70) }])
+  await decide('cancel-payout', payouts[0].id)
+  await decide('send-back', good.id)
+  const [again] = (await payOut('b')).payouts
+  await book(debitOf(again), { amount: 5, endToEndId: again.id, isReturn: true })
+  expect((await cli('unmatched')).map(({ amount }) => amount)).toEqual(['6', '7', '-7', '5'])
+  expect((await books()).own.unmatched).toBe('18')
+})
+
+it('a bank that counts finer than cents pays whole cents, and keeps the rest', async () => {
+  const { cli, book, payOut, reference, balances, file } = await bankWithRealAccount(4)
+  await book({ amount: 150, text: reference('kiosk') })
+  await cli('debit', 'kiosk', '1')
+  await cli('iban', 'kiosk', payeeIban, '--holder', 'Kiosk')
+  await payOut('a')
+  expect(fs.readFileSync(file('a.xml'), 'utf8')).toContain('"EUR">1.49<')
+  expect(await balances()).toEqual({ kiosk: 99 })
+  expect(await cli('import', file('a.xml'))).toMatchObject({ restored: { batches: 0 } })
+})
+
+it('BW10: an old copy pays nothing, and the kept files bring every copy to the same books', async () => {
+  const world = await withPayees()
+  const { cli, book, payOut, decide, refusal, file, balances, books, reference, backUp, open } = world
+  const copies = [world.putBack, backUp()]
+  const step = async work => {
+    const result = await work
+    copies.push(backUp())
+    return result
+  }
+  const [bob, carol] = ['bob', 'carol'].map(reference)
+  await step(book({ amount: 11, text: bob }, { amount: 12, text: carol }, { amount: 13 }))
+  const [ofBob, ofCarol, ofNobody] = await cli('unmatched')
+  await decide('send-back', ofBob.id)
+  await step(decide('assign', ofCarol.id, 'kiosk'))
+  const [kiosk, shop, sentBack] = (await step(payOut('a'))).payouts
+  await step(decide('cancel-payout', shop.id))
+  await step(book(debitOf(kiosk), debitOf(sentBack), { amount: 510, endToEndId: kiosk.id, isReturn: true }))
+  await decide('assign', ofNobody.id, '--own')
+  const lackingLast = copies.length
+  const second = await step(payOut('b'))
+  await book({ amount: -810, batch: { id: second.id, count: 2 }, details: [] }, { amount: 1, text: bob })
+  const openLater = async () => {
+    for (const name of ['bob', 'carol']) await open('user', name)
+  }
+  await openLater()
+  const state = async () => {
+    const { own, realAccount } = await books()
+    return [
+      await balances(),
+      own,
+      realAccount,
+      await cli('unmatched'),
+      await cli('payouts', 'a'),
+      await cli('payouts', 'b'),
+    ]
+  }
+  const before = await state()
+  expect(before[0]).toEqual({ bob: 1 })
+
+  const statements = [4, 3, 2, 1].map(day => file(`day-${day}.xml`))
+  const next = ['payout', '--batch', 'c', '--out', file('c.xml'), '--yes']
+  for (const [at, putBack] of copies.entries()) {
+    putBack()
+    await openLater()
+    if (at < lackingLast) {
+      const behind = { code: 'store_behind' }
+      expect(await refusal(...next, '--previous', file('b.xml'))).toMatchObject(behind)
+      expect(await refusal('send-back', ofNobody.id, '--decisions', file('decisions.json'))).toMatchObject(behind)
+      await cli('import', ...statements)
+      expect(await refusal(...next, ...(at < 4 ? [] : ['--previous', file('a.xml')]))).toMatchObject(behind)
+      expect((await cli('books')).check.holds).toBe(false)
+    }
+    if (at < 4) expect((await refusal('import', file('b.xml'))).message).toContain('is batch 2')
+    for (const _twice of [1, 2])
+      await cli('import', file('b.xml'), file('decisions.json'), file('a.xml'), ...statements)
+    expect(await state(), `copy ${at}`).toEqual(before)
+    expect(await cli(...next, '--previous', file('b.xml'))).toMatchObject({ payouts: [] })
+  }
+  await cli('payout', '--batch', 'b', '--out', file('b.xml'))
+}, 120_000)

@@ -1,0 +1,148 @@
+// `bank iban|payout|payouts`.
+import type { WireOperations } from '../../../node/bank/wires/operations.ts'
+import type { Plan } from '../../../node/bank/wires/plan.ts'
+import { batchDigest } from '../../../node/bank/wires/wire.ts'
+import { naming } from '../../../node/common/runtime/errors.ts'
+import { statOf, writeOnce } from '../../../node/common/runtime/files.ts'
+import { underWay } from '../../../node/common/runtime/interrupt.ts'
+import { MupibError } from '../../../proto/errors.ts'
+import { printable, printableLine } from '../../../proto/formatting.ts'
+import { parseIban } from '../../../proto/joining/iban.ts'
+import { confirm } from '../../node/confirm.ts'
+import { type Output, table } from '../../terminal/output.ts'
+import { outputFile } from '../../terminal/output-paths.ts'
+import { accountOf } from '../arguments.ts'
+import { withBooks } from '../lazy.ts'
+import { amountIn, type Money, moneyIn } from '../money.ts'
+import { painOf, readPain } from './pain.ts'
+import { piecesOf } from './xml.ts'
+
+export interface IbanOptions {
+  readonly holder?: string
+  readonly reserve?: string
+  readonly remove?: boolean
+  readonly offline?: boolean
+}
+
+export interface PayoutOptions {
+  readonly batch: string
+  readonly out: string
+  readonly previous?: string
+  readonly offline?: boolean
+}
+
+type PayoutRow = Awaited<ReturnType<WireOperations['payouts']>>['payouts'][number]
+
+export async function setIban(
+  output: Output,
+  user: string,
+  given: string | undefined,
+  options: IbanOptions,
+): Promise<void> {
+  if (options.remove ? given !== undefined : given === undefined || options.holder === undefined)
+    throw new MupibError('usage', 'name an IBAN and its --holder, or else --remove')
+  const [iban, holder] = given === undefined ? ['', ''] : [parseIban(given), options.holder!.trim()]
+  const reserve = options.reserve === undefined ? undefined : await amountIn(output.dir, options.reserve)
+  const money = await moneyIn(output.dir)
+  await withBooks(output, options, async bank => {
+    const account = await accountOf(bank, output.dir, user)
+    const payee = await bank.wires
+      .setPayee({ account, iban, holder, reserve, time: Date.now() })
+      .catch(naming(account, user))
+    const { role, name } = payee
+    output.result({ role, name, iban, holder, reserve: payee.reserve }, () => {
+      if (!iban) return `${role} ${name} is paid out no more`
+      const advice =
+        role === 'vendor' && payee.reserve === '0'
+          ? '\nits refunds will fail after a payout, unless you set --reserve'
+          : ''
+      return `each batch pays ${role} ${name} to ${iban} (${holder}), and leaves ${money(payee.reserve)}${advice}`
+    })
+  })
+}
+
+const payoutsText = (rows: readonly PayoutRow[], money: Money): string =>
+  table(
+    rows,
+    [
+      { head: 'payout', cell: row => row.id },
+      { head: 'for', cell: row => row.name ?? `credit ${row.credit}` },
+      { head: 'amount', cell: row => money(row.amount), right: true },
+      { head: 'IBAN', cell: row => row.iban },
+      { head: 'holder', cell: row => row.holder },
+      { head: 'state', cell: row => row.state },
+    ],
+    'no payouts are pending',
+  )
+
+export async function listPayouts(
+  output: Output,
+  batch: string | undefined,
+  options: { readonly offline?: boolean },
+): Promise<void> {
+  const money = await moneyIn(output.dir)
+  const { payouts } = await withBooks(output, options, ({ wires }) => wires.payouts({ batch }))
+  output.result(payouts, rows => payoutsText(rows, money))
+}
+
+/** Shows the notices of a plan, and asks. Throws `refused`; without a terminal, if there are notices and no `--yes`. */
+async function review(output: Output, { batch, notices }: Plan, total: string): Promise<void> {
+  if (notices.length === 0) return
+  const listed = notices.map(notice => `- ${printableLine(notice)}`).join('\n')
+  if (output.yes) return output.progress(listed)
+  if (process.stdin.isTTY !== true)
+    throw new MupibError('refused', `nothing was booked, because you have to check this first:\n${listed}`, {
+      hint: 'if all of it is right, repeat the command with --yes',
+      notices,
+    })
+  await confirm(
+    output,
+    printable(`${listed}\nIs all of this right? Then ${batch.payouts.length} payouts of ${total} are booked.`),
+  )
+}
+
+/** A batch's file is what protects an old copy of the store from paying twice, so no other batch may replace it. */
+const takenError = (file: string): MupibError =>
+  new MupibError('usage', `${file} is there already, and is not the file of a stored batch of this name`, {
+    hint: 'name another file. If the store is an old copy, first book that file again with "mupib bank import FILE"',
+  })
+
+export async function payOut(output: Output, options: PayoutOptions): Promise<void> {
+  const name = options.batch
+  if (!/^[\p{L}\p{N}][\p{L}\p{N}._-]{0,63}$/u.test(name))
+    throw new MupibError('usage', "a batch's name has up to 64 letters, digits, points, dashes and underscores")
+  const file = outputFile(options.out)
+  const money = await moneyIn(output.dir)
+  await withBooks(output, options, async ({ wires: bank }) => {
+    const { currency } = await bank.realAccount()
+    const before = options.previous === undefined ? undefined : readPain(options.previous, currency)
+    const plan = await bank.planBatch({ name, previous: before && { id: before.id, digest: batchDigest(before) } })
+    const { batch, reviewed, notices } = plan
+    const total = batch.payouts.reduce((sum, { amount }) => sum + BigInt(amount), 0n)
+    if (reviewed && statOf(file)) throw takenError(file)
+    if (batch.payouts.length === 0)
+      return output.result({ payouts: [], total, notices }, () =>
+        [...notices.map(printableLine), 'nothing is to be paid, so there is no batch and no file'].join('\n'),
+      )
+    await review(output, plan, money(total))
+    const hint = (): string =>
+      `the accounts may be debited: repeat the command with --batch ${name}, which pays nobody twice`
+    await underWay(output, hint, async () => {
+      if (reviewed) await bank.bookBatch({ batch, planned: { name, reviewed } })
+      const text = painOf(batch, currency)
+      if (!writeOnce(file, text) && [...piecesOf(file)].join('') !== text) throw takenError(file)
+    })
+    const { payouts } = await bank.payouts({ batch: batch.id })
+    const isOpen = payouts.every(({ state }) => state === 'pending')
+    const again = isOpen
+      ? 'upload it only if you have not yet'
+      : 'do not upload it, since not all its payouts are pending'
+    const next = reviewed
+      ? 'upload it once, and keep it'
+      : `the batch was booked before, so nothing has moved; ${again}`
+    output.result(
+      { batch: name, id: batch.id, file, total, repeated: !reviewed, payouts, notices },
+      () => `${payoutsText(payouts, money)}\n\n${file} pays ${money(total)}: ${next}`,
+    )
+  })
+}

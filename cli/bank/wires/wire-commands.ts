@@ -1,0 +1,103 @@
+// The commands `bank import|unmatched|assign|send-back|iban|payout|payouts|cancel-payout`: the bank's real account.
+import type { Command } from '../../terminal/program.ts'
+import { offline } from '../lazy.ts'
+import type { AssignOptions, DecisionOptions } from './decisions.ts'
+import type { ImportOptions } from './import.ts'
+import type { IbanOptions, PayoutOptions } from './payout.ts'
+
+// loaded only when a command runs, so that `mupib --help` is quick
+const decisionsModule = () => import('./decisions.ts')
+const payoutModule = () => import('./payout.ts')
+
+const deciding = (command: Command): Command =>
+  command
+    .requiredOption('--decisions <file>', 'the file of all your decisions, which a restore needs; always the same one')
+    .option(...offline)
+
+/** Adds the commands about the real account to `bank`. */
+export function addWireCommands(bank: Command): void {
+  addMoneyIn(bank)
+  addMoneyOut(bank)
+}
+
+function addMoneyIn(bank: Command): void {
+  bank
+    .command('import <files...>')
+    .description(
+      'book statements of the real account (camt.053), each once; after a restore, also batches and decisions',
+    )
+    .option('--dry-run', 'only print the entries and their sums, of any account and without a bank')
+    .option('--ignore-numbers', 'accept a statement although its sequence number skips some')
+    .option(...offline)
+    .examples('mupib bank import monday.xml', 'mupib bank import monday.xml --dry-run', 'mupib bank import kept/*')
+    .does(async (output, files: string[], options: ImportOptions) => {
+      const { importFiles, showStatements } = await import('./import.ts')
+      await (options.dryRun ? showStatements(output, files) : importFiles(output, files, options))
+    })
+  bank
+    .command('unmatched')
+    .description('the credits and debits of the real account that wait for an account or for your decision')
+    .option(...offline)
+    .examples('mupib bank unmatched')
+    .does(async (output, options: { offline?: boolean }) => (await decisionsModule()).listUnmatched(output, options))
+  deciding(
+    bank
+      .command('assign <id> [user]')
+      .description('give a waiting credit to an account, or charge a waiting debit to it')
+      .option('--own', 'it is your own money, or you have booked it by hand already')
+      .option('--against <id>', 'the debit has undone this credit, or has paid this payout or batch'),
+  )
+    .examples(
+      'mupib bank assign 5d1e0c4b7a92f3e8-4 alice --decisions kept/decisions.json',
+      'mupib bank assign 5d1e0c4b7a92f3e8-7 --own --decisions kept/decisions.json',
+    )
+    .does(async (output, id: string, user: string | undefined, options: AssignOptions) =>
+      (await decisionsModule()).assign(output, id, user, options),
+    )
+  deciding(bank.command('send-back <id>').description('have the next batch pay a waiting credit back to its sender'))
+    .examples('mupib bank send-back 5d1e0c4b7a92f3e8-4 --decisions kept/decisions.json')
+    .does(async (output, id: string, options: DecisionOptions) =>
+      (await decisionsModule()).decideOn(output, 'send_back', id, options),
+    )
+}
+
+function addMoneyOut(bank: Command): void {
+  bank
+    .command('iban <user> [iban]')
+    .description("name the IBAN to which every batch pays an account's balance")
+    .option('--holder <text>', "the name of the IBAN's holder")
+    .option('--reserve <amount>', 'what a payout leaves in the account, for refunds (default: as before, or nothing)')
+    .option('--remove', 'pay this account out no more')
+    .option(...offline)
+    .examples(
+      'mupib bank iban kiosk DE02120300000000202051 --holder "Kiosk GmbH" --reserve 20EUR',
+      'mupib bank iban kiosk --remove',
+    )
+    .does(async (output, user: string, iban: string | undefined, options: IbanOptions) =>
+      (await payoutModule()).setIban(output, user, iban, options),
+    )
+  bank
+    .command('payout')
+    .description('debit all payees, and write the file (pain.001) that you upload to the real bank')
+    .requiredOption('--batch <name>', 'names the batch; a repeat writes the same file and debits nothing')
+    .requiredOption('--out <file>', 'where to write it; keep it')
+    .option('--previous <file>', "the file of the batch before; every batch but the bank's first needs it")
+    .option(...offline)
+    .examples('mupib bank payout --batch tuesday --out kept/tuesday.xml --previous kept/monday.xml')
+    .does(async (output, options: PayoutOptions) => (await payoutModule()).payOut(output, options))
+  bank
+    .command('payouts [batch]')
+    .description('the payouts that no statement has shown yet, or all of one batch')
+    .option(...offline)
+    .examples('mupib bank payouts', 'mupib bank payouts tuesday')
+    .does(async (output, batch: string | undefined, options: { offline?: boolean }) =>
+      (await payoutModule()).listPayouts(output, batch, options),
+    )
+  deciding(
+    bank.command('cancel-payout <id>').description('credit back a payout or a batch that the real bank has rejected'),
+  )
+    .examples('mupib bank cancel-payout MUPIB3FA2C1P5D1E0C4B7A92F3E80B17 --decisions kept/decisions.json')
+    .does(async (output, id: string, options: DecisionOptions) =>
+      (await decisionsModule()).decideOn(output, 'cancel', id, options),
+    )
+}

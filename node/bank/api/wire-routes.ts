@@ -1,0 +1,98 @@
+// The bank's routes for its real account. All are for the operator alone.
+import type { FastifyInstance } from 'fastify'
+import { amount, count, hex, list, number, object, report, route, signedAmount } from '../../common/http/schemas.ts'
+import { bodyLimits, operatorScan } from '../../common/http/server.ts'
+import type { Bank } from '../bank.ts'
+import type { WireOperations } from '../wires/operations.ts'
+import { decisionActions, wireLimits } from '../wires/wire.ts'
+import { checkSignedSince } from './refusals.ts'
+import { wirePaths } from './wire-paths.ts'
+
+const field = { type: 'string', maxLength: wireLimits.fieldChars } as const
+const longText = { type: 'string', maxLength: wireLimits.textChars } as const
+const flag = { type: 'boolean' } as const
+const notZero = { ...signedAmount, not: { enum: ['0'] } }
+
+const wire = object({
+  position: { type: 'string', pattern: '^[0-9]{1,7}(\\.[0-9]{1,7})?$' },
+  amount: notZero,
+  date: field,
+  name: field,
+  iban: field,
+  reference: field,
+  text: longText,
+  note: longText,
+  endToEndId: field,
+  batchId: field,
+  bankReference: field,
+  isReturn: flag,
+  isSum: flag,
+})
+const head = object({
+  id: field,
+  page: number,
+  sequence: count,
+  account: field,
+  currency: field,
+  opening: signedAmount,
+  closing: signedAmount,
+  openingDate: field,
+  closingDate: field,
+  wires: count,
+  digest: hex(32),
+})
+const payout = object({ id: field, source: field, amount: { ...amount, not: notZero.not }, iban: field, holder: field })
+const payouts = list(payout, wireLimits.batchPayouts, 1)
+const batch = object({ id: field, number, time: count, iban: field, holder: field, bic: field, payouts })
+const planned = object({ name: field, reviewed: object({ entry: count, decision: count }) })
+const decision = object({
+  number,
+  time: count,
+  action: { type: 'string', enum: decisionActions },
+  subject: field,
+  target: field,
+})
+
+/** For each operation: whether it books, what it does, and its body. */
+const routes: Record<keyof WireOperations, readonly ['books' | 'reads', string, object]> = {
+  realAccount: ['reads', "the bank's real account, and its currency", object({})],
+  importPart: [
+    'books',
+    'books a part of a statement of the real account, once',
+    object({ head, from: count, wires: list(wire, wireLimits.partWires), ignoresSequence: flag }),
+  ],
+  waiting: [
+    'reads',
+    `up to ${wireLimits.pageWires} waiting credits and debits, after a number`,
+    object({ after: count }),
+  ],
+  decisions: ['reads', "the operator's decisions about waiting entries and pending payouts", object({})],
+  decide: ['books', 'books the next such decision, once', object({ decision, isRestored: flag })],
+  setPayee: [
+    'books',
+    "sets where an account's payouts go; an empty IBAN ends them",
+    object({ account: hex(32), iban: field, holder: field, time: count }, { reserve: amount }),
+  ],
+  planBatch: [
+    'reads',
+    'the batch of payouts with a name, or a plan for it',
+    object({ name: field }, { previous: object({ id: field, digest: hex(32) }) }),
+  ],
+  bookBatch: ['books', 'books a planned batch, or one from a kept file, once', object({ batch }, { planned })],
+  payouts: ['reads', 'the payouts of a batch, or all pending ones', object({}, { batch: field })],
+}
+
+export function addWireRoutes(server: FastifyInstance, bank: Bank): void {
+  for (const [name, [effect, about, body]] of Object.entries(routes)) {
+    const operation = bank.wires[name as keyof WireOperations] as (body: unknown) => Promise<object>
+    const options = {
+      schema: route(about, report, { body }),
+      ...(effect === 'reads' ? operatorScan : { bodyLimit: bodyLimits.batch }),
+    }
+    server.post(wirePaths[name as keyof WireOperations], options, (request, reply) => {
+      if (effect === 'reads') return operation(request.body)
+      checkSignedSince(request, bank.startedAt)
+      return bank.refusals.guard(reply, () => operation(request.body))
+    })
+  }
+}

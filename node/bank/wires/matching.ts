@@ -1,0 +1,165 @@
+// Decides whose money a wire is, and books it.
+// BW1 A credit goes to the account of its payment reference. Without exactly one that has an account, it waits.
+// BW2 A debit marks a payout as paid only if it has the payout's id, no other IBAN and at least its amount. If the payout
+//    was cancelled or paid before, the payee is charged.
+// BW3 A returned payout credits its payee once, with what has come back.
+// BW4 A reversed credit is taken from whoever has got it. What the account lacks is the operator's loss, until it has money.
+// BW5 Any other debit is the operator's own. It waits instead if it may be a customer's.
+// Senders choose a credit's texts and its EndToEndId, and a reversal repeats them. So these alone never charge anybody.
+import { paymentReferencesIn } from '../../../proto/joining/payment-reference.ts'
+import type { AccountId } from '../accounts/accounts.ts'
+import type { WireDraft } from './draft.ts'
+import { isPending, type StoredPayout, type StoredWire, type WaitReason } from './store.ts'
+import type { Wire } from './wire.ts'
+
+/** Returns the payment reference in the most reliable field that has one; '' if that field has several. */
+export function paymentReferenceOf({ reference, text, note, endToEndId, isSum }: Wire): string {
+  if (isSum) return ''
+  for (const field of [reference, text, note, endToEndId]) {
+    const found = field ? paymentReferencesIn(field) : []
+    if (found.length > 0) return found.length === 1 ? found[0]! : ''
+  }
+  return ''
+}
+
+export const sumOf = (rows: readonly { readonly amount: string | bigint }[]): bigint =>
+  rows.reduce((sum, { amount }) => sum + BigInt(amount), 0n)
+
+/** Why a wire has to wait; undefined if it is booked. */
+type Outcome = WaitReason | undefined
+
+/** Books a wire that is new, or that has waited for a payout. */
+export function bookWire(draft: WireDraft, wire: StoredWire): void {
+  const amount = BigInt(wire.amount)
+  const book = amount > 0n ? bookCredit : wire.isReturn ? bookReversal : bookDebit
+  const reason = book(draft, wire)
+  if (!reason) return
+  if (amount > 0n && !wire.reason) draft.move('wire', wire.id, amount, 'cash', 'unmatched')
+  draft.putWire({ ...wire, reason })
+}
+
+export const endWait = (draft: WireDraft, wire: StoredWire): void => draft.putWire({ ...wire, reason: undefined })
+
+/** Gives a new or a waiting credit to an account. */
+export function deliver(
+  draft: WireDraft,
+  wire: StoredWire,
+  account: AccountId,
+  kind: 'wire' | 'payout_return' = 'wire',
+): void {
+  const reference = wire.decision === undefined ? wire.id : `${wire.id}, decision ${wire.decision}`
+  draft.move(kind, reference, BigInt(wire.amount), wire.reason ? 'unmatched' : 'cash', account)
+  draft.putWire({ ...wire, reason: undefined, account })
+}
+
+const payoutIdOf = ({ ids }: WireDraft, { endToEndId, reference, text, note }: Wire): string | undefined =>
+  ids.payoutIn([endToEndId, reference, text, note].join('/'))
+
+function bookCredit(draft: WireDraft, wire: StoredWire): Outcome {
+  if (wire.paymentReference && !wire.isReturn) return bookReferenced(draft, wire)
+  const id = wire.isSum ? undefined : payoutIdOf(draft, wire)
+  if (!id) return wire.isReturn ? 'returned' : wire.isSum ? 'sum' : 'no_reference'
+  const payout = draft.store.payout(id)
+  if (!payout) return 'unknown_payout'
+  // Banks on the way may keep a fee. A credit that is not marked as a return has to be the whole of a paid payout.
+  const fits = wire.isReturn
+    ? BigInt(wire.amount) <= BigInt(payout.amount)
+    : wire.amount === payout.amount && payout.isDebited
+  // A cancelled payout was credited back already.
+  if (!fits || payout.isReturned || (payout.isCancelled && !payout.isDebited)) return 'payout_differs'
+  draft.putPayout({ ...payout, isReturned: true })
+  if (!payout.account) return 'returned'
+  const { accounts } = draft.context
+  deliver(draft, wire, accounts.heirOf(payout.account), 'payout_return')
+  const payee = draft.store.payee(accounts.account(payout.account)!)
+  if (payee?.iban === payout.iban) draft.add(draft.store.putPayee({ ...payee, news: payee.news ?? 'came_back' }))
+  return undefined
+}
+
+/** BW1. */
+function bookReferenced(draft: WireDraft, wire: StoredWire): Outcome {
+  const addressee = draft.context.applications.addressee(wire.paymentReference)
+  draft.add(draft.store.putReversible(wire, true))
+  if (!addressee) return 'unknown_reference'
+  draft.noteTransfer(wire.paymentReference, wire.iban)
+  if ('application' in addressee) return 'applicant'
+  deliver(draft, wire, addressee.account)
+  return undefined
+}
+
+/** BW4. */
+function bookReversal(draft: WireDraft, wire: StoredWire): Outcome {
+  const amount = -BigInt(wire.amount)
+  const credit = wire.paymentReference ? draft.store.reversible(wire.paymentReference, amount) : undefined
+  if (!credit?.reason && !credit?.account) return 'returned'
+  reverse(draft, wire, credit)
+  return undefined
+}
+
+/** Sets a debit against a credit of the same amount, which waits or has gone to an account. */
+export function reverse(draft: WireDraft, debit: StoredWire, credit: StoredWire): void {
+  const amount = BigInt(credit.amount)
+  if (credit.account) draft.charge('chargeback', debit.id, amount, credit.account)
+  else draft.move('chargeback', debit.id, amount, 'unmatched', 'cash')
+  draft.add(draft.store.putReversible(credit, false))
+  draft.noteWithdrawn(credit)
+  endWait(draft, { ...credit, account: undefined })
+  endWait(draft, debit)
+}
+
+/** Marks payouts as paid by a debit. A difference is the operator's own, such as a fee. */
+export function markPaid(draft: WireDraft, debit: StoredWire, payouts: readonly StoredPayout[]): void {
+  for (const payout of payouts) draft.putPayout({ ...payout, isDebited: true })
+  draft.addOwn(BigInt(debit.amount) + sumOf(payouts))
+  endWait(draft, debit)
+}
+
+/** BW2, BW5. */
+function bookDebit(draft: WireDraft, wire: StoredWire): Outcome {
+  const { store, ids } = draft
+  const amount = -BigInt(wire.amount)
+  const payoutId = payoutIdOf(draft, wire)
+  const id = payoutId ?? ids.batchIn(`${wire.batchId}/${wire.note}`)
+  if (!id) {
+    draft.addOwn(-amount)
+    endWait(draft, wire)
+    return undefined
+  }
+  const named = store.payoutsOf(id)
+  if (!named) return 'unknown_payout'
+  const payout = named[0]!
+  const isSingle = payoutId && !wire.isSum
+  const fits = amount >= BigInt(payout.amount) && (!wire.iban || wire.iban === payout.iban)
+  const paid = isSingle ? fits && named : payoutsSummingTo(amount, store.payoutsOf(payout.batch)!)
+  // A credit that was sent back twice has no account to charge.
+  if (!paid || paid.some(of => !isPending(of) && !of.account)) return 'payout_differs'
+  for (const of of paid) if (!isPending(of)) draft.charge('chargeback', wire.id, BigInt(of.amount), of.account!)
+  // A payout that has left again can come back again.
+  const debited = paid.map(of => (isPending(of) ? of : { ...of, isReturned: false }))
+  markPaid(draft, wire, debited)
+  return undefined
+}
+
+/** Finds what one debit for a whole batch has paid: its pending payouts, the cancelled ones too, or all of them again. */
+const payoutsSummingTo = (amount: bigint, batch: readonly StoredPayout[]): readonly StoredPayout[] | undefined =>
+  [batch.filter(isPending), batch.filter(({ isDebited }) => !isDebited), batch].find(
+    payouts => sumOf(payouts) === amount,
+  )
+
+/** Books again the wires that wait because of a payout, now that the draft has restored or cancelled one. */
+export async function retryPayoutWires(draft: WireDraft): Promise<void> {
+  for (const wire of await draft.store.urgent())
+    if (wire.reason === 'unknown_payout' || wire.reason === 'payout_differs') bookWire(draft, wire)
+}
+
+/**
+ * Makes a credit wait again, because a kept file says that it has gone elsewhere. A restore opens accounts first, so it
+ * delivers credits that the lost store had kept waiting.
+ */
+export function retrieve(draft: WireDraft, credit: StoredWire, occasion: string): StoredWire {
+  const [amount, reference] = [BigInt(credit.amount), `${credit.id}, for ${occasion}`]
+  if (credit.account) draft.charge('chargeback', reference, amount, credit.account)
+  else draft.addOwn(-amount)
+  draft.move('wire', reference, amount, 'cash', 'unmatched')
+  return { ...credit, account: undefined, reason: 'no_reference' }
+}

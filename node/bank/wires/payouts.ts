@@ -1,0 +1,188 @@
+// Pays accounts out, in batches. The command gets a plan, shows it, has the bank book exactly that, and writes the file last.
+// BW8 A batch debits its accounts and stores its payouts in one write. Its name then always gives the same batch.
+// BW9 A payout goes only to the IBAN that the operator has set, or back to the sender of a credit.
+// BW10 Payouts are on no ledger, so an old copy of the store shows paid balances again. The bank therefore makes no batch
+//    unless it has the previous one, nor while a statement shows a payout that it does not know.
+import { MupibError } from '../../../proto/errors.ts'
+import { isHolder, parseIban } from '../../../proto/joining/iban.ts'
+import { type Currency, parseCurrency } from '../../../proto/money.ts'
+import type { AccountId } from '../accounts/accounts.ts'
+import type { Context } from '../context.ts'
+import { noAccountError } from '../errors.ts'
+import { collectArrears, WireDraft } from './draft.ts'
+import { checkImportFinished, releaseWaiting } from './imports.ts'
+import { endWait, retrieve, retryPayoutWires } from './matching.ts'
+import type { Payee, StoredBatch } from './store.ts'
+import { type Batch, batchDigest, type PayoutOrder, realAccountOf } from './wire.ts'
+
+/** The largest SEPA transfer, in cents. */
+const transferMax = 99_999_999_999n
+
+/** Returns as much of an amount as one transfer can carry. A bank may count finer than its currency does. */
+export function payableOf(amount: bigint, { code, decimals }: Currency): bigint {
+  const step = 10n ** BigInt(Math.max(0, decimals - parseCurrency(code).decimals))
+  const steps = amount / step
+  return (steps < transferMax ? steps : transferMax) * step
+}
+
+export interface PayeeOrder extends Pick<Payee, 'iban' | 'holder' | 'time'> {
+  readonly account: AccountId
+  /** By default the one that was set before, or none. */
+  readonly reserve?: string | undefined
+}
+
+/** Sets where a party's payouts go. The caller holds the `books` mutex. Throws `no_account`, `bad_input`, `conflict`. */
+export async function setPayee(context: Context, order: PayeeOrder): Promise<Payee> {
+  const { accounts, applications } = context
+  const own = realAccountOf(context.home)
+  const account = accounts.account(accounts.heirOf(order.account))
+  if (!account) throw noAccountError(order.account)
+  const { holder, time } = order
+  const iban = order.iban && parseIban(order.iban)
+  if (iban === own.iban) throw new MupibError('bad_input', "this is the bank's own IBAN", { field: 'iban' })
+  if (iban && !isHolder(holder))
+    throw new MupibError('bad_input', "the holder's name is one line of at most 70 characters", { field: 'holder' })
+  const before = context.wires.payee(account)
+  // A replayed request must not bring back the IBAN that the operator has just corrected.
+  if (before && time < before.time && before.time <= Date.now())
+    throw new MupibError('conflict', 'a later order has set this IBAN', { hint: 'repeat the command' })
+  await releaseWaiting(context, [account.key])
+  const draft = new WireDraft(context)
+  const news = before?.iban === iban && before.holder === holder && before.news !== 'changed' ? undefined : 'changed'
+  const payee = {
+    role: account.role,
+    name: account.name,
+    iban,
+    holder,
+    reserve: order.reserve ?? before?.reserve ?? '0',
+    time,
+    news,
+  } as const
+  // A batch names accounts by their payment references, which accounts of earlier releases lack.
+  draft.add(draft.store.putPayee(payee), ...applications.putOpened(account.key))
+  await draft.write()
+  return payee
+}
+
+/** Throws `stopped`, `conflict` or `store_behind` unless the bank may make a new batch (BW10). */
+export async function checkMayPay(context: Context): Promise<void> {
+  if (!context.allowsSpending)
+    throw new MupibError('stopped', 'the bank pays nothing out while its books are put right', {
+      hint: 'finish the restore, and start the bank without --no-spending',
+    })
+  checkImportFinished(context.wires.position())
+  // Anybody can send a credit with such an id, so only debits count.
+  const unknown = (await context.wires.urgent()).find(
+    ({ reason, amount }) => reason === 'unknown_payout' && BigInt(amount) < 0n,
+  )
+  if (unknown)
+    throw new MupibError('store_behind', `a statement shows a payout that this store does not know: ${unknown.id}`, {
+      hint: 'the store is an old copy: book the kept batches again with "mupib bank import FILE"',
+    })
+}
+
+const changedError = (what: string): MupibError =>
+  new MupibError('conflict', `${what} has changed since the batch was planned`, {
+    hint: 'nothing was booked: repeat the command',
+  })
+
+/** Returns a function that finds the account of a payment reference. It reads all accounts only if it has to. */
+function accountFinder({ accounts, applications }: Context): (reference: string) => Promise<AccountId> {
+  let all: Map<string, AccountId> | undefined
+  return async reference => {
+    const addressee = applications.addressee(reference)
+    if (addressee && 'account' in addressee) return addressee.account
+    all ??= new Map((await accounts.accounts()).map(({ key }) => [applications.referenceOf(key), key]))
+    const key = all.get(reference)
+    if (key) return accounts.heirOf(key)
+    throw new MupibError('no_account', `no account has the payment reference ${reference}`, {
+      hint: 'open the accounts that are newer than the copy: mupib bank admit FILE',
+    })
+  }
+}
+
+async function debitPayee(
+  draft: WireDraft,
+  { id, amount, iban, holder }: PayoutOrder,
+  account: AccountId,
+): Promise<void> {
+  const { accounts, recovery } = draft.context
+  const party = accounts.account(account)!
+  const payee = draft.store.payee(party)
+  if (payee?.iban !== iban || payee.holder !== holder) throw changedError(`the IBAN of ${party.name}`)
+  await recovery.checkUnpledged(account, BigInt(amount), 'debit')
+  if (draft.take('payout', id, BigInt(amount), account) > 0n) throw changedError(`the balance of ${party.name}`)
+  draft.add(draft.store.putPayee({ ...payee, news: undefined }))
+}
+
+/** The money has left, so the account is charged even if the old copy lacks it. The file also has the newer IBAN. */
+function restorePayee(
+  draft: WireDraft,
+  { id, amount, iban, holder }: PayoutOrder,
+  account: AccountId,
+  time: number,
+): void {
+  draft.charge('payout', id, BigInt(amount), account)
+  const { role, name } = draft.context.accounts.account(account)!
+  const payee = draft.store.payee({ role, name })
+  if (payee && (payee.time > time || (payee.iban === iban && payee.holder === holder))) return
+  draft.add(draft.store.putPayee({ role, name, iban, holder, reserve: payee?.reserve ?? '0', time, news: 'changed' }))
+  draft.add(...draft.context.applications.putOpened(account))
+}
+
+function debitSendBack(draft: WireDraft, { id, source, amount, iban }: PayoutOrder, isRestored: boolean): void {
+  let credit = draft.store.wire(source)
+  if (credit?.amount !== amount || credit.iban !== iban)
+    throw new MupibError('not_found', `the bank knows no credit ${source} of this amount and sender`, {
+      hint: 'import its statement first',
+    })
+  if (!isRestored && credit.reason !== 'sending_back') throw changedError(`the credit ${source}`)
+  if (!credit.reason) credit = retrieve(draft, credit, id)
+  draft.noteWithdrawn(credit)
+  draft.move('payout', id, BigInt(amount), 'unmatched', 'cash')
+  endWait(draft, credit)
+}
+
+/**
+ * Books a planned batch (BW8), or without a name one from a kept file. Returns false if the bank has it already. The
+ * caller holds the `books` mutex. Throws `bad_input`, `conflict`, `store_behind`, `no_account`, `not_found`, and like
+ * `checkMayPay`.
+ */
+export async function bookBatch(
+  context: Context,
+  batch: Batch,
+  planned?: Pick<StoredBatch, 'name' | 'reviewed'>,
+): Promise<boolean> {
+  const draft = new WireDraft(context)
+  const { store, ids, position } = draft
+  const { id, number, payouts } = batch
+  const known = store.batch(id)
+  if (known && batchDigest(known) === batchDigest(batch)) return false
+  const isOwn = ids.batchIn(id) === id && payouts.every(payout => payout.id === ids.ofPayout(id, payout.source))
+  if (!isOwn || new Set(payouts.map(payout => payout.id)).size < payouts.length)
+    throw new MupibError('bad_input', `${id} is no batch of ${context.home.name} in this network`)
+  if (known || number <= position.batches)
+    throw new MupibError('conflict', `the bank has another batch with the name or the number of ${id}`, {
+      hint: 'upload neither before you know which one the real bank has got',
+    })
+  if (number > position.batches + 1)
+    throw new MupibError('store_behind', `${id} is batch ${number}, and the store has ${position.batches} batches`, {
+      hint: 'import the files of the batches between them too',
+    })
+  if (planned) await checkMayPay(context)
+  const accountOf = accountFinder(context)
+  for (const payout of payouts) {
+    const account = payout.source.startsWith('RF') ? await accountOf(payout.source) : undefined
+    if (!account) debitSendBack(draft, payout, !planned)
+    else if (planned) await debitPayee(draft, payout, account)
+    else restorePayee(draft, payout, account, batch.time)
+    draft.putPayout({ ...payout, batch: id, account })
+  }
+  const reviewed = store.batch(position.lastBatch ?? '')?.reviewed ?? { entry: 0, decision: 0 }
+  draft.add(store.putBatch({ ...batch, name: '', reviewed, ...planned }))
+  draft.update({ batches: number, lastBatch: id })
+  if (!planned) await retryPayoutWires(draft)
+  await draft.write()
+  if (!planned) await collectArrears(context)
+  return true
+}

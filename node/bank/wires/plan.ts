@@ -1,0 +1,138 @@
+// Plans a batch of payouts, and lists what the operator has to see before it is booked. A plan changes nothing, and
+// `bookBatch` checks it again, so planning holds no mutex.
+import { MupibError } from '../../../proto/errors.ts'
+import { isHolder } from '../../../proto/joining/iban.ts'
+import type { Currency } from '../../../proto/money.ts'
+import { isoTime } from '../../../proto/time.ts'
+import { amountText } from '../../common/party/currency.ts'
+import type { AccountId } from '../accounts/accounts.ts'
+import type { Context } from '../context.ts'
+import { checkMayPay, payableOf } from './payouts.ts'
+import { surplusOf } from './reconciliation.ts'
+import type { StoredBatch } from './store.ts'
+import { type Batch, batchDigest, PayoutIds, type PayoutOrder, realAccountOf, wireLimits } from './wire.ts'
+
+export interface PlanRequest {
+  readonly name: string
+  /** The batch in the file that the operator gives as the previous one. */
+  readonly previous?: { readonly id: string; readonly digest: string } | undefined
+}
+
+export interface Plan {
+  readonly batch: Batch
+  /** Absent if the bank has booked a batch of this name before, which is then `batch`. */
+  readonly reviewed?: StoredBatch['reviewed']
+  /** Sentences for the operator. A thief of the bank's key could be behind each of them. */
+  readonly notices: readonly string[]
+}
+
+type Order = Omit<PayoutOrder, 'id'>
+
+/** Returns the last batch, if it is the one that the operator names (BW10). Throws `store_behind`, `conflict`. */
+function lastBatchOf({ wires }: Context, { previous }: PlanRequest): StoredBatch | undefined {
+  const named = previous && wires.batch(previous.id)
+  if (previous && (!named || batchDigest(named) !== previous.digest))
+    throw new MupibError('store_behind', `the store lacks the previous batch, ${previous.id}, so it would pay twice`, {
+      hint: 'the store is an old copy: book the kept files again with "mupib bank import FILE"',
+    })
+  const last = wires.batch(wires.position().lastBatch ?? '')
+  if (last?.id === named?.id) return last
+  const again = last!.name && `; if you lack it, "mupib bank payout --batch ${last!.name} --out FILE" writes it again`
+  throw new MupibError('conflict', `the previous batch is ${last!.name || last!.id}`, {
+    hint: `name its file with --previous${again}`,
+  })
+}
+
+/** Returns false if a debt from a lost store comes first. */
+const mayDebit = ({ recovery }: Context, account: AccountId, amount: bigint): Promise<boolean> =>
+  recovery.checkUnpledged(account, amount, 'debit').then(
+    () => true,
+    error => (error instanceof MupibError && error.code === 'insufficient_funds' ? false : Promise.reject(error)),
+  )
+
+async function payeeOrders(context: Context, currency: Currency, notices: string[]): Promise<Order[]> {
+  const { accounts, applications, wires } = context
+  const orders: Order[] = []
+  for (const { role, name, iban, holder, reserve, news, time } of await wires.payees()) {
+    if (!iban) continue
+    if (news === 'changed')
+      notices.push(`the IBAN of ${role} ${name} was set to ${iban} (${holder}) at ${isoTime(time)}`)
+    if (news === 'came_back')
+      notices.push(`a payout to ${role} ${name} has come back from ${iban}, which is still its IBAN`)
+    const account = accounts.accountNamed(role, name)!
+    const balance = accounts.keysOf(account).reduce((sum, key) => sum + (accounts.balanceOf(key) ?? 0n), 0n)
+    const amount = payableOf(balance - BigInt(reserve), currency)
+    if (amount <= 0n) continue
+    if (await mayDebit(context, account, amount))
+      orders.push({ source: applications.referenceOf(account), amount: String(amount), iban, holder })
+    else notices.push(`${role} ${name} is left out, because it has a debt: mupib bank books`)
+  }
+  return orders
+}
+
+async function sendBackOrders(context: Context, notices: string[]): Promise<Order[]> {
+  const urgent = await context.wires.urgent()
+  const debits = urgent.filter(({ amount }) => BigInt(amount) < 0n)
+  for (const { id, amount } of debits)
+    notices.push(
+      `the debit ${id} of ${amountText(context.home, -BigInt(amount))} waits, and may be a payee's: mupib bank unmatched`,
+    )
+  const debited = new Set(debits.map(({ amount }) => amount.slice(1)))
+  return urgent.flatMap(({ id, reason, amount, iban, name }) => {
+    if (reason !== 'sending_back') return []
+    const holder = [...name.replace(/\p{C}/gu, '')].slice(0, 70).join('').trim()
+    if (!debited.has(amount)) return [{ source: id, amount, iban, holder: isHolder(holder) ? holder : 'NOTPROVIDED' }]
+    notices.push(`the credit ${id} is not sent back yet, because a waiting debit of the same amount may have undone it`)
+    return []
+  })
+}
+
+/** Lists the money that has reached accounts on the operator's word since the last batch. */
+async function creditsByHand(context: Context, since: StoredBatch['reviewed']): Promise<string[]> {
+  const { accounts, wires, home } = context
+  const nameOf = (key: AccountId): string => accounts.account(key)?.name ?? key
+  const notices: string[] = []
+  for await (const { kind, postings, reference, time } of accounts.journal(since.entry)) {
+    const gain = kind === 'deposit' && postings.find(({ account }) => account !== 'cash')
+    if (gain)
+      notices.push(
+        `${nameOf(gain.account)} got ${amountText(home, gain.amount)} by hand at ${isoTime(time)}: "${reference}"`,
+      )
+  }
+  for (const { action, subject, target, time } of await wires.decisionsAfter(since.decision)) {
+    const amount = BigInt(wires.wire(subject)?.amount ?? 0)
+    if (action === 'assign' && amount > 0n)
+      notices.push(`${nameOf(target)} was assigned ${amountText(home, amount)} at ${isoTime(time)}: ${subject}`)
+    if (action === 'cancel') notices.push(`${subject} was cancelled at ${isoTime(time)}, so its money is paid again`)
+  }
+  return notices
+}
+
+/** Returns the batch of this name, or plans it. It may have no payouts. Throws `bad_config`, and like `lastBatchOf` and `checkMayPay`. */
+export async function planBatch(context: Context, request: PlanRequest): Promise<Plan> {
+  const { accounts, wires, home } = context
+  const { iban, holder, bic = '', currency } = realAccountOf(home)
+  const ids = new PayoutIds(home)
+  const id = ids.ofBatch(request.name)
+  const known = wires.batch(id)
+  if (known) return { batch: known, notices: [] }
+  const last = lastBatchOf(context, request)
+  await checkMayPay(context)
+  const reviewed = { entry: accounts.lastEntry(), decision: wires.position().decisions }
+  const notices: string[] = []
+  const orders = [...(await payeeOrders(context, currency, notices)), ...(await sendBackOrders(context, notices))]
+  const surplus = await surplusOf(context)
+  if (surplus !== undefined && surplus < 0n)
+    notices.push(`the real account holds ${amountText(home, -surplus)} less than the bank owes: mupib bank books`)
+  if (orders.length > wireLimits.batchPayouts)
+    notices.push(`${orders.length - wireLimits.batchPayouts} payouts are left for another batch`)
+  const payouts = orders
+    .slice(0, wireLimits.batchPayouts)
+    .map(order => ({ id: ids.ofPayout(id, order.source), ...order }))
+  const batch = { id, number: (last?.number ?? 0) + 1, time: Date.now(), iban, holder, bic, payouts }
+  return {
+    batch,
+    reviewed,
+    notices: notices.concat(await creditsByHand(context, last?.reviewed ?? { entry: 0, decision: 0 })),
+  }
+}

@@ -1,0 +1,108 @@
+// Leads from the books' `cash` to the balance of the real account, and names everything that lies between them.
+import { amountText } from '../../common/party/currency.ts'
+import { type Entry, isWireKind } from '../accounts/accounts.ts'
+import type { Context } from '../context.ts'
+import { sumOf } from './matching.ts'
+import type { WireStore } from './store.ts'
+
+/** Sums up the money that has entered the books without a statement or a batch. */
+export class UnwiredCash {
+  /** Before the first statement; since then by `bank deposit` and `bank debit`; and by recoveries and thefts. */
+  readonly sums = { before: 0n, byHand: 0n, recoveries: 0n }
+  readonly #wires: WireStore
+  #firstEntry: number | undefined
+
+  constructor({ wires }: Context) {
+    this.#wires = wires
+  }
+
+  take({ number, kind, postings }: Entry): void {
+    const cash = postings.find(({ account }) => account === 'cash')
+    if (!cash || isWireKind(kind)) return
+    const isByHand = kind === 'deposit' || kind === 'debit'
+    // The first statement may be imported while the journal is read. It is then newer than all entries read so far.
+    this.#firstEntry ??= this.#wires.position().first?.entry
+    this.sums[number <= (this.#firstEntry ?? number) ? 'before' : isByHand ? 'byHand' : 'recoveries'] -= cash.amount
+  }
+}
+
+export interface Reconciliation {
+  readonly iban: string
+  /** The id of the last statement, and the day of its closing balance. */
+  readonly statement: string
+  readonly date: string
+  readonly closingBalance: bigint
+  /** These add up to the closing balance. docs/reference/bank-files.md explains each. */
+  readonly steps: Readonly<
+    Record<
+      | 'cash'
+      | 'openingDifference'
+      | 'byHand'
+      | 'recoveries'
+      | 'pendingPayouts'
+      | 'ownEntries'
+      | 'waitingDebits'
+      | 'losses',
+      bigint
+    >
+  >
+  /** What is left of the closing balance once the bank has paid all that it owes. */
+  readonly surplus: bigint
+  /** The accounts behind `losses`. */
+  readonly arrears: readonly { readonly name: string; readonly amount: bigint }[]
+}
+
+/** Returns `Reconciliation.surplus`; undefined before the first statement. */
+export async function surplusOf({ accounts, wires }: Context): Promise<bigint | undefined> {
+  const pending = sumOf(await wires.pendingPayouts())
+  const { first, balance } = wires.position()
+  const owed = -(accounts.balanceOf('cash') ?? 0n) - (accounts.balanceOf('expired') ?? 0n) + pending
+  return first && BigInt(balance) - owed
+}
+
+/** Adds any fault to `faults`. Returns undefined before the first statement. The caller holds the `books` mutex. */
+export async function reconcile(
+  context: Context,
+  { sums }: UnwiredCash,
+  faults: string[],
+): Promise<Reconciliation | undefined> {
+  const { accounts, wires } = context
+  const money = (amount: bigint): string => amountText(context.home, amount)
+  const { first, last, balance, own } = wires.position()
+  if (!first || !last) return undefined
+  const waiting = { credits: 0n, debits: 0n }
+  for await (const amount of wires.waitingAmounts()) waiting[amount > 0n ? 'credits' : 'debits'] += amount
+  const arrears = await wires.arrears()
+  const steps = {
+    cash: -(accounts.balanceOf('cash') ?? 0n),
+    openingDifference: BigInt(first.opening) - sums.before,
+    byHand: -sums.byHand,
+    recoveries: -sums.recoveries,
+    pendingPayouts: sumOf(await wires.pendingPayouts()),
+    ownEntries: BigInt(own),
+    waitingDebits: waiting.debits,
+    losses: -sumOf(arrears),
+  }
+  const { account: iban, id: statement, closingDate: date, closing } = last.head
+  const expected = Object.values(steps).reduce((sum, step) => sum + step)
+  const unmatched = accounts.balanceOf('unmatched') ?? 0n
+  if (last.booked < last.head.wires) faults.push(`the import of statement ${statement} has not finished: repeat it`)
+  if (expected !== BigInt(balance))
+    faults.push(
+      `the books lead to ${money(expected)} on the real account, and its statements to ${money(BigInt(balance))}`,
+    )
+  if (unmatched !== waiting.credits)
+    faults.push(`the books hold ${money(unmatched)} for unmatched credits, and ${money(waiting.credits)} wait`)
+  for (const { id, reason, amount } of await wires.urgent())
+    if (reason === 'unknown_payout' && BigInt(amount) < 0n)
+      faults.push(`${id} is a payout that this store does not know: import the file of its batch`)
+  return {
+    iban,
+    statement,
+    date,
+    closingBalance: BigInt(closing),
+    steps,
+    surplus: (await surplusOf(context))!,
+    arrears: arrears.map(({ account, amount }) => ({ name: accounts.account(account)!.name, amount })),
+  }
+}

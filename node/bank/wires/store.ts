@@ -1,0 +1,261 @@
+// What the bank stores about its real account: statements, their wires, payees, batches and the operator's decisions.
+// Reads are synchronous, except lists. Changes are returned as operations, for a `WireDraft`.
+import { toLatin1 } from '../../../proto/bytes.ts'
+import { codec, column, table } from '../../common/party/table.ts'
+import type { Database, WriteOp } from '../../common/storage/database.ts'
+import type { Account } from '../accounts/account-tables.ts'
+import type { AccountId } from '../accounts/accounts.ts'
+import type { Batch, Decision, PayoutOrder, StatementHead, Wire } from './wire.ts'
+
+/** Why a wire waits. docs/reference/bank-files.md explains each. */
+export type WaitReason =
+  | 'no_reference'
+  | 'unknown_reference'
+  | 'applicant'
+  | 'sum'
+  | 'returned'
+  | 'sending_back'
+  | 'unknown_payout'
+  | 'payout_differs'
+
+export interface StoredWire extends Wire {
+  /** The statement's name and the wire's position. */
+  readonly id: string
+  /** Counts all wires from 1. */
+  readonly number: number
+  /** The payment reference in its texts; empty if there is none, or more than one. */
+  readonly paymentReference: string
+  /** Set while it waits. A waiting credit's money is in the own account `unmatched`. */
+  readonly reason?: WaitReason | undefined
+  /** The account that a credit went to. */
+  readonly account?: AccountId | undefined
+  /** The number of the last decision about it. */
+  readonly decision?: number | undefined
+}
+
+export const waitsForAccount = ({ reason }: StoredWire): boolean =>
+  reason === 'applicant' || reason === 'unknown_reference'
+
+export interface StoredPayout extends PayoutOrder {
+  readonly batch: string
+  /** Absent if a credit is sent back. */
+  readonly account?: AccountId | undefined
+  /** A statement has shown the debit. */
+  readonly isDebited?: boolean
+  readonly isCancelled?: boolean
+  readonly isReturned?: boolean
+}
+
+export const isPending = ({ isDebited, isCancelled }: StoredPayout): boolean => !isDebited && !isCancelled
+
+export interface StoredBatch extends Batch {
+  /** Empty if the batch was restored from its file. */
+  readonly name: string
+  /** The journal's last entry and the last decision that the operator has reviewed with it. */
+  readonly reviewed: { readonly entry: number; readonly decision: number }
+}
+
+/** Where a party's payouts go. It is stored under the party's name, so it outlasts a change of key. */
+export interface Payee extends Pick<Account, 'role' | 'name'> {
+  /** Empty if the party gets no more payouts. */
+  readonly iban: string
+  readonly holder: string
+  /** What a payout leaves in the account. */
+  readonly reserve: string
+  /** When it was set, in milliseconds since 1970. */
+  readonly time: number
+  /** What the operator has to see before the next payout. */
+  readonly news?: 'changed' | 'came_back' | undefined
+}
+
+/** The sums and counters of all tables. */
+export interface Position {
+  /** The first opening balance, and the journal's last entry before it was imported. */
+  readonly first?: { readonly opening: string; readonly entry: number }
+  /** The newest statement, and how many of its wires are booked. */
+  readonly last?: { readonly head: StatementHead; readonly booked: number }
+  /** The real account's balance after the last booked wire. */
+  readonly balance: string
+  /** The sum of the wires that are the operator's own, such as fees. */
+  readonly own: string
+  readonly wires: number
+  readonly decisions: number
+  readonly batches: number
+  readonly lastBatch?: string
+}
+
+const text = codec.json<string>()
+const position = table(0xd0, [], codec.json<Position>())
+/** Name of a statement → its head. */
+const statements = table(0xd1, [column.text], codec.json<StatementHead>())
+/** Hash of a statement's opening balance and its first wire → the statement's id. */
+const beginnings = table(0xd2, [column.hex(32)], text)
+const wires = table(0xd3, [column.text], codec.json<StoredWire>())
+/** Number of a waiting wire → its id and amount. */
+const waiting = table(0xd4, [column.number], codec.json<Pick<StoredWire, 'id' | 'amount'>>())
+/** Number → id, for the few waiting wires that bear on payouts. */
+const urgent = table(0xd5, [column.number], text)
+/** Payment reference, number → id of a credit that waits for its account. */
+const waitingByReference = table(0xd6, [column.terminatedText, column.number], text)
+/** Payment reference, amount → id of the newest such credit, which a reversal would undo. */
+const reversible = table(0xd7, [column.terminatedText, column.text], text)
+const payouts = table(0xd8, [column.text], codec.json<StoredPayout>())
+/** Id of a pending payout → its amount. */
+const pending = table(0xd9, [column.text], text)
+const batches = table(0xda, [column.text], codec.json<StoredBatch>())
+/** Role, name → payee. */
+const payees = table(0xdb, [column.terminatedText, column.text], codec.json<Payee>())
+/** Account → what it could not cover when the bank took money back. */
+const arrears = table(0xdc, [column.hex(32)], text)
+const decisions = table(0xdd, [column.number], codec.json<Decision>())
+
+type Source = Pick<Database, 'get' | 'has' | 'iterate'>
+
+export class WireStore {
+  readonly #source: Source
+
+  constructor(source: Source) {
+    this.#source = source
+  }
+
+  /** Returns a store whose single reads see these unwritten changes, which are keyed in Latin-1. Its lists do not. */
+  after(changes: ReadonlyMap<string, WriteOp>): WireStore {
+    const get = (key: Uint8Array): Uint8Array | undefined => {
+      const change = changes.get(toLatin1(key))
+      return change ? (change.type === 'put' ? change.value : undefined) : this.#source.get(key)
+    }
+    return new WireStore({ get, has: key => get(key) !== undefined, iterate: range => this.#source.iterate(range) })
+  }
+
+  position(): Position {
+    return position.get(this.#source, []) ?? { balance: '0', own: '0', wires: 0, decisions: 0, batches: 0 }
+  }
+
+  putPosition(now: Position): WriteOp {
+    return position.put([], now)
+  }
+
+  statement(name: string): StatementHead | undefined {
+    return statements.get(this.#source, [name])
+  }
+
+  /** Returns the id of the statement with this beginning. */
+  statementBeginning(hash: string): string | undefined {
+    return beginnings.get(this.#source, [hash])
+  }
+
+  putStatement(name: string, head: StatementHead, beginning: string | undefined): WriteOp[] {
+    return [statements.put([name], head), ...(beginning ? [beginnings.put([beginning], head.id)] : [])]
+  }
+
+  wire(id: string): StoredWire | undefined {
+    return wires.get(this.#source, [id])
+  }
+
+  /** Stores a wire, and puts it into the lists that its reason calls for. */
+  putWire(wire: StoredWire): WriteOp[] {
+    const before = this.wire(wire.id)
+    const left = (before ? listingsOf(before) : []).map(({ key }): WriteOp => ({ type: 'delete', key }))
+    return [wires.put([wire.id], wire), ...left, ...listingsOf(wire)]
+  }
+
+  /** Returns up to `limit` waiting wires after the one with a number, oldest first. */
+  async waiting(after: number, limit: number): Promise<StoredWire[]> {
+    return (await waiting.list(this.#source, { from: [after + 1], limit })).map(({ value }) => this.wire(value.id)!)
+  }
+
+  async *waitingAmounts(): AsyncGenerator<bigint> {
+    for await (const { value } of waiting.scan(this.#source)) yield BigInt(value.amount)
+  }
+
+  /** Returns the waiting debits, the credits to send back, and the credits that name an unknown payout, oldest first. */
+  async urgent(): Promise<StoredWire[]> {
+    return (await urgent.list(this.#source)).map(({ value }) => this.wire(value)!)
+  }
+
+  /** Returns the credits that wait for the account of a payment reference, oldest first. */
+  async waitingUnder(reference: string): Promise<StoredWire[]> {
+    return (await waitingByReference.list(this.#source, { under: [reference] })).map(({ value }) => this.wire(value)!)
+  }
+
+  reversible(reference: string, amount: bigint): StoredWire | undefined {
+    const id = reversible.get(this.#source, [reference, String(amount)])
+    return id === undefined ? undefined : this.wire(id)
+  }
+
+  putReversible({ id, paymentReference, amount }: StoredWire, isReversible: boolean): WriteOp {
+    return isReversible ? reversible.put([paymentReference, amount], id) : reversible.delete([paymentReference, amount])
+  }
+
+  payout(id: string): StoredPayout | undefined {
+    return payouts.get(this.#source, [id])
+  }
+
+  /** Returns the payout with this id, or those of the batch with this id; undefined if there is neither. */
+  payoutsOf(id: string): StoredPayout[] | undefined {
+    const payout = this.payout(id)
+    return payout ? [payout] : this.batch(id)?.payouts.map(order => this.payout(order.id)!)
+  }
+
+  async pendingPayouts(): Promise<StoredPayout[]> {
+    return (await pending.list(this.#source)).map(({ key: [id] }) => this.payout(id)!)
+  }
+
+  putPayout(payout: StoredPayout): WriteOp[] {
+    const { id, amount } = payout
+    return [payouts.put([id], payout), isPending(payout) ? pending.put([id], amount) : pending.delete([id])]
+  }
+
+  batch(id: string): StoredBatch | undefined {
+    return batches.get(this.#source, [id])
+  }
+
+  putBatch(batch: StoredBatch): WriteOp {
+    return batches.put([batch.id], batch)
+  }
+
+  payee({ role, name }: Pick<Account, 'role' | 'name'>): Payee | undefined {
+    return payees.get(this.#source, [role, name])
+  }
+
+  async payees(): Promise<Payee[]> {
+    return (await payees.list(this.#source)).map(({ value }) => value)
+  }
+
+  putPayee(payee: Payee): WriteOp {
+    return payees.put([payee.role, payee.name], payee)
+  }
+
+  arrearsOf(account: AccountId): bigint {
+    return BigInt(arrears.get(this.#source, [account]) ?? 0)
+  }
+
+  async arrears(): Promise<{ account: AccountId; amount: bigint }[]> {
+    return (await arrears.list(this.#source)).map(({ key: [account], value }) => ({ account, amount: BigInt(value) }))
+  }
+
+  putArrears(account: AccountId, amount: bigint): WriteOp {
+    return amount > 0n ? arrears.put([account], String(amount)) : arrears.delete([account])
+  }
+
+  decision(number: number): Decision | undefined {
+    return decisions.get(this.#source, [number])
+  }
+
+  async decisionsAfter(number: number): Promise<Decision[]> {
+    return (await decisions.list(this.#source, { from: [number + 1] })).map(({ value }) => value)
+  }
+
+  putDecision(decision: Decision): WriteOp {
+    return decisions.put([decision.number], decision)
+  }
+}
+
+function listingsOf(wire: StoredWire): WriteOp[] {
+  const { id, number, amount, reason, paymentReference } = wire
+  if (!reason) return []
+  const listed = waiting.put([number], { id, amount })
+  if (waitsForAccount(wire)) return [listed, waitingByReference.put([paymentReference, number], id)]
+  const isUrgent = BigInt(amount) < 0n || reason === 'sending_back' || reason === 'unknown_payout'
+  return isUrgent ? [listed, urgent.put([number], id)] : [listed]
+}
