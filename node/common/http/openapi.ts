@@ -68,7 +68,7 @@ async function documentOf(title: string, routes: RouteOptions[]): Promise<object
     config,
     schema = config?.description ?? processRoutes[`${method} ${url}`] ?? {},
   } of routes) {
-    if (method === 'HEAD') continue
+    if (method === 'HEAD' || method === 'OPTIONS') continue
     described.route({ method, url, schema: operationOf(schema, config?.access ?? ['self']), handler: () => {} })
   }
   await described.ready()

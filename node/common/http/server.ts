@@ -9,6 +9,7 @@ import { ownFaults, toMupibError } from '../runtime/errors.ts'
 import { removeRunFile, writeRunFile } from '../runtime/run-file.ts'
 import { shutDown } from '../runtime/shut-down.ts'
 import { withResolvers } from '../runtime/with-resolvers.ts'
+import { allowWalletPages } from './cors.ts'
 import { boundConnections, httpServerOptions } from './http-server.ts'
 import type { CertificateChecks, Identity } from './identity.ts'
 import { type HttpAddress, listenAsService, listenAt } from './listening.ts'
@@ -103,6 +104,8 @@ export function createServer({ identity, checks }: ServerOptions): FastifyInstan
   server.setReplySerializer(payload => toJson(payload))
   // schemas of replies are only documentation; otherwise each start would compile serializers that nothing calls
   server.setSerializerCompiler(() => toJson)
+  // a wallet in a browser pays through paywalls, and calls no till
+  if (identity.certificate.role !== 'vendor') allowWalletPages(server)
   server.addHook('onRequest', (request, reply) => admission.admit(request, reply))
   const noteFailure = (error: unknown, request: FastifyRequest): ReturnType<typeof requestError> => {
     const { status, failure } = requestError(error)

@@ -13,7 +13,7 @@ import { type Role, roles } from '../../../proto/records.ts'
 import type { CertificateChecks, Identity } from './identity.ts'
 import { codeOf, type SharedKey, sharedKey } from './shared-key.ts'
 
-const signedHeaders = {
+export const signedHeaders = {
   certificate: 'mupib-certificate',
   to: 'mupib-to',
   time: 'mupib-time',

@@ -1,7 +1,9 @@
 // A standby: follows a bank's or an auditor's store in PostgreSQL, and takes over when the owner's lease runs out.
 // It signs nothing, so no caller can take one of its replies for the party's word.
+
 import Fastify, { type FastifyInstance } from 'fastify'
 import { MupibError } from '../../../proto/errors.ts'
+import { allowWalletPagesAtStandby } from '../http/cors.ts'
 import { standbyHeader } from '../http/failover.ts'
 import { boundConnections, httpServerOptions } from '../http/http-server.ts'
 import { runService } from '../http/server.ts'
@@ -65,6 +67,7 @@ class Standby {
     const server = Fastify(httpServerOptions)
     boundConnections(server.server)
     const error = new MupibError('unreachable', `this is a standby of ${home.name}`).toJSON()
+    allowWalletPagesAtStandby(server)
     server.addHook('onRequest', async (request, reply) => {
       reply.header(standbyHeader, 'yes')
       if (request.is404) return reply.status(503).send({ error })
