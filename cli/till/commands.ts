@@ -60,12 +60,15 @@ function addPaywall(vendor: Command): void {
       .option('--max-body <bytes>', 'the longest body of a paid request (default: 8 MiB)', wholeNumber(0))
       .option('--trust-proxy', 'believe X-Forwarded-Host and -Proto, which a proxy in front must then set')
       .option('--cors <origin>', 'an origin whose pages may call priced routes; repeat it for more', collect)
+      .option('--wallet <url>', "a wallet's page (mupib user page), at which people pay for the routes of --pass")
+      .option('--pass <route=seconds>', 'a route of --price that a payment opens in a browser for so long', collect)
       .option('--tls-cert <file>', 'certificate for HTTPS in PEM; SIGHUP reads it again')
       .option('--tls-key <file>', 'its private key in PEM'),
   )
     .examples(
       "mupib vendor paywall --vendor shop --upstream http://127.0.0.1:3000 --port 8402 --price 'GET /api/*=2'",
       "mupib vendor paywall --vendor shop --upstream http://127.0.0.1:3000 --port 8402 --price 'POST /ask=0.25EUR' --settle-first 'POST /ask'",
+      "mupib vendor paywall --vendor shop --upstream http://127.0.0.1:3000 --port 8402 --price 'GET /articles/:id/*=2' --pass 'GET /articles/:id/*=86400' --wallet https://wallet.example.com/",
     )
     .does(async (output, options: ProxyOptions) => {
       const { servePaywall } = await import('./paywall.ts')

@@ -28,6 +28,9 @@ export interface ProxyOptions {
   readonly price: readonly string[]
   /** Routes among those of `price`. */
   readonly settleFirst?: readonly string[]
+  /** Each is `ROUTE=SECONDS`, for a route among those of `price`. */
+  readonly pass?: readonly string[]
+  readonly wallet?: string
   readonly timeout?: number
   readonly maxBody?: number
   readonly trustProxy?: boolean
@@ -39,21 +42,35 @@ export interface ProxyOptions {
 /** How long calls that have begun may go on after Ctrl-C, in milliseconds. */
 const drainMs = 5_000
 
-/** Throws `usage`. */
-function pricesOf({ price, settleFirst = [] }: ProxyOptions): Prices {
-  const prices = new Map<string, { price: string; settleFirst: boolean }>()
-  for (const text of price) {
-    const [, route, amount] = /^\s*(.*\S)\s*=\s*([^=]+?)\s*$/.exec(text) ?? []
-    if (!route || !amount)
-      throw new MupibError('usage', `"${text}" is not ROUTE=PRICE`, { hint: "such as --price 'GET /api/*=2'" })
-    if (prices.has(route)) throw new MupibError('usage', `"${route}" has two prices`)
-    prices.set(route, { price: amount, settleFirst: settleFirst.includes(route) })
+/** Reads the values of a flag by their routes. Throws `usage`. */
+function byRoute(texts: readonly string[], flag: string, value: string, example: string): Map<string, string> {
+  const values = new Map<string, string>()
+  for (const text of texts) {
+    const [, route, given] = /^\s*(.*\S)\s*=\s*([^=]+?)\s*$/.exec(text) ?? []
+    if (!route || !given)
+      throw new MupibError('usage', `"${text}" is not ROUTE=${value}`, { hint: `such as ${flag} '${example}'` })
+    if (values.has(route))
+      throw new MupibError('usage', `"${route}" has two ${flag === '--price' ? 'prices' : 'passes'}`)
+    values.set(route, given)
   }
-  const unknown = settleFirst.find(route => !prices.has(route))
-  if (unknown === undefined) return Object.fromEntries(prices)
-  throw new MupibError('usage', `--settle-first names "${unknown}", which has no price`, {
-    hint: 'write the route as in --price',
-  })
+  return values
+}
+
+/** Throws `usage`. */
+function pricesOf({ price, settleFirst = [], pass = [] }: ProxyOptions): Prices {
+  const prices = byRoute(price, '--price', 'PRICE', 'GET /api/*=2')
+  const passes = byRoute(pass, '--pass', 'SECONDS', 'GET /articles/:id/*=86400')
+  for (const [flag, routes] of Object.entries({ '--settle-first': settleFirst, '--pass': [...passes.keys()] })) {
+    const unknown = routes.find(route => !prices.has(route))
+    if (unknown !== undefined)
+      throw new MupibError('usage', `${flag} names "${unknown}", which has no price`, {
+        hint: 'write the route as in --price',
+      })
+  }
+  const passOf = (route: string) => passes.has(route) && { passSeconds: Number(passes.get(route)) }
+  return Object.fromEntries(
+    [...prices].map(([route, price]) => [route, { price, settleFirst: settleFirst.includes(route), ...passOf(route) }]),
+  )
 }
 
 function tlsOf({ tlsCert: cert, tlsKey: key }: ProxyOptions): TlsFiles | undefined {
@@ -102,8 +119,8 @@ export async function servePaywall(output: Output, options: ProxyOptions): Promi
   )
   process.once('SIGINT', stop).once('SIGTERM', stop)
   try {
-    const { timeout: timeoutSeconds, maxBody: requestBytesMax, trustProxy, cors } = options
-    const wall = paywall(till, prices, { timeoutSeconds, requestBytesMax, trustProxy, cors })
+    const { timeout: timeoutSeconds, maxBody: requestBytesMax, trustProxy, cors, wallet } = options
+    const wall = paywall(till, prices, { timeoutSeconds, requestBytesMax, trustProxy, cors, wallet })
     const log: ServerLog = { info: (_, text) => output.progress(text), warn: (_, text) => warn(text) }
     const { url, close } = await listen(proxyTo(upstream, wall, warn, { trustProxy }), options, tls, log)
     output.progress(`the paywall of ${till.name} answers at ${url} for ${upstream.href}; Ctrl-C stops it`)

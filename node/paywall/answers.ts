@@ -13,6 +13,8 @@ export interface Demand extends Ask {
   readonly method: string
   readonly url: string
   readonly isBrowser: boolean
+  /** Where a person can pay for it in the browser. */
+  readonly payLink?: string | undefined
 }
 
 function answer(status: number, type: string, text: string, more: StoredResponse['headers']): StoredResponse {
@@ -36,11 +38,11 @@ function termsHeader(seller: Seller, demand: Demand, error?: string): Record<str
 
 /** Returns the answer to a request without a payment. */
 export function unpaidAnswer(seller: Seller, demand: Demand): StoredResponse {
-  const { price, url, method, isBrowser } = demand
+  const { price, url, method, isBrowser, payLink } = demand
   const vendor = seller.home.name
   const terms = termsHeader(seller, demand)
   if (isBrowser) {
-    const page = paymentPage({ vendor, method, url, price, priceText: seller.format(price) })
+    const page = paymentPage({ vendor, method, url, price, priceText: seller.format(price), payLink })
     const policy = { 'content-security-policy': "default-src 'none'; style-src 'unsafe-inline'" }
     return answer(402, 'text/html', page, { ...terms, ...policy })
   }
@@ -54,12 +56,18 @@ export const outcomeHeader = (seller: Seller, ...of: Parameters<Seller['paymentR
   [headerNames.response]: encodeHeader(seller.paymentResponseOf(...of)),
 })
 
-/** Returns the headers to add to a paid response. It is marked private, or a shared cache would give it to others. */
-export function paidHeaders(seller: Seller, call: Call, outcome: Outcome, cacheControl: unknown) {
+/** Returns a response's `Cache-Control`, marked private. A shared cache would otherwise give it to those who have not paid. */
+export function privateHeader(cacheControl: unknown): Record<string, string> {
   const directives = String(cacheControl ?? '').match(/(?:[^\s,"]|"[^"]*")+/g) ?? []
   const kept = directives.filter(directive => !/^(public|private|s-maxage)(=|$)/i.test(directive))
-  return { ...outcomeHeader(seller, call, outcome), 'cache-control': ['private', ...kept].join(', ') }
+  return { 'cache-control': ['private', ...kept].join(', ') }
 }
+
+/** Returns the headers to add to a paid response. */
+export const paidHeaders = (seller: Seller, call: Call, outcome: Outcome, cacheControl: unknown) => ({
+  ...outcomeHeader(seller, call, outcome),
+  ...privateHeader(cacheControl),
+})
 
 /** Returns the answer to a request with a payment, if the handler has not run for this request or its response stays back. */
 export function outcomeAnswer(

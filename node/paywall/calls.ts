@@ -18,6 +18,7 @@ import { stoppedError } from '../common/runtime/mutex.ts'
 import { atMost } from '../common/runtime/timers.ts'
 import { withResolvers } from '../common/runtime/with-resolvers.ts'
 import type { SaleAnswer } from '../till/json.ts'
+import type { Sale } from '../till/store.ts'
 import type { CallSupport } from '../till/till.ts'
 import { CallStore, type Marker, type StoredResponse } from './call-store.ts'
 
@@ -27,6 +28,8 @@ export interface Ask {
   readonly price: bigint
   readonly timeoutSeconds: number
   readonly settlesFirst: boolean
+  /** Set if the payment also opens a page in a browser (passes.ts). */
+  readonly passSeconds?: number | undefined
   /** Whether the request is closed or answered already. A handler could then no longer read its body, or respond. */
   readonly hasLeft?: () => boolean
 }
@@ -140,6 +143,12 @@ export class Calls {
     if (call.payment.details.price !== price) return 'wrong_price'
     if (this.#till.sales.find(call.digest)) return undefined
     return this.#till.sales.checkCall(call.digest, call).then(() => undefined, reasonOf)
+  }
+
+  /** Returns the sale of a call if it is delivered, and `secret` is the hash of its buyer's secret. */
+  deliveredWith(digest: Digest, secret: Digest): Sale | undefined {
+    const sale = this.store.marker(digest)?.secret === secret ? this.#till.sales.find(digest) : undefined
+    return sale?.state === 'delivered' ? sale : undefined
   }
 
   /** Presents a payment that `refusalOf` has passed, and waits a while for the verdict. Throws if the result is unknown. */

@@ -7,6 +7,8 @@ interface Shown {
   readonly price: bigint
   /** The price for people. */
   readonly priceText: string
+  /** The wallet's page for this purchase, if the route has passes. */
+  readonly payLink?: string | undefined
 }
 
 const escaped = (text: string): string => text.replace(/[&<>"']/g, char => `&#${char.charCodeAt(0)};`)
@@ -14,8 +16,13 @@ const escaped = (text: string): string => text.replace(/[&<>"']/g, char => `&#${
 /** Quotes a word for a shell, because people paste the page's command and a link may come from anybody. */
 const quoted = (word: string): string => `'${word.replaceAll("'", "'\\''")}'`
 
-export function paymentPage({ vendor, method, url, price, priceText }: Shown): string {
+export function paymentPage({ vendor, method, url, price, priceText, payLink }: Shown): string {
   const command = `mupib fetch ${method === 'GET' ? '' : `-X ${method} `}${quoted(url)} --max-price ${price}`
+  // The wallet pays without asking only if it sees that the reader comes from this site.
+  const link = payLink && `<a href="${escaped(payLink)}" referrerpolicy="origin">Pay ${escaped(priceText)}</a>`
+  const waysToPay = link
+    ? `${link}\n<p>Or with a mupib wallet in a terminal`
+    : 'A browser cannot pay this by itself. With a mupib wallet'
   return `<!doctype html>
 <html lang="en">
 <meta charset="utf-8">
@@ -29,6 +36,7 @@ export function paymentPage({ vendor, method, url, price, priceText }: Shown): s
   dd { margin: 0 }
   dd, pre { overflow-wrap: anywhere }
   pre { white-space: pre-wrap; background: #8882; padding: 1rem; border-radius: .4rem }
+  a { display: inline-block; padding: .7rem 2rem; border-radius: .5rem; background: #00727a; color: #fff; font-weight: 600; text-decoration: none }
 </style>
 <main>
 <h1>Payment required</h1>
@@ -37,7 +45,7 @@ export function paymentPage({ vendor, method, url, price, priceText }: Shown): s
 <dt>For<dd>${escaped(`${method} ${url}`)}
 <dt>Seller<dd>${escaped(vendor)}
 </dl>
-<p>A browser cannot pay this by itself. With a mupib wallet, run:
+<p>${waysToPay}, run:
 <pre>${escaped(command)}</pre>
 <p>Programs find the terms in the header PAYMENT-REQUIRED, as x402 version 2 defines it.
 </main>

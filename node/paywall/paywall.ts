@@ -1,18 +1,31 @@
 // `paywall`: middleware that asks for a payment before a handler runs. calls.ts has the rules; this file is their HTTP.
 
 import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from 'node:http'
+import { toHex } from '../../proto/bytes.ts'
 import { MupibError, transientCodes } from '../../proto/errors.ts'
 import { headerNames, readPaymentSignature } from '../../proto/x402/headers.ts'
 import { itemOf } from '../../proto/x402/item.ts'
+import { splitOffPass } from '../../proto/x402/pass.ts'
 import { readPayload } from '../../proto/x402/payload.ts'
 import { toMupibError } from '../common/runtime/errors.ts'
-import { type Demand, errorAnswer, outcomeAnswer, outcomeHeader, paidHeaders, unpaidAnswer } from './answers.ts'
+import { atMost } from '../common/runtime/timers.ts'
+import type { Sale } from '../till/store.ts'
+import {
+  type Demand,
+  errorAnswer,
+  outcomeAnswer,
+  outcomeHeader,
+  paidHeaders,
+  privateHeader,
+  unpaidAnswer,
+} from './answers.ts'
 import type { StoredResponse } from './call-store.ts'
 import { type Call, type Outcome, reasonOf } from './calls.ts'
 import { Cors } from './cors.ts'
 import { HeldResponse } from './held-response.ts'
 import { originForClient } from './origin.ts'
-import { splitTarget } from './paths.ts'
+import { type Page, Passes, pageDepthOf, pageOf } from './passes.ts'
+import { splitTarget, withoutEmpty } from './paths.ts'
 import { peekBody } from './request-body.ts'
 import { Routes } from './routes.ts'
 import { type Seller, sellerOf } from './seller.ts'
@@ -26,6 +39,15 @@ interface Route {
   readonly price: bigint | PriceFunction<unknown>
   readonly timeoutSeconds: number
   readonly settlesFirst: boolean
+  /** Set if people can pay for the route in a browser. */
+  readonly pass: { readonly seconds: number; readonly depth: number | undefined } | undefined
+}
+
+/** A request with a price. It has a page if a pass could open it. */
+interface PricedRequest extends Demand {
+  readonly page?: Page
+  /** The pass in its query. */
+  readonly brought?: string | undefined
 }
 
 /** One request on its way through the paywall. */
@@ -36,6 +58,8 @@ interface Exchange {
   readonly request: IncomingMessage & { readonly originalUrl?: string }
   readonly response: ServerResponse
   readonly next: () => unknown
+  /** The rules for other origins that hold for this request, if any. */
+  cors?: Cors | undefined
   /** Set once the handler runs. */
   held?: HeldResponse
 }
@@ -79,6 +103,9 @@ function aboutRoute(name: string, error: unknown): MupibError {
   return new MupibError(code, `${name}: ${message}`, hint ? { hint } : {})
 }
 
+const brokenError = (): MupibError =>
+  new MupibError('unreachable', 'the handler has failed before its response was whole')
+
 class Wall {
   readonly #seller: Seller
   readonly #routes: Routes<Route>
@@ -86,6 +113,7 @@ class Wall {
   readonly #responseBytesMax: number
   readonly #trustsProxy: boolean
   readonly #cors: Cors | undefined
+  readonly #passes: Passes | undefined
 
   constructor(seller: Seller, prices: Prices<unknown>, options: PaywallOptions) {
     this.#seller = seller
@@ -96,12 +124,14 @@ class Wall {
     this.#responseBytesMax = responseBytesMax
     this.#trustsProxy = options.trustProxy === true
     this.#cors = options.cors === undefined ? undefined : new Cors(options.cors)
+    this.#passes = options.wallet === undefined ? undefined : new Passes(seller, options.wallet)
     const routes = Object.entries(prices).map(([name, entry]): [string, Route] => {
       const priced = typeof entry === 'object' && entry !== null ? entry : { price: entry }
       try {
         const price = typeof priced.price === 'function' ? priced.price : seller.amountOf(priced.price)
         const timeoutSeconds = seller.timeoutOf(priced.timeoutSeconds ?? options.timeoutSeconds)
-        return [name, { name, price, timeoutSeconds, settlesFirst: priced.settleFirst === true }]
+        const pass = this.#passOf(name, priced.passSeconds)
+        return [name, { name, price, timeoutSeconds, settlesFirst: priced.settleFirst === true, pass }]
       } catch (error) {
         throw aboutRoute(name, error)
       }
@@ -109,14 +139,30 @@ class Wall {
     this.#routes = new Routes(routes)
   }
 
+  /** Throws `bad_input`. */
+  #passOf(route: string, seconds: number | undefined): Route['pass'] {
+    if (seconds === undefined) return undefined
+    if (!this.#passes)
+      throw new MupibError('bad_input', 'passes need a wallet', {
+        hint: 'name its page with the option wallet (--wallet)',
+      })
+    if (!/^(GET\s|\*\s|\/)/i.test(route.trim())) throw new MupibError('bad_input', 'passes are only for GET')
+    this.#passes.checkSeconds(seconds)
+    return { seconds, depth: pageDepthOf(route) }
+  }
+
   /**
    * Throws `ambiguous_path`. Below a mount path, a route may be written with or without it. With `cors`, a preflight has the
-   * route of the request that it asks about, if that one has a price.
+   * route of the request that it asks about, if that one has a price. So has the wallet's for a route with passes.
    */
-  routeOf({ request }: Exchange): Route | undefined {
+  routeOf(exchange: Exchange): Route | undefined {
+    const { request } = exchange
     const { method = 'GET', url = '/', originalUrl = url } = request
     const paths = (url === originalUrl ? [url] : [originalUrl, url]).map(target => splitTarget(target).path)
-    const askedMethod = this.#cors?.methodAskedBy(request)
+    exchange.cors = this.#cors
+    if (this.#passes?.isFromWallet(request) && this.#routes.find('GET', ...paths)?.pass)
+      exchange.cors = this.#passes.cors
+    const askedMethod = exchange.cors?.methodAskedBy(request)
     const asked = askedMethod ? this.#routes.find(askedMethod, ...paths) : undefined
     return asked && asked.price !== 0n ? asked : this.#routes.find(method, ...paths)
   }
@@ -125,14 +171,14 @@ class Wall {
   async charge(exchange: Exchange, route: Route): Promise<StoredResponse | undefined> {
     const seller = this.#seller
     const { request, response } = exchange
-    if (this.#cors?.methodAskedBy(request)) return this.#cors.preflightAnswer(request)
+    if (exchange.cors?.methodAskedBy(request)) return exchange.cors.preflightAnswer(request)
     const demand = await this.#demandOf(exchange, route)
     if (demand.price === 0n) {
       setHeaders(response, this.#corsHeaders(exchange))
       return void (await exchange.next())
     }
     const header = request.headers[headerNames.signature]
-    if (header === undefined) return unpaidAnswer(seller, demand)
+    if (header === undefined) return this.#withoutPayment(exchange, demand)
     let call: Call
     try {
       const { network } = seller.home
@@ -140,12 +186,43 @@ class Wall {
     } catch (error) {
       return outcomeAnswer(seller, demand, undefined, { kind: 'refused', reason: reasonOf(error) })
     }
-    const outcome = await seller.calls.serve(call, demand, () => this.#run(exchange, call).produced)
+    const outcome = await seller.calls.serve(call, demand, () => this.#run(exchange, call.digest, call).produced)
     if (!exchange.held) return outcomeAnswer(seller, demand, call, outcome)
     return this.#afterHandler(exchange, exchange.held, demand, call, outcome)
   }
 
-  async #demandOf({ given, request, response }: Exchange, route: Route): Promise<Demand> {
+  /** Serves a request that has a pass, or else asks for a payment. */
+  async #withoutPayment(exchange: Exchange, demand: PricedRequest): Promise<StoredResponse | undefined> {
+    const { page, brought, url } = demand
+    const passes = this.#passes
+    if (!page || !passes) return unpaidAnswer(this.#seller, demand)
+    const sale = brought === undefined && passes.saleInCookies(exchange.request, page)
+    if (sale) return this.#runUnderPass(exchange, demand, sale)
+    const redirect = brought && passes.admit(exchange.request, brought, page, url)
+    return redirect || unpaidAnswer(this.#seller, { ...demand, payLink: passes.linkToPay(url) })
+  }
+
+  /** Holds the response back until its head is written, so that no handler can make it public. */
+  async #runUnderPass(exchange: Exchange, demand: Demand, sale: Sale): Promise<StoredResponse | undefined> {
+    const held = this.#run(exchange, sale.digest, sale.given, 0)
+    if (!(await atMost(1_000 * demand.timeoutSeconds, held.produced)))
+      return errorAnswer(504, new MupibError('timeout', 'the response was not ready in time'))
+    if (held.brokenWith) return errorAnswer(held.brokenWith, brokenError())
+    held.release({ ...privateHeader(exchange.response.getHeader('cache-control')), ...this.#corsHeaders(exchange) })
+    return undefined
+  }
+
+  /** Returns how many segments of a request's path name its page. Those of a mount path come before the route's own. */
+  #pageDepthOf({ url = '/', originalUrl = url }: Exchange['request'], route: Route): number | undefined {
+    const depth = route.pass?.depth
+    const [whole, below] = [splitTarget(originalUrl).path, splitTarget(url).path]
+    if (depth === undefined || whole === below || this.#routes.find('GET', below) !== route) return depth
+    const [mounted, own] = [whole, below].map(path => withoutEmpty(path.split('/')).length) as [number, number]
+    // An application that has rewritten the URL in another way gets a pass for each single URL.
+    return whole.endsWith(below) ? depth + mounted - own : undefined
+  }
+
+  async #demandOf({ given, request, response }: Exchange, route: Route): Promise<PricedRequest> {
     const { method = 'GET', headers, socket } = request
     const body = await peekBody(request, this.#requestBytesMax)
     let { price } = route
@@ -162,20 +239,34 @@ class Wall {
     const url = `${scheme}://${host}${path}${query}`
     const hasLeft = (): boolean => socket.destroyed || response.headersSent
     const isBrowser = headers.accept?.includes('text/html') ?? false
-    return { ...route, price, item: itemOf({ method, url, path, body }), method, url, isBrowser, hasLeft }
+    const demand = { ...route, price, item: itemOf({ method, url, path, body }), method, url, isBrowser, hasLeft }
+    if (!route.pass || (method !== 'GET' && method !== 'HEAD')) return demand
+    const plain = splitOffPass(url)
+    const passSeconds = route.pass.seconds
+    const named = pageOf(
+      { origin: `${scheme}://${host}`, path, url: plain.url, body },
+      this.#pageDepthOf(request, route),
+    )
+    const page = { ...named, passSeconds, priceMin: typeof route.price === 'function' ? price : 0n }
+    return { ...demand, ...plain, page, ...(method === 'GET' && { item: page.item, passSeconds }) }
   }
 
   /** Starts the handler, with its response held back. */
-  #run(exchange: Exchange, call: Call): HeldResponse {
-    const held = new HeldResponse(exchange.response, this.#responseBytesMax)
+  #run(exchange: Exchange, digest: string, paid: Sale['given'], bytesMax = this.#responseBytesMax): HeldResponse {
+    const held = new HeldResponse(exchange.response, bytesMax)
     exchange.held = held
-    const price = Number(call.payment.details.price)
-    const payment: CallInfo = { payment: call.digest, user: call.user, price, signal: held.signal }
+    const { holder, details } = paid.payment
+    const payment: CallInfo = {
+      payment: digest,
+      user: toHex(holder),
+      price: Number(details.price),
+      signal: held.signal,
+    }
     for (const request of [exchange.given, exchange.request]) Object.assign(request, { payment })
     const run = async (): Promise<unknown> => exchange.next()
     run().catch(error => {
       held.break(500)
-      this.#seller.warn(`the handler of ${call.payment.details.item} has thrown`, error)
+      this.#seller.warn(`the handler of ${details.item} has thrown`, error)
     })
     return held
   }
@@ -189,17 +280,14 @@ class Wall {
       return errorAnswer(504, error, outcomeHeader(seller, call, outcome))
     }
     if (outcome.kind !== 'paid' && failure !== 'handler_failed') return outcomeAnswer(seller, demand, call, outcome)
-    if (held.brokenWith) {
-      const error = new MupibError('unreachable', 'the handler has failed before its response was whole')
-      return errorAnswer(held.brokenWith, error, outcomeHeader(seller, call, outcome))
-    }
+    if (held.brokenWith) return errorAnswer(held.brokenWith, brokenError(), outcomeHeader(seller, call, outcome))
     const cacheControl = exchange.response.getHeader('cache-control')
     held.release({ ...paidHeaders(seller, call, outcome, cacheControl), ...this.#corsHeaders(exchange) })
     return undefined
   }
 
-  #corsHeaders({ request, response }: Exchange, own: StoredResponse['headers'] = {}): Record<string, string> {
-    return this.#cors?.headersFor(request, { ...response.getHeaders(), ...own }) ?? {}
+  #corsHeaders({ request, response, cors }: Exchange, own: StoredResponse['headers'] = {}): Record<string, string> {
+    return cors?.headersFor(request, { ...response.getHeaders(), ...own }) ?? {}
   }
 
   /** Sends an answer in the handler's place. */

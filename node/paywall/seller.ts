@@ -12,6 +12,7 @@ import {
   requirementsOf,
   type Terms,
 } from '../../proto/x402/headers.ts'
+import { withPassSeconds } from '../../proto/x402/pass.ts'
 import { headerTokensMax } from '../../proto/x402/payload.ts'
 import { currencyOf } from '../common/party/currency.ts'
 import type { TillHome } from '../till/home.ts'
@@ -98,7 +99,8 @@ export class Seller {
   }
 
   requirementsOf(ask: Ask): Requirements {
-    return requirementsOf(this.home.network, { ...ask, ...this.vendorTerms })
+    const requirements = requirementsOf(this.home.network, { ...ask, ...this.vendorTerms })
+    return ask.passSeconds ? withPassSeconds(requirements, ask.passSeconds) : requirements
   }
 
   /** Returns the content of PAYMENT-RESPONSE. Without a call, the payment could not be read. */

@@ -116,6 +116,11 @@ export interface PricedRoute<Request> {
   readonly price: Price | PriceFunction<Request>
   /** Presents the payment before the handler runs. No work is wasted on a bad payment, but a failure is charged. */
   readonly settleFirst?: boolean
+  /**
+   * Lets people pay in a browser, at the paywall's `wallet`. For so many seconds, one payment opens the page to GET and
+   * HEAD, and the handler runs each time. On a route such as `/articles/:id/*`, a page is all that has one id.
+   */
+  readonly passSeconds?: number
   /** Replaces the paywall's own. */
   readonly timeoutSeconds?: number
 }
@@ -145,6 +150,8 @@ export interface PaywallOptions {
   readonly trustProxy?: boolean | undefined
   /** Origins whose pages may call priced routes, such as `https://app.example.com`, or `*` for all. */
   readonly cors?: string | readonly string[] | undefined
+  /** The address of a wallet's page (`mupib user page`). The 402 page of a route with `passSeconds` links to it. */
+  readonly wallet?: string | undefined
 }
 
 /**

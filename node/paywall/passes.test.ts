@@ -1,0 +1,161 @@
+import { get } from 'node:http'
+import { text } from 'node:stream/consumers'
+import express from 'express'
+import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest'
+import { headerNames, readPaymentRequired, readPaymentSignature, termsOf } from '../../proto/x402/headers.ts'
+import { isItemFor, passSecondsOf, passText, urlWithPass } from '../../proto/x402/pass.ts'
+import { readPayload } from '../../proto/x402/payload.ts'
+import { paywall } from './paywall.ts'
+import { proxyTo } from './proxy.ts'
+import { paymentOf, Shop } from './testing/shop.ts'
+
+const wallet = 'https://wallet.example/'
+const passSeconds = 600
+let shop: Shop
+let till
+let wall
+let site: string
+let network
+
+function handler(request, response) {
+  const status = request.url.includes('missing') ? 404 : 200
+  response.writeHead(status, { 'cache-control': 'public, s-maxage=60, max-age=5', 'cdn-cache-control': 'max-age=60' })
+  response.end(`${request.url} for ${request.payment?.payment ?? request.headers['mupib-payment']}`)
+}
+
+beforeAll(async () => {
+  shop = await Shop.start(100)
+  network = shop.world.net.ledger.network
+  till = (await shop.till('kiosk')).till
+  const prices = {
+    '/articles/:id/*': { price: 2, passSeconds },
+    'GET /articles/:id/video': 3,
+    'GET /story': { price: 1, passSeconds },
+    'GET /map': { price: request => Number(request.headers['x-zoom'] ?? 1), passSeconds },
+    'GET /api': 1,
+  }
+  wall = paywall(till, prices, { wallet })
+  site = await shop.listen((request, response) => wall(request, response, () => handler(request, response)))
+})
+afterAll(() => shop.world.close())
+afterEach(() => vi.useRealTimers())
+
+async function buy(url) {
+  const paid = await shop.prepare(url)
+  const payment = paymentOf(await paid.send()).transaction
+  const pass = { payment, secret: readPayload(readPaymentSignature(paid.header, network), network).secret }
+  const back = await fetch(urlWithPass(url, pass), { redirect: 'manual' })
+  return { pass, back, cookie: back.headers.getSetCookie()[0]?.split(';')[0] }
+}
+
+/** Sends a path as it is written. The pass goes under the cookie's name that the path's own page has. */
+async function statusOf(path, pass, origin = site) {
+  const ask = (path, headers = {}) =>
+    new Promise(resolve => get(origin, { path, headers }, reply => text(reply).then(() => resolve(reply))))
+  const required = (await ask(path)).headers[headerNames.required]
+  const name = required ? termsOf(readPaymentRequired(required, network)).item.slice(-12) : ''
+  return (await ask(path, { cookie: `mupib-pass-${name}=${passText(pass)}` })).statusCode
+}
+
+describe('a pass (PW6)', () => {
+  it('is offered with a link to the wallet, on terms that name the page', async () => {
+    const url = `${site}/articles/1/part?a="<b>`
+    const unpaid = await fetch(url, { headers: { accept: 'text/html' } })
+    const accepted = readPaymentRequired(unpaid.headers.get(headerNames.required), network)
+    expect(await unpaid.text()).toContain(`href="${wallet}#pay=${encodeURIComponent(new URL(url).href)}"`)
+    expect(passSecondsOf(accepted)).toBe(passSeconds)
+    const urls = [url, `${site}/articles/1`, `${site}/articles/10`, 'https://other.example/articles/1']
+    expect(urls.map(each => isItemFor(termsOf(accepted).item, new URL(each)))).toEqual([true, true, false, false])
+    expect(await (await fetch(`${site}/api`, { headers: { accept: 'text/html' } })).text()).not.toContain('href')
+  })
+
+  it('moves into a cookie, and opens the page privately, with its payment', async () => {
+    const { pass, back, cookie } = await buy(`${site}/articles/2/?from=mail`)
+    expect([back.status, back.headers.get('location')]).toEqual([303, `${site}/articles/2/?from=mail`])
+    expect(back.headers.get('set-cookie')).toMatch(/Max-Age=(600|5\d\d); Path=\/articles\/2; HttpOnly; SameSite=Lax$/)
+    const image = await fetch(`${site}/articles/2/a.png`, { headers: { cookie: `a=b; ${cookie}` } })
+    expect(await image.text()).toBe(`/articles/2/a.png for ${pass.payment}`)
+    expect(image.headers.get('cache-control')).toBe('private, max-age=5')
+    expect(image.headers.has('cdn-cache-control')).toBe(false)
+    const status = async method => (await fetch(`${site}/articles/2`, { method, headers: { cookie } })).status
+    expect([await status('HEAD'), await status('POST')]).toEqual([200, 402])
+  })
+
+  it('opens nothing else', async () => {
+    const { pass } = await buy(`${site}/articles/3`)
+    expect(await statusOf('/articles/3/a/b', pass)).toBe(200)
+    const others = ['4', '33', '3/video', '3/../4', '3/%2e%2e/4', '3//../4', '3;/x', '3%2f4'].map(
+      id => `/articles/${id}`,
+    )
+    for (const path of [...others, '/story', '/api']) expect(await statusOf(path, pass), path).toBe(402)
+    expect(await statusOf('/articles/3/..%2f4', pass)).toBe(400)
+    expect(await statusOf('/articles/3', { ...pass, secret: new Uint8Array(16) })).toBe(402)
+  })
+
+  it('covers one URL on any other route, and no higher computed price', async () => {
+    const { pass } = await buy(`${site}/story?id=1`)
+    expect([await statusOf('/story?id=1', pass), await statusOf('/story?id=2', pass)]).toEqual([200, 402])
+    const { cookie } = await buy(`${site}/map`)
+    const status = async zoom => (await fetch(`${site}/map`, { headers: { cookie, 'x-zoom': zoom } })).status
+    expect([await status('1'), await status('2')]).toEqual([200, 402])
+  })
+
+  it('counts the segments of a mount path', async () => {
+    const app = express().use('/blog', paywall(till, { 'GET /:id/*': { price: 1, passSeconds } }, { wallet }), handler)
+    const origin = await shop.listen(app)
+    const { pass } = await buy(`${origin}/blog/1`)
+    expect([await statusOf('/blog/1/a', pass, origin), await statusOf('/blog/2', pass, origin)]).toEqual([200, 402])
+  })
+
+  it('does not come with a call that has failed, and ends in time', async () => {
+    expect((await buy(`${site}/articles/missing`)).back.status).toBe(402)
+    const { pass } = await buy(`${site}/articles/5`)
+    vi.useFakeTimers({ toFake: ['Date'], now: Date.now() + 1_000 * passSeconds })
+    expect(await statusOf('/articles/5', pass)).toBe(402)
+  })
+
+  it('makes room among the cookies of its path', async () => {
+    const { pass } = await buy(`${site}/story?id=3`)
+    const names = Array.from({ length: 16 }, (_, at) => `mupib-pass-${String(at).padStart(12, '0')}`)
+    const headers = { cookie: names.map(name => `${name}=old`).join('; ') }
+    const back = await fetch(urlWithPass(`${site}/story?id=3`, pass), { redirect: 'manual', headers })
+    expect(back.headers.getSetCookie().slice(1)).toEqual([
+      expect.stringMatching(`^${names[0]}=; Max-Age=0; Path=/story`),
+    ])
+  })
+
+  it('works through the proxy', async () => {
+    const proxy = await shop.listen(proxyTo(new URL(await shop.listen(handler)), wall, () => {}))
+    const { pass, cookie } = await buy(`${proxy}/articles/6`)
+    const page = await fetch(`${proxy}/articles/6`, { headers: { cookie } })
+    expect(await page.text()).toBe(`/articles/6 for ${pass.payment}`)
+    expect(page.headers.get('cache-control')).toBe('private, max-age=5')
+  })
+})
+
+it('lets only the wallet read across origins, and only pages with passes', async () => {
+  const allowed = async (path, origin, asked?) => {
+    const init = asked
+      ? { method: 'OPTIONS', headers: { origin, 'access-control-request-method': asked } }
+      : { headers: { origin } }
+    return (await fetch(site + path, init)).headers.get('access-control-allow-origin')
+  }
+  const own = 'https://wallet.example'
+  expect([await allowed('/story', own), await allowed('/story', own, 'GET')]).toEqual([own, own])
+  const refused = [
+    ['/story', 'https://other.example'],
+    ['/api', own],
+    ['/api', own, 'GET'],
+    ['/articles/1', own, 'POST'],
+  ]
+  for (const request of refused) expect(await allowed(...request), String(request)).toBeNull()
+})
+
+it.for([
+  [{ 'GET /a': { price: 1, passSeconds } }, {}, 'need a wallet'],
+  [{ 'POST /a': { price: 1, passSeconds } }, { wallet }, 'only for GET'],
+  [{ 'GET /a': { price: 1, passSeconds: 86_401 } }, { wallet }, 'from 1 to 86400'],
+  [{}, { wallet: 'javascript:alert(1)' }, 'no address'],
+])('refuses %j with %j', ([prices, options, message]) => {
+  expect(() => paywall(till, prices, options)).toThrow(message)
+})

@@ -1,0 +1,131 @@
+// Lets people pay in a browser. The 402 page links to a wallet's page, which pays and sends the reader back with a pass
+// in the query. The paywall moves the pass into a cookie.
+// PW6 A pass opens only the page that its payment names, only to GET and HEAD, and only for the route's `passSeconds`.
+
+import type { IncomingMessage } from 'node:http'
+import { sha256Hex } from '../../proto/crypto/hash.ts'
+import { MupibError } from '../../proto/errors.ts'
+import { itemOf } from '../../proto/x402/item.ts'
+import { folderItem, readPass } from '../../proto/x402/pass.ts'
+import type { Sale } from '../till/store.ts'
+import type { StoredResponse } from './call-store.ts'
+import { Cors } from './cors.ts'
+import { readingsOf, resolveDots, withoutEmpty } from './paths.ts'
+import type { Seller } from './seller.ts'
+
+/** What one payment opens: one URL, or a path with all that is below it. */
+export interface Page {
+  readonly item: string
+  readonly path: string
+  readonly passSeconds: number
+  /** What a pass must have cost. A computed price may depend on headers, which the item does not cover. */
+  readonly priceMin: bigint
+}
+
+/** A request to a route with passes. */
+interface PageRequest {
+  readonly origin: string
+  readonly path: string
+  /** With its query, but without a pass. */
+  readonly url: string
+  readonly body: Uint8Array
+}
+
+/** Returns how many segments name a page on a route such as `/articles/:id/*`; undefined for any other kind of route. */
+export const pageDepthOf = (route: string): number | undefined =>
+  /\/:[^/]+\/\*\/?$/.test(route.trim()) ? withoutEmpty(route.split('/').slice(1)).length - 1 : undefined
+
+/** Returns item and path of a request's page. A path that servers could read in several ways is a page of its own. */
+export function pageOf(
+  { origin, path, url, body }: PageRequest,
+  depth: number | undefined,
+): Pick<Page, 'item' | 'path'> {
+  const isPlain = !/;|\/\//.test(path) && resolveDots(path) === path && readingsOf(path).length === 1
+  if (depth === undefined || !isPlain) return { item: itemOf({ method: 'GET', url, path, body }), path }
+  const folder = path.split('/', depth + 1).join('/')
+  return { item: folderItem(origin, folder, body), path: folder }
+}
+
+/** Pages that differ only in their query share a cookie's path, so each has a name of its own. */
+const cookiePrefix = 'mupib-pass-'
+const cookieName = ({ item }: Page): string => cookiePrefix + item.slice(-12)
+
+/** A browser keeps so many passes for one path, because servers refuse long headers. Its wallet has the older ones. */
+const cookiesMax = 16
+
+/** Returns the passes in a request's cookies. Browsers send those of one path oldest first. */
+const passCookiesOf = ({ headers }: IncomingMessage): { name: string; text: string }[] =>
+  [...(headers.cookie ?? '').matchAll(new RegExp(`(?:^|; *)(${cookiePrefix}[0-9a-f]{12})=([^;]*)`, 'g'))].map(
+    ([, name, text]) => ({ name: name!, text: text! }),
+  )
+
+export class Passes {
+  readonly #seller: Seller
+  readonly #wallet: URL
+  /** Lets the wallet's page read terms and receipts. */
+  readonly cors: Cors
+
+  /** Throws `bad_input`. */
+  constructor(seller: Seller, wallet: string) {
+    const url = URL.canParse(wallet) ? new URL(wallet) : undefined
+    if (!url || !/^https?:$/.test(url.protocol) || url.href.includes('#'))
+      throw new MupibError('bad_input', `"${wallet}" is no address of a wallet's page`, {
+        hint: 'such as https://wallet.example.com/',
+      })
+    this.#seller = seller
+    this.#wallet = url
+    this.cors = new Cors(url.origin)
+  }
+
+  /** Throws `bad_input` unless passes can last so long. They end with their payment's marker. */
+  checkSeconds(passSeconds: number): void {
+    const most = this.#seller.home.own.responses.keepSeconds
+    if (!Number.isInteger(passSeconds) || passSeconds < 1 || passSeconds > most)
+      throw new MupibError('bad_input', `passSeconds is a whole number from 1 to ${most}`, {
+        hint: "for longer passes, raise responses.keepSeconds in the vendor's config.json",
+      })
+  }
+
+  /** Returns whether the wallet's page sends a GET, or asks whether it may. */
+  isFromWallet(request: IncomingMessage): boolean {
+    const method = this.cors.methodAskedBy(request) ?? request.method
+    return method === 'GET' && request.headers.origin === this.#wallet.origin
+  }
+
+  /** The URL is in the fragment, so the server of the wallet's page does not learn what people read. */
+  linkToPay(url: string): string {
+    return `${this.#wallet.href}#pay=${encodeURIComponent(url)}`
+  }
+
+  /** Returns the sale whose pass the request has in a cookie, if that opens the page. */
+  saleInCookies(request: IncomingMessage, page: Page): Sale | undefined {
+    const own = passCookiesOf(request).filter(({ name }) => name === cookieName(page))
+    return own.length === 0 ? undefined : this.#saleOf(own[0]!.text, page)
+  }
+
+  /** Returns the redirect that moves a pass into a cookie; undefined if the pass does not open the page. */
+  admit(request: IncomingMessage, text: string, page: Page, url: string): StoredResponse | undefined {
+    const sale = this.#saleOf(text, page)
+    if (!sale) return undefined
+    // A semicolon would end the cookie's path, so such a page gets that of the folder above it.
+    const path = page.path.replace(/[^/]*;.*/s, '')
+    const attributes = `Path=${path}; HttpOnly; SameSite=Lax${url.startsWith('https:') ? '; Secure' : ''}`
+    const others = passCookiesOf(request).filter(({ name }) => name !== cookieName(page))
+    const cookies = [
+      `${cookieName(page)}=${text}; Max-Age=${Math.ceil(msLeft(sale, page) / 1_000)}; ${attributes}`,
+      ...others.slice(0, 1 - cookiesMax).map(({ name }) => `${name}=; Max-Age=0; ${attributes}`),
+    ]
+    const headers = { location: url, 'set-cookie': cookies, 'cache-control': 'no-store' }
+    return { status: 303, headers, body: new Uint8Array() }
+  }
+
+  #saleOf(text: string, page: Page): Sale | undefined {
+    const pass = readPass(text)
+    const sale = pass && this.#seller.calls.deliveredWith(pass.payment, sha256Hex(pass.secret))
+    if (!sale) return undefined
+    const { item, price } = sale.given.payment.details
+    return item === page.item && price >= page.priceMin && msLeft(sale, page) > 0 ? sale : undefined
+  }
+}
+
+const msLeft = ({ takenAt }: Sale, { passSeconds }: Page): number => takenAt + 1_000 * passSeconds - Date.now()
