@@ -70,10 +70,13 @@ export function tlsHint({ protocol }: URL, error: unknown): string | undefined {
 
 /** Says why a request got no reply: nobody is there, or TLS stands in the way. */
 function unreachable({ url, party }: HttpRequest, cause: NodeJS.ErrnoException): MupibError {
+  const hint = tlsHint(url, cause)
+  // Logs and reports show only the message, so it names TLS too.
+  const guess = hint ? `, perhaps because it serves ${url.protocol === 'http:' ? 'TLS (https://)' : 'no TLS'}` : ''
   const message = /CERT|UNABLE_TO_VERIFY/.test(String(cause.code))
     ? `the TLS certificate of ${url.origin} is refused: ${cause.message}`
-    : `${party ? `${party} does not answer` : 'nothing answers'} at ${url.origin}`
-  return new MupibError('unreachable', message, { hint: tlsHint(url, cause) ?? 'is it running?', cause })
+    : `${party ? `${party} does not answer` : 'nothing answers'} at ${url.origin}${guess}`
+  return new MupibError('unreachable', message, { hint: hint ?? 'is it running?', cause })
 }
 
 /** Throws `unreachable`, `timeout`, `too_large` (the reply), and `stopped` if the signal aborts. */

@@ -27,6 +27,12 @@ async function rankOf(origin: string, limitMs: number, tlsFailures: MupibError[]
   }
 }
 
+/** Returns whether a standby has answered, or nothing listens. */
+const showsNoOwner = (outcome: HttpReply | Error): boolean =>
+  outcome instanceof Error
+    ? (outcome.cause as NodeJS.ErrnoException)?.code === 'ECONNREFUSED'
+    : standbyHeader in outcome.headers
+
 /** The addresses of one service, shared by all its callers in this process. */
 class Addresses {
   readonly origins: readonly string[]
@@ -91,9 +97,9 @@ class Addresses {
       if (!(outcome instanceof Error) && outcome.status !== 503 && !(standbyHeader in outcome.headers)) return outcome
       if (this.current === asked && !request.signal?.aborted) await this.#look()
       if (this.current !== asked && !request.signal?.aborted && performance.now() < endsAt) continue
+      // If the owner is not at this address and TLS keeps the caller from another one, that failure is the one to mend.
+      if (this.#tlsFailures[0] && showsNoOwner(outcome)) throw this.#tlsFailures[0]
       if (!(outcome instanceof Error)) return outcome
-      // If this address is down and TLS keeps the caller from another one, the second failure is the one to mend.
-      if ((outcome.cause as NodeJS.ErrnoException)?.code === 'ECONNREFUSED') throw this.#tlsFailures[0] ?? outcome
       const wasMoved = (outcome as MupibError).code === 'stopped' && !request.signal?.aborted
       throw wasMoved ? new MupibError('timeout', `${request.url} took the request and did not answer`) : outcome
     }

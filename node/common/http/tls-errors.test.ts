@@ -5,7 +5,7 @@ import * as http from 'node:http'
 import * as https from 'node:https'
 import { expect, it, onTestFinished } from 'vitest'
 import { call } from './client.ts'
-import { ownerAmong } from './failover.ts'
+import { ownerAmong, standbyHeader } from './failover.ts'
 
 const request = 'req -x509 -newkey ed25519 -nodes -keyout - -subj /CN=bank'
 const pem = execFileSync('openssl', request.split(' '), { stdio: 'pipe' })
@@ -33,5 +33,12 @@ it.for([
   expect(await failure(down)).toMatchObject({ code: 'unreachable', hint: 'is it running?' })
   const named = { code: 'unreachable', message: expect.stringContaining(up), hint: expect.stringMatching(hint) }
   expect(await failure(up)).toMatchObject(named)
+  expect((await failure(up)).message).toContain('TLS')
   expect(await failure(ownerAmong([down, up]))).toMatchObject(named)
+})
+
+it("a standby's answer does not hide that the owner's certificate is refused", async () => {
+  const standby = http.createServer((_, reply) => reply.writeHead(503, { [standbyHeader]: 'yes' }).end())
+  const addresses = [`http://${await listen(standby)}`, `https://${await listen(servers.secure())}`]
+  await expect(call(ownerAmong(addresses), 'GET', '/status')).rejects.toThrow(`certificate of ${addresses[1]}`)
 })
