@@ -100,6 +100,17 @@ it('fetch shows where a paid redirect leads, and takes -i, -o - and --data-raw a
   expect(errors).toBe(`status 302 (it leads to ${market.url}/file?sig=1); paid 2 to shop\n`)
 }, 120_000)
 
+it("fetch takes curl's headers for uploads and in UTF-8, and says that a failure is not charged", async () => {
+  const market = await Market.start()
+  market.handler = async (request, response) =>
+    response.writeHead(404).end(`${Buffer.from(request.headers['x-name'], 'latin1')} ${await text(request)}`)
+  const headers = ['Expect: 100-continue', 'Transfer-Encoding: chunked', 'X-Name: Grüße 日本'].flatMap(h => ['-H', h])
+  const flags = ['--max-price', '2', '--top-up', '10', '--data-binary', 'a\n', ...headers]
+  const [, output, errors] = await startFetch(market, '/a', ...flags).ended
+  expect(errors).toMatch(/^status 404; the server does not charge this call/)
+  expect([output, market.charged]).toEqual(['Grüße 日本 a\n', []])
+}, 120_000)
+
 it("fetch pays nothing if --json is meant as curl's", async () => {
   const market = await Market.start()
   const limits = ['--quiet', '--max-price', '2', '--top-up', '10', '-o', path.join(market.world.net.dir, 'output')]

@@ -28,6 +28,7 @@ export function addFetchCommand(program: Command): void {
     .option('-X, --request <method>', 'the method (default: GET, or POST with --data)')
     .option('-H, --header <header>', 'a header, as "Name: value"; may be repeated', append)
     .addOption(dataOption('-d, --data <data>', 'the body; @FILE reads it from a file, @- from stdin', false))
+    .addOption(dataOption('--data-binary <data>', 'the same as --data, which keeps line breaks too', false))
     .addOption(dataOption('--data-raw <data>', 'the body, even if it begins with @', true))
     .option('-i, --include', 'print the status line and the headers before the body')
     .option('-o, --output <file>', 'write the body to this file; - is stdout', file =>

@@ -8,6 +8,7 @@ import { currencyOf } from '../../node/common/party/currency.ts'
 import { exitCodes, toMupibError } from '../../node/common/runtime/errors.ts'
 import { readBytes } from '../../node/common/runtime/files.ts'
 import { readLimits } from '../../node/wallet/http/open-wallet.ts'
+import { reportOn } from '../../node/wallet/http/paid-answer.ts'
 import { type Fetched, PayingClient } from '../../node/wallet/http/paying-client.ts'
 import type { PaidRequestInit, SpendingLimits } from '../../node/wallet/http/public-types.ts'
 import { RepeatableRequest } from '../../node/wallet/http/repeatable-request.ts'
@@ -20,7 +21,7 @@ import { type Output, pairs } from '../terminal/output.ts'
 import { checkNotInput } from '../terminal/output-paths.ts'
 import { withWallet } from '../wallet/operations.ts'
 
-/** The value of one `--data` or `--data-raw`. */
+/** The value of one `--data`, `--data-binary` or `--data-raw`. */
 export interface DataPart {
   readonly text: string
   readonly isRaw: boolean
@@ -75,12 +76,18 @@ export async function runFetch(output: Output, operands: readonly string[], flag
   if (response.status >= 400) process.exitCode = exitCodes.refused
 }
 
+/** With these headers, curl's users choose how a body travels. Here it is always sent at once, with its length. */
+const uploadHeaders = /^(expect|transfer-encoding)$/i
+
+/** Parses `Name: value`. The value goes out as UTF-8, for which `fetch` wants one character for each byte. */
+function headerOf(line: string): [name: string, value: string] {
+  const [, name, value] = /^([^:]+):(.*)$/s.exec(line) ?? []
+  if (name === undefined) throw new MupibError('usage', `"${line}" is no header`, { hint: 'write "Name: value"' })
+  return [name, Buffer.from(value!).toString('latin1')]
+}
+
 async function requestOf(flags: FetchFlags, outputFile: string | undefined): Promise<PaidRequestInit> {
-  const headers = (flags.header ?? []).map((line): [string, string] => {
-    const [, name, value] = /^([^:]+):(.*)$/s.exec(line) ?? []
-    if (name === undefined) throw new MupibError('usage', `"${line}" is no header`, { hint: 'write "Name: value"' })
-    return [name, value!]
-  })
+  const headers = (flags.header ?? []).map(headerOf).filter(([name]) => !uploadHeaders.test(name))
   const { idempotencyKey, data } = flags
   if (!data) return { method: flags.request ?? 'GET', headers, idempotencyKey }
   const parts = await Promise.all(data.map(part => readData(part, outputFile)))
@@ -148,10 +155,13 @@ function paidText({ response, entry, isRepeat }: Fetched, currency: Currency | u
   const failure = statusText(response)
   if (!entry) return failure
   const what = `${formatAmount(entry.payment.details.price, currency)} to ${entry.vendor.name}`
+  const isWaived = reportOn(entry, response)?.errorReason === 'not_charged'
   const told = {
     delivered: `paid ${what}${isRepeat ? ' earlier, and nothing now' : ''}`,
     claim: `paid ${what}, without a receipt`,
-    open: `no charge is confirmed; unless one is made, the tokens come back after the payment's deadline`,
+    open: isWaived
+      ? `the server does not charge this call, and the tokens come back after the payment's deadline`
+      : `no charge is confirmed; unless one is made, the tokens come back after the payment's deadline`,
     declined: 'not charged',
   }[entry.state]
   return failure ? `${failure}; ${told}` : told

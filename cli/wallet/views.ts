@@ -104,7 +104,7 @@ const balanceText = (balance: Json, money: Money): string =>
   pairs([
     ['wallet', balance.name],
     ['tokens', `${balance.tokens} free, worth ${money(balance.amount)}`],
-    ['pledged', balance.pledged],
+    ['pledged', balance.pledged && `${balance.pledged} ${balance.pledged === 1 ? 'token' : 'tokens'}`],
     ['returning', balance.returning],
     ['unchecked', balance.unchecked],
     ['too old to pay', balance.payByPassed],
