@@ -17,11 +17,13 @@ import { measureOwnership } from './ownership-routes.ts'
 import type { ActorHome } from './party-home.ts'
 import { addMetrics } from './service-metrics.ts'
 
-class Standby {
+export class Standby {
   readonly #follower: Follower
   readonly #log: ServerLog
   /** Why the last attempt to follow failed. */
   #outage: MupibError | undefined
+  /** Set once PostgreSQL has answered. Until then, a missing head does not mean that there is no store. */
+  #hasFollowed = false
   /** As of the last attempt, because the cache is closed for a moment when it is loaded anew. */
   #batch = 0
 
@@ -37,6 +39,7 @@ class Standby {
       try {
         // A standby never creates the store: its operator may be about to import one.
         const head = await this.#follower.follow()
+        this.#hasFollowed = true
         this.#batch = head?.batch ?? 0
         store = head && !signal.aborted ? await this.#follower.takeLease() : undefined
         this.#outage = undefined
@@ -57,7 +60,10 @@ class Standby {
 
   #status({ name }: ActorHome): Record<string, unknown> {
     const { head } = this.#follower
-    const reason = this.#outage?.message ?? (head ? null : 'there is no store yet: start once without --standby')
+    const withoutHead = this.#hasFollowed
+      ? 'there is no store yet: start once without --standby'
+      : 'it is connecting to PostgreSQL'
+    const reason = this.#outage?.message ?? (head ? null : withoutHead)
     const epoch = head ? lastTerm(head).epoch : null
     const postgres = { isOwner: false, epoch, batch: this.#batch, lagBatches: this.#lagBatches, reason }
     return { name, pid: process.pid, state: 'standby', postgres }
