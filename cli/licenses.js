@@ -8,6 +8,7 @@ const read = (...file) => fs.readFileSync(path.resolve(root, ...file), 'utf8').t
 /** For libraries that name a license and ship no file with it. Each text is cut from a file that does have it. */
 const standardTerms = {
   MIT: () => /Permission is hereby granted.*/s.exec(read('LICENSE'))[0],
+  ISC: () => /Permission to use.*/s.exec(read('node_modules/yaml/LICENSE'))[0],
   'Apache-2.0': () => /.*END OF TERMS AND CONDITIONS/s.exec(read('node_modules/reflect-metadata/LICENSE'))[0],
 }
 
