@@ -62,7 +62,7 @@ it('BW8: a batch debits first, and its name gives the same file after a crash', 
   await cli('debit', 'kiosk', '1')
   expect(await cli(...payout('b'), '--previous', file('a.xml'))).toMatchObject({ total: '50', notices: [] })
   expect(await refusal(...payout('c'), '--previous', file('a.xml'))).toMatchObject({
-    message: 'the previous batch is b',
+    message: 'the last batch in the store is b',
   })
   expect(await cli(...payout('c'), '--previous', file('b.xml'))).toMatchObject({ payouts: [] })
   expect(fs.existsSync(file('c.xml'))).toBe(false)

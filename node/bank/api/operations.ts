@@ -125,7 +125,8 @@ function remoteBank(home: BankHome, base: string): BankOperations {
     redeemEnded: (auditor, after) => scan('POST', '/redemptions/ended', { auditor, after }),
     statement: (account, after, from) =>
       call('GET', `/statement/${account}?after=${after}${from ? `&from=${from}` : ''}`),
-    wires: remoteWires(call),
+    // A plan reads the journal since the last batch.
+    wires: { ...remoteWires(call), planBatch: remoteWires(scan).planBatch },
     books: () => scan('GET', '/books'),
     proof: publication => call('GET', `/publications/${publication}/proof`),
     status: () => call('GET', '/status'),

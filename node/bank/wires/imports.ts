@@ -37,7 +37,7 @@ function beginStatement(draft: WireDraft, name: string, { head, wires: [wire], i
   else if (last) draft.addOwn(BigInt(head.opening) - BigInt(last.closing))
   // If a statement's credits equal its debits, a second download with another id would continue the chain.
   const beginning =
-    wire && hashOf(head.account, head.opening, wire.date, wire.amount, wire.iban, wire.bankReference, wire.endToEndId)
+    wire && hashOf(head.account, head.opening, wire.date, wire.amount, wire.bankReference, wire.reference, wire.text)
   const overlapped = beginning && store.statementBeginning(beginning)
   if (overlapped)
     throw new MupibError('conflict', `statement ${head.id} overlaps statement ${overlapped}, which is booked`, {

@@ -38,8 +38,8 @@ function lastBatchOf({ wires }: Context, { previous }: PlanRequest): StoredBatch
   const last = wires.batch(wires.position().lastBatch ?? '')
   if (last?.id === named?.id) return last
   const again = last!.name && `; if you lack it, "mupib bank payout --batch ${last!.name} --out FILE" writes it again`
-  throw new MupibError('conflict', `the previous batch is ${last!.name || last!.id}`, {
-    hint: `name its file with --previous${again}`,
+  throw new MupibError('conflict', `the last batch in the store is ${last!.name || last!.id}`, {
+    hint: `if you have made a later one, the store is an old copy: restore it. Otherwise name this one's file with --previous${again}`,
   })
 }
 

@@ -136,8 +136,8 @@ export function realAccountOf(
 export const hashOf = (...values: readonly unknown[]): string => sha256Hex(Buffer.from(JSON.stringify(values)))
 
 /** Some real banks use a statement's id again each year, or for each page. */
-export const statementName = ({ account, id, closingDate, page }: StatementHead): string =>
-  hashOf(account, id, closingDate, page).slice(0, 16)
+export const statementName = ({ account, id, closingDate, sequence, page }: StatementHead): string =>
+  hashOf(account, id, closingDate, sequence, page).slice(0, 16)
 
 export const batchDigest = ({ id, number, time, iban, holder, bic, payouts }: Batch): string =>
   hashOf(id, number, time, iban, holder, bic, ...payouts.map(of => [of.id, of.source, of.amount, of.iban, of.holder]))
