@@ -6,6 +6,7 @@ import { pairs } from '../terminal/output.ts'
 import { type Command, wholeNumber } from '../terminal/program.ts'
 import type { ProxyOptions } from './paywall.ts'
 import type { RefundOptions, SalesOptions } from './sales.ts'
+import type { StatementOptions } from './statement.ts'
 
 const chosen = (command: Command): Command =>
   command.option('--vendor <name>', 'which vendor, where --dir is the directory of a network')
@@ -24,6 +25,7 @@ export function addVendorCommands(program: Command): void {
     })
   addPaywall(vendor)
   addSales(vendor)
+  addStatement(vendor)
 }
 
 function addCreate(vendor: Command): void {
@@ -114,4 +116,21 @@ function addSales(vendor: Command): void {
       const { refund } = await import('./sales.ts')
       await refund(output, payment, options)
     })
+}
+
+function addStatement(vendor: Command): void {
+  chosen(
+    vendor
+      .command('statement')
+      .description("what moved on the vendor's account, with the price and the fee of each sale")
+      .option('--from <date>', 'the first day (in UTC), or a time with its zone')
+      .option('--to <date>', 'the last day, or the time at which the period ends')
+      .option('--bank <name>', 'the account at this bank (default: its own)')
+      .option('--csv', 'as CSV'),
+  )
+    .examples(
+      'mupib vendor statement --vendor kiosk',
+      'mupib vendor statement --vendor kiosk --from 2027-01-01 --to 2027-01-31 --csv > january.csv',
+    )
+    .does(async (output, options: StatementOptions) => (await import('./statement.ts')).showStatement(output, options))
 }

@@ -1,0 +1,85 @@
+// Measures `bank import` of statements of several sizes, each at a new running bank: processor time and peak memory of
+// the command and of the bank. One entry in ten waits, and the others go to the vendors. Needs Linux.
+// Run: npm run build && npx tsx cli/bank/wires/import.bench.ts 10000 100000
+import { execFileSync, spawnSync } from 'node:child_process'
+import * as fs from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import { openBankHome } from '../../../node/bank/home.ts'
+import { runningService } from '../../../node/common/party/party-home.ts'
+import { paymentReference } from '../../../proto/joining/payment-reference.ts'
+import { bankIban, camtOf } from './testing/statements.ts'
+
+const program = fileURLToPath(new URL('../../mupib.js', import.meta.url))
+const reportUsage = 'data:text/javascript,process.on("exit",()=>console.error(JSON.stringify(process.resourceUsage())))'
+
+/** Returns a process's time on the processor in seconds, and its peak memory in MiB. */
+function usageOf(pid: number): { seconds: number; peakMiB: number } {
+  const [user, system] = fs.readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ')[1]!.split(' ').slice(11, 13)
+  const peak = /VmHWM:\s+(\d+)/.exec(fs.readFileSync(`/proc/${pid}/status`, 'utf8'))![1]
+  return { seconds: (Number(user) + Number(system)) / 100, peakMiB: Math.round(Number(peak) / 1024) }
+}
+
+function measure(entries: number, folder: string) {
+  const dir = join(folder, 'network')
+  const mupib = (...args: string[]) =>
+    JSON.parse(execFileSync(process.execPath, [program, ...args, '--dir', dir, '--quiet']).toString())
+  mupib('testnet', 'up', '--detach', '--iban', bankIban)
+  try {
+    const { network } = openBankHome(dir)
+    const keys: string[] = mupib('bank', 'accounts').flatMap(({ role, key }: Record<string, string>) =>
+      role === 'auditor' ? [] : [key],
+    )
+    const credit = (at: number) => ({
+      amount: 100 + at,
+      name: `Sender ${at}`,
+      text: `top-up ${at} ${at % 10 === 0 ? 'without a reference' : paymentReference(network, keys[at % keys.length]!)}`,
+    })
+    const file = join(folder, 'statement.xml')
+    fs.writeFileSync(
+      file,
+      camtOf([
+        { id: '1', date: '2027-01-04', opening: 0, entries: Array.from({ length: entries }, (_, at) => credit(at)) },
+      ]),
+    )
+    const { pid } = runningService(dir, 'bank')!
+    const [before, start] = [usageOf(pid), performance.now()]
+    const { stdout, stderr } = spawnSync(process.execPath, [
+      '--import',
+      reportUsage,
+      program,
+      'bank',
+      'import',
+      file,
+      '--dir',
+      dir,
+      '--quiet',
+    ])
+    const [wallMs, bank] = [performance.now() - start, usageOf(pid)]
+    if (JSON.parse(String(stdout)).statements[0].booked !== entries) throw new Error(String(stderr))
+    const command: NodeJS.ResourceUsage = JSON.parse(String(stderr))
+    return {
+      entries,
+      'file MB': Math.round(fs.statSync(file).size / 1e6),
+      'wall s': (wallMs / 1000).toFixed(1),
+      'command s': ((command.userCPUTime + command.systemCPUTime) / 1e6).toFixed(1),
+      'command MiB': Math.round(command.maxRSS / 1024),
+      'bank s': (bank.seconds - before.seconds).toFixed(1),
+      'bank MiB': bank.peakMiB,
+      'books hold': mupib('bank', 'books').check.holds,
+    }
+  } finally {
+    mupib('testnet', 'down')
+  }
+}
+
+const rows = process.argv.slice(2).map(entries => {
+  const folder = fs.mkdtempSync(join(tmpdir(), 'import-bench-'))
+  try {
+    return measure(Number(entries), folder)
+  } finally {
+    fs.rmSync(folder, { recursive: true })
+  }
+})
+console.table(rows)
