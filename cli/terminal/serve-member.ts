@@ -1,5 +1,7 @@
 // Runs a bank or an auditor as a process: first it becomes the owner of its store, if that is in PostgreSQL.
+
 import type { Registry } from 'prom-client'
+import { addTimeRoute } from '../../node/common/http/time-route.ts'
 import type { LedgerClient } from '../../node/common/ledger-client/types.ts'
 import { untilDismissed } from '../../node/common/party/members/dismissal.ts'
 import {
@@ -56,6 +58,7 @@ export async function serveMember(
       return open({ log, signal: AbortSignal.any([signal, lost.signal]), database: store, mayDial })
     }).catch(error => abandon(store?.failure ?? error, store))
     addHealthRoute(party.server)
+    addTimeRoute(party.server, home)
     const measure = (registry: Registry): void => {
       party.measure?.(registry)
       measureLinks(registry, party.client)

@@ -25,7 +25,7 @@ export const signedHeaders = {
 
 /** How far a request's time may be from the receiver's clock, in milliseconds. */
 export const clockSkewMsMax = 300_000
-const nonceBytes = 16
+export const nonceBytes = 16
 
 export type Headers = Readonly<Record<string, string | string[] | undefined>>
 
@@ -130,7 +130,7 @@ export function signRequest(
  */
 export function signReply(
   { certificate, key }: Identity,
-  request: ReceivedRequest,
+  request: SignedRequest & { readonly hasCode?: boolean },
   caller: Certificate | undefined,
   status: number,
   body: Uint8Array,
@@ -145,6 +145,16 @@ export function signReply(
     [signedHeaders.signature]: toHex(sign('replySignature', digest, key)),
   }
 }
+
+/**
+ * Returns what the reply to `GET /time` is signed over in place of a signed request. A nonce is shorter than any signature
+ * or code, so that reply cannot pass for another.
+ */
+export const timeRequest = (network: Digest, nonce: string): SentRequest => ({
+  digest: network,
+  proof: bytesOfHex(nonce),
+  shared: undefined,
+})
 
 function headerOf(headers: Headers, name: string, pattern: RegExp): string {
   const value = headers[name]
