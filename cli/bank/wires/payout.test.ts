@@ -1,6 +1,6 @@
 import * as fs from 'node:fs'
 import { expect, it } from 'vitest'
-import { bookBatch } from '../../../node/bank/wires/payouts.ts'
+import { bookBatch, setPayee } from '../../../node/bank/wires/payouts.ts'
 import { planBatch } from '../../../node/bank/wires/plan.ts'
 import { painOf } from './pain.ts'
 import { bankIban, senderIban } from './testing/statements.ts'
@@ -84,6 +84,38 @@ it('BW9: a plan is not booked once an IBAN or a balance has changed', async () =
     [payeeIban, 'x'.repeat(71)],
   ])
     expect(await refusal('iban', 'shop', iban, '--holder', holder)).toMatchObject({ code: 'bad_input' })
+})
+
+it('BW9: a replayed order does not bring back an earlier IBAN', async () => {
+  const { inStore } = await withPayees()
+  const replay = inStore(context => {
+    const time = context.wires.payee({ role: 'vendor', name: 'kiosk' }).time - 1
+    return setPayee(context, {
+      account: context.accounts.accountNamed('vendor', 'kiosk'),
+      iban: senderIban,
+      holder: 'x',
+      time,
+    })
+  })
+  await expect(replay).rejects.toThrow('a later order')
+})
+
+it("credits, payouts and returns follow a party's new key", async () => {
+  const { cli, book, open, payOut, reference, balances, books } = await withPayees()
+  const [paid] = (await payOut('a')).payouts
+  await open('vendor', 'kiosk', 'new key')
+  await book(
+    debitOf(paid),
+    { amount: 500, endToEndId: paid.id, isReturn: true },
+    { amount: 1, text: reference('kiosk') },
+  )
+  expect((await cli('statement', 'kiosk')).rows).toMatchObject([
+    { kind: 'payout_return' },
+    { kind: 'wire', balance: '501' },
+  ])
+  expect((await payOut('b')).payouts).toMatchObject([{ name: 'kiosk', amount: '501' }])
+  expect(await balances()).toEqual({})
+  await books()
 })
 
 it('BW2, BW3: statements mark payouts as paid, and credit back once what returns', async () => {

@@ -39,8 +39,10 @@ export async function bankWithRealAccount(decimals = 2) {
     expect(errors).toBe('')
     return JSON.parse(output)
   }
-  async function open(role: 'user' | 'vendor', name: string): Promise<void> {
-    const party = await identify(net, role, name)
+  /** With a `keyName`, the account replaces that of the party's first key. */
+  async function open(role: 'user' | 'vendor', name: string, keyName = name): Promise<void> {
+    const replaced = keyName === name ? [] : [toHex(userKey(name).publicKey)]
+    const party = await identify(net, role, name, userKey(keyName), replaced)
     await inStore(context => openAccount(context, party.certificate))
   }
   await open('user', 'alice')
