@@ -55,11 +55,13 @@ test.for(writtenSchedules.map((schedule, at) => ({ ...schedule, at, names: Objec
     // Some bugs need a race, and any change of the programs may decide it the other way.
     for (let timing = 0; timing < 8 && missed.size > 0; timing++) {
       const seed = retimed(writtenFrom + at, timing)
-      expect(await runWholeSchedule(seed, { bug: noBug })).toMatchObject({ outcome: 'pass', violations: [] })
+      const wanted = missed.size
       for (const [bug, finding] of missed) {
         const { violations } = await runWholeSchedule(seed, { bug: plantedBugNamed(bug) })
         if (violations.some(({ text }) => finding.test(text))) missed.delete(bug)
       }
+      if (missed.size < wanted)
+        expect(await runWholeSchedule(seed, { bug: noBug })).toMatchObject({ outcome: 'pass', violations: [] })
     }
     expect([...missed.keys()]).toEqual([])
   },

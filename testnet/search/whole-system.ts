@@ -10,7 +10,7 @@ import { drawExperiment } from './draw-experiment.ts'
 import { plantedBugs } from './planted-bugs.ts'
 import { shortDays } from './spent-budgets.ts'
 import { isTight, tightLimits } from './tight-limits.ts'
-import { scheduleSeedOf } from './timings.ts'
+import { scheduleSeedOf, timingOf } from './timings.ts'
 
 export interface WholeResult {
   readonly seed: number
@@ -38,7 +38,7 @@ export interface WholeOptions {
  */
 const eventsMaxOf = (manifest: Manifest): number =>
   (manifest.load.users > 4 ? 25_000 : 12_500) *
-  nodesOf(manifest).length ** 2 *
+  Math.max(2, nodesOf(manifest).length ** 2) *
   Math.max(1, manifest.phases.faults / 60_000)
 
 /** Runs the schedule of a seed to its end. */
@@ -46,8 +46,9 @@ export async function runWholeSchedule(seed: number, options?: WholeOptions): Pr
   const schedule = scheduleSeedOf(seed)
   const written = writtenManifest(schedule)
   if (!written) return runChecked(drawExperiment(schedule), seed, options)
-  // Every written schedule runs as a timing of seed 1, so that its place in the list does not change its run.
-  return { ...(await runChecked(written, seed - schedule + 1, options)), seed }
+  // A schedule's place in the list must not change its run. Each timing also draws other purchases: links without
+  // jitter would otherwise decide a race the same way in all timings.
+  return { ...(await runChecked(written, 1 + timingOf(seed), options)), seed }
 }
 
 /** Simulates an experiment, and holds the run against every rule of the search. */

@@ -190,6 +190,76 @@ export const writtenSchedules: readonly WrittenSchedule[] = [
     faultsLast: '1500ms',
     load: { rate: 10, blockSize: 1 },
   },
+  {
+    finds: { 'sale-refused-at-deadline': /vendor-1 has delivered what was settled/ },
+    // The link breaks while the auditor writes approvals, and stays down until their deadlines have passed.
+    faults: [
+      { slowDisk: { nodes: 'auditor', by: '500ms' } },
+      { at: '500ms', for: '2s', every: '4s', lostCalls: { nodes: 'auditor', peers: ['vendor-1'], rate: 1 } },
+    ],
+    faultsLast: '7s',
+    load: { users: 4, rate: 20, deadline: '1s' },
+  },
+  {
+    finds: { 'claim-not-repeated': /till lost \d+ in channel/ },
+    faults: [{ for: '600ms', every: '900ms', lostCalls: { nodes: 'till', peers: ['bank', 'auditor'], rate: 0.6 } }],
+    faultsLast: '6s',
+    load: { rate: 1, channels: { count: 6, each: 4, payments: 6, suite: 'xor', window: '15s', client: 'closes-old' } },
+  },
+  {
+    finds: { 'thiefs-refusal-final': /client-\d lost \d+ in channel/ },
+    // The thief forwards and refuses about one opening in twelve, so there are many.
+    faults: [{ for: '3s', stealKey: { member: 'bank', tricks: [], lies: ['refuse'] } }],
+    faultsLast: '3s',
+    network: { validators: 2 },
+    load: { rate: 1, channels: { count: 6, each: 8, payments: 2, suite: 'xor', window: '1s' } },
+  },
+  {
+    finds: { 'answers-stored-with-gap': /publication \d+ is not final yet/ },
+    // Two validators answer late, so the bank stops with answers to later records and none to earlier ones.
+    faults: [
+      { at: '300ms', for: '850ms', every: '2s', slowCalls: { nodes: 'bank', peers: ['v1', 'v2'], by: '20s' } },
+      { at: '1100ms', for: '60ms', every: '2s', restart: { nodes: 'bank' } },
+    ],
+    faultsLast: '8s',
+    network: { validators: 4 },
+    load: { users: 10, stock: '100ms', blockSize: 100, probes: 0.5 },
+  },
+  {
+    finds: { 'checks-not-counted': /the verdict on \w+ took \d+ ms/ },
+    // The records arrive at once, so that one block can hold several.
+    faults: [{ for: '100ms', flood: { by: 'auditor', what: 'forgeries', perSecond: 80 } }],
+    faultsLast: '14s',
+    network: { validators: 4, processors: 5, delay: '20ms', timeout: '600ms' },
+    load: { rate: 3, blockSize: 1, probes: 0.5 },
+  },
+  {
+    finds: { 'sync-with-gap': /v1 ends: store_corrupt/ },
+    faults: [{ for: '300ms', every: '500ms', isolate: { nodes: 'v1' } }],
+    faultsLast: '8s',
+    network: { validators: 4, delay: '10ms', timeout: '100ms', byzantine: { v2: 'lying-peer' } },
+    load: { rate: 1, probes: 20 },
+  },
+  {
+    finds: { 'bank-goes-on-behind': /the banks know their publications/ },
+    // The ledger stalls, so the lost store's last publication is decided only after the old copy has started.
+    faults: [
+      {
+        at: '200ms',
+        for: '3s',
+        partition: {
+          groups: [
+            ['v1', 'v2'],
+            ['v3', 'v4'],
+          ],
+        },
+      },
+      { at: '900ms', for: '100ms', oldSnapshot: { nodes: 'bank' } },
+    ],
+    faultsLast: '3500ms',
+    network: { validators: 4 },
+    load: { users: 4, rate: 12, stock: '200ms' },
+  },
 ]
 
 /** The seed of the first written schedule. The others follow in their order, so `--trace` and `--timings` work for them. */
