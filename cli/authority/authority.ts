@@ -26,9 +26,9 @@ import { decidedMemberships, readPending, revokedCertificates } from './records.
 import { checkUnchartered, givenByFile, givenByName, keyOf, oneOfEachKey, onLedger, othersAlive } from './revocable.ts'
 import { checkOwner, earlierKeys, issuedFor, issuedTo, keepIssued, personRoles, remember, replacedBy } from './users.ts'
 
-const dayMs = 86_400_000
+export const dayMs = 86_400_000
 /** A new certificate starts a little in the past, so that clocks that are behind accept it at once. */
-const backdatedMs = 300_000
+export const backdatedMs = 300_000
 
 export interface Asking extends AuthorityPlace, Waiting {}
 
@@ -321,7 +321,7 @@ function rolesNamed(home: AuthorityHome, name: string): string[] {
 }
 
 /** Throws `name_taken` if a service of another role has this name. */
-function checkServiceName(home: AuthorityHome, role: Role, name: string): void {
+export function checkServiceName(home: AuthorityHome, role: Role, name: string): void {
   const other = rolesNamed(home, name).find(each => each !== role)
   if (other)
     throw new MupibError('name_taken', `${name} is a ${other} of this network`, {

@@ -2,11 +2,13 @@
 
 import { Option } from 'commander'
 import { parseCurrency } from '../../proto/money.ts'
+import { references, skippedText } from '../bank/round-commands.ts'
 import { timeIn } from '../terminal/durations.ts'
 import { type Output, pairs } from '../terminal/output.ts'
-import { followLinks, outputFolder } from '../terminal/output-paths.ts'
+import { checkNotInput, followLinks, outputFile, outputFolder } from '../terminal/output-paths.ts'
 import type { Command } from '../terminal/program.ts'
 import type { AdmitOptions, Asking, IssueOptions, RenewOptions } from './authority.ts'
+import type { CertifyOptions } from './certify.ts'
 import type { AuthorityPlace } from './home.ts'
 
 const authorityModule = () => import('./authority.ts')
@@ -56,6 +58,7 @@ export function addAuthorityCommands(program: Command): void {
   addRevoke(authority)
   addMembership(authority)
   addCertificates(authority)
+  addCertify(authority)
 }
 
 function addRevoke(authority: Command): void {
@@ -119,5 +122,26 @@ function addCertificates(authority: Command): void {
     .does(async (output, name: string, options: PlaceOptions & IssueOptions) => {
       const { issue } = await authorityModule()
       output.result(await issue(await placeOf(output, options), name, options), shown)
+    })
+}
+
+function addCertify(authority: Command): void {
+  placed(authority.command('certify <file>'))
+    .description(
+      'issue the certificates for what "bank applications" wrote: new users, renewals, and the vendors that you name',
+    )
+    .requiredOption('--out <file>', 'where the certificates go, for "bank admit"', outputFile)
+    .option('--vendor <reference>', 'approve the vendor with this payment reference; repeat it for more', references)
+    .option('--days <n>', 'how long they are valid', timeIn('d', 1, 36_500), 730)
+    .examples('mupib authority certify applications.json --out certificates.json')
+    .does(async (output, file: string, options: PlaceOptions & CertifyOptions) => {
+      checkNotInput([options.out], file)
+      const { certify } = await import('./certify.ts')
+      const certified = await certify(await placeOf(output, options), file, options, output.progress)
+      output.result(
+        certified,
+        ({ skipped, vendors, ...counts }) =>
+          shown({ ...counts, vendors: vendors.join(', ') || 0 }) + skippedText(skipped),
+      )
     })
 }

@@ -223,6 +223,7 @@ function booksText(books: BooksJson, money: Money): string {
     ['owed for tokens', money(own.tokens)],
     ...(openOrders.count > 0 ? [['of that, not issued yet', money(openOrders.amount)] as const] : []),
     ['expired', money(own.expired)],
+    ['expiry credits', books.expiryCreditsHeld ? 'held since a recovery: mupib bank resume-credits' : undefined],
     ['in escrow', money(own.escrow)],
     ['unmatched', books.realAccount && money(own.unmatched)],
     ...(first

@@ -10,6 +10,7 @@ import { type Command, wholeNumber } from '../terminal/program.ts'
 import { addAccountCommands } from './account-commands.ts'
 import { withBank } from './lazy.ts'
 import { amountIn, type Money, moneyIn } from './money.ts'
+import { addRoundCommands } from './round-commands.ts'
 import type { ServeOptions } from './serve.ts'
 import { addWireCommands } from './wires/wire-commands.ts'
 
@@ -31,12 +32,14 @@ export function addBankCommands(program: Command): void {
     .examples('mupib bank serve --dir .mupib', 'mupib bank serve --standby', 'mupib bank serve --recover --no-spending')
     .does(async (output, options: ServeOptions) => (await import('./serve.ts')).serveBank(output, options))
   addAccountCommands(bank)
+  addRoundCommands(bank)
   addWireCommands(bank)
   addIssue(bank)
   addPublish(bank)
   addReturn(bank)
   addRedeem(bank)
   addRedeemEnded(bank)
+  addResumeCredits(bank)
   addReading(bank)
 }
 
@@ -184,6 +187,23 @@ function addRedeemEnded(bank: Command): void {
     )
 }
 
+function addResumeCredits(bank: Command): void {
+  bank
+    .command('resume-credits')
+    .description(
+      'after a restore, once all auditors have flushed: give the value of expired tokens to their holders again',
+    )
+    .examples('mupib bank resume-credits')
+    .does(async output => {
+      const { confirm } = await import('../node/confirm.ts')
+      await confirm(output, 'Has "mupib auditor flush" finished at every auditor? Otherwise spent tokens are credited.')
+      const resumed = await withBank(output, operations => operations.resumeCredits())
+      output.result(resumed, ({ wereHeld }) =>
+        wereHeld ? 'expired tokens are credited again' : 'no credits were held',
+      )
+    })
+}
+
 function addReading(bank: Command): void {
   bank
     .command('proof <publication>')
@@ -228,6 +248,7 @@ function statusText(status: Record<string, unknown>, publications: readonly Publ
   )
   const head = pairs([
     ['bank', status.name],
+    ['network', status.network],
     ['token value', money(tokenValue)],
     ['largest token', tokenValueMax === tokenValue ? undefined : money(tokenValueMax)],
     ['validators', `${peers.filter(peer => peer.connected).length} of ${peers.length} connected`],

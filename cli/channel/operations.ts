@@ -4,6 +4,7 @@ import { hasLapsed } from '../../node/common/channel/limits.ts'
 import type { Reputation } from '../../node/common/channel/relays.ts'
 import { type CallLimits, ownService, silentMs, wholeStoreMs } from '../../node/common/http/client.ts'
 import { identityOf, runningService } from '../../node/common/party/party-home.ts'
+import { renewIfDue } from '../../node/common/party/renewal.ts'
 import { toMupibError } from '../../node/common/runtime/errors.ts'
 import { interruptible, unlessAborted } from '../../node/common/runtime/interrupt.ts'
 import { atMost } from '../../node/common/runtime/timers.ts'
@@ -41,7 +42,9 @@ export function withChannels<T>(
   return interruptible(async interrupted => {
     const ending = new AbortController()
     const signal = AbortSignal.any([ending.signal, interrupted])
-    const channels = await WalletChannels.open(openWalletHome(dir, user), signal, step).catch(inUse)
+    const home = openWalletHome(dir, user)
+    await renewIfDue(home)
+    const channels = await WalletChannels.open(home, signal, step).catch(inUse)
     try {
       return await work(channels, interrupted)
     } finally {

@@ -1,6 +1,7 @@
 // The commands `vendor …`: make a vendor, run its till or a paywall, look at its sales, and refund them.
 
 import { MupibError } from '../../proto/errors.ts'
+import { addJoin } from '../join/command.ts'
 import { timeIn } from '../terminal/durations.ts'
 import { pairs } from '../terminal/output.ts'
 import { type Command, wholeNumber } from '../terminal/program.ts'
@@ -16,6 +17,7 @@ const collect = (text: string, before: readonly string[] = []): string[] => [...
 /** Adds `vendor` with its subcommands. */
 export function addVendorCommands(program: Command): void {
   const vendor = program.command('vendor').description('tills: take payments, have them audited, deliver')
+  addJoin(vendor, 'vendor')
   addCreate(vendor)
   chosen(vendor.command('serve').description('run a till until Ctrl-C'))
     .examples('mupib vendor serve --dir .mupib/vendors/kiosk', 'mupib vendor serve --dir .mupib --vendor kiosk')

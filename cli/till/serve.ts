@@ -1,5 +1,6 @@
 // `vendor serve`: runs the till as a separate process.
 
+import { keepRenewing, renewIfDue } from '../../node/common/party/renewal.ts'
 import type { VendorChannelsOptions } from '../../node/till/channels/channels.ts'
 import { openVendorHome } from '../../node/till/home.ts'
 import { openVendorService, unlistedWarning } from '../../node/till/vendor.ts'
@@ -16,9 +17,11 @@ export async function serveVendor(
 ): Promise<void> {
   const home = openVendorHome(output.dir, name)
   const { serveParty } = await import('../terminal/serve.ts')
+  await renewIfDue(home)
+  const stopRenewing = keepRenewing(home)
   await serveParty(home, output, async log => {
     const warning = unlistedWarning(home)
     if (warning) output.progress(`warning: ${warning}`)
     return { title: `the vendor ${home.name}`, ...(await openVendorService(home, { log, step })) }
-  })
+  }).finally(stopRenewing)
 }

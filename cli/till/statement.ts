@@ -1,5 +1,6 @@
 // `vendor statement`: the vendor's account as its bank shows it, with the price and the fee of each sale from its till.
 import type { StatementOfJson, StatementRowJson } from '../../node/bank/api/json.ts'
+import { renewIfDue } from '../../node/common/party/renewal.ts'
 import { csv } from '../../node/common/runtime/csv.ts'
 import { callerTo } from '../../node/till/bank.ts'
 import { openVendorHome } from '../../node/till/home.ts'
@@ -51,6 +52,7 @@ const rowsText = (rows: readonly Row[], money: Money): string =>
 export async function showStatement(output: Output, options: StatementOptions): Promise<void> {
   const period = periodOf(options)
   const home = openVendorHome(output.dir, options.vendor)
+  await renewIfDue(home)
   const call = callerTo(home, 'bank', options.bank ?? home.own.bank, { replyBytesMax: pageBytesMax })
   const page = ({ after, from }: { after: number; from?: number }) =>
     call('GET', `/statement?after=${after}${from ? `&from=${from}` : ''}`) as Promise<StatementOfJson>

@@ -11,6 +11,7 @@ import type { WalletCore } from '../../node/wallet/wallet.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { printableLine } from '../../proto/formatting.ts'
 import { limits } from '../../proto/limits.ts'
+import { addJoin } from '../join/command.ts'
 import { timeIn } from '../terminal/durations.ts'
 import { type Output, pairs } from '../terminal/output.ts'
 import { newFile } from '../terminal/output-paths.ts'
@@ -69,6 +70,7 @@ const shown = (result: Record<string, unknown>): string =>
 /** Adds `user` with its subcommands. */
 export function addUserCommands(program: Command): void {
   const user = program.command('user').description('wallets: withdraw tokens, pay, give back, back up')
+  addJoin(user, 'user')
   addMaking(user)
   addWithdraw(user)
   addPay(user)

@@ -2,6 +2,7 @@
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
+import { renewIfDue } from '../../node/common/party/renewal.ts'
 import { serviceNamed } from '../../node/common/party/services.ts'
 import { naming, toMupibError } from '../../node/common/runtime/errors.ts'
 import { parseJsonFile, readBytes, readConfig, statOf, writeOnce } from '../../node/common/runtime/files.ts'
@@ -51,6 +52,7 @@ async function openInTurn(
   progress?: (text: string) => void,
 ): Promise<WalletCore> {
   const home = openWalletHome(dir, user)
+  await renewIfDue(home)
   const until = performance.now() + patienceMs
   for (let attempt = 1; ; attempt++) {
     try {

@@ -44,6 +44,9 @@ import type { Reputation } from './channels/reputation-store.ts'
 import { Context } from './context.ts'
 import { noAccountError } from './errors.ts'
 import type { BankHome } from './home.ts'
+import { EndingCount } from './joining/ending-count.ts'
+import { Enrolments } from './joining/enrolments.ts'
+import { type Admitted, admitAll, type Batch, listBatch } from './joining/round.ts'
 import { collectAllDebts, collectDebts } from './recovery/debts.ts'
 import { type RedeemedStretch, redeemEnded } from './recovery/ended-auditors.ts'
 import { createRecoveryHooks } from './recovery/hooks.ts'
@@ -125,6 +128,8 @@ export class Bank extends Books {
   readonly client: LedgerClient
   readonly members: MemberRegistry
   readonly refusals: Refusals
+  readonly enrolments: Enrolments
+  readonly endingCertificates: EndingCount
   readonly #context: Context
   readonly #records: OwnRecords
   readonly #issuer: Issuer
@@ -149,7 +154,9 @@ export class Bank extends Books {
     this.client = client
     this.members = members
     this.refusals = new Refusals(database, operations => context.write(operations))
+    this.enrolments = new Enrolments(context)
     this.#follower = follower
+    this.endingCertificates = new EndingCount(context)
     this.#context = context
     this.#value = context.home.members.named('bank', context.home.name).tokenValue
     const handler: DecisionHandler = {
@@ -196,6 +203,7 @@ export class Bank extends Books {
     const { accounts, refunds } = context
     await context.write([accounts.putStart(this.#startedAt, recover), ...refunds.beginListing(accounts.lastEntry())])
     await beginRecoveryOrRefuse(context, recover)
+    if (context.home.own.realAccount) await context.write(await context.applications.putAllOpened())
     const heads = await this.#records.resume(recover)
     if (recover) await recoverIssued(context, this.client, this.#returns, heads)
     this.#publisher.resume(heads.publication.number)
@@ -255,6 +263,16 @@ export class Bank extends Books {
     const key = this.accountOf(certificate)
     await this.#withDebtCollection(key, () => openAccount(this.#context, certificate))
     return this.account(key)
+  }
+
+  /** Lists whom the authority should certify. Throws like `listBatch`. */
+  listBatch(approved: readonly string[], now?: number): Promise<Batch> {
+    return listBatch(this.#context, approved, now)
+  }
+
+  /** Opens or renews the accounts of certificates in base64. */
+  admitAll(certificates: readonly string[]): Promise<Admitted> {
+    return admitAll(this.#context, certificates).finally(() => this.endingCertificates.forget())
   }
 
   /** Runs `work`, which opens or credits an account, and then collects what the account owes from a lost store. */
@@ -473,6 +491,11 @@ export class Bank extends Books {
     return this.#expiry.expireDue(now)
   }
 
+  /** Lets holders get the value of expired tokens again after a recovery. Returns whether that was held. */
+  resumeCredits(): Promise<boolean> {
+    return this.#expiry.resumeCredits()
+  }
+
   /** Returns what was paid for a token block, if anything. */
   redemption(record: Digest): Redemption | undefined {
     return this.#context.accounts.redemption(record)
@@ -490,6 +513,7 @@ export class Bank extends Books {
   status(): Record<string, unknown> {
     return {
       name: this.home.name,
+      network: this.home.network,
       pid: process.pid,
       state: this.#context.allowsSpending ? 'running' : 'no-spending',
       tokenValue: this.#value,

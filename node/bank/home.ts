@@ -1,6 +1,6 @@
 // A bank's config.json, in addition to what all parties have: {"lifetime": {"payByMs", "settlementMs"},
 // "redemptionMs", "formerKeys": [{"key", "upTo"}], "policy": {"auditor", "minimumBlockSize"}, "denominations",
-// "iban", "accountHolder", "bic", "namesPerIban"}.
+// "iban", "accountHolder", "bic", "namesPerIban", "creditExpired"}.
 import { resolve } from 'node:path'
 import type { SigningKey } from '../../proto/crypto/keys.ts'
 import { FieldReader } from '../../proto/field-reader.ts'
@@ -20,6 +20,8 @@ export interface BankSettings {
   readonly hasDenominations: boolean
   /** Time from the expiry of tokens until unspent ones are booked as expired, in milliseconds. */
   readonly redemptionMs: number
+  /** Whether their value then goes back to their holders. */
+  readonly creditsExpired: boolean
   /**
    * Keys that the bank had before. A recovery needs them to find out who holds the tokens that they signed. `upTo` is
    * the last publication that the bank itself made with the key. Later ones are a thief's, and the holders that they
@@ -87,6 +89,7 @@ export function openBankHome(dir: string): BankHome {
       hasDenominations: config.boolean('denominations', false),
       formerKeys: readFormerKeys(config, folder),
       redemptionMs: config.integer('redemptionMs', 0, tenYearsMs, defaultRedemptionMs),
+      creditsExpired: config.boolean('creditExpired', false),
       policy: readPolicy(config),
       realAccount: readRealAccount(config, name),
       namesPerIban: config.integer('namesPerIban', 1, 1_000_000, 5),

@@ -22,4 +22,10 @@ export function measureBank(registry: Registry, bank: Bank): void {
     () => bank.liabilities(),
   )
   gauge('mupib_bank_open_records', 'Own records that the ledger has not decided', 'kind', () => bank.openRecords())
+  gauge(
+    'mupib_bank_certificates_ending',
+    "Customers' certificates that have ended or end within 30 days, counted a few times a day",
+    'role',
+    () => bank.endingCertificates.latest(),
+  )
 }

@@ -8,6 +8,7 @@ import { listenAsService } from '../common/http/listening.ts'
 import { currencyOf } from '../common/party/currency.ts'
 import { checkUnexpired } from '../common/party/own-certificate.ts'
 import type { PartyLog } from '../common/party/party-log.ts'
+import { keepRenewing, renewIfDue } from '../common/party/renewal.ts'
 import { addMetrics } from '../common/party/service-metrics.ts'
 import { addCopyRoute } from '../common/party/store-copies.ts'
 import { toMupibError } from '../common/runtime/errors.ts'
@@ -37,6 +38,7 @@ const askBankMs = 60_000
  */
 export async function openTill(dir: string, { vendor, onWarning = warnOnConsole }: TillOptions = {}): Promise<Till> {
   const home = openVendorHome(dir, vendor)
+  await renewIfDue(home)
   checkUnexpired(home)
   const warning = unlistedWarning(home)
   if (warning) onWarning(warning)
@@ -47,8 +49,10 @@ export async function openTill(dir: string, { vendor, onWarning = warnOnConsole 
   }
   await runOnce(home.runFile, async () => {
     const { till, server, failed, close: closeVendor } = await openVendorService(home, { log })
+    const stopRenewing = keepRenewing(home)
     const close = (): Promise<void> =>
       shutDown(
+        stopRenewing,
         () => removeRunFile(home.runFile),
         () => server.close(),
         closeVendor,

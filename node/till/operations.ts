@@ -5,6 +5,7 @@ import { checkDigest } from '../../proto/payment/payment.ts'
 import { refundResultToJson } from '../../proto/payment/refund.ts'
 import { ownService } from '../common/http/client.ts'
 import { identityOf, runningService } from '../common/party/party-home.ts'
+import { renewIfDue } from '../common/party/renewal.ts'
 import { openVendorHome, salesPageMax, type VendorHome, vendorFolder } from './home.ts'
 import type { SaleRow } from './json.ts'
 import type { RefundRequest } from './refunds.ts'
@@ -82,6 +83,7 @@ export async function refundSale(
   const running = runningService(dir, 'vendor', vendorFolder(name))
   const home = openVendorHome(dir, name)
   if (running) return ownService(identityOf(home), running.http)('POST', `/sales/${digest}/refunds`, request)
+  await renewIfDue(home)
   const till = await (await import('./till.ts')).TillCore.open({ home })
   try {
     return refundResultToJson(await till.refund(digest, request))

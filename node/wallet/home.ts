@@ -33,7 +33,7 @@ export function openWalletHome(dir: string, user?: string): WalletHome {
   const file = walletConfigFile(dir, user)
   const files = readConfig(file)
   const certificate = besideFile(file, files.text('certificate', 'certificate.pem'))
-  if (statOf(certificate) === undefined) {
+  if (statOf(certificate) === undefined && !statOf(besideFile(file, 'application.json'))) {
     const { publicKey } = readIdentity(besideFile(file, files.text('key', 'key.json'))).key
     throw new MupibError('bad_certificate', `this wallet has no certificate yet: ${certificate}`, {
       hint: `ask the authority for one (${issueCommand(publicKey)}), then: mupib user renew CERTIFICATE`,

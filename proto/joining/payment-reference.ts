@@ -30,6 +30,12 @@ export const paymentReference = (network: Digest, key: string): string => withCh
 export const nameOfKey = (network: Digest, role: 'user' | 'vendor', key: string): string =>
   `${role}-${bodyOf(network, key).toLowerCase()}`
 
+/** Returns the same name for the key's payment reference; undefined if the text is no reference. */
+export function nameOfReference(role: 'user' | 'vendor', text: string): string | undefined {
+  const [reference] = paymentReferencesIn(text)
+  return reference && `${role}-${reference.slice(4).toLowerCase()}`
+}
+
 const candidates = new RegExp(`(?=(RF[0-9]{2}[${alphabet}]{${bodyLength}}))`, 'g')
 
 /**

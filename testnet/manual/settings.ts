@@ -106,6 +106,7 @@ const bank: Section = {
       means('7 days, or that of genesis if longer'),
     ],
     ['redemptionMs', 'time from the expiry until the bank books unspent tokens as expired', is(30 * dayMs)],
+    ['creditExpired', 'then gives their value back to their holders; new networks have `true`', is(false)],
     ['formerKeys', "the bank's [earlier keys](../operating/stolen-keys.md#at-a-bank), which a recovery needs", is([])],
     ['formerKeys[].key', 'path of the key file', 'required'],
     ['formerKeys[].upTo', 'the last publication that the bank itself made with that key', 'required'],

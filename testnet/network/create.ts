@@ -245,12 +245,14 @@ export function actorConfig(
       const { tokenLifeMs: ms } = options
       const life = ms === undefined ? {} : { lifetime: { payByMs: ms, settlementMs: ms }, redemptionMs: ms }
       const iban = options.iban !== undefined && name === banks[0] && { iban: options.iban }
-      return { ...member, ...life, ...iban, ...(options.denominations && { denominations: true }) }
+      return { ...member, ...life, ...iban, creditExpired: true, ...(options.denominations && { denominations: true }) }
     }
     case 'auditor': {
       const w0 = options.blockSize ?? defaultBlockSize
       const trust = { w0, model: options.trustModel ?? 'neutral', rounding: 'floor' }
-      return { ...member, trust, withholding: options.withholding ?? defaultWithholding, bank }
+      // Where strangers can join, only a user with a bank's token gets credit.
+      const strict = options.iban !== undefined && { requireAccount: true }
+      return { ...member, trust, withholding: options.withholding ?? defaultWithholding, bank, ...strict }
     }
     case 'vendor': {
       const checkTokens = !(options.trustingVendors ?? []).includes(name)

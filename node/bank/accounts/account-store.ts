@@ -108,6 +108,15 @@ export class AccountStore implements BooksView {
     return (await accounts.list(this.#database)).map(({ key: [key], value }) => ({ key, ...value }))
   }
 
+  /** Yields the same, without having all of them in memory. */
+  async *eachAccount(): AsyncIterable<Account> {
+    for await (const { key, value } of accounts.scan(this.#database)) yield { key: key[0], ...value }
+  }
+
+  putCertificate(account: Account, certificate: Uint8Array): WriteOp {
+    return accounts.put([account.key], { ...account, certificate })
+  }
+
   putAccount(account: Account): WriteOp[] {
     const { key, name, role } = account
     return [

@@ -18,7 +18,7 @@ export interface Account {
   readonly key: AccountId
   readonly name: string
   readonly role: PartyAccountRole
-  /** The certificate with which the account was opened. */
+  /** The certificate with which it was opened, or for a user or a vendor the longest-lasting one since. */
   readonly certificate: Uint8Array
   readonly openedAt: number
 }

@@ -48,6 +48,8 @@ export const entryKinds = {
   repay: 11,
   debit: 12,
   vendor_refund: 13,
+  expiry_credit: 14,
+  expiry_reversal: 15,
   ...wireKinds,
 } as const
 export type EntryKind = keyof typeof entryKinds
@@ -193,6 +195,24 @@ export const expireEvent = ({ reference, time, amount }: Occasion): BookedEvent 
 /** Tokens already booked as expired turn out to have been spent in time. */
 export const reviveEvent = ({ reference, time, amount }: Occasion): BookedEvent =>
   event('expire', '', reference, time, ...move('expired', 'tokens', amount))
+
+/**
+ * The holder of expired tokens gets their value, in the account of its newest key. The scope is the key that held them, so
+ * that the credit is found again after any change of keys.
+ */
+export const expiryCreditEvent = (
+  { publication, time, amount }: Omit<Occasion, 'reference'> & { readonly publication: number },
+  holder: AccountId,
+  heir: AccountId,
+): BookedEvent => event('expiry_credit', holder, `publication ${publication}`, time, ...move('expired', heir, amount))
+
+/** Takes such a credit back, because its tokens were redeemed or returned after all. */
+export const expiryReversalEvent = ({ reference, time, amount }: Occasion, account: AccountId): BookedEvent =>
+  event('expiry_reversal', account, reference, time, ...move(account, 'expired', amount))
+
+/** The bank advances what a holder's account lacks for that. It collects the debt as it does that of a lost store. */
+export const expiryDebtEvent = ({ reference, time, amount }: Occasion, debtor: AccountId): BookedEvent =>
+  event('recover', debtor, reference, time, ...move('cash', 'expired', amount))
 
 /** Puts a client's money into escrow, before the bank signs that it holds it. The reference is the channel. */
 export const escrowEvent = ({ reference, time, amount }: Occasion, client: AccountId): BookedEvent =>

@@ -1,8 +1,10 @@
 // A change to the bank's books: entries and uses of tokens that change together, as one write.
 
+import { toHex } from '../../../proto/bytes.ts'
 import { assert } from '../../../proto/errors.ts'
 import { type Amount, createAmount, multiplyAmount } from '../../../proto/money.ts'
 import type { WriteOp } from '../../common/storage/database.ts'
+import type { HolderShare } from '../tokens/rules.ts'
 import type { BankStore } from '../tokens/store.ts'
 import { expireTokens, outstandingOf, type TokenUse, unusableOf, useTokens } from '../tokens/token-use.ts'
 import type { AccountStore } from './account-store.ts'
@@ -11,7 +13,10 @@ import {
   type BookedEvent,
   type Entry,
   expireEvent,
+  expiryDebtEvent,
+  expiryReversalEvent,
   JournalDraft,
+  type Occasion,
   type Posted,
   reviveEvent,
 } from './accounts.ts'
@@ -22,6 +27,10 @@ export class BooksDraft {
   readonly #journal: JournalDraft
   /** The uses of tokens that this draft has changed, by publication. */
   readonly #uses = new Map<number, TokenUse>()
+  /** The debts that this draft has changed, by the debtor's newest key. */
+  readonly #debts = new Map<AccountId, bigint>()
+  /** By publication, because reading one takes up to ten milliseconds, and a return uses its tokens one by one. */
+  readonly #shares = new Map<number, readonly HolderShare[]>()
   readonly #more: WriteOp[] = []
 
   constructor(accounts: AccountStore, tokens: BankStore) {
@@ -34,7 +43,8 @@ export class BooksDraft {
   get operations(): WriteOp[] {
     const uses = [...this.#uses].map(([publication, use]) => this.#tokens.putTokenUse(publication, use))
     const entries = this.#journal.entries.length > 0 ? this.#accounts.putJournal(this.#journal) : []
-    return [...entries, ...uses, ...this.#more]
+    const debts = [...this.#debts].map(([debtor, debt]) => this.#tokens.putDebt(debtor, debt))
+    return [...entries, ...uses, ...debts, ...this.#more]
   }
 
   add(...operations: readonly WriteOp[]): void {
@@ -96,9 +106,43 @@ export class BooksDraft {
     this.#uses.set(publication, use)
     if (revived > 0) {
       const reference = `publication ${publication}, spent in ${about}`
+      for (const [holder, count] of this.#holdersOf(publication, indices))
+        if (this.isCredited(publication, holder))
+          this.#reverseCredit(holder, { reference, time, amount: multiplyAmount(value, count) })
       this.mustPost(reviveEvent({ reference, time, amount: multiplyAmount(value, revived) }))
     }
     return multiplyAmount(value, indices.length)
+  }
+
+  /** Returns whether a holder got the value of its expired tokens, which were all that it had not used by then. */
+  isCredited(publication: number, holder: AccountId): boolean {
+    return this.#journal.entryOf('expiry_credit', holder, `publication ${publication}`) !== undefined
+  }
+
+  /** Counts tokens by their holder. Leaves out those whose holder is unknown. */
+  #holdersOf(publication: number, indices: readonly number[]): Map<AccountId, number> {
+    const shares = this.#shares.get(publication) ?? this.#tokens.publication(publication)!.shares
+    this.#shares.set(publication, shares)
+    const counts = new Map<AccountId, number>()
+    for (const { holder, start, count } of shares) {
+      const held = indices.filter(index => index >= start && index < start + count).length
+      if (held > 0) counts.set(toHex(holder), (counts.get(toHex(holder)) ?? 0) + held)
+    }
+    return counts
+  }
+
+  /** Takes an expiry credit back from its holder's accounts. What they lack becomes a debt, so this never fails. */
+  #reverseCredit(holder: AccountId, occasion: Occasion): void {
+    const keys = this.#accounts.keysOf(holder)
+    let left: bigint = occasion.amount
+    for (const [key, amount] of this.partsFrom(keys, left)) {
+      this.mustPost(expiryReversalEvent({ ...occasion, amount }, key))
+      left -= amount
+    }
+    if (left === 0n) return
+    const debtor = keys[0]!
+    this.mustPost(expiryDebtEvent({ ...occasion, amount: createAmount(left) }, debtor))
+    this.#debts.set(debtor, (this.#debts.get(debtor) ?? this.#tokens.debt(debtor)) + left)
   }
 
   /** Books a publication's outstanding tokens as expired, and returns their number. */

@@ -50,6 +50,8 @@ export interface BooksReport {
     /** The part of it that was given back for a refund. */
     readonly returned: bigint
   }
+  /** Present while a recovery keeps holders from getting the value of their expired tokens. */
+  readonly expiryCreditsHeld?: boolean
   readonly outstandingTokens: readonly PublicationBooks[]
   readonly check: {
     /** Sum of all balances, which must be 0. */
@@ -110,7 +112,11 @@ async function readPosition(context: Context, replay: Replay): Promise<BooksRepo
   // A thief can return its tokens under keys that will never have an account. Refunds up to that amount are no fault.
   const mayBeThiefs = owed <= stolen.returned
   for (const [account, amount] of debts)
-    if (amount > 0n)
+    if (amount > 0n && !context.channels.isRecovered())
+      faults.push(
+        `account ${account} owes ${money(amount)} for tokens that were used after their expiry credit: its next deposit pays that`,
+      )
+    else if (amount > 0n)
       faults.push(
         `account ${account} owes ${money(amount)} for tokens that a lost store had issued: ${accounts.account(account) ? '' : 'open it again, and '}deposit what came in after the copy`,
       )
@@ -130,6 +136,7 @@ async function readPosition(context: Context, replay: Replay): Promise<BooksRepo
     ...channels,
     stolen,
     outstandingTokens: publications,
+    ...(context.home.own.creditsExpired && tokens.areCreditsHeld() && { expiryCreditsHeld: true }),
     check: { sum, holds: faults.length === 0, faults },
   }
 }

@@ -1,12 +1,12 @@
 // Opens accounts for certificates. Accounts of users and vendors belong to a key, so a person with a new key gets
 // another one under the same name, and the money of the earlier ones moves there.
 import { toHex } from '../../../proto/bytes.ts'
-import type { Certificate } from '../../../proto/certificates.ts'
+import { type Certificate, parseCertificate } from '../../../proto/certificates.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import { createAmount } from '../../../proto/money.ts'
 import type { Context } from '../context.ts'
 import { releaseWaiting } from '../wires/imports.ts'
-import { partyRoles } from './account-tables.ts'
+import { type Account, partyRoles } from './account-tables.ts'
 import { type AccountId, moveEvent } from './accounts.ts'
 
 /**
@@ -37,13 +37,29 @@ export async function openAccount(context: Context, certificate: Certificate): P
       accounts.putAccount({ key, name, role, certificate: new Uint8Array(der), openedAt: Date.now() }),
     )
     context.log({ kind: 'account_opened', account: key, name, role })
-  }
+  } else if (role !== 'auditor') await keepIfRenewed(context, accounts.account(key)!, certificate)
   // Move the money only to the person's newest key. This certificate may have been replaced too.
   if (replacedKeys.length > 0 && accounts.accountNamed(role, name) === key) await moveMoney(context, replacedKeys, key)
   // The application ends last. After a crash it is therefore in the next batch again, which finishes the steps above.
   const keys = [key, ...replacedKeys].filter(each => accounts.account(accounts.heirOf(each)))
   await releaseWaiting(context, keys)
   if (role !== 'auditor') await context.write(keys.flatMap(each => context.applications.putOpened(each)))
+}
+
+/**
+ * Stores a certificate that lasts longer than the account's, so that its holder can fetch it. A revoked one stays, because
+ * it is what marks the key as revoked.
+ */
+async function keepIfRenewed(
+  context: Context,
+  account: Account,
+  { facts, replacedKeys, der }: Certificate,
+): Promise<void> {
+  const stored = parseCertificate(account.certificate)
+  const isRenewal =
+    facts.notAfter > stored.facts.notAfter && stored.replacedKeys.every(key => replacedKeys.includes(key))
+  if (isRenewal && !context.home.members.isRevoked(stored.facts.fingerprint))
+    await context.write([context.accounts.putCertificate(account, new Uint8Array(der))])
 }
 
 /** Moves what earlier keys have, and owe, to the newest. */

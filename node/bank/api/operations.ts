@@ -87,6 +87,9 @@ export function bankOperations(bank: Bank, checks: CertificateChecks) {
       const checked = isOfEnded ? parseCertificate(der) : checks.check(der, partyRoles, Date.now())
       return { account: accountToJson(await bank.openAccount(checked)) }
     },
+    listBatch: (approved: readonly string[]) => bank.listBatch(approved),
+    admitAll: (certificates: readonly string[]) => bank.admitAll(certificates),
+    resumeCredits: async () => ({ wereHeld: await bank.resumeCredits() }),
     issue: async (request: IssueJson) => ({ ...(await bank.issue(orderOf(bank, request))), published: false }),
     async issueFinal(request: IssueJson): Promise<Json> {
       const delivered = await bank.issueFinal(orderOf(bank, request))
@@ -114,6 +117,9 @@ function remoteBank(home: BankHome, base: string): BankOperations {
     accounts: name => call('GET', name === undefined ? '/accounts' : `/accounts?name=${name}`),
     deposit: (account, amount, reference) => call('POST', '/deposits', { account, amount, reference }),
     debit: (account, amount, reference) => call('POST', '/debits', { account, amount, reference }),
+    listBatch: approved => scan('POST', '/applications', { approved }),
+    admitAll: certificates => scan('POST', '/admissions', { certificates }),
+    resumeCredits: () => scan('POST', '/expiry-credits/resume', {}),
     issue: request => call('POST', '/issue?publish=0', request),
     issueFinal: request => call('POST', '/issue', request),
     publish: () => call('POST', '/publish', {}),

@@ -119,7 +119,13 @@ const books = object(
     ),
     check: object({ sum: signedAmount, holds: { type: 'boolean' }, faults: list(text) }),
   },
-  { realAccount: report, openSessions: formerField, transfers: formerField, redemptions: formerField },
+  {
+    realAccount: report,
+    expiryCreditsHeld: { type: 'boolean' },
+    openSessions: formerField,
+    transfers: formerField,
+    redemptions: formerField,
+  },
 )
 
 const misconduct = { type: 'string', enum: Object.keys(misconducts) } as const
@@ -136,6 +142,10 @@ const noBody = object({})
 /** Schemas of the routes. */
 export const bankSchemas = {
   status: route('whether and how it runs', report),
+  resumeCredits: route(
+    'lets holders get the value of expired tokens again after a recovery',
+    object({ wereHeld: { type: 'boolean' } }),
+  ),
   openAccount: route('opens an account for the party of a certificate', object({ account }), {
     body: object({ certificate }),
   }),

@@ -14,6 +14,7 @@ import { addMemberRoutes } from '../../common/party/members/member-routes.ts'
 import { partyRoles } from '../accounts/account-tables.ts'
 import type { AccountId } from '../accounts/accounts.ts'
 import type { Bank } from '../bank.ts'
+import { addJoiningRoutes } from '../joining/routes.ts'
 import type { GivenUp } from '../tokens/redemption.ts'
 import { addChannelRoutes } from './channel-routes.ts'
 import {
@@ -70,6 +71,7 @@ export function createBankServer(bank: Bank, operations: BankOperations, options
   addRefundRoutes(server, bank)
   addWireRoutes(server, bank)
   addChannelRoutes(server, bank)
+  addJoiningRoutes(server, bank)
   addMemberRoutes(server, bank.members, () => bank.startedAt)
   return server
 }
@@ -239,6 +241,11 @@ function addTokenRoutes(server: FastifyInstance, operations: BankOperations, ban
     return bank.refusals.guard<object>(reply, () =>
       query.publish === '0' ? operations.issue(order) : operations.issueFinal(order),
     )
+  })
+  server.post('/expiry-credits/resume', { schema: bankSchemas.resumeCredits }, request => {
+    // A recorded request from before a recovery must not end the hold of that recovery.
+    checkSignedSince(request, bank.startedAt)
+    return operations.resumeCredits()
   })
   server.post('/publish', { schema: publish }, () => operations.publish())
 }

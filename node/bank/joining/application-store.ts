@@ -1,6 +1,7 @@
 // The bank's stored applications, and the keys that payment references stand for. Reads are synchronous. Changes are
 // returned as operations, and the caller holds the `books` mutex until it has written them.
 import type { Digest } from '../../../proto/crypto/hash.ts'
+import type { Wish } from '../../../proto/joining/application.ts'
 import { nameOfKey, paymentReference } from '../../../proto/joining/payment-reference.ts'
 import { codec, column, table } from '../../common/party/table.ts'
 import type { Database, WriteOp } from '../../common/storage/database.ts'
@@ -21,6 +22,20 @@ export interface StoredApplication {
   /** In milliseconds since 1970. */
   readonly appliedAt: number
 }
+
+type NamedKey = Readonly<Record<'role' | 'name' | 'key', string>>
+
+export const wishOf = ({ replaces, role, name }: StoredApplication): Wish => ({
+  purpose: replaces ? 'replace' : 'join',
+  role,
+  name,
+})
+
+/**
+ * An unpaid application gives way once so many newer ones have come, which bounds them to some 25 MB. Refusing the newer
+ * ones instead would let a flood shut everybody out for two weeks.
+ */
+export const unpaidMax = 50_000
 
 /** The first transfer that came under a reference. */
 export interface FirstTransfer {
@@ -44,6 +59,8 @@ const keys = table(0xc3, [column.text], codec.hex)
 const firstTransfers = table(0xc4, [column.text], codec.json<FirstTransfer>())
 /** Sender's IBAN, time, payment reference: the first transfer of a new user. */
 const usersByIban = table(0xc5, [column.terminatedText, column.number, column.text], codec.flag)
+/** Has its row once `keys` has all accounts that an earlier version opened. */
+const allKeys = table(0xc6, [], codec.flag)
 
 export class ApplicationStore {
   readonly #database: Database
@@ -64,6 +81,16 @@ export class ApplicationStore {
     return applications.get(this.#database, [reference])
   }
 
+  /** Yields all applications, with their references. */
+  async *applications(): AsyncIterable<readonly [string, StoredApplication]> {
+    for await (const { key, value } of applications.scan(this.#database)) yield [key[0], value]
+  }
+
+  /** Returns whether a key's reference leads to an account. */
+  isOpened(key: AccountId): boolean {
+    return keys.has(this.#database, [this.referenceOf(key)])
+  }
+
   /** Returns whom money under a reference is for. The account is the newest of the key's owner. */
   addressee(reference: string): Addressee | undefined {
     const key = keys.get(this.#database, [reference])
@@ -74,6 +101,14 @@ export class ApplicationStore {
 
   firstTransfer(reference: string): FirstTransfer | undefined {
     return firstTransfers.get(this.#database, [reference])
+  }
+
+  /** Returns whether a new user has paid, and is among the first `count` for whom the same IBAN has paid. */
+  async isAmongFirst(reference: string, count: number): Promise<boolean> {
+    const first = this.firstTransfer(reference)
+    if (!first) return false
+    const before = [first.iban, first.time, reference] as const
+    return (await usersByIban.list(this.#database, { under: [first.iban], before, limit: count })).length < count
   }
 
   /** Returns the IBAN whose transfer admitted the user of this name; undefined if the user did not join in that way. */
@@ -93,24 +128,33 @@ export class ApplicationStore {
     const key = application?.key ?? keys.get(this.#database, [reference])
     const party = application ?? (key === undefined ? undefined : this.#accounts.account(key))
     if (!party) return []
-    const isNewUser = party.name === nameOfKey(this.#network, 'user', party.key)
     // Whoever replaces a key may first have paid from another account than the one that the operator asks for.
     const isProof = application?.replaces && transfer.iban === this.admittingIban(application.name)
-    if (!(application || isNewUser) || (this.firstTransfer(reference) && !isProof)) return []
-    return [
-      firstTransfers.put([reference], transfer),
-      ...(isNewUser ? [usersByIban.put([transfer.iban, transfer.time, reference], true)] : []),
-      ...(application ? [unpaid.delete([application.number])] : []),
-    ]
+    if (!(application || this.#isNewUser(party)) || (this.firstTransfer(reference) && !isProof)) return []
+    return [...this.#putFirst(party, transfer), ...(application ? [unpaid.delete([application.number])] : [])]
   }
 
-  /** Stores a new application, which is unpaid. */
-  putApplication(applied: Omit<StoredApplication, 'number'>): WriteOp[] {
+  #putFirst(party: NamedKey, transfer: FirstTransfer): WriteOp[] {
+    const reference = this.referenceOf(party.key)
+    const counted = this.#isNewUser(party) ? [usersByIban.put([transfer.iban, transfer.time, reference], true)] : []
+    return [firstTransfers.put([reference], transfer), ...counted]
+  }
+
+  #isNewUser({ role, name, key }: NamedKey): boolean {
+    return role === 'user' && name === nameOfKey(this.#network, role, key)
+  }
+
+  /** Stores a new application, and drops the one that has to give way. `paidFrom` is the sender of a transfer that waits. */
+  putApplication(applied: Omit<StoredApplication, 'number'>, paidFrom?: string): WriteOp[] {
     const number = (lastApplication.get(this.#database, []) ?? 0) + 1
     const reference = this.referenceOf(applied.key)
+    const oldest = number > unpaidMax ? unpaid.get(this.#database, [number - unpaidMax]) : undefined
     return [
+      ...(oldest === undefined ? [] : this.dropApplication(oldest)),
       applications.put([reference], { ...applied, number }),
-      unpaid.put([number], reference),
+      ...(paidFrom === undefined
+        ? [unpaid.put([number], reference)]
+        : this.#putFirst(applied, { iban: paidFrom, time: applied.appliedAt })),
       lastApplication.put([], number),
     ]
   }
@@ -125,6 +169,19 @@ export class ApplicationStore {
       unpaid.delete([application.number]),
       ...(first ? [firstTransfers.delete([reference]), usersByIban.delete([first.iban, first.time, reference])] : []),
     ]
+  }
+
+  /** Forgets the unpaid applications from before a time, in milliseconds since 1970. */
+  async dropUnpaidBefore(time: number): Promise<WriteOp[]> {
+    const rows = await unpaid.list(this.#database)
+    return rows.flatMap(({ value }) => (this.application(value)!.appliedAt < time ? this.dropApplication(value) : []))
+  }
+
+  /** Gives references to the accounts that an earlier version has opened. Empty if that is done. */
+  async putAllOpened(): Promise<WriteOp[]> {
+    if (allKeys.has(this.#database, [])) return []
+    const opened = (await this.#accounts.accounts()).filter(({ role }) => role !== 'auditor')
+    return [...opened.flatMap(({ key }) => this.putOpened(key)), allKeys.put([], true)]
   }
 
   /** Ends a key's application, if it has one, and lets its reference lead to its account. Empty if that is done. */

@@ -1,5 +1,6 @@
 // What customers owe for the tokens and channels of a lost store. The old copy may lack the deposits that paid for
 // them, so the bank collects whenever money reaches a debtor, and does not let the debtor spend that money first.
+// A customer who has spent an expiry credit that is then taken back owes it in the same way, also without a recovery.
 import { toHex } from '../../../proto/bytes.ts'
 import type { EscrowChannel } from '../../common/channel/escrow/rules.ts'
 import type { ChannelChange } from '../../common/channel/escrow/tracker.ts'
@@ -11,6 +12,9 @@ import { isDoubted, isOwed, neededFor } from './doubted-channels.ts'
 import { fundChannel } from './lost-channels.ts'
 import { collectTokenDebt } from './lost-tokens.ts'
 
+const mayOwe = ({ accounts, channels, tokens }: Context, key: AccountId): boolean =>
+  channels.isRecovered() || tokens.debt(accounts.heirOf(key)) !== 0n
+
 /** See `RecoveryHooks.checkUnpledged`. */
 export async function checkUnpledged(
   context: Context,
@@ -18,8 +22,8 @@ export async function checkUnpledged(
   amount: bigint,
   purpose: 'spending' | 'debit',
 ): Promise<void> {
-  const { accounts, channels, tokens } = context
-  if (!channels.isRecovered()) return
+  const { accounts, tokens } = context
+  if (!mayOwe(context, account)) return
   // The operator must be able to debit a thief's deposit, so a channel that may be the thief's does not block a debit.
   const isPledge = (file: EscrowChannel): boolean =>
     purpose === 'debit' ? !isDoubted(context, file) : isOwed(context, file)
@@ -35,7 +39,7 @@ export async function checkUnpledged(
  * waiting for it. The caller holds the `books` mutex.
  */
 export async function collectDebts(context: Context, keys: readonly AccountId[]): Promise<void> {
-  if (!context.channels.isRecovered()) return
+  if (!keys.some(key => mayOwe(context, key))) return
   const debtors = new Set(keys.map(key => context.accounts.heirOf(key)))
   await context.write(draftCollection(context, debtors, await unbackedOf(context, [...debtors])).operations)
 }
@@ -51,7 +55,7 @@ export async function collectAllDebts(context: Context): Promise<void> {
 
 /** See `RecoveryHooks.collectFromPayouts`. */
 export function collectFromPayouts(context: Context, changes: readonly ChannelChange[]): Promise<void> {
-  const debtors = context.channels.isRecovered() ? changes.flatMap(change => debtorsPaidBy(context, change)) : []
+  const debtors = changes.flatMap(change => debtorsPaidBy(context, change))
   return collectDebts(context, debtors)
 }
 

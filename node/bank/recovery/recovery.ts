@@ -99,7 +99,8 @@ function restoreReturn(
  * interrupted, because the records that it had not restored could not be found once newer ones follow.
  */
 export async function beginRecoveryOrRefuse(context: Context, recover: boolean): Promise<void> {
-  if (recover) await context.write([context.tokens.putRecovering(true)])
+  // The old copy shows redeemed tokens as unspent, so their expiry must credit nobody for now.
+  if (recover) await context.write([context.tokens.putRecovering(true), context.tokens.putCreditsHeld(true)])
   else if (context.tokens.isRecovering())
     throw new MupibError('store_behind', 'the recovery of this store did not finish', {
       hint: 'mupib bank serve --recover --no-spending',

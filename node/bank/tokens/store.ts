@@ -132,10 +132,14 @@ const expiring = table(0x1e, [column.number, column.number], codec.flag)
 const returnsByPayload = table(0x1f, [column.hex(32)], codec.number)
 /** Publication: a lost store issued it, and the holders of its tokens are unknown. */
 const holderless = table(0x35, [column.number], codec.flag)
-/** Account → what it owes for tokens that a lost store had issued to it. */
+/** Account → what it owes for tokens that a lost store had issued to it, or that were used after their expiry credit. */
 const debts = table(0x38, [column.hex(32)], signedAmount)
 /** Has its row from the start of a recovery until its end. */
 const recovering = table(0x45, [], codec.flag)
+/** Publication: its tokens have expired, and not all holders have their credit yet. */
+const uncredited = table(0xc7, [column.number], codec.flag)
+/** Has its row from the start of a recovery until the operator confirms that all auditors have redeemed again. */
+const creditsHeld = table(0xc8, [], codec.flag)
 
 export class BankStore {
   readonly #database: Database
@@ -219,6 +223,22 @@ export class BankStore {
 
   dropExpiring(expiry: number, publication: number): WriteOp {
     return expiring.delete([expiry, publication])
+  }
+
+  async uncredited(): Promise<number[]> {
+    return (await uncredited.list(this.#database)).map(({ key }) => key[0])
+  }
+
+  putUncredited(publication: number, isUncredited: boolean): WriteOp {
+    return isUncredited ? uncredited.put([publication], true) : uncredited.delete([publication])
+  }
+
+  areCreditsHeld(): boolean {
+    return creditsHeld.has(this.#database, [])
+  }
+
+  putCreditsHeld(areHeld: boolean): WriteOp {
+    return areHeld ? creditsHeld.put([], true) : creditsHeld.delete([])
   }
 
   /** Returns the number of the return with this payment. */

@@ -13,7 +13,7 @@ export interface TokenCounts {
   readonly issued: number
   readonly redeemed: number
   readonly returned: number
-  /** Tokens booked as income because they expired unspent. */
+  /** Tokens that expired unspent, and were booked as income or credited to their holders. */
   readonly expired: number
 }
 
@@ -44,6 +44,10 @@ export const outstandingOf = ({ issued, redeemed, returned, expired }: TokenCoun
   issued - redeemed - returned - expired
 
 const isUsed = ({ used }: TokenUse, index: number): boolean => ((used[index >> 3] ?? 0) & (1 << (index & 7))) !== 0
+
+/** Counts the tokens from `start` on that are neither redeemed nor returned. */
+export const unusedIn = (use: TokenUse, start: number, count: number): number =>
+  Array.from({ length: count }, (_, at) => start + at).filter(index => !isUsed(use, index)).length
 
 /**
  * Returns the first of these tokens that cannot be used, because it already was, is listed twice, or does not exist.

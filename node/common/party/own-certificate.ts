@@ -6,7 +6,7 @@ import type { PartyHome } from './party-home.ts'
 /** Throws `certificate_dead` if a party's own certificate has expired. Others would only hang up, or be blamed for it. */
 export function checkUnexpired({ certificate: { name, role, facts } }: Pick<PartyHome, 'certificate'>): void {
   if (Date.now() <= facts.notAfter) return
-  const issue = `mupib authority issue ${name} --role ${role} --public-key ${toHex(facts.publicKey)} --out FOLDER`
+  const issue = `a new one comes from the bank after its next round of certificates; or by hand: mupib authority issue ${name} --role ${role} --public-key ${toHex(facts.publicKey)} --out FOLDER`
   const hint =
     role === 'user'
       ? `${issue}, then mupib user renew FOLDER/certificate.pem --user ${name}`

@@ -33,9 +33,11 @@ export interface PartyHome {
   readonly network: Digest
   readonly seed: Uint8Array
   readonly key: SigningKey
+  /** A wallet or a till replaces this and `fingerprint` while it runs, so keep no copy of them (renewal.ts). */
   readonly certificate: Certificate
   /** Fingerprint of its own certificate. */
   readonly fingerprint: Digest
+  readonly certificateFile: string
   readonly roots: readonly Certificate[]
   /** Members in genesis at first; a `MemberRegistry` adds what the ledger has decided since. */
   readonly members: Members
@@ -61,11 +63,13 @@ export interface ActorHome extends ServiceHome {
 }
 
 /** Returns what a party signs with. */
-export const identityOf = ({ network, key, certificate, roots }: PartyHome): Identity => ({
-  network,
-  key,
-  certificate,
-  roots,
+export const identityOf = (home: PartyHome): Identity => ({
+  network: home.network,
+  key: home.key,
+  get certificate() {
+    return home.certificate
+  },
+  roots: home.roots,
 })
 
 /**
@@ -117,6 +121,12 @@ export function runningService(dir: string, role: PartyRole, folder?: string): R
   return readRunFile(besideFile(file, runFile))
 }
 
+/** For a folder that `join` has made. */
+const notAdmittedYet = (dir: string, role: PartyRole): MupibError =>
+  new MupibError('bad_certificate', `the ${role} in ${dir} has applied, and has no certificate yet`, {
+    hint: `mupib ${role} join URL shows where the application stands, and fetches the certificate`,
+  })
+
 /** Reads what every party's config has. The caller reads the rest and calls `end`. */
 function readParty(file: string, config: FieldReader, role: PartyRole): PartyHome {
   const dir = besideFile(file, '.')
@@ -129,6 +139,7 @@ function readParty(file: string, config: FieldReader, role: PartyRole): PartyHom
   const genesis = readGenesis(genesisFile)
   const { seed } = readIdentity(keyFile)
   const key = signingKeyFromSeed(seed)
+  if (!statOf(certificateFile) && statOf(join(dir, 'application.json'))) throw notAdmittedYet(dir, role)
   const certificate = readCertificateFile(certificateFile)
   const { name, facts } = certificate
   if (certificate.role !== role)
@@ -151,6 +162,7 @@ function readParty(file: string, config: FieldReader, role: PartyRole): PartyHom
     key,
     certificate,
     fingerprint,
+    certificateFile,
     roots,
     members,
     epochs,

@@ -3,6 +3,7 @@ import { MupibError } from '../../../proto/errors.ts'
 import { parseAmount } from '../../../proto/money.ts'
 import { isPayableIn, networkId, scheme } from '../../../proto/x402/headers.ts'
 import { currencyOf } from '../../common/party/currency.ts'
+import { keepRenewing, renewIfDue } from '../../common/party/renewal.ts'
 import { openWalletHome } from '../home.ts'
 import { worthOf } from '../rules.ts'
 import { periodMinutes } from '../spending.ts'
@@ -22,13 +23,15 @@ const cores = new WeakMap<Wallet, WalletCore>()
  */
 export async function openWallet(dir: string, { user }: { readonly user?: string } = {}): Promise<Wallet> {
   if (typeof dir !== 'string') throw new MupibError('usage', 'openWallet needs the folder of a wallet')
-  const core = await WalletCore.open({ home: openWalletHome(dir, user) })
+  const home = openWalletHome(dir, user)
+  await renewIfDue(home)
+  const core = await WalletCore.open({ home })
   await Promise.all([core.calls.freeOverdueTokens(), core.learnCurrency()])
-  return publicWallet(core)
+  return publicWallet(core, keepRenewing(home))
 }
 
 /** Returns the library's view of a wallet. @internal */
-export function publicWallet(core: WalletCore): Wallet {
+export function publicWallet(core: WalletCore, onClose = (): void => {}): Wallet {
   const { home, state } = core
   const client = new PayingClient(core)
   const wallet: Wallet = {
@@ -46,7 +49,10 @@ export function publicWallet(core: WalletCore): Wallet {
       await core.withdrawAmount(readAmount(core, 'the amount', amount))
     },
     payments: (limit = 100) => newestPayments(core, limit),
-    close: () => core.close(),
+    close() {
+      onClose()
+      return core.close()
+    },
   }
   cores.set(wallet, core)
   return wallet

@@ -128,6 +128,8 @@ export class MemberRegistry {
   }
   /** Numbers of the records that have ended members, by name. */
   readonly #ends = new Map<string, number>()
+  /** Numbers of the records that have admitted certificates, by fingerprint. */
+  readonly #admissions = new Map<Digest, number>()
   #storedEpoch = 0
   #height = 0
   #writtenHeight = 0
@@ -184,6 +186,7 @@ export class MemberRegistry {
     this.members.apply(record, answer && decodeHeader(answer.header).time)
     this.#heads[record.kind] = { number: record.number, digest }
     if (record.kind === 'membership' && record.action === 'end') this.#ends.set(record.name, record.number)
+    else if (record.kind === 'membership') this.#admissions.set(record.certificate.fingerprint, record.number)
   }
 
   head(kind: AuthorityKind): AuthorityHead {
@@ -245,6 +248,12 @@ export class MemberRegistry {
     const number = revocation ?? this.#ends.get(member.name)
     if (number === undefined) return undefined
     return authorityRecords.get(this.#database, [revocation ? 'revocation' : 'membership', number])!
+  }
+
+  /** Returns the record that has admitted a member's certificate; undefined for one of genesis. */
+  admissionOf(certificate: Digest): DecidedRecord | undefined {
+    const number = this.#admissions.get(certificate)
+    return number === undefined ? undefined : authorityRecords.get(this.#database, ['membership', number])
   }
 
   /** Resolves once nothing is being written any more. */
