@@ -53,8 +53,13 @@ it('BW8: a batch debits first, and its name gives the same file after a crash', 
   expect(await balances()).toEqual({ kiosk: 100 })
   await book({ amount: 50, text: reference('shop') }, { amount: 1 }, { amount: 1 })
   expect((await refusal(...payout('b'), '--yes')).hint).toContain('--batch a')
+  expect((await refusal(...payout('a'))).notices).toEqual([
+    expect.stringContaining('kiosk is paid to a new IBAN'),
+    expect.stringContaining('shop is paid to a new IBAN'),
+    expect.stringContaining('a gift'),
+  ])
   for (const out of ['a', 'a', 'copy'])
-    expect(await cli(...payout('a', out))).toMatchObject({ repeated: true, total: '701' })
+    expect(await cli(...payout('a', out), '--yes')).toMatchObject({ repeated: true, total: '701' })
   expect(fs.readFileSync(file('copy.xml'))).toEqual(fs.readFileSync(file('a.xml')))
   expect(await balances()).toEqual({ kiosk: 100, shop: 50 })
   expect((await books()).realAccount.steps.pendingPayouts).toBe('701')

@@ -8,6 +8,7 @@ import { underWay } from '../../../node/common/runtime/interrupt.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import { printable, printableLine } from '../../../proto/formatting.ts'
 import { parseIban } from '../../../proto/joining/iban.ts'
+import { isoTime } from '../../../proto/time.ts'
 import { confirm } from '../../node/confirm.ts'
 import { type Output, table } from '../../terminal/output.ts'
 import { outputFile } from '../../terminal/output-paths.ts'
@@ -91,13 +92,13 @@ async function review(output: Output, { batch, notices }: Plan, total: string): 
   const listed = notices.map(notice => `- ${printableLine(notice)}`).join('\n')
   if (output.yes) return output.progress(listed)
   if (process.stdin.isTTY !== true)
-    throw new MupibError('refused', `nothing was booked, because you have to check this first:\n${listed}`, {
+    throw new MupibError('refused', `nothing was booked or written, because you have to check this first:\n${listed}`, {
       hint: 'if all of it is right, repeat the command with --yes',
       notices,
     })
   await confirm(
     output,
-    printable(`${listed}\nIs all of this right? Then ${batch.payouts.length} payouts of ${total} are booked.`),
+    printable(`${listed}\nIs all of this right? Then ${batch.payouts.length} payouts of ${total} go into the file.`),
   )
 }
 
@@ -124,7 +125,7 @@ export async function payOut(output: Output, options: PayoutOptions): Promise<vo
       return output.result({ payouts: [], total, notices }, () =>
         [...notices.map(printableLine), 'nothing is to be paid, so there is no batch and no file'].join('\n'),
       )
-    await review(output, plan, money(total))
+    if (!statOf(file)) await review(output, plan, money(total))
     const hint = (): string =>
       `the accounts may be debited: repeat the command with --batch ${name}, which pays nobody twice`
     await underWay(output, hint, async () => {
@@ -139,7 +140,7 @@ export async function payOut(output: Output, options: PayoutOptions): Promise<vo
       : 'do not upload it, since not all its payouts are pending'
     const next = reviewed
       ? 'upload it once, and keep it'
-      : `the batch was booked before, so nothing has moved; ${again}`
+      : `the batch was booked at ${isoTime(batch.time)}, so nothing has moved; ${again}`
     output.result(
       { batch: name, id: batch.id, file, total, repeated: !reviewed, payouts, notices },
       () => `${payoutsText(payouts, money)}\n\n${file} pays ${money(total)}: ${next}`,

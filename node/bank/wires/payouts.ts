@@ -171,15 +171,21 @@ export async function bookBatch(
     })
   if (planned) await checkMayPay(context)
   const accountOf = accountFinder(context)
+  const toNewIbans: string[] = []
   for (const payout of payouts) {
     const account = payout.source.startsWith('RF') ? await accountOf(payout.source) : undefined
+    if (account && (!planned || store.payee(context.accounts.account(account)!)?.news === 'changed'))
+      toNewIbans.push(payout.id)
     if (!account) debitSendBack(draft, payout, !planned)
     else if (planned) await debitPayee(draft, payout, account)
     else restorePayee(draft, payout, account, batch.time)
     draft.putPayout({ ...payout, batch: id, account })
   }
-  const reviewed = store.batch(position.lastBatch ?? '')?.reviewed ?? { entry: 0, decision: 0 }
-  draft.add(store.putBatch({ ...batch, name: '', reviewed, ...planned }))
+  const since = store.batch(position.lastBatch ?? '')?.reviewed ?? { entry: 0, decision: 0 }
+  const { name, reviewed } = planned ?? { name: '', reviewed: since }
+  if (reviewed.entry > context.accounts.lastEntry() || reviewed.decision > position.decisions)
+    throw changedError('the store')
+  draft.add(store.putBatch({ ...batch, name, reviewed, since, toNewIbans }))
   draft.update({ batches: number, lastBatch: id })
   if (!planned) await retryPayoutWires(draft)
   await draft.write()

@@ -108,6 +108,15 @@ async function creditsByHand(context: Context, since: StoredBatch['reviewed']): 
   return notices
 }
 
+/** A thief of the bank's key can book a batch under the name that the operator will use, so a repeat is reviewed too. */
+async function noticesOfBooked(context: Context, { toNewIbans, since }: StoredBatch): Promise<string[]> {
+  const ibans = toNewIbans.map(id => {
+    const { account, iban, holder } = context.wires.payout(id)!
+    return `${context.accounts.account(account!)!.name} is paid to a new IBAN, ${iban} (${holder})`
+  })
+  return ibans.concat(await creditsByHand(context, since))
+}
+
 /** Returns the batch of this name, or plans it. It may have no payouts. Throws `bad_config`, and like `lastBatchOf` and `checkMayPay`. */
 export async function planBatch(context: Context, request: PlanRequest): Promise<Plan> {
   const { accounts, wires, home } = context
@@ -115,7 +124,7 @@ export async function planBatch(context: Context, request: PlanRequest): Promise
   const ids = new PayoutIds(home)
   const id = ids.ofBatch(request.name)
   const known = wires.batch(id)
-  if (known) return { batch: known, notices: [] }
+  if (known) return { batch: known, notices: await noticesOfBooked(context, known) }
   const last = lastBatchOf(context, request)
   await checkMayPay(context)
   const reviewed = { entry: accounts.lastEntry(), decision: wires.position().decisions }

@@ -53,6 +53,10 @@ export interface StoredBatch extends Batch {
   readonly name: string
   /** The journal's last entry and the last decision that the operator has reviewed with it. */
   readonly reviewed: { readonly entry: number; readonly decision: number }
+  /** The same of the batch before. */
+  readonly since: StoredBatch['reviewed']
+  /** Its payouts to IBANs that no earlier batch had shown to the operator. */
+  readonly toNewIbans: readonly string[]
 }
 
 /** Where a party's payouts go. It is stored under the party's name, so it outlasts a change of key. */
