@@ -39,6 +39,7 @@ export const errorCodes = [
   'response_gone',
   'header_too_large',
   'ambiguous_path',
+  'tab_required',
   // what the ledger answers (certified refusals)
   'number_used',
   'previous_mismatch',

@@ -2,7 +2,10 @@
 
 import { MupibError } from '../../proto/errors.ts'
 import { toJson } from '../../proto/formatting.ts'
+import { formatPrice } from '../../proto/tabs/price.ts'
+import { type TabTerms, tabRequirementsOf } from '../../proto/tabs/wire.ts'
 import { encodeHeader, headerNames, type PaymentRequired, x402Version } from '../../proto/x402/headers.ts'
+import { currencyOf } from '../common/party/currency.ts'
 import type { StoredResponse } from './call-store.ts'
 import type { Ask, Call, Outcome } from './calls.ts'
 import { paymentPage } from './page.ts'
@@ -15,6 +18,9 @@ export interface Demand extends Ask {
   readonly isBrowser: boolean
   /** Where a person can pay for it in the browser. */
   readonly payLink?: string | undefined
+  readonly takesTokens: boolean
+  /** Undefined if no tab is offered. */
+  readonly tab: Pick<TabTerms, 'price' | 'address' | 'coversSiblings'> | undefined
 }
 
 function answer(status: number, type: string, text: string, more: StoredResponse['headers']): StoredResponse {
@@ -23,14 +29,22 @@ function answer(status: number, type: string, text: string, more: StoredResponse
   return { status, headers: { ...headers, 'cache-control': 'no-store', ...more }, body }
 }
 
+export const jsonAnswer = (status: number, content: object, headers: StoredResponse['headers'] = {}) =>
+  answer(status, 'application/json', `${toJson(content)}\n`, headers)
+
 export const errorAnswer = (status: number, error: MupibError, headers: StoredResponse['headers'] = {}) =>
-  answer(status, 'application/json', `${toJson({ error: error.toJSON() })}\n`, headers)
+  jsonAnswer(status, { error: error.toJSON() }, headers)
 
 /** A front proxy has a few kB for all headers of a response, and the item binds the whole URL anyway. */
 const resourceCharsMax = 256
 
-function termsHeader(seller: Seller, demand: Demand, error?: string): Record<string, string> {
-  const accepts = [seller.requirementsOf(demand)]
+/** Returns the header PAYMENT-REQUIRED. Tokens come first, because some clients take the first way to pay. */
+export function termsHeader(seller: Seller, demand: Demand, error?: string): Record<string, string> {
+  const { takesTokens, tab, item, timeoutSeconds } = demand
+  const { vendor, certificate } = seller.vendorTerms
+  const onTab = tab && { vendor, certificate, bank: seller.home.own.bank, item, timeoutSeconds, ...tab }
+  const accepts = takesTokens ? [seller.requirementsOf(demand)] : []
+  if (onTab) accepts.push(tabRequirementsOf(seller.home.network, onTab))
   const resource = { url: demand.url.replace(/\?.*/s, '').slice(0, resourceCharsMax) }
   const required: PaymentRequired = { x402Version, ...(error ? { error } : {}), resource, accepts }
   return { [headerNames.required]: encodeHeader(required) }
@@ -38,16 +52,19 @@ function termsHeader(seller: Seller, demand: Demand, error?: string): Record<str
 
 /** Returns the answer to a request without a payment. */
 export function unpaidAnswer(seller: Seller, demand: Demand): StoredResponse {
-  const { price, url, method, isBrowser, payLink } = demand
+  const { price, url, method, isBrowser, payLink, takesTokens, tab } = demand
+  const priceText = tab ? formatPrice(tab.price, currencyOf(seller.home)) : seller.format(price)
   const vendor = seller.home.name
   const terms = termsHeader(seller, demand)
   if (isBrowser) {
-    const page = paymentPage({ vendor, method, url, price, priceText: seller.format(price), payLink })
+    const page = paymentPage({ vendor, method, url, price, priceText, payLink })
     const policy = { 'content-security-policy': "default-src 'none'; style-src 'unsafe-inline'" }
     return answer(402, 'text/html', page, { ...terms, ...policy })
   }
-  const hint = `mupib fetch URL --max-price ${price}`
-  const message = `${vendor} asks ${seller.format(price)} for this call`
+  const hint = takesTokens
+    ? `mupib fetch URL --max-price ${price}`
+    : 'only a tab can pay this: wallet.fetch({ maxPrice, tab: { deposit } })'
+  const message = `${vendor} asks ${priceText} for this call`
   return errorAnswer(402, new MupibError('payment_required', message, { hint, price, vendor }), terms)
 }
 

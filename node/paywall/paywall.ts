@@ -3,6 +3,7 @@
 import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from 'node:http'
 import { toHex } from '../../proto/bytes.ts'
 import { MupibError, transientCodes } from '../../proto/errors.ts'
+import { readTabPayment, type TabPayment } from '../../proto/tabs/wire.ts'
 import { headerNames, readPaymentSignature } from '../../proto/x402/headers.ts'
 import { itemOf } from '../../proto/x402/item.ts'
 import { splitOffPass } from '../../proto/x402/pass.ts'
@@ -30,18 +31,26 @@ import { peekBody } from './request-body.ts'
 import { Routes } from './routes.ts'
 import { type Seller, sellerOf } from './seller.ts'
 import { sendAnswer, setHeaders } from './sending.ts'
-import type { CallInfo, Paywall, PaywallOptions, PriceFunction, Prices, Till } from './types.ts'
+import { answerAtTabAddress, isTabAddress, tabOfferOf } from './tabs/address.ts'
+import { type Cost, costOf, priceIn, type TabPolicy } from './tabs/prices.ts'
+import { refuseCharge, TabCall } from './tabs/tab-call.ts'
+import type { CallInfo, Paywall, PaywallOptions, Price, PricedRoute, PriceFunction, Prices, Till } from './types.ts'
 
 const MiB = 1024 * 1024
 
 interface Route {
   readonly name: string
-  readonly price: bigint | PriceFunction<unknown>
+  readonly cost: Cost | ((request: unknown, body: Buffer) => Promise<Cost>)
   readonly timeoutSeconds: number
   readonly settlesFirst: boolean
   /** Set if people can pay for the route in a browser. */
   readonly pass: { readonly seconds: number; readonly depth: number | undefined } | undefined
 }
+
+/** Stands for the tab's address, where the paywall answers by itself. */
+const tabAddress = Symbol('tab address')
+
+const isFree = ({ cost }: Route): boolean => typeof cost !== 'function' && cost.price === 0n
 
 /** A request with a price. It has a page if a pass could open it. */
 interface PricedRequest extends Demand {
@@ -80,13 +89,13 @@ export function paywall<Request = IncomingMessage>(
     const request = 'raw' in given ? given.raw : given
     const response = 'raw' in reply ? reply.raw : reply
     const exchange: Exchange = { given, request, response, next }
-    let route: Route | undefined
+    let route: Route | typeof tabAddress | undefined
     try {
       route = wall.routeOf(exchange)
     } catch (error) {
       return wall.send(exchange, errorAnswer(400, toMupibError(error)))
     }
-    if (!route || route.price === 0n) return void next()
+    if (!route || (route !== tabAddress && isFree(route))) return void next()
     // Fastify keeps the headers of earlier hooks, such as those for CORS, to itself until it answers.
     if ('raw' in reply) setHeaders(response, (reply as { getHeaders?(): OutgoingHttpHeaders }).getHeaders?.() ?? {})
     void wall
@@ -102,6 +111,16 @@ function aboutRoute(name: string, error: unknown): MupibError {
   const { code, message, hint } = toMupibError(error)
   return new MupibError(code, `${name}: ${message}`, hint ? { hint } : {})
 }
+
+type Paid = Omit<CallInfo, 'signal'>
+
+/** Returns what a handler learns about a payment of tokens. */
+const infoOf = (digest: string, { payment: { holder, details } }: Sale['given']): Paid => ({
+  payment: digest,
+  user: toHex(holder),
+  price: Number(details.price),
+  charge: refuseCharge,
+})
 
 const brokenError = (): MupibError =>
   new MupibError('unreachable', 'the handler has failed before its response was whole')
@@ -126,17 +145,32 @@ class Wall {
     this.#cors = options.cors === undefined ? undefined : new Cors(options.cors)
     this.#passes = options.wallet === undefined ? undefined : new Passes(seller, options.wallet)
     const routes = Object.entries(prices).map(([name, entry]): [string, Route] => {
-      const priced = typeof entry === 'object' && entry !== null ? entry : { price: entry }
+      const priced: Partial<PricedRoute<unknown>> =
+        typeof entry === 'object' && entry !== null ? entry : { price: entry }
       try {
-        const price = typeof priced.price === 'function' ? priced.price : seller.amountOf(priced.price)
         const timeoutSeconds = seller.timeoutOf(priced.timeoutSeconds ?? options.timeoutSeconds)
         const pass = this.#passOf(name, priced.passSeconds)
-        return [name, { name, price, timeoutSeconds, settlesFirst: priced.settleFirst === true, pass }]
+        const cost = this.#costOf(name, priced, pass ? 'never' : options.tabs === true ? 'always' : 'needed')
+        return [name, { name, cost, timeoutSeconds, settlesFirst: priced.settleFirst === true, pass }]
       } catch (error) {
         throw aboutRoute(name, error)
       }
     })
     this.#routes = new Routes(routes)
+  }
+
+  /** Throws `bad_input`, as does the function that it returns for a computed price. */
+  #costOf(route: string, priced: Partial<PricedRoute<unknown>>, policy: TabPolicy): Route['cost'] {
+    const { kind, given } = priceIn<Price | PriceFunction<unknown>>(priced)
+    if (typeof given !== 'function') return costOf(this.#seller, kind, given, policy)
+    return async (request, body) => {
+      const computed = await given(request, body)
+      try {
+        return costOf(this.#seller, kind, computed, policy)
+      } catch (error) {
+        throw aboutRoute(route, error)
+      }
+    }
   }
 
   /** Throws `bad_input`. */
@@ -155,23 +189,25 @@ class Wall {
    * Throws `ambiguous_path`. Below a mount path, a route may be written with or without it. With `cors`, a preflight has the
    * route of the request that it asks about, if that one has a price. So has the wallet's for a route with passes.
    */
-  routeOf(exchange: Exchange): Route | undefined {
+  routeOf(exchange: Exchange): Route | typeof tabAddress | undefined {
     const { request } = exchange
     const { method = 'GET', url = '/', originalUrl = url } = request
     const paths = (url === originalUrl ? [url] : [originalUrl, url]).map(target => splitTarget(target).path)
     exchange.cors = this.#cors
+    if (isTabAddress(this.#seller, request)) return tabAddress
     if (this.#passes?.isFromWallet(request) && this.#routes.find('GET', ...paths)?.pass)
       exchange.cors = this.#passes.cors
     const askedMethod = exchange.cors?.methodAskedBy(request)
     const asked = askedMethod ? this.#routes.find(askedMethod, ...paths) : undefined
-    return asked && asked.price !== 0n ? asked : this.#routes.find(method, ...paths)
+    return asked && !isFree(asked) ? asked : this.#routes.find(method, ...paths)
   }
 
   /** Returns the response to send, or undefined if the handler's own is on its way. */
-  async charge(exchange: Exchange, route: Route): Promise<StoredResponse | undefined> {
+  async charge(exchange: Exchange, route: Route | typeof tabAddress): Promise<StoredResponse | undefined> {
     const seller = this.#seller
     const { request, response } = exchange
     if (exchange.cors?.methodAskedBy(request)) return exchange.cors.preflightAnswer(request)
+    if (route === tabAddress) return answerAtTabAddress(seller, request)
     const demand = await this.#demandOf(exchange, route)
     if (demand.price === 0n) {
       setHeaders(response, this.#corsHeaders(exchange))
@@ -182,13 +218,27 @@ class Wall {
     let call: Call
     try {
       const { network } = seller.home
+      const onTab = readTabPayment(String(header), network)
+      if (onTab) return this.#serveOnTab(exchange, demand, onTab)
+      if (!demand.takesTokens) throw new MupibError('tab_required', 'tokens cannot pay this price')
       call = seller.calls.callOf(readPayload(readPaymentSignature(String(header), network), network))
     } catch (error) {
       return outcomeAnswer(seller, demand, undefined, { kind: 'refused', reason: reasonOf(error) })
     }
-    const outcome = await seller.calls.serve(call, demand, () => this.#run(exchange, call.digest, call).produced)
+    const outcome = await seller.calls.serve(
+      call,
+      demand,
+      () => this.#run(exchange, demand, infoOf(call.digest, call)).produced,
+    )
     if (!exchange.held) return outcomeAnswer(seller, demand, call, outcome)
     return this.#afterHandler(exchange, exchange.held, demand, call, outcome)
+  }
+
+  #serveOnTab(exchange: Exchange, demand: Demand, payment: TabPayment): Promise<StoredResponse | undefined> {
+    const { request, response } = exchange
+    const run = (info: Paid): HeldResponse => this.#run(exchange, demand, info)
+    const corsHeaders = (): Record<string, string> => this.#corsHeaders(exchange)
+    return new TabCall(this.#seller, { request, response, run, corsHeaders }, demand, payment).serve()
   }
 
   /** Serves a request that has a pass, or else asks for a payment. */
@@ -204,7 +254,7 @@ class Wall {
 
   /** Holds the response back until its head is written, so that no handler can make it public. */
   async #runUnderPass(exchange: Exchange, demand: Demand, sale: Sale): Promise<StoredResponse | undefined> {
-    const held = this.#run(exchange, sale.digest, sale.given, 0)
+    const held = this.#run(exchange, demand, infoOf(sale.digest, sale.given), 0)
     if (!(await atMost(1_000 * demand.timeoutSeconds, held.produced)))
       return errorAnswer(504, new MupibError('timeout', 'the response was not ready in time'))
     if (held.brokenWith) return errorAnswer(held.brokenWith, brokenError())
@@ -225,21 +275,15 @@ class Wall {
   async #demandOf({ given, request, response }: Exchange, route: Route): Promise<PricedRequest> {
     const { method = 'GET', headers, socket } = request
     const body = await peekBody(request, this.#requestBytesMax)
-    let { price } = route
-    if (typeof price === 'function') {
-      const computed = await price(given, body)
-      try {
-        price = this.#seller.amountOf(computed)
-      } catch (error) {
-        throw aboutRoute(route.name, error)
-      }
-    }
+    const { price, takesTokens, onTab } = typeof route.cost === 'function' ? await route.cost(given, body) : route.cost
+    const tab = onTab && tabOfferOf(this.#seller, request, route.name, onTab)
     const { path, query } = splitTarget(request.originalUrl ?? request.url ?? '/')
     const { scheme, host } = originForClient(request, this.#trustsProxy)
     const url = `${scheme}://${host}${path}${query}`
     const hasLeft = (): boolean => socket.destroyed || response.headersSent
     const isBrowser = headers.accept?.includes('text/html') ?? false
-    const demand = { ...route, price, item: itemOf({ method, url, path, body }), method, url, isBrowser, hasLeft }
+    const item = itemOf({ method, url, path, body })
+    const demand = { ...route, price, takesTokens, tab, item, method, url, isBrowser, hasLeft }
     if (!route.pass || (method !== 'GET' && method !== 'HEAD')) return demand
     const plain = splitOffPass(url)
     const passSeconds = route.pass.seconds
@@ -247,26 +291,20 @@ class Wall {
       { origin: `${scheme}://${host}`, path, url: plain.url, body },
       this.#pageDepthOf(request, route),
     )
-    const page = { ...named, passSeconds, priceMin: typeof route.price === 'function' ? price : 0n }
+    const page = { ...named, passSeconds, priceMin: typeof route.cost === 'function' ? price : 0n }
     return { ...demand, ...plain, page, ...(method === 'GET' && { item: page.item, passSeconds }) }
   }
 
   /** Starts the handler, with its response held back. */
-  #run(exchange: Exchange, digest: string, paid: Sale['given'], bytesMax = this.#responseBytesMax): HeldResponse {
+  #run(exchange: Exchange, { item }: Demand, paid: Paid, bytesMax = this.#responseBytesMax): HeldResponse {
     const held = new HeldResponse(exchange.response, bytesMax)
     exchange.held = held
-    const { holder, details } = paid.payment
-    const payment: CallInfo = {
-      payment: digest,
-      user: toHex(holder),
-      price: Number(details.price),
-      signal: held.signal,
-    }
+    const payment: CallInfo = { ...paid, signal: held.signal }
     for (const request of [exchange.given, exchange.request]) Object.assign(request, { payment })
     const run = async (): Promise<unknown> => exchange.next()
     run().catch(error => {
       held.break(500)
-      this.#seller.warn(`the handler of ${details.item} has thrown`, error)
+      this.#seller.warn(`the handler of ${item} has thrown`, error)
     })
     return held
   }

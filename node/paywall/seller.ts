@@ -45,6 +45,7 @@ export class Seller {
   readonly warn: NonNullable<TillOptions['onWarning']>
   /** The largest token that the vendor's bank issues; undefined while the bank has not answered. */
   tokenValueMax: bigint | undefined
+  readonly tabs: CallSupport['tabs']
   /** What the terms of all calls share. */
   readonly vendorTerms: Pick<Terms, 'vendor' | 'certificate' | 'auditors'>
   /** The longest life of a payment in this network. */
@@ -53,6 +54,7 @@ export class Seller {
   constructor(till: CallSupport, warn: Seller['warn']) {
     this.home = till.home
     this.calls = new Calls(till, warn)
+    this.tabs = till.tabs
     this.warn = warn
     const { name, certificate, own, genesis } = till.home
     this.vendorTerms = { vendor: name, certificate: certificateToText(certificate), auditors: own.auditors }

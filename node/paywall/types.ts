@@ -94,7 +94,8 @@ export interface Till extends EventEmitter<TillEvents> {
 }
 
 /**
- * Minor units, such as `2`, or an amount with its unit, such as `'19.99EUR'`. A price of 0 is free.
+ * Minor units, such as `2`, or an amount with its unit, such as `'19.99EUR'`. A price of 0 is free. A tab can pay
+ * down to a millionth of a minor unit, such as `'0.0001EUR'` or `'250micro'`.
  * @example
  * const prices: Price[] = [2, 1999n, '19.99EUR']
  */
@@ -126,12 +127,27 @@ export interface PricedRoute<Request> {
 }
 
 /**
+ * A route whose cost is known only afterwards, so that only a tab can pay for it. `upTo` is the most that its handler
+ * can `charge`. `perEvent` is the price of each server-sent event, or else of each line. `perMiB` counts the body's bytes.
+ * @example
+ * paywall(till, { 'POST /chat': { upTo: '0.05EUR' }, 'GET /feed': { perEvent: '0.00001EUR' } })
+ */
+export type TabRoute<Request> = (
+  | { readonly upTo: Price | PriceFunction<Request> }
+  | { readonly perEvent: Price | PriceFunction<Request> }
+  | { readonly perMiB: Price | PriceFunction<Request> }
+) & {
+  /** Replaces the paywall's own. It limits the wait for the response to begin, and for its end after a hang-up. */
+  readonly timeoutSeconds?: number
+}
+
+/**
  * Prices by route, such as `GET /articles/*`, `POST /users/:id/ask`, or `/files/*` for every method.
  * @example
  * const prices: Prices = { 'GET /articles/*': 2, 'POST /users/:id/ask': '0.25EUR' }
  */
 export type Prices<Request = IncomingMessage> = Readonly<
-  Record<string, Price | PriceFunction<Request> | PricedRoute<Request>>
+  Record<string, Price | PriceFunction<Request> | PricedRoute<Request> | TabRoute<Request>>
 >
 
 /**
@@ -152,6 +168,8 @@ export interface PaywallOptions {
   readonly cors?: string | readonly string[] | undefined
   /** The address of a wallet's page (`mupib user page`). The 402 page of a route with `passSeconds` links to it. */
   readonly wallet?: string | undefined
+  /** Also offers tabs for prices that tokens can pay. A till with tabs must not be away for an hour. */
+  readonly tabs?: boolean | undefined
 }
 
 /**
@@ -160,12 +178,17 @@ export interface PaywallOptions {
  * app.get('/articles/:id', (request, response) => response.send(`paid by ${request.payment?.user}`))
  */
 export interface CallInfo {
-  /** The payment's digest. */
+  /** The payment's digest. On a tab, the channel's digest, a colon and the call's number. */
   readonly payment: string
   /** The buyer's public key in hex. */
   readonly user: string
-  /** In minor units. */
+  /** In minor units. On a tab, it may have a fraction, and is the maximum or the rate if the route has one. */
   readonly price: number
+  /**
+   * Adds `count` times a price to the cost of a call on a route with `upTo`, up to that maximum. Call it before the
+   * response ends. Throws `usage` on any other route.
+   */
+  charge(price: Price, count?: number | bigint): void
   /** Aborts when nobody can get the rest of the response any more, such as after the deadline. */
   readonly signal: AbortSignal
 }

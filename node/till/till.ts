@@ -20,6 +20,7 @@ import { TillRecovery } from './recovery/recovery.ts'
 import { type RefundRequest, Refunds } from './refunds.ts'
 import { Sales, type TillContext } from './sales.ts'
 import { type Sale, VendorStore } from './store.ts'
+import type { TillTabs } from './tabs/tabs.ts'
 
 export interface TillOptions {
   readonly home: TillHome
@@ -28,11 +29,14 @@ export interface TillOptions {
   readonly log?: PartyLog
   /** Urgent work. It runs once the members are known, and before the open sales are resumed, which can take long. */
   readonly first?: () => Promise<void>
+  readonly tabs?: TillTabs
 }
 
 /** The parts of a till with which a paywall checks a payment first, and presents it later. */
 export interface CallSupport extends Pick<TillContext, 'home' | 'store' | 'failStop' | 'signal'> {
   readonly sales: Pick<Sales, 'checkCall' | 'takeCall' | 'find' | 'saleStatus' | 'onDecided'>
+  /** Undefined for a till that was opened without its channels. */
+  readonly tabs: TillTabs | undefined
 }
 
 export class TillCore {
@@ -49,7 +53,12 @@ export class TillCore {
   readonly #refunds: Refunds
   readonly #recovery: TillRecovery
 
-  private constructor({ home, log = () => {} }: TillOptions, store: VendorStore, news: MemberNews, lastNumber: number) {
+  private constructor(
+    { home, log = () => {}, tabs }: TillOptions,
+    store: VendorStore,
+    news: MemberNews,
+    lastNumber: number,
+  ) {
     const { signal } = this.#ending
     // Each open sale adds a listener while it pauses, so many listeners are no leak.
     setMaxListeners(0, signal)
@@ -62,7 +71,7 @@ export class TillCore {
     this.#recovery = new TillRecovery(context, news, () => this.#sales.answersStored())
     this.#sales = new Sales(context, this.#recovery, lastNumber)
     this.#refunds = new Refunds(context)
-    this.forCalls = { ...context, sales: this.#sales }
+    this.forCalls = { ...context, sales: this.#sales, tabs }
     news.onChange(() => auditors.noteMembers())
     this.failed.catch(() => {})
   }

@@ -10,6 +10,7 @@ import { statOf } from '../common/runtime/files.ts'
 import { abandon, shutDown } from '../common/runtime/shut-down.ts'
 import type { VendorChannels, VendorChannelsOptions } from './channels/channels.ts'
 import type { VendorHome } from './home.ts'
+import { TillTabs } from './tabs/tabs.ts'
 import type { TillCore, TillOptions } from './till.ts'
 
 type Options = Pick<VendorChannelsOptions, 'log' | 'step'> & Pick<TillOptions, 'database'>
@@ -18,18 +19,19 @@ type Options = Pick<VendorChannelsOptions, 'log' | 'step'> & Pick<TillOptions, '
 export async function openVendorService(
   home: VendorHome,
   options: Options,
-): Promise<Service & { readonly till: TillCore }> {
+): Promise<Service & { readonly till: TillCore; readonly tabs: TillTabs }> {
   const { createVendorServer } = await import('./service.ts')
-  const { till, channels } = await openVendor(home, options)
+  const { till, channels, tabs } = await openVendor(home, options)
   const checks = new CertificateChecks(home.roots, home.members)
   return {
     till,
+    tabs,
     server: createVendorServer(till, { identity: identityOf(home), checks }, channels),
     peerId: '',
-    failed: channels ? Promise.race([till.failed, channels.failed]) : till.failed,
+    failed: Promise.race([till.failed, tabs.failed]),
     close: () =>
       shutDown(
-        () => channels?.close(),
+        () => tabs.close(),
         () => till.close(),
       ),
   }
@@ -43,37 +45,39 @@ export function unlistedWarning({ name, own }: VendorHome): string | undefined {
 
 /**
  * Opens a till and its channels. The channels resume before the sales, because a dispute window may be running. Throws
- * what opening either throws.
+ * what opening either throws. `channels` is undefined unless the config has them. Closing `tabs` closes them too.
  */
 export async function openVendor(home: VendorHome, options: Options) {
   const { TillCore } = await import('./till.ts')
   let channels: VendorChannels | undefined
+  const tabs = new TillTabs(home, () => openChannels(home, options))
   const first = async (): Promise<void> => {
-    channels = await openChannels(home, options)
+    if (home.own.channels || (await hasOnlyTabs(home))) channels = await tabs.openChannels()
   }
-  const till = await TillCore.open({ home, ...options, first }).catch(error => abandon(error, channels))
-  return { till, channels }
+  const till = await TillCore.open({ home, ...options, first, tabs }).catch(error => abandon(error, tabs))
+  return { till, channels: home.own.channels && channels, tabs }
 }
 
 /**
- * Opens a vendor's channels if its config has them, and loads their modules only then. Throws `bad_config`, and what
+ * Opens a vendor's channels, and loads their modules only then. Throws `bad_config`, and what
  * opening them throws.
  */
-async function openChannels(home: VendorHome, options: Options): Promise<VendorChannels | undefined> {
-  const settings = home.own.channels
-  if (!settings) return checkNoneOpen(home)
+async function openChannels(home: VendorHome, options: Options): Promise<VendorChannels> {
   const { VendorChannels } = await import('./channels/channels.ts')
-  return VendorChannels.open({ home, settings, ...options })
+  return VendorChannels.open({ home, settings: home.own.channels, ...options })
 }
 
-/** Throws `bad_config` if a till that takes no channels still has money to claim in some. */
-async function checkNoneOpen(home: VendorHome): Promise<undefined> {
-  if (!statOf(join(home.dir, 'channels'))) return
+/**
+ * For a till whose config has no channels: returns whether it has ever accepted a tab. Throws `bad_config` if it still
+ * has money to claim in other channels.
+ */
+async function hasOnlyTabs(home: VendorHome): Promise<boolean> {
+  if (!statOf(join(home.dir, 'channels'))) return false
   const store = await (await import('../common/channel/store.ts')).openChannelStore(home)
   try {
     const open = (await store.unsettled()).find(channel => {
       const status = store.certified(channel)?.status
-      if (!status || status.state === 'settled' || Date.now() >= status.windowEnd) return false
+      if (!status || store.tab(channel) || status.state === 'settled' || Date.now() >= status.windowEnd) return false
       // Only a channel with something to claim counts. Otherwise a client could keep the till from starting by never
       // closing its channel.
       const isPaid = store.payment(channel, 1) && bytesEqual(store.channel(channel)!.terms.vendor, home.key.publicKey)
@@ -84,6 +88,7 @@ async function checkNoneOpen(home: VendorHome): Promise<undefined> {
         field: 'channels',
         hint: `put the settings back until all are closed: mupib channel close ${open} --vendor ${home.name}`,
       })
+    return await store.hasTabs()
   } finally {
     await store.close()
   }

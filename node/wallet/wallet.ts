@@ -30,6 +30,7 @@ import { worthOf } from './rules.ts'
 import { firstMinuteOf } from './spending.ts'
 import { checkBankServes, WalletState } from './state.ts'
 import { historyRanges, type Restoration, WalletStore } from './store.ts'
+import type { WalletTabs } from './tabs/wallet-tabs.ts'
 
 export interface WalletOptions {
   readonly home: WalletHome
@@ -48,6 +49,7 @@ export class WalletCore {
   readonly #payments: Payments
   readonly #recovery: Recovery
   readonly #ending = new AbortController()
+  #tabs: Promise<WalletTabs> | undefined
 
   private constructor(home: WalletHome, state: WalletState, news: MemberNews) {
     this.home = home
@@ -260,6 +262,19 @@ export class WalletCore {
     return entries
   }
 
+  /** Returns the wallet's tabs. The first call opens the channel store. Throws like opening a store, and `stopped`. */
+  async tabs(): Promise<WalletTabs> {
+    this.checkOpen()
+    this.#tabs ??= import('./tabs/wallet-tabs.ts')
+      .then(({ WalletTabs }) => WalletTabs.open(this.#context))
+      .catch(error => {
+        // A command may have had the store open.
+        this.#tabs = undefined
+        throw error
+      })
+    return this.#tabs
+  }
+
   /** Throws `stopped` once the wallet is closed. */
   checkOpen(): void {
     if (this.#ending.signal.aborted) throw new MupibError('stopped', 'the wallet is closed')
@@ -270,6 +285,7 @@ export class WalletCore {
     this.#ending.abort()
     await this.#context.runner.drained()
     await shutDown(
+      async () => (await this.#tabs?.catch(() => undefined))?.close(),
       () => this.#context.news.close(),
       () => this.state.store.close(),
     )

@@ -44,6 +44,7 @@ export const domains = {
   channelVendor: 'mupib/1/channel-vendor',
   channelBank: 'mupib/1/channel-bank',
   channelClose: 'mupib/1/channel-close',
+  tabVoucher: 'mupib/1/tab-voucher',
   payword: 'mupib/1/payword',
   paywordAnchor: 'mupib/1/payword-anchor',
   paymentContent: 'mupib/1/payment-content',

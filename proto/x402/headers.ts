@@ -149,7 +149,8 @@ const utf8Strict = new TextDecoder('utf-8', { fatal: true })
 export const encodeHeader = (content: PaymentRequired | PaymentSignature | PaymentResponse): string =>
   toBase64(utf8.encode(JSON.stringify(content)))
 
-function decodeHeader(name: string, text: string): FieldReader {
+/** Returns the fields of one of the three headers. Throws `malformed`. */
+export function decodeHeader(name: string, text: string): FieldReader {
   let content: unknown
   try {
     content = JSON.parse(utf8Strict.decode(fromBase64(text)))

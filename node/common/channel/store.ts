@@ -20,6 +20,7 @@ import { decodeRecordAnswer, encodeRecordAnswer, type RecordAnswer } from '../..
 import type { PartyHome } from '../party/party-home.ts'
 import { type Codec, codec, column, type Table, table } from '../party/table.ts'
 import type { Database, WriteOp } from '../storage/database.ts'
+import { tabFormatOperation } from '../storage/format.ts'
 import { openLevelDatabase } from '../storage/level-database.ts'
 
 /** Phases of either side; their order gives the stored numbers. */
@@ -116,6 +117,8 @@ export const tables = {
   unsettled: table(0x88, [channelId], codec.flag),
   /** Set once `unsettled` is complete. Stores of earlier versions lack that table. */
   unsettledIsComplete: table(0x89, [], codec.flag),
+  /** By channel: the party's books of a tab. A channel that has this row takes vouchers, and no other payments. */
+  tab: table(0x8a, [channelId], codec.json<object>()),
 }
 
 export class ChannelStore {
@@ -125,10 +128,31 @@ export class ChannelStore {
     this.database = database
   }
 
-  /** Stores a channel. The party does so before it gives anybody its signature on the terms. */
-  create(stored: StoredChannel): Promise<void> {
+  /** Stores a channel, or with `tab` a tab. The party does so before it gives anybody its signature on the terms. */
+  create(stored: StoredChannel, tab?: object): Promise<void> {
     const { channel } = stored
-    return this.#write([tables.channel.put([channel], stored), tables.unsettled.put([channel], true)])
+    const ofTab = tab ? [tables.tab.put([channel], tab), tabFormatOperation] : []
+    return this.#write([tables.channel.put([channel], stored), tables.unsettled.put([channel], true), ...ofTab])
+  }
+
+  /** Returns the row of a tab; undefined for any other channel. Tills and wallets each have their own kind of row. */
+  tab<Row extends object>(channel: Digest): Row | undefined {
+    return tables.tab.get(this.database, [channel]) as Row | undefined
+  }
+
+  async tabs<Row extends object>(): Promise<{ readonly channel: Digest; readonly row: Row }[]> {
+    return (await tables.tab.list(this.database)).map(({ key, value }) => ({ channel: key[0], row: value as Row }))
+  }
+
+  async hasTabs(): Promise<boolean> {
+    return (await tables.tab.list(this.database, { limit: 1 })).length > 0
+  }
+
+  putTab(channel: Digest, row: object, progress?: Progress): Promise<void> {
+    return this.#write([
+      tables.tab.put([channel], row),
+      ...(progress ? [tables.progress.put([channel], progress)] : []),
+    ])
   }
 
   channel(channel: Digest): StoredChannel | undefined {
@@ -191,7 +215,7 @@ export class ChannelStore {
 
   /** Deletes a channel that never opened. Its client may offer it again. */
   drop(channel: Digest): Promise<void> {
-    return this.#write([tables.channel.delete([channel]), tables.unsettled.delete([channel])])
+    return this.#write([tables.channel, tables.unsettled, tables.tab].map(byChannel => byChannel.delete([channel])))
   }
 
   /** Returns the channel's last certified status. */

@@ -3,6 +3,8 @@
 // 3 brought rows that leave out what follows from others.
 // 4 brought rows that earlier programs would misread: charters, what pruning leaves, and paid HTTP calls. A store gets
 //   this format only with the first such row, so that its operator can go back to the earlier program until then.
+// 5 brought tabs, and is only for a channel store that has one. Earlier programs would find no payments in a tab, so a
+//   till would claim nothing, and a wallet would close it at 0.
 // 6 brought, in the same way, a bank's rows for bank transfers and for the credit of expired tokens.
 import type { Database, WriteOp } from './database.ts'
 import { metaKey } from './keys.ts'
@@ -25,6 +27,9 @@ export const formatOperation = (format: number): WriteOp => ({
 
 /** Belongs in every batch that writes a row of format 4. */
 export const newestFormatOperation = formatOperation(4)
+
+/** Belongs in the batch that creates a tab. */
+export const tabFormatOperation = formatOperation(5)
 
 /** Belongs in every batch that writes a bank's row of format 6. */
 export const bankFormatOperation = formatOperation(6)

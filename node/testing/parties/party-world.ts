@@ -31,6 +31,7 @@ import type { Database } from '../../common/storage/database.ts'
 import type { VendorChannels } from '../../till/channels/channels.ts'
 import { openVendorHome } from '../../till/home.ts'
 import { createVendorServer } from '../../till/service.ts'
+import type { TillTabs } from '../../till/tabs/tabs.ts'
 import type { TillCore } from '../../till/till.ts'
 import { openVendor } from '../../till/vendor.ts'
 import { openWalletHome } from '../../wallet/home.ts'
@@ -174,6 +175,7 @@ export interface ServedTill {
   readonly till: TillCore
   /** Present if its config has channels. */
   readonly channels: VendorChannels | undefined
+  readonly tabs: TillTabs
   readonly url: string
   /** The kinds of what it has logged. */
   readonly logged: readonly string[]
@@ -247,18 +249,18 @@ export class PartyWorld extends BankWorld {
     const home = openVendorHome(folder)
     const logged: string[] = []
     const log: PartyLog = ({ kind }) => void logged.push(kind)
-    const { till, channels } = await openVendor(home, database ? { database, log } : { log })
+    const { till, channels, tabs } = await openVendor(home, database ? { database, log } : { log })
     till.failed.catch(() => {})
     const checks = new CertificateChecks(home.roots)
     const server = createVendorServer(till, { identity: identityOf(home), checks }, channels)
     const url = await this.serve(home.name, server)
     let stopped: Promise<void> | undefined
     const stop = (): Promise<void> => {
-      stopped ??= Promise.all([till.close(), channels?.close()]).then(() => server.close())
+      stopped ??= Promise.all([till.close(), tabs.close()]).then(() => server.close())
       return stopped
     }
     this.onClose(stop)
-    return { till, channels, url, logged, stop }
+    return { till, channels, tabs, url, logged, stop }
   }
 
   /** Opens a wallet whose user has this much money at the bank. The same name is the same user again. */

@@ -1,8 +1,18 @@
 // Which channels a vendor accepts, and how many. Without clock, store or network.
 
 import { bytesEqual } from '../../../proto/bytes.ts'
-import type { ChannelTerms, LockSuiteName } from '../../../proto/channel/terms.ts'
+import {
+  type ChannelTerms,
+  channelEscrow,
+  type LockSuiteName,
+  termsFault,
+  verifyChannel,
+} from '../../../proto/channel/terms.ts'
+import type { Digest } from '../../../proto/crypto/hash.ts'
 import { MupibError } from '../../../proto/errors.ts'
+import { limits } from '../../../proto/limits.ts'
+import { micro } from '../../../proto/tabs/price.ts'
+import { tabLimits } from '../../../proto/tabs/wire.ts'
 import type { ChannelState } from '../../../proto/verdict.ts'
 import { channelLimits, windowPartMs } from '../../common/channel/limits.ts'
 import type { VendorHome } from '../home.ts'
@@ -73,6 +83,33 @@ export function checkWanted(home: VendorHome, offer: ChannelOffer, terms: Channe
   if (terms.windowMs > windowMsMax) refuse('windowMs', `at most ${windowMsMax} ms`)
   if (terms.openBy > now + openWithinMsMax) refuse('openBy', `within ${openWithinMsMax} ms`)
   if (servedUntil(home, terms) <= now + channelLimits.expiryMarginMs) refuse('expiry', 'it is nearly over')
+}
+
+/** What every till asks of a tab, whatever its config says about other channels. A tab uses no locks. */
+export const tabOffer: ChannelOffer = {
+  unit: 1n,
+  suites: ['xor'],
+  paymentsMax: tabLimits.wordsMax,
+  windowMs: tabLimits.windowMs,
+}
+
+/** Checks what `checkWanted` leaves open about the terms of a new tab. Throws `channel_terms`. */
+export function checkTabTerms(terms: ChannelTerms, now: number): void {
+  // The buyer's clock may be ahead by as much as any signed request allows.
+  if (terms.expiry > now + tabLimits.lifeMs + channelLimits.openWithinMs)
+    throw new MupibError('channel_terms', 'a tab lasts an hour at most', { field: 'expiry', hint: 'check the clock' })
+  if (channelEscrow(terms) * micro > limits.amount)
+    throw new MupibError('channel_terms', `a tab holds ${limits.amount / micro} minor units at most`, { field: 'unit' })
+}
+
+/** Checks that terms are sound, name this vendor, and are signed by their client. Throws `channel_terms`, `bad_signature`. */
+export function checkSigned(channel: Digest, terms: ChannelTerms, signature: Uint8Array, vendor: Uint8Array): void {
+  const fault = termsFault(terms)
+  if (fault) throw new MupibError('channel_terms', `${fault.field} does not do: ${fault.hint}`, { field: fault.field })
+  if (!bytesEqual(terms.vendor, vendor))
+    throw new MupibError('channel_terms', 'these terms are for another vendor', { field: 'vendor' })
+  if (!verifyChannel(channel, 'client', terms.client, signature))
+    throw new MupibError('bad_signature', "the client's signature on the terms does not hold")
 }
 
 /** A channel that was accepted and is not settled. */

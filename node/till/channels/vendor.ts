@@ -5,13 +5,7 @@ import { bytesEqual, toHex } from '../../../proto/bytes.ts'
 import type { ChannelClaim } from '../../../proto/channel/claims.ts'
 import type { Misconduct } from '../../../proto/channel/misconduct.ts'
 import type { Payment } from '../../../proto/channel/payment.ts'
-import {
-  type ChannelTerms,
-  channelDigest,
-  signChannel,
-  termsFault,
-  verifyChannel,
-} from '../../../proto/channel/terms.ts'
+import { type ChannelTerms, channelDigest, signChannel } from '../../../proto/channel/terms.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'
 import type { SigningKey } from '../../../proto/crypto/keys.ts'
 import { MupibError } from '../../../proto/errors.ts'
@@ -29,6 +23,7 @@ import type { ChannelStore, StoredChannel } from '../../common/channel/store.ts'
 import { Pace, Turns } from '../../common/channel/turns.ts'
 import { type Host, publicKeyFromPeerId } from '../../common/p2p/host.ts'
 import { createSessionServer, type Session as Link, type SessionServer } from '../../common/p2p/sessions.ts'
+import { checkSigned } from './channel-offers.ts'
 import {
   heldIndex,
   stepVendor,
@@ -361,13 +356,7 @@ export class ChannelVendor {
   async accept(terms: ChannelTerms, client: Uint8Array, goods?: Digest): Promise<Uint8Array> {
     const { key, store } = this.#options
     const channel = channelDigest(terms)
-    const fault = termsFault(terms)
-    if (fault)
-      throw new MupibError('channel_terms', `${fault.field} does not do: ${fault.hint}`, { field: fault.field })
-    if (!bytesEqual(terms.vendor, key.publicKey))
-      throw new MupibError('channel_terms', 'these terms are for another vendor', { field: 'vendor' })
-    if (!verifyChannel(channel, 'client', terms.client, client))
-      throw new MupibError('bad_signature', "the client's signature on the terms does not hold")
+    checkSigned(channel, terms, client, key.publicKey)
     const known = store.channel(channel)
     if (known) return known.own
     if (!lockSuite(terms.suite).verifier(terms.channelKey))

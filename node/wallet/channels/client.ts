@@ -1,13 +1,12 @@
 // The client's end of a channel: carries out what client-rules.ts decides, over a stream that reconnects, with a
 // store that keeps every payment.
 
-import { bytesEqual, Reader, Writer } from '../../../proto/bytes.ts'
+import { bytesEqual } from '../../../proto/bytes.ts'
 import type { ChannelClaim } from '../../../proto/channel/claims.ts'
 import { lockedMessage, type Payment } from '../../../proto/channel/payment.ts'
 import { PaywordChain } from '../../../proto/channel/payword-chain.ts'
-import { type ChannelTerms, channelDigest } from '../../../proto/channel/terms.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'
-import { randomSeed, type SigningKey } from '../../../proto/crypto/keys.ts'
+import type { SigningKey } from '../../../proto/crypto/keys.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import type { LockKey, SecretSignature } from '../../../proto/locks/lock-suite.ts'
 import { lockSuite } from '../../../proto/locks/suites.ts'
@@ -18,7 +17,7 @@ import {
   decodeVendorMessage,
   encodeMessage,
 } from '../../common/channel/messages.ts'
-import type { ChannelStore, StoredChannel } from '../../common/channel/store.ts'
+import type { ChannelStore } from '../../common/channel/store.ts'
 import { Turns } from '../../common/channel/turns.ts'
 import { type Host, peerIdFromPublicKey } from '../../common/p2p/host.ts'
 import { type ClientSession, openSession } from '../../common/p2p/sessions.ts'
@@ -34,61 +33,10 @@ import {
   resumedClient,
   startPayment,
 } from './client-rules.ts'
-
-/** The terms that a client chooses itself; the rest is generated. */
-export type ChannelOptions = Omit<ChannelTerms, 'client' | 'nonce' | 'channelKey' | 'anchors'>
-
-/** Where to find a vendor: its name in services.json, and its last address. */
-export interface VendorPlace {
-  readonly name: string
-  readonly url: string
-}
+import { checkNoTab, decodeOwn } from './draft.ts'
 
 const waitForExpiry = 'what the vendor does not claim comes back after the channel has expired'
 const oldCopy = `this store is an old copy; ${waitForExpiry}`
-
-const secretBytes = 32
-const placeBytesMax = 1_024
-
-/** What only the client of a channel stores. */
-interface Own {
-  /** Seeds of the locks' key and of the hash chain. */
-  readonly lockSeed: Uint8Array
-  readonly top: Uint8Array
-  readonly vendor: VendorPlace
-}
-
-function encodeOwn({ lockSeed, top, vendor }: Own): Uint8Array {
-  const writer = new Writer(256).fixed(lockSeed, secretBytes).fixed(top, secretBytes)
-  return writer.text(vendor.name).text(vendor.url).finish()
-}
-
-function decodeOwn(bytes: Uint8Array): Own {
-  const reader = new Reader(bytes)
-  const [lockSeed, top] = [reader.fixed(secretBytes), reader.fixed(secretBytes)]
-  return { lockSeed, top, vendor: { name: reader.text(placeBytesMax), url: reader.text(placeBytesMax) } }
-}
-
-/** Returns where to find the vendor of a stored channel. */
-export const vendorPlace = ({ own }: StoredChannel): VendorPlace => decodeOwn(own).vendor
-
-/** Generates the secrets of a channel and stores them with its terms, before anything is signed. Throws `usage`. */
-export async function draftChannel(
-  store: ChannelStore,
-  options: ChannelOptions,
-  client: Uint8Array,
-  vendor: VendorPlace,
-): Promise<{ channel: Digest; terms: ChannelTerms }> {
-  if (Buffer.byteLength(vendor.url) > placeBytesMax)
-    throw new MupibError('usage', `the address of ${vendor.name} has more than ${placeBytesMax} bytes`)
-  const [nonce, lockSeed, top] = [randomSeed(), randomSeed(), randomSeed()]
-  const channelKey = lockSuite(options.suite).keyGen(lockSeed).publicKey
-  const anchors = new PaywordChain(nonce, top, options.paymentsMax).anchors()
-  const terms: ChannelTerms = { ...options, client, nonce, channelKey, anchors }
-  const channel = channelDigest(terms)
-  await store.create({ channel, terms, own: encodeOwn({ lockSeed, top, vendor }) })
-  return { channel, terms }
-}
 
 export interface ChannelClientOptions {
   readonly store: ChannelStore
@@ -164,6 +112,7 @@ export class ChannelClient {
     const { store, channel, key, ahead = 1 } = options
     const stored = store.channel(channel)
     if (!stored) throw new MupibError('not_found', 'this channel is not stored here')
+    checkNoTab(store, channel)
     const { terms } = stored
     // Otherwise the client would sign a claim with the wrong key, and store it in place of a valid one.
     if (!bytesEqual(terms.client, key.publicKey))

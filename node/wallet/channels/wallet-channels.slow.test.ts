@@ -57,9 +57,10 @@ import { ChannelVendor } from '../../till/channels/vendor.ts'
 import { openVendorHome } from '../../till/home.ts'
 import { VendorStore } from '../../till/store.ts'
 import { openWalletHome } from '../home.ts'
-import { ChannelClient, draftChannel } from './client.ts'
+import { ChannelClient } from './client.ts'
 import { noItem } from './client-rules.ts'
 import { ChannelConnection } from './connection.ts'
+import { draftChannel } from './draft.ts'
 import { type ClientChannelShown, WalletChannels } from './wallet-channels.ts'
 
 const worlds: PartyWorld[] = []

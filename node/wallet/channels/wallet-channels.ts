@@ -30,8 +30,8 @@ import { Mutex } from '../../common/runtime/mutex.ts'
 import { abandon } from '../../common/runtime/shut-down.ts'
 import { Counterparties, type OfferedChannels } from '../counterparties.ts'
 import type { WalletHome } from '../home.ts'
-import { draftChannel, type VendorPlace, vendorPlace } from './client.ts'
 import { type ClientRule, stepClient } from './client-rules.ts'
+import { checkNoTab, draftChannel, type VendorPlace, vendorPlace } from './draft.ts'
 
 /** What a user wants from a channel; the vendor's offer determines the rest. */
 export interface OpeningOptions {
@@ -202,6 +202,7 @@ export class WalletChannels {
    * @param isNew the vendor has never seen the draft, so it is deleted if the vendor refuses to sign
    */
   async #continueOpening(channel: Digest, isNew = false): Promise<ClientChannelShown> {
+    checkNoTab(this.store, channel)
     const { terms } = this.#stored(channel)
     if (!this.store.certified(channel)) {
       const signatures = await this.#offer(channel).catch(async (error: unknown) => {
@@ -251,6 +252,7 @@ export class WalletChannels {
    * channel is open. Throws `undecided`, `already_settled`, `unreachable`.
    */
   async listening(channel: Digest): Promise<Listening> {
+    checkNoTab(this.store, channel)
     const { terms, place } = this.#stored(channel)
     const certified = this.store.certified(channel)
     if (!certified) throw notOpenYet(channel)

@@ -1,16 +1,19 @@
 // The wallet of the library: `openWallet`, and `clientScheme` for x402's own clients. Checks what applications pass in.
 import { MupibError } from '../../../proto/errors.ts'
 import { parseAmount } from '../../../proto/money.ts'
+import { micro } from '../../../proto/tabs/price.ts'
 import { isPayableIn, networkId, scheme } from '../../../proto/x402/headers.ts'
 import { currencyOf } from '../../common/party/currency.ts'
 import { keepRenewing, renewIfDue } from '../../common/party/renewal.ts'
 import { openWalletHome } from '../home.ts'
 import { worthOf } from '../rules.ts'
 import { periodMinutes } from '../spending.ts'
+import { readTabLimits } from '../tabs/limits.ts'
+import type { BuyerTabShown } from '../tabs/views.ts'
 import { WalletCore } from '../wallet.ts'
 import type { CallLimits } from './call-payments.ts'
-import { PayingClient } from './paying-client.ts'
-import type { ClientScheme, SpendingLimits, Wallet, WalletPayment } from './public-types.ts'
+import { type FetchLimits, PayingClient } from './paying-client.ts'
+import type { ClientScheme, ClosedTab, FetchOptions, SpendingLimits, Wallet, WalletPayment } from './public-types.ts'
 
 const cores = new WeakMap<Wallet, WalletCore>()
 
@@ -38,7 +41,7 @@ export function publicWallet(core: WalletCore, onClose = (): void => {}): Wallet
     name: home.name,
     network: networkId(home.network),
     fetch(options) {
-      const limits = { ...readLimits(core, options), allowsPlainHttp: options.allowPlainHttp === true }
+      const limits = readFetchLimits(core, options)
       return async (input, init) => (await client.fetch(limits, input, init)).response
     },
     balance: () => ({
@@ -49,6 +52,7 @@ export function publicWallet(core: WalletCore, onClose = (): void => {}): Wallet
       await core.withdrawAmount(readAmount(core, 'the amount', amount))
     },
     payments: (limit = 100) => newestPayments(core, limit),
+    closeTabs: async () => (await (await core.tabs()).closeAll()).map(closedTabOf),
     close() {
       onClose()
       return core.close()
@@ -57,6 +61,13 @@ export function publicWallet(core: WalletCore, onClose = (): void => {}): Wallet
   cores.set(wallet, core)
   return wallet
 }
+
+const closedTabOf = ({ channel, vendor, deposit, paid = 0n }: BuyerTabShown): ClosedTab => ({
+  channel,
+  vendor,
+  paid: Number(paid),
+  returned: Number(deposit - paid),
+})
 
 async function newestPayments({ state }: WalletCore, limit: number): Promise<WalletPayment[]> {
   const payments: WalletPayment[] = []
@@ -106,6 +117,20 @@ export function readLimits(core: WalletCore, limits: SpendingLimits | undefined)
     budget: budget && { amount: readAmount(core, 'the budget', budget.amount), per: budget.per },
     topUp: topUp === undefined ? 0n : readAmount(core, 'topUp', topUp),
   }
+}
+
+/**
+ * Reads all options of `wallet.fetch`. Throws like `readLimits`.
+ * @internal
+ */
+export function readFetchLimits(core: WalletCore, options: FetchOptions | undefined): FetchLimits {
+  const { tab: given, ...others } = options ?? ({} as FetchOptions)
+  const allowsPlainHttp = others.allowPlainHttp === true
+  if (given === undefined) return { ...readLimits(core, others), allowsPlainHttp }
+  const tab = readTabLimits(given, others.maxPrice, currencyOf(core.home))
+  // With a tab, the highest price may have a part of a minor unit, which tokens cannot use.
+  const limits = readLimits(core, { ...others, maxPrice: tab.maxPrice / micro })
+  return { ...limits, allowsPlainHttp, tab: { ...tab, budget: limits.budget } }
 }
 
 /**

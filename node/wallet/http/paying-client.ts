@@ -6,6 +6,9 @@ import { type Demand, headerNames, networkId, readDemand } from '../../../proto/
 import { KeyedMutex } from '../../common/runtime/mutex.ts'
 import type { PaymentEntry } from '../entries.ts'
 import type { KeyedCall } from '../store.ts'
+import type { TabLimits } from '../tabs/limits.ts'
+import type { BuyerCall } from '../tabs/tab-call.ts'
+import { checkNeedsNoTab, TabFetch } from '../tabs/tab-fetch.ts'
 import type { WalletCore } from '../wallet.ts'
 import { AbandonedCalls } from './abandoned-calls.ts'
 import type { CallLimits } from './call-payments.ts'
@@ -16,6 +19,8 @@ import { RepeatableRequest } from './repeatable-request.ts'
 
 export interface FetchLimits extends CallLimits {
   readonly allowsPlainHttp: boolean
+  /** Undefined if the wallet may not pay through tabs. */
+  readonly tab?: TabLimits | undefined
 }
 
 /** A response, and the payment that was sent for it, if any. */
@@ -24,6 +29,8 @@ export interface Fetched {
   readonly entry?: PaymentEntry
   /** The payment is that of an earlier call. */
   readonly isRepeat?: boolean
+  /** Set in place of `entry` if a tab has paid. */
+  readonly call?: BuyerCall
 }
 
 /** After these errors, the server has no response for a payment, and never will have. */
@@ -34,9 +41,11 @@ export class PayingClient {
   /** Calls with the same idempotency key take turns, so that the second finds the payment of the first. */
   readonly #keys = new KeyedMutex<string>()
   readonly #abandoned = new AbandonedCalls()
+  readonly #onTabs: TabFetch
 
   constructor(wallet: WalletCore) {
     this.#wallet = wallet
+    this.#onTabs = new TabFetch(wallet)
   }
 
   /** Returns the server's response, whatever its status. Throws if the call could not be paid, or has no response. */
@@ -53,20 +62,35 @@ export class PayingClient {
     return this.#keys.run(key, once, signal)
   }
 
-  /** Sends a request without a payment. Returns the response, and its demand if it has one. Throws `wrong_network`. */
+  /** Sends a request without a payment. Returns the response, and its demand if it has one. Throws `wrong_network`, `tab_required`. */
   async ask(request: RepeatableRequest): Promise<{ response: Response; demand?: Demand }> {
-    const response = await request.send()
+    return this.#readAnswer(request, await request.send())
+  }
+
+  async #readAnswer(request: RepeatableRequest, response: Response): Promise<{ response: Response; demand?: Demand }> {
     const required = response.status === 402 ? response.headers.get(headerNames.required) : null
     if (required === null) return { response }
     await discard(response)
     const { network } = this.#wallet.home
     const demand = readDemand(required, network)
     if (demand) return { response, demand }
+    checkNeedsNoTab(this.#wallet, request, required)
     throw new MupibError('wrong_network', `${request.origin} takes no payments of ${networkId(network)}`)
   }
 
   async #payAnew(request: RepeatableRequest, limits: FetchLimits): Promise<Fetched> {
-    const { response, demand } = await this.ask(request)
+    // A tab stores no responses, so it cannot keep the promise of an idempotency key.
+    if (!limits.tab || request.idempotencyKey !== undefined)
+      return this.#payWithTokens(request, limits, await request.send())
+    const { failure, ...fetched } = await this.#onTabs.fetch(request, limits.tab, limits.allowsPlainHttp)
+    if (fetched.call) return fetched
+    return this.#payWithTokens(request, limits, fetched.response).catch(error => {
+      throw error?.code === 'insufficient_tokens' && failure ? failure : error
+    })
+  }
+
+  async #payWithTokens(request: RepeatableRequest, limits: FetchLimits, answer: Response): Promise<Fetched> {
+    const { response, demand } = await this.#readAnswer(request, answer)
     if (!demand) return { response }
     const url = request.urlToPay(response, limits.allowsPlainHttp)
     request.signal?.throwIfAborted()

@@ -33,6 +33,38 @@ export interface SpendingLimits {
 export interface FetchOptions extends SpendingLimits {
   /** Also pay servers other than this machine over `http:`. Whoever reads a payment on its way can take the response. */
   readonly allowPlainHttp?: boolean
+  /** Pay through a tab wherever the seller offers one. `maxPrice` then also caps a whole stream. */
+  readonly tab?: TabOptions | undefined
+}
+
+/**
+ * What a wallet may put into tabs. It opens, renews and closes them by itself.
+ * @example
+ * const pay = wallet.fetch({ maxPrice: 50, tab: { deposit: '5EUR' } })
+ */
+export interface TabOptions {
+  /** What the bank holds from the user's account for one tab. The unspent part comes back when the tab closes. */
+  readonly deposit: AmountInput
+  /** Credit that the seller gets beyond what open calls need, and the window of a stream. Default: one minor unit. */
+  readonly ahead?: AmountInput | undefined
+  /** The most that all tabs of the wallet may hold together. Default: four deposits. */
+  readonly total?: AmountInput | undefined
+  /** Names of vendors who get a tab although they have claimed too much of one, or closed several early. */
+  readonly forgive?: string | readonly string[] | undefined
+}
+
+/**
+ * A tab that the ledger has settled. Amounts are in minor units.
+ * @example
+ * for (const { vendor, paid } of await wallet.closeTabs()) console.log(`${vendor} got ${paid}`)
+ */
+export interface ClosedTab {
+  /** The digest of the tab's channel. */
+  readonly channel: string
+  readonly vendor: string
+  readonly paid: number
+  /** The rest of the deposit, which goes back to the user's account. */
+  readonly returned: number
 }
 
 /**
@@ -104,7 +136,12 @@ export interface Wallet {
   withdraw(amount: AmountInput): Promise<void>
   /** Returns the newest payments, newest first; 100 by default. */
   payments(limit?: number): Promise<WalletPayment[]>
-  /** Closes the store, so that another program can open the wallet. */
+  /**
+   * Has every tab closed by its seller, and waits until the ledger has settled them. Calls that are still open are cut.
+   * Throws if a seller does not answer; the other tabs are closed all the same.
+   */
+  closeTabs(): Promise<ClosedTab[]>
+  /** Closes the store, so that another program can open the wallet. Tabs stay open for the wallet's next start. */
   close(): Promise<void>
 }
 

@@ -3,6 +3,7 @@
 import { type Digest, sha256Hex } from '../../../proto/crypto/hash.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import { headerNames } from '../../../proto/x402/headers.ts'
+import { itemOf } from '../../../proto/x402/item.ts'
 import { tlsHint } from '../../common/http/exchange.ts'
 import type { PaidRequestInit } from './public-types.ts'
 
@@ -52,7 +53,8 @@ export class RepeatableRequest {
   readonly digest: Digest
   readonly origin: string
   readonly signal: AbortSignal | undefined
-  readonly #url: string
+  readonly url: string
+  readonly #body: Uint8Array
   readonly #init: RequestInit & { readonly method: string; readonly headers: Headers }
 
   private constructor(request: Request, body: Buffer | null, { idempotencyKey, ...init }: PaidRequestInit) {
@@ -63,7 +65,8 @@ export class RepeatableRequest {
     this.key = idempotencyKey === undefined ? keyInHeader(headers, this.digest) : keyDigest(idempotencyKey)
     this.origin = new URL(url).origin
     this.signal = init.signal ?? undefined
-    this.#url = url
+    this.url = url
+    this.#body = body ?? new Uint8Array(0)
     // Node's fetch can send a Blob again after a redirect, but not a buffer.
     this.#init = { ...init, method, headers, redirect, body: body && new Blob([body]) }
   }
@@ -84,6 +87,16 @@ export class RepeatableRequest {
     return new RepeatableRequest(request, request.body && Buffer.from(await request.arrayBuffer()), { ...init, signal })
   }
 
+  get method(): string {
+    return this.#init.method
+  }
+
+  /** The item that a paywall computes for this request, unless a proxy rewrites its URL. */
+  get item(): string {
+    const { origin, pathname: path, search } = new URL(this.url)
+    return itemOf({ method: this.method, url: origin + path + search, path, body: this.#body })
+  }
+
   /** Digest of all that two attempts of one call have in common: method, URL, body and most headers. */
   get fingerprint(): Digest {
     const lasting = [...this.#init.headers].filter(([name]) => !attemptHeaders.some(pattern => pattern.test(name)))
@@ -92,7 +105,7 @@ export class RepeatableRequest {
 
   /** Throws `unreachable`, or the signal's reason. */
   send(): Promise<Response> {
-    return this.#fetch(this.#url, this.#init)
+    return this.#fetch(this.url, this.#init)
   }
 
   /** Like `send`, but follows no redirect, because the payment would go along. */
@@ -114,11 +127,11 @@ export class RepeatableRequest {
     }
   }
 
-  /** Returns the URL that has answered 402. Throws `refused` if a payment must not go there. */
-  urlToPay(answer: Response, allowsPlainHttp: boolean): string {
-    const url = new URL(answer.redirected ? answer.url : this.#url)
+  /** Returns the URL that has answered 402, or else the request's own. Throws `refused` if a payment must not go there. */
+  urlToPay(answer: Response | undefined, allowsPlainHttp: boolean): string {
+    const url = new URL(answer?.redirected ? answer.url : this.url)
     // A redirect may have changed the method, and the request's own headers are not meant for another server.
-    if (answer.redirected && (url.origin !== this.origin || !['GET', 'HEAD'].includes(this.#init.method)))
+    if (answer?.redirected && (url.origin !== this.origin || !['GET', 'HEAD'].includes(this.#init.method)))
       throw new MupibError('refused', `the request was redirected to ${url.href}, which asks for a payment`, {
         hint: 'call that URL if you want to pay there',
       })

@@ -1,0 +1,73 @@
+// The tab's address, at which buyers open, raise and close tabs. It is on the application's own port. Every message there
+// proves itself by a signature, and none reaches the till's own HTTP service.
+import type { IncomingMessage } from 'node:http'
+import { fromHex, toHex } from '../../../proto/bytes.ts'
+import { decodeTerms } from '../../../proto/channel/terms.ts'
+import { signatureBytes } from '../../../proto/crypto/keys.ts'
+import { MupibError, transientCodes } from '../../../proto/errors.ts'
+import { FieldReader } from '../../../proto/field-reader.ts'
+import { certificateBytes } from '../../../proto/payment/certificate-text.ts'
+import type { TabPrice } from '../../../proto/tabs/price.ts'
+import { readVoucher } from '../../../proto/tabs/voucher.ts'
+import { parseBounded } from '../../common/runtime/bounded-json.ts'
+import { ownFaults } from '../../common/runtime/errors.ts'
+import type { TillTabs } from '../../till/tabs/tabs.ts'
+import { type Demand, errorAnswer, jsonAnswer } from '../answers.ts'
+import type { StoredResponse } from '../call-store.ts'
+import { splitTarget } from '../paths.ts'
+import { peekBody } from '../request-body.ts'
+import type { Seller } from '../seller.ts'
+
+type Mounted = IncomingMessage & { readonly originalUrl?: string; readonly baseUrl?: string }
+
+/** The longest message is the ledger's answer that a tab is open, with the signatures of a quorum. */
+const bodyBytesMax = 256 * 1024
+const bodyValuesMax = 16
+
+/** It names the vendor, because an application may have paywalls of several tills. */
+const pathOf = ({ home }: Seller): string => `/.well-known/mupib/tabs/${home.name}`
+
+export const isTabAddress = (seller: Seller, { url = '' }: IncomingMessage): boolean => url.endsWith(pathOf(seller))
+
+/** Returns a route's offer of a tab. The address is relative, so that it holds behind a proxy that changes a prefix. */
+export function tabOfferOf(seller: Seller, request: Mounted, route: string, price: TabPrice): Demand['tab'] {
+  const { url = '/', originalUrl = url, baseUrl = '' } = request
+  const depth = splitTarget(originalUrl).path.split('/').length - 2
+  const address = `.${'/..'.repeat(Math.max(0, depth))}${baseUrl}${pathOf(seller)}`
+  return { price, address, coversSiblings: /\/(\*|:[^/]*)\s*$/.test(route) }
+}
+
+async function replyTo(tabs: TillTabs, body: Buffer): Promise<object> {
+  const message = new FieldReader(parseBounded(body, bodyValuesMax), 'the message', 'bad_input')
+  switch (message.oneOf('type', ['offer', 'opening', 'voucher'])) {
+    case 'offer': {
+      const certificate = certificateBytes(message.text('certificate'))
+      const [terms, signature] = [decodeTerms(fromHex(message.text('terms'))), fromHex(message.text('client'))]
+      return { vendor: toHex(await tabs.accept(certificate, terms, signature)) }
+    }
+    case 'opening':
+      await tabs.opened(message.hex('channel', 32), message.text('answer'))
+      return {}
+    case 'voucher': {
+      const voucher = readVoucher(message.text('voucher'))
+      const joint = message.has('joint') ? fromHex(message.hex('joint', signatureBytes)) : undefined
+      const tab = tabs.find(voucher.channel)
+      return typeof tab === 'string' ? { refusal: tab } : tab.hear(voucher, joint)
+    }
+  }
+}
+
+/** Answers a request to the tab's address. Throws for faults of the seller, and for a body that is too long. */
+export async function answerAtTabAddress(seller: Seller, request: IncomingMessage): Promise<StoredResponse> {
+  if (request.method !== 'POST' || !seller.tabs)
+    return errorAnswer(404, new MupibError('not_found', 'wallets send messages about their tabs here, with POST'))
+  const body = await peekBody(request, bodyBytesMax)
+  try {
+    return jsonAnswer(200, await replyTo(seller.tabs, body))
+  } catch (error) {
+    if (error instanceof SyntaxError) return errorAnswer(400, new MupibError('bad_input', 'the message is not JSON'))
+    const isRefusal = error instanceof MupibError && ![...transientCodes, ...ownFaults].includes(error.code)
+    if (isRefusal && !error.code.startsWith('store_')) return errorAnswer(400, error)
+    throw error
+  }
+}

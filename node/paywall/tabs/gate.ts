@@ -1,0 +1,116 @@
+// Stands between a handler and the connection. It lets the body of a response pass only as far as the buyer has paid, and
+// notices when the handler ends it.
+import type { ServerResponse } from 'node:http'
+import type { Meter } from '../../../proto/tabs/meter.ts'
+import type { AdmittedCall } from '../../till/tabs/tab.ts'
+
+type Method = (...given: unknown[]) => unknown
+
+interface Piece {
+  chunk: Buffer
+  readonly callback: (() => void) | undefined
+  readonly isEnd: boolean
+}
+
+const noBytes = Buffer.alloc(0)
+
+export class Gate {
+  readonly #response: ServerResponse
+  readonly #call: AdmittedCall
+  readonly #write: Method
+  readonly #end: Method
+  /** What the handler has written beyond the call's maximum. It gets `false` from `write` meanwhile. */
+  #waiting: Piece[] = []
+  #meter: Meter | undefined
+  /** What is left of the length that the head has announced. */
+  #bytesLeft = Number.NaN
+  #hasEnded = false
+  #isLast = false
+  #isShut = false
+  /** Called when the handler's `end` has passed, or all bytes of a metered response that states its length. */
+  onEnd = (): void => {}
+
+  /** Create it before the `HeldResponse`, whose release then goes through this gate. */
+  constructor(response: ServerResponse, call: AdmittedCall) {
+    this.#response = response
+    this.#call = call
+    this.#write = response.write.bind(response) as Method
+    this.#end = response.end.bind(response) as Method
+    const write: Method = (...given) => (this.#meter ? this.#offer(given, false) : this.#write(...given))
+    const end: Method = (...given) => {
+      if (this.#meter) this.#offer(given, true)
+      else this.#finish(given)
+      return response
+    }
+    Object.assign(response, { write, end })
+  }
+
+  /** From now on, counts the body and charges for it. */
+  meter(meter: Meter): void {
+    this.#meter = meter
+    this.#bytesLeft = Number(this.#response.getHeader('content-length'))
+  }
+
+  /** Lets more pass after the call's maximum has risen. With `isLast`, the response is cut where the maximum ends. */
+  raised(isLast: boolean): void {
+    this.#isLast ||= isLast
+    if (this.#waiting.length > 0 && this.#pass()) this.#response.emit('drain')
+  }
+
+  /** Drops what waits, and all that the handler still writes to a metered response. */
+  shut(): void {
+    this.#isShut = true
+    for (const { callback } of this.#waiting.splice(0)) if (callback) setImmediate(callback)
+  }
+
+  #finish(given: readonly unknown[]): void {
+    this.#end(...given)
+    this.onEnd()
+  }
+
+  #offer(given: readonly unknown[], isEnd: boolean): boolean {
+    const [data, encoding] = given.filter(argument => typeof argument !== 'function')
+    const callback = given.find(argument => typeof argument === 'function') as Piece['callback']
+    if (this.#isShut || this.#hasEnded) {
+      if (callback) setImmediate(callback)
+      return false
+    }
+    const chunk = Buffer.isBuffer(data) ? data : Buffer.from((data ?? '') as string, encoding as BufferEncoding)
+    this.#hasEnded = isEnd
+    // Frameworks read this to see whether the handler has answered.
+    if (isEnd) Object.defineProperty(this.#response, 'writableEnded', { configurable: true, value: true })
+    return this.#waiting.push({ chunk, callback, isEnd }) === 1 && this.#pass()
+  }
+
+  /** Sends what is paid for. Returns whether the handler may write on. */
+  #pass(): boolean {
+    const meter = this.#meter!
+    let hasRoom = true
+    for (const [at, piece] of this.#waiting.entries()) {
+      const { chunk, callback, isEnd } = piece
+      const length = meter.take(chunk, this.#call.max)
+      this.#call.chargeUpTo(meter.cost)
+      this.#bytesLeft -= length
+      if (length < chunk.length) {
+        piece.chunk = chunk.subarray(length)
+        this.#waiting = this.#waiting.slice(at)
+        // Even without any bytes, this sends the head, which tells the buyer that the stream has begun.
+        this.#write(chunk.subarray(0, length))
+        if (this.#isLast) this.#cut()
+        return false
+      }
+      if (isEnd) this.#finish([chunk, callback])
+      else hasRoom = this.#write(chunk, callback) === true
+    }
+    this.#waiting = []
+    if (this.#bytesLeft === 0) this.onEnd()
+    return hasRoom && !this.#hasEnded
+  }
+
+  /** Breaks the connection once the paid bytes are sent, so that the buyer cannot take the response for a whole one. */
+  #cut(): void {
+    this.shut()
+    this.#call.end(true)
+    this.#write(noBytes, () => this.#response.destroy())
+  }
+}

@@ -1,0 +1,125 @@
+// A till's tabs, as the paywall and the operator use them. A tab is one of the till's channels (../channels/), which
+// watch the ledger for it. A till without channels in its config opens their store only for its first tab.
+import { toHex } from '../../../proto/bytes.ts'
+import type { ChannelTerms } from '../../../proto/channel/terms.ts'
+import type { Digest } from '../../../proto/crypto/hash.ts'
+import { MupibError } from '../../../proto/errors.ts'
+import type { ChannelState } from '../../../proto/verdict.ts'
+import { CertificateChecks } from '../../common/http/identity.ts'
+import { stoppedError } from '../../common/runtime/mutex.ts'
+import { withResolvers } from '../../common/runtime/with-resolvers.ts'
+import type { VendorChannels } from '../channels/channels.ts'
+import type { VendorHome } from '../home.ts'
+import type { SellerRow, SellerTab } from './tab.ts'
+
+/** A tab as shown to its vendor. */
+export interface VendorTabShown {
+  readonly channel: Digest
+  /** The buyer's public key in hex. */
+  readonly client: string
+  /** `offered` until the ledger has opened it. `closing` from its end until the ledger has settled it. */
+  readonly state: ChannelState | 'offered'
+  /** In minor units: the escrow, what the stored word is worth, and what the ledger has settled. */
+  readonly deposit: bigint
+  readonly credit: bigint
+  readonly paid?: bigint
+  /** The sum of the charges, in micros. */
+  readonly spent: bigint
+  /** Milliseconds since 1970. */
+  readonly expiry: number
+}
+
+export class TillTabs {
+  /** Set by a paywall that offers tabs. Until then, the till only finishes those that it has. */
+  isOffered = false
+  readonly #failure = withResolvers<never>()
+  /** Rejects if the channel store fails. */
+  readonly failed: Promise<never> = this.#failure.promise
+  readonly #checks: CertificateChecks
+  readonly #open: () => Promise<VendorChannels>
+  #opening: Promise<VendorChannels> | undefined
+  #channels: VendorChannels | undefined
+  #isClosed = false
+
+  constructor(home: VendorHome, open: () => Promise<VendorChannels>) {
+    this.#checks = new CertificateChecks(home.roots, home.members)
+    this.#open = open
+    this.failed.catch(() => {})
+  }
+
+  /** Opens the till's channels, once. Throws what opening them throws. */
+  async openChannels(): Promise<VendorChannels> {
+    this.#opening ??= this.#open()
+    try {
+      const channels = await this.#opening
+      if (!this.#channels) channels.failed.catch(this.#failure.reject)
+      this.#channels = channels
+      return channels
+    } catch (error) {
+      this.#opening = undefined
+      throw error
+    }
+  }
+
+  /** Signs and stores the terms of a tab. Throws `refused`, for a bad certificate, and like `VendorChannels.accept`. */
+  async accept(certificate: Uint8Array, terms: ChannelTerms, signature: Uint8Array): Promise<Uint8Array> {
+    if (this.#isClosed) throw stoppedError()
+    if (!this.isOffered) throw new MupibError('refused', 'this seller offers no tabs')
+    const { facts } = this.#checks.check(certificate, ['user'], Date.now())
+    return (await this.openChannels()).accept(facts, terms, signature, 'tab')
+  }
+
+  /** Takes the ledger's answer that a tab is open. Throws `not_found`, and like `VendorChannels.opened`. */
+  async opened(channel: Digest, answer: unknown): Promise<void> {
+    const channels = this.#holding(channel)
+    if (!channels.store.certified(channel)) await channels.learnOpening(channel, answer)
+  }
+
+  /** Returns a tab that the ledger has opened and not settled, or else why there is none. Throws `stopped`. */
+  find(channel: Digest): SellerTab | 'unknown_tab' | 'closed' {
+    if (this.#isClosed) throw stoppedError()
+    const tab = this.#channels?.tabOf(channel)
+    return tab ?? (this.#channels?.store.certified(channel)?.status.state === 'settled' ? 'closed' : 'unknown_tab')
+  }
+
+  /** Ends a tab without its buyer, and claims what was spent. Throws `not_found`. */
+  async end(channel: Digest): Promise<void> {
+    await this.#holding(channel).tabOf(channel)?.close()
+  }
+
+  #holding(channel: Digest): VendorChannels {
+    if (this.#isClosed) throw stoppedError()
+    if (this.#channels?.store.tab(channel)) return this.#channels
+    throw new MupibError('not_found', `no tab ${channel} here`)
+  }
+
+  /** Returns all tabs that the till has accepted. */
+  async list(): Promise<VendorTabShown[]> {
+    const channels = this.#channels
+    if (!channels) return []
+    const { store } = channels
+    return (await store.tabs<SellerRow>()).flatMap(({ channel, row }) => {
+      // A lapsed offer may be deleted while the list is made.
+      const terms = store.channel(channel)?.terms
+      if (!terms) return []
+      const status = store.certified(channel)?.status
+      const { index, spent, isClosed } = channels.tabOf(channel)?.books ?? row
+      return {
+        channel,
+        client: toHex(terms.client),
+        state: status?.state === 'open' && isClosed ? 'closing' : (status?.state ?? 'offered'),
+        deposit: terms.unit * BigInt(terms.paymentsMax),
+        credit: terms.unit * BigInt(index),
+        ...(status?.state === 'settled' && { paid: status.paid }),
+        spent: BigInt(spent),
+        expiry: terms.expiry,
+      }
+    })
+  }
+
+  /** Closes the till's channels, including those that are no tabs. */
+  async close(): Promise<void> {
+    this.#isClosed = true
+    await (await this.#opening?.catch(() => undefined))?.close()
+  }
+}

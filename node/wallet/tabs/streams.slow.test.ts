@@ -1,0 +1,207 @@
+// Streams on a tab, and what they cost when either side stops them.
+import { createHash, randomBytes } from 'node:crypto'
+import { once } from 'node:events'
+import { Readable } from 'node:stream'
+import compression from 'compression'
+import express from 'express'
+import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { withResolvers } from '../../common/runtime/with-resolvers.ts'
+import { paywall } from '../../paywall/paywall.ts'
+import type { PartyWorld } from '../../testing/parties/party-world.ts'
+import { eventually, until } from '../../testing/waiting.ts'
+import { Bar, startWorld } from './testing/bar.ts'
+
+let world: PartyWorld
+beforeAll(async () => {
+  world = await startWorld()
+})
+afterAll(() => world.close())
+
+const MiB = 1024 * 1024
+const event = 'data: 0123456789\n\n'
+const sse = { 'content-type': 'text/event-stream' }
+const buyerSpent = async (bar: Bar) => (await (await bar.core.tabs()).list()).at(-1)!.spent
+
+/** A seller of so many events as the path says. A window of one minor unit has 100 of them. */
+async function feedBar(): Promise<Bar & { written: number }> {
+  const bar = Object.assign(await Bar.start(world, { '/*': { perEvent: '10000micro' } }), { written: 0 })
+  bar.handler = async ({ url, payment: { signal } }, response) => {
+    response.writeHead(200, sse)
+    for (let left = Number(url!.slice(1)); left > 0 && !signal.aborted; left--, bar.written++)
+      if (!response.write(event)) await once(response, 'drain', { signal }).catch(() => {})
+    response.end()
+  }
+  return bar
+}
+
+/** Reads at least so many events, or to the end. Returns how many, and the error that has ended the body. */
+async function readEvents(reader: ReadableStreamDefaultReader, wanted = Number.POSITIVE_INFINITY) {
+  let bytes = 0
+  try {
+    for (let part = await reader.read(); !part.done; part = await reader.read()) {
+      bytes += part.value.length
+      if (bytes >= wanted * event.length) break
+    }
+    return { count: Math.ceil(bytes / event.length) }
+  } catch (error) {
+    return { count: Math.ceil(bytes / event.length), error }
+  }
+}
+
+describe('a price perEvent', () => {
+  it('charges exactly the events of overlapping streams', async () => {
+    const bar = await feedBar()
+    const pay = bar.fetch()
+    const counts = [0, 1, 100, 101, 1_234]
+    const texts = await Promise.all(counts.map(async count => (await pay(`/${count}`)).text()))
+    expect(texts).toEqual(counts.map(count => event.repeat(count)))
+    expect((await pay('/5', { method: 'HEAD' })).status).toBe(200)
+    expect(await buyerSpent(bar)).toBe(14_360_000n)
+    expect(await bar.wallet.closeTabs()).toMatchObject([{ paid: 15 }])
+  })
+
+  it.for(['cancels', 'aborts', 'is killed'])(
+    'holds the handler back, and costs a buyer who %s one window more',
+    async how => {
+      const bar = await feedBar()
+      const stop = new AbortController()
+      const reader = (await bar.fetch()('/1e9', { signal: stop.signal })).body!.getReader()
+      const { count } = await readEvents(reader, 450)
+      const { books } = await bar.sellerTab()
+      await until(() => books.reserved === 0n)
+      if (how === 'cancels') await reader.cancel()
+      else if (how === 'aborts') stop.abort()
+      else await bar.killBuyer()
+      const [{ paid }] = await bar.wallet.closeTabs()
+      expect(Number(books.spent / 10_000n)).toSatisfy(sent => sent >= count && sent <= count + 100)
+      expect(bar.written).toBeLessThanOrEqual(count + 102)
+      expect(paid).toBe(Math.ceil(Number(books.spent) / 1e6))
+    },
+  )
+
+  it.for(['is killed', 'closes the tab', 'takes all credit'])(
+    'fails, and costs at most one window more, if the seller %s',
+    async how => {
+      const bar = await feedBar()
+      const reader = (await bar.fetch({ tab: { deposit: 500, ahead: 2 } })('/1e9')).body!.getReader()
+      const before = await readEvents(reader, 450)
+      const tab = await bar.sellerTab()
+      if (how === 'takes all credit') tab.books.due = () => ({ index: tab.books.index, value: tab.books.word })
+      await (how === 'is killed' ? bar.killSeller().then(() => bar.startSeller()) : tab.close())
+      const after = await readEvents(reader)
+      expect(after.error).toBeDefined()
+      await bar.wallet.closeTabs()
+      const [{ paid }] = await (await bar.core.tabs()).list()
+      const read = Math.ceil((before.count + after.count) / 100)
+      // A thief also gets what was revealed ahead.
+      expect(Number(paid)).toSatisfy(paid => paid >= read && paid <= read + 2 + (how === 'takes all credit' ? 2 : 0))
+    },
+  )
+
+  it.for([
+    ['price_too_high', { maxPrice: 3 }],
+    ['over_budget', { budget: { amount: 3, per: 'day' } }],
+    ['insufficient_funds', { tab: { deposit: 3 } }],
+  ] as const)('delivers all that is paid, and then fails with %s', async ([code, options]) => {
+    const bar = await feedBar()
+    const reader = (await bar.fetch(options)('/301')).body!.getReader()
+    expect(await readEvents(reader)).toMatchObject({ count: 300, error: { code } })
+    expect(await bar.wallet.closeTabs()).toMatchObject([{ paid: 3 }])
+  })
+
+  it('ends well if it costs exactly maxPrice', async () => {
+    const bar = await feedBar()
+    expect(await (await bar.fetch({ maxPrice: 3 })('/300')).text()).toBe(event.repeat(300))
+  })
+})
+
+describe('a price perMiB', () => {
+  const file = randomBytes(5 * MiB + 1)
+  const hashOf = (bytes: Uint8Array) => createHash('sha256').update(bytes).digest('hex')
+
+  it('charges exactly the bytes, whether the handler pipes them or ends with all at once', async () => {
+    const bar = await Bar.start(world, { '/*': { perMiB: 2 } })
+    bar.handler = ({ url }, response) => {
+      if (url === '/missing') return response.writeHead(404).end(file)
+      if (url === '/small') return response.end(file.subarray(0, MiB))
+      if (url === '/whole') return response.end(file)
+      const pieces = Array.from({ length: 81 }, (_, at) => file.subarray(at * 65_536, (at + 1) * 65_536))
+      Readable.from(pieces).pipe(response.writeHead(200, { 'content-length': file.length }))
+    }
+    const pay = bar.fetch()
+    for (const path of ['/piped', '/whole', '/small', '/missing']) {
+      const response = await pay(path)
+      expect(response.url).toBe(bar.url + path)
+      expect(hashOf(Buffer.from(await response.arrayBuffer()))).toBe(
+        hashOf(path === '/small' ? file.subarray(0, MiB) : file),
+      )
+    }
+    expect([await buyerSpent(bar), (await bar.sellerTab()).books.spent]).toEqual([22_000_004n, 22_000_004n])
+  })
+
+  it('is not compressed on either side of the paywall, and a compressed body is refused free of charge', async () => {
+    const bar = await Bar.start(world, { '/*': { perMiB: 1 } })
+    const text = 'x'.repeat(3 * MiB)
+    const app = express().use(compression(), paywall(bar.till, bar.prices), compression())
+    app.get('/text', (_, response) => response.type('text').send(text))
+    app.get('/packed', (_, response) => response.set('content-encoding', 'gzip').send(text))
+    const url = await bar.listen(app)
+    const pay = bar.wallet.fetch({ maxPrice: 9, tab: { deposit: 50 } })
+    expect((await (await pay(`${url}/text`)).text()).length).toBe(text.length)
+    expect((await pay(`${url}/packed`)).status).toBe(500)
+    expect(bar.warnings).toEqual([expect.stringContaining('must not be compressed')])
+    expect(await bar.wallet.closeTabs()).toMatchObject([{ paid: 3 }])
+  })
+})
+
+describe('a stream with a price upTo', () => {
+  /** Streams one event, and then does what the test says. */
+  async function chat(then: (payment, response) => unknown) {
+    const bar = await Bar.start(world, { '/*': { upTo: 5, timeoutSeconds: 1 } })
+    const go = withResolvers()
+    bar.handler = async ({ payment }, response) => {
+      response.writeHead(200, sse).write(event)
+      await Promise.race([go.promise, once(payment.signal, 'abort')])
+      await then(payment, response)
+    }
+    const reader = (await bar.fetch()('/chat')).body!.getReader()
+    await reader.read()
+    const costs = async (micros: bigint) => {
+      await eventually(async () => expect(await buyerSpent(bar)).toBe(micros), 10_000)
+      expect(await bar.wallet.closeTabs()).toMatchObject([{ paid: Math.ceil(Number(micros) / 1e6) }])
+    }
+    return { bar, reader, go: go.resolve, costs }
+  }
+
+  it('costs what the handler charges at its end', async () => {
+    const { reader, go, costs } = await chat((payment, response) => [
+      response.end(event),
+      payment.charge('150micro', 8_000),
+    ])
+    go()
+    expect(await readEvents(reader)).toEqual({ count: 1 })
+    await costs(1_200_000n)
+  })
+
+  it('costs the final charge of a handler that goes on after the buyer has hung up', async () => {
+    const { reader, costs } = await chat((payment, response) => response.end(payment.charge('150micro')))
+    await reader.cancel()
+    await costs(150n)
+  })
+
+  it.for(['ends without a charge', 'never ends'])(
+    'costs the maximum if the buyer hangs up, and the handler %s',
+    async how => {
+      const { reader, costs } = await chat((_, response) => how === 'never ends' || response.end())
+      await reader.cancel()
+      await costs(5_000_000n)
+    },
+  )
+
+  it('costs the maximum if the buyer closes its tab to get around the charge', async () => {
+    const { bar, reader } = await chat(() => {})
+    expect(await bar.wallet.closeTabs()).toMatchObject([{ paid: 5 }])
+    expect((await readEvents(reader)).error).toMatchObject({ code: 'unreachable' })
+    expect((await bar.fetch()('/chat')).ok).toBe(true)
+  })
+})

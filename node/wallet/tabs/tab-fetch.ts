@@ -1,0 +1,174 @@
+// Pays for a request through a tab. It remembers prices, so that later calls need no 402 first. It signs another voucher
+// for a request only if the seller has refused the last one, and never after a lost response.
+import { MupibError } from '../../../proto/errors.ts'
+import { formatPrice } from '../../../proto/tabs/price.ts'
+import { readReportHeader, readTabTerms, voucherHeader } from '../../../proto/tabs/wire.ts'
+import { headerNames, readDemand } from '../../../proto/x402/headers.ts'
+import { currencyOf } from '../../common/party/currency.ts'
+import { createLru } from '../../common/runtime/lru.ts'
+import { discard } from '../http/paid-answer.ts'
+import type { RepeatableRequest } from '../http/repeatable-request.ts'
+import type { WalletCore } from '../wallet.ts'
+import type { TabLimits } from './limits.ts'
+import { paidStream } from './paid-stream.ts'
+import type { BuyerCall } from './tab-call.ts'
+import type { Quote } from './wallet-tabs.ts'
+
+/** Without `call`, no tab has paid: the response is free, or is a 402 that tokens may pay. */
+export interface TabFetched {
+  readonly response: Response
+  readonly call?: BuyerCall
+  /** Why no tab has paid, although the seller offers one. */
+  readonly failure?: MupibError
+}
+
+/** A call that is ready to be sent. */
+interface Begun {
+  readonly call: BuyerCall
+  readonly quote: Quote
+  readonly url: string
+  readonly item: string
+}
+
+/** A restart of the till, a new price and a new tab may each cost one voucher. */
+const vouchersMax = 5
+const pricesMax = 4_096
+
+/** Returns the keys under which a request's price may be known: its own path, and that of its siblings. */
+function keysOf({ method, url }: RepeatableRequest): [own: string, siblings: string] {
+  const own = `${method} ${url.replace(/[?#].*/s, '')}`
+  return [own, `${own.slice(0, own.lastIndexOf('/'))} *`]
+}
+
+/** Throws `tab_required` if a 402 that tokens cannot pay offers a tab. */
+export function checkNeedsNoTab({ home }: WalletCore, request: RepeatableRequest, required: string): void {
+  const terms = readTabTerms(required, home.network)
+  if (!terms) return
+  const hint =
+    request.idempotencyKey === undefined
+      ? "allow tabs: wallet.fetch({ maxPrice, tab: { deposit: '5EUR' } })"
+      : 'leave the idempotency key out: a tab keeps no responses to repeat'
+  const price = formatPrice(terms.price, currencyOf(home))
+  throw new MupibError('tab_required', `${request.origin} asks for ${price}, which only a tab can pay`, { hint })
+}
+
+export class TabFetch {
+  readonly #wallet: WalletCore
+  readonly #prices = createLru<string, Quote>(pricesMax)
+
+  constructor(wallet: WalletCore) {
+    this.#wallet = wallet
+  }
+
+  /** Throws if only a tab could pay and none can, and `unreachable` for a call that may be charged. */
+  async fetch(request: RepeatableRequest, limits: TabLimits, allowsPlainHttp: boolean): Promise<TabFetched> {
+    let begun = await this.#beginRemembered(request, limits, allowsPlainHttp)
+    let response = begun ? undefined : await request.send()
+    for (let vouchers = 1; ; vouchers++) {
+      const next = begun ?? (await this.#beginAsked(request, response!, limits, allowsPlainHttp))
+      if ('response' in next) return next
+      const sent = await this.#send(request, next)
+      if (!sent.refusal) return { response: sent.response, call: next.call }
+      if (vouchers === vouchersMax) {
+        await discard(sent.response)
+        const reason = sent.refusal.slice(0, 64)
+        throw new MupibError('refused', `${next.quote.vendor} does not take the voucher (${reason})`, { reason })
+      }
+      ;[begun, response] = [undefined, sent.response]
+    }
+  }
+
+  /** A remembered price may be out of date, so it neither opens a tab nor makes the call fail. */
+  async #beginRemembered(
+    request: RepeatableRequest,
+    limits: TabLimits,
+    allowsPlainHttp: boolean,
+  ): Promise<Begun | undefined> {
+    const [own, siblings] = keysOf(request)
+    const quote = this.#prices.get(own) ?? this.#prices.get(siblings)
+    if (!quote) return undefined
+    const tabs = await this.#wallet.tabs()
+    await tabs.loadBudget(limits)
+    try {
+      const [url, item] = [request.urlToPay(undefined, allowsPlainHttp), request.item]
+      const call = tabs.beginAtOnce(quote, limits)
+      return call && { call, quote, url, item }
+    } catch {
+      return undefined
+    }
+  }
+
+  /** Begins a call on the terms of a 402. Returns the response instead if it has none, or if tokens have to pay. */
+  async #beginAsked(
+    request: RepeatableRequest,
+    response: Response,
+    limits: TabLimits,
+    allowsPlainHttp: boolean,
+  ): Promise<Begun | TabFetched> {
+    const { network } = this.#wallet.home
+    const required = response.status === 402 ? response.headers.get(headerNames.required) : null
+    const terms = required === null ? undefined : readTabTerms(required, network)
+    if (!terms) {
+      this.#forget(request)
+      return { response }
+    }
+    await discard(response)
+    const url = request.urlToPay(response, allowsPlainHttp)
+    const takesTokens = readDemand(required!, network) !== undefined
+    try {
+      const tabs = await this.#wallet.tabs()
+      const quote = await tabs.quote(terms, url)
+      const call = await tabs.begin(quote, limits, { signal: request.signal, takesTokens })
+      // Behind a proxy that rewrites URLs, only the seller can tell the item.
+      if (url === request.url && terms.item === request.item) this.#remember(request, quote)
+      else this.#forget(request)
+      return { call, quote, url, item: terms.item }
+    } catch (failure) {
+      if (takesTokens && failure instanceof MupibError) return { response, failure }
+      throw failure
+    }
+  }
+
+  #remember(request: RepeatableRequest, quote: Quote): void {
+    const [own, siblings] = keysOf(request)
+    this.#prices.delete(own)
+    this.#prices.set(quote.coversSiblings ? siblings : own, quote)
+  }
+
+  #forget(request: RepeatableRequest): void {
+    for (const key of keysOf(request)) this.#prices.delete(key)
+  }
+
+  async #send(request: RepeatableRequest, begun: Begun): Promise<{ response: Response; refusal?: string | undefined }> {
+    const { call, quote, url, item } = begun
+    let response: Response
+    try {
+      response = await request.sendPaid(url, voucherHeader(this.#wallet.home.network, quote, await call.voucher(item)))
+    } catch (error) {
+      // Until the server answers again, requests go without a voucher. Each lost one holds credit.
+      if (!request.signal?.aborted) this.#forget(request)
+      void call.inquire()
+      throw error instanceof MupibError && error.code === 'unreachable'
+        ? mayBeCharged(call, error.message, error)
+        : error
+    }
+    const report = readReportHeader(response.headers.get(headerNames.response), call.name)
+    if (call.hear(report, response.status)) return { response, refusal: report?.refusal }
+    if (!report) this.#forget(request)
+    if (report?.refusal) {
+      await discard(response)
+      void call.inquire()
+      throw mayBeCharged(call, `${quote.vendor} has got this request twice, and the first response is lost`)
+    }
+    if (report && response.body) return { response: paidStream(call, response, request.signal) }
+    void call.inquire()
+    return { response }
+  }
+}
+
+const mayBeCharged = (call: BuyerCall, message: string, cause?: unknown): MupibError =>
+  new MupibError('unreachable', message, {
+    hint: 'the call may be charged; a tab keeps no responses, so a repeat is a new call',
+    payment: call.name,
+    cause,
+  })

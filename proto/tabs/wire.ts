@@ -1,0 +1,178 @@
+// What seller and buyer say about tabs: in the three headers of x402, and in JSON at the tab's address.
+// Amounts are in micros. docs/reference/tabs.md shows the messages.
+import type { Digest } from '../crypto/hash.ts'
+import { FieldReader } from '../field-reader.ts'
+import { limits } from '../limits.ts'
+import {
+  decodeHeader,
+  encodeHeader,
+  headerNames,
+  networkId,
+  type PaymentResponse,
+  type Requirements,
+  x402Version,
+} from '../x402/headers.ts'
+import { priceKinds, type TabPrice } from './price.ts'
+import { readVoucher, runBytes, type SignedVoucher } from './voucher.ts'
+
+export const tabScheme = 'batch-settlement'
+const tabAsset = 'micro'
+
+/** The terms of every tab's channel. Times in milliseconds. */
+export const tabLimits = {
+  /** From the offer to the expiry. */
+  lifeMs: 3_600_000,
+  /** As long as the life, so that a till stops serving a tab before any window can end. */
+  windowMs: 3_600_000,
+  /** Words in a chain. A till may have to hash them all for one voucher. */
+  wordsMax: 16_384,
+} as const
+
+/** A way to pay for a call through a tab. */
+export interface TabTerms {
+  readonly vendor: string
+  /** The vendor's certificate: the base64 of its DER. */
+  readonly certificate: string
+  /** Name of the vendor's bank, which has to be the buyer's too. */
+  readonly bank: string
+  /** Where the buyer opens and closes the tab, relative to the URL of the call. */
+  readonly address: string
+  readonly item: string
+  readonly price: TabPrice
+  /** The route also covers URLs that differ in their last segment, so the buyer may expect the same price there. */
+  readonly coversSiblings: boolean
+  readonly timeoutSeconds: number
+}
+
+export function tabRequirementsOf(network: Digest, terms: TabTerms): Requirements {
+  const { vendor, price, timeoutSeconds, ...extra } = terms
+  const amount = String(price.amount)
+  const common = { scheme: tabScheme, network: networkId(network), asset: tabAsset } as const
+  return { ...common, amount, payTo: vendor, maxTimeoutSeconds: timeoutSeconds, extra: { kind: price.kind, ...extra } }
+}
+
+/** Returns whether an entry of `accepts` can be paid through a tab in this network. */
+export function isTabIn(network: Digest, requirements: unknown): requirements is Requirements {
+  const given = (requirements ?? {}) as Partial<Requirements>
+  return given.scheme === tabScheme && given.network === networkId(network) && given.asset === tabAsset
+}
+
+function readPrice(fields: FieldReader): TabPrice {
+  const amount = fields.amount('amount', limits.amount)
+  if (amount === 0n) fields.fail('amount', 'above 0')
+  return { kind: fields.object('extra').oneOf('kind', priceKinds), amount }
+}
+
+/** Reads requirements for which `isTabIn` holds. Does not check the certificate. Throws `malformed`. */
+export function tabTermsOf(requirements: unknown): TabTerms {
+  const fields = new FieldReader(requirements, 'the terms of a tab', 'malformed')
+  const extra = fields.object('extra')
+  return {
+    vendor: fields.text('payTo'),
+    certificate: extra.text('certificate'),
+    bank: extra.text('bank'),
+    address: extra.text('address'),
+    item: extra.text('item'),
+    price: readPrice(fields),
+    coversSiblings: extra.boolean('coversSiblings', false),
+    timeoutSeconds: fields.integer('maxTimeoutSeconds', 1, Number.MAX_SAFE_INTEGER),
+  }
+}
+
+/** Returns the terms for a tab in a header PAYMENT-REQUIRED; undefined if it has none. Throws `malformed`. */
+export function readTabTerms(text: string, network: Digest): TabTerms | undefined {
+  const accepts = decodeHeader(headerNames.required, text).array('accepts', Number.MAX_SAFE_INTEGER)
+  const requirements = accepts.find(one => isTabIn(network, one))
+  return requirements && tabTermsOf(requirements)
+}
+
+/** Returns the header PAYMENT-SIGNATURE for a voucher. It repeats only as much of the terms as the seller compares. */
+export function voucherHeader(network: Digest, terms: TabTerms, voucher: string): string {
+  const accepted = { ...tabRequirementsOf(network, terms), extra: { kind: terms.price.kind } }
+  return encodeHeader({ x402Version, accepted, payload: { voucher } })
+}
+
+/** A call's voucher, and the price that its buyer expects. */
+export interface TabPayment {
+  readonly voucher: SignedVoucher
+  readonly price: TabPrice
+}
+
+/** Reads PAYMENT-SIGNATURE. Returns undefined if it is a payment of another scheme. Throws like `readVoucher`. */
+export function readTabPayment(text: string, network: Digest): TabPayment | undefined {
+  const fields = decodeHeader(headerNames.signature, text)
+  if (!isTabIn(network, fields.raw('accepted'))) return undefined
+  return { voucher: readVoucher(fields.object('payload').text('voucher')), price: readPrice(fields.object('accepted')) }
+}
+
+/** Why a till has not acted on a voucher. Only after `used` may the call have run, for an earlier copy of its request. */
+export type TabRefusal =
+  | 'unknown_tab'
+  | 'bad_signature'
+  | 'bad_word'
+  | 'new_run'
+  | 'used'
+  | 'closed'
+  | 'wrong_price'
+  | 'no_credit'
+
+/** What a till says in answer to a voucher. None of it is proved. */
+export interface TabReport {
+  /** A `TabRefusal`, if the seller is mupib's paywall. */
+  readonly refusal?: string | undefined
+  /** The present run, with `new_run` and in answer to `resume`. */
+  readonly run?: string | undefined
+  /** The call's final charge. It is missing while the call is open, and if the till no longer knows it. */
+  readonly charged?: bigint | undefined
+  readonly isOpen?: boolean | undefined
+  /** The seller has cut the response before its end. */
+  readonly isCut?: boolean | undefined
+  /** In answer to `resume`: the sum of all charges, what open calls may add to it, and the highest call number. */
+  readonly books?: { readonly spent: bigint; readonly reserved: bigint; readonly lastCall: number } | undefined
+}
+
+/** Reads a report from the tab's address. Throws `malformed`. */
+export function readTabReport(json: unknown): TabReport {
+  const fields = new FieldReader(json, 'the report on a tab', 'malformed')
+  const books = fields.has('books') ? fields.object('books') : undefined
+  return {
+    refusal: fields.has('refusal') ? fields.text('refusal') : undefined,
+    run: fields.has('run') ? fields.hex('run', runBytes) : undefined,
+    charged: fields.has('charged') ? fields.amount('charged', limits.amount) : undefined,
+    isOpen: fields.boolean('isOpen', false),
+    isCut: fields.boolean('isCut', false),
+    books: books && {
+      spent: books.amount('spent', limits.amount),
+      reserved: books.amount('reserved', limits.amount),
+      lastCall: books.integer('lastCall', 0, 2 ** 52),
+    },
+  }
+}
+
+/** Names a call on a tab, as a digest names a payment of tokens. */
+export const callName = ({ channel, call }: { readonly channel: Digest; readonly call: number }): string =>
+  `${channel}:${call}`
+
+/** Returns the header PAYMENT-RESPONSE for a call. A failed call is reported with a charge of 0. */
+export function reportHeader(network: Digest, transaction: string, report: TabReport, hasFailed = false): string {
+  const { refusal, run, charged } = report
+  const errorReason = refusal ? 'payment_refused' : hasFailed ? 'not_charged' : undefined
+  const extra = { reason: refusal, run, chargedAmount: charged?.toString() }
+  const content = { success: !errorReason, transaction, network: networkId(network), errorReason, extra }
+  return encodeHeader(content as PaymentResponse)
+}
+
+/** Returns what a header PAYMENT-RESPONSE reports on a call; undefined if it is unreadable, or about another call. */
+export function readReportHeader(text: string | null, transaction: string): TabReport | undefined {
+  try {
+    const fields = decodeHeader(headerNames.response, text ?? '')
+    const extra = fields.object('extra')
+    const isRefused = fields.raw('errorReason') === 'payment_refused'
+    // A paywall that takes no tabs cannot read the voucher, and names no call when it refuses.
+    if (fields.raw('transaction') !== transaction && !(isRefused && fields.raw('transaction') === '')) return undefined
+    const refusal = isRefused ? extra.text('reason', 'refused') : undefined
+    return readTabReport({ refusal, run: extra.raw('run'), charged: extra.raw('chargedAmount') })
+  } catch {
+    return undefined
+  }
+}
