@@ -1,3 +1,5 @@
+import { once } from 'node:events'
+import { createServer } from 'node:http'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { RepeatableRequest } from './repeatable-request.ts'
 
@@ -36,3 +38,19 @@ it('refuses what is no request, and an empty idempotency key', async () => {
   ] as const)
     await expect(RepeatableRequest.of(url, init)).rejects.toMatchObject({ code: 'bad_input' })
 })
+
+it('refuses a password in the URL without repeating it', async () => {
+  const { code, message, cause } = await RepeatableRequest.of('https://alice:secret@shop.example').catch(error => error)
+  expect([code, `${message} ${cause}`.includes('secret')]).toEqual(['bad_input', false])
+})
+
+it.for([{ expect: '100-continue' }, { 'transfer-encoding': 'chunked' }, { upgrade: 'h2c' }])(
+  'a header that fetch does not send, as in %o, is bad input and no reason to repeat',
+  async headers => {
+    const server = createServer((_, response) => response.end())
+    await once(server.listen(0, '127.0.0.1'), 'listening')
+    onTestFinished(() => server.close().closeAllConnections())
+    const request = await RepeatableRequest.of(`http://127.0.0.1:${server.address().port}`, { headers })
+    await expect(request.send()).rejects.toMatchObject({ code: 'bad_input' })
+  },
+)

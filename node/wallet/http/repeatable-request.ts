@@ -18,16 +18,10 @@ const attemptHeaders = [
   /(^|-)(request|correlation|trace|span)-id$/,
 ]
 
-const digestOf = (...parts: readonly unknown[]): Digest => sha256Hex(Buffer.from(JSON.stringify(parts)))
+/** With these codes, Node's fetch refuses a header such as `Expect` before it sends anything. */
+const unsentCodes: readonly unknown[] = ['UND_ERR_INVALID_ARG', 'UND_ERR_NOT_SUPPORTED']
 
-/**
- * Returns the key that an `Idempotency-Key` header stands for. It holds only for one request with one set of
- * credentials, because servers scope such keys like that, and their clients may use a value again elsewhere.
- */
-function keyInHeader(headers: Headers, request: Digest): Digest | undefined {
-  const value = headers.get('idempotency-key')
-  return value ? digestOf(value, request, headers.get('authorization'), headers.get('cookie')) : undefined
-}
+const digestOf = (...parts: readonly unknown[]): Digest => sha256Hex(Buffer.from(JSON.stringify(parts)))
 
 /** Replaces the random boundary of an encoded form by a hash of the form, so that a retry has the same bytes. */
 function fixBoundary(headers: Headers, body: Buffer): void {
@@ -62,13 +56,13 @@ export class RepeatableRequest {
     this.idempotencyKey = idempotencyKey
     if (body && init.body instanceof FormData) fixBoundary(headers, body)
     this.digest = digestOf(method, url, sha256Hex(body ?? Buffer.alloc(0)))
-    this.key = idempotencyKey === undefined ? keyInHeader(headers, this.digest) : keyDigest(idempotencyKey)
     this.origin = new URL(url).origin
     this.signal = init.signal ?? undefined
     this.url = url
     this.#body = body ?? new Uint8Array(0)
     // Node's fetch can send a Blob again after a redirect, but not a buffer.
     this.#init = { ...init, method, headers, redirect, body: body && new Blob([body]) }
+    this.key = idempotencyKey === undefined ? this.#keyInHeader() : keyDigest(idempotencyKey)
   }
 
   /** Takes the arguments of `fetch`. Throws `bad_input`. */
@@ -76,6 +70,11 @@ export class RepeatableRequest {
     const { idempotencyKey } = init
     if (idempotencyKey !== undefined && (typeof idempotencyKey !== 'string' || idempotencyKey === ''))
       throw new MupibError('bad_input', 'an idempotency key is a text that is not empty')
+    // `Request` refuses this too, but its message repeats the password.
+    if (/^\s*https?:\/\/[^/?#]*@/i.test(String(input)))
+      throw new MupibError('bad_input', 'a URL cannot hold a name or a password', {
+        hint: 'send them in an Authorization header',
+      })
     let request: Request
     try {
       request = new Request(input, { ...init, signal: null })
@@ -103,7 +102,15 @@ export class RepeatableRequest {
     return digestOf(this.digest, lasting)
   }
 
-  /** Throws `unreachable`, or the signal's reason. */
+  /**
+   * Returns the key that an `Idempotency-Key` header stands for. It holds only for attempts of one call, because two
+   * callers may choose the same value, and any header may be the one that tells them apart.
+   */
+  #keyInHeader(): Digest | undefined {
+    return this.#init.headers.get('idempotency-key') ? this.fingerprint : undefined
+  }
+
+  /** Throws `unreachable`, `bad_input`, or the signal's reason. */
   send(): Promise<Response> {
     return this.#fetch(this.url, this.#init)
   }
@@ -120,7 +127,9 @@ export class RepeatableRequest {
       return await fetch(url, init)
     } catch (cause) {
       this.signal?.throwIfAborted()
-      const reason = ((cause as Error).cause ?? cause) as Error
+      const reason = ((cause as Error).cause ?? cause) as Error & { readonly code?: unknown }
+      if (unsentCodes.includes(reason.code))
+        throw new MupibError('bad_input', `fetch does not send this request: ${reason.message}`, { cause })
       const message = `no answer from ${this.origin}${reason.message ? `: ${reason.message}` : ''}`
       const hint = tlsHint(new URL(url), reason)
       throw new MupibError('unreachable', message, { cause, ...(hint && { hint }) })

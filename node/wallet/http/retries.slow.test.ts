@@ -32,6 +32,8 @@ describe('an Idempotency-Key header (U11)', () => {
     const others = [
       { method: 'POST', headers },
       { headers: { ...headers, authorization: 'bob' } },
+      { headers: { ...headers, 'x-api-key': 'carol' } },
+      { headers: { ...headers, range: 'bytes=0-1' } },
       { idempotencyKey: 'k' },
     ]
     for (const _ of [1, 2]) {
@@ -39,7 +41,7 @@ describe('an Idempotency-Key header (U11)', () => {
       for (const [at, init] of others.entries()) expect(await bodyOf(init)).toBe(`answer ${at + 3}`)
       skipTime(120_000)
     }
-    expect(market.charged).toHaveLength(5)
+    expect(market.charged).toHaveLength(7)
   })
 })
 
