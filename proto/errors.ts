@@ -106,8 +106,11 @@ export type ErrorCode = (typeof errorCodes)[number]
  * }
  */
 export class MupibError extends Error {
+  /** What programs should test. */
   readonly code: ErrorCode
+  /** What a person can do about it. */
   readonly hint: string | undefined
+  /** Details that depend on the code, such as `idempotencyKey` or `reason`. */
   readonly fields: Readonly<Record<string, unknown>>
 
   constructor(
