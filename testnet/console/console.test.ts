@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net'
 import * as path from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { gzipSync } from 'node:zlib'
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import type { Now } from '../../cli/console/api.ts'
 import { bundlePage } from '../../cli/console/bundle.ts'
 import { openConsole } from '../../cli/console/console.ts'
@@ -289,5 +289,29 @@ describe.skipIf(!chromium)(`the console in Chromium${chromiumNote}`, () => {
       )
       await browser.until(`location.pathname === '${view}'`)
     }
+  })
+
+  test('shows regions with their round trips, and saves them with the steps', async () => {
+    const options = {
+      validators: 2,
+      relay: true,
+      clients: false,
+      regions: ['us-east-1', 'eu-west-1'],
+      bandwidth: '1Mbit',
+    }
+    const placed = await upNetwork(path.join(scratch.folder, 'placed'), options, () => {})
+    onTestFinished(() => placed.stop())
+    const own = await openNetworkConsole(placed.files)
+    onTestFinished(() => own.close())
+    await browser.goto(own.url)
+    await browser.until(`document.querySelector('.validator[aria-label^="v2, eu-west-1, voting"]')`)
+    expect(await browser.read('document.body.innerText')).toMatch(/at most 1Mbit.*eu-west-1\s+v2\s+70\s+3/s)
+    await browser.goto('about:blank')
+    await ask(own, '/controls', { action: 'delay', nodes: [], ms: 10 })
+    const { experiment } = await ask<{ experiment: string }>(own, '/steps')
+    expect(parseManifest(experiment, 'steps.yaml').network).toMatchObject({
+      regions: { 'us-east-1': ['v1'], 'eu-west-1': ['v2'] },
+      bandwidth: '1Mbit',
+    })
   })
 })

@@ -200,7 +200,7 @@ function addRun(group: Command): void {
       'mupib experiment run my.yaml --seeds 1000',
       'mupib experiment run --all --real --out ./all',
       'mupib experiment run slow-link --sweep validators=4,7,10 --seeds 5',
-      'mupib experiment run five-regions --sweep rate=20,40,80 --sweep bandwidth=1Mbit,100Mbit',
+      'mupib experiment run five-regions --sweep rate=20,40,80 --sweep bandwidth=100kbit,100Mbit',
     )
     .does(async (output, name: string | undefined, options: RunOptions) => {
       await interruptible(signal => tellingAll(output, () => runWanted(name, options, output, signal)))

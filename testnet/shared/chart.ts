@@ -41,6 +41,8 @@ export interface Chart {
   readonly xLabel: string
   /** The ticks of the x axis, with their labels. By default they are chosen automatically. */
   readonly xTicks?: readonly { readonly x: number; readonly name: string }[]
+  /** The x axis begins at 0, instead of at the smallest value. */
+  readonly isFromZero?: boolean
   readonly marks?: readonly ChartMark[]
   readonly panels: readonly ChartPanel[]
 }
@@ -109,7 +111,7 @@ export function drawChart(chart: Chart): string {
 
 function drawPanel(
   { title, yLabel, isLogarithmic, series }: ChartPanel,
-  { xLabel, xTicks, marks: events = [] }: Chart,
+  { xLabel, xTicks, isFromZero, marks: events = [] }: Chart,
   colours: ReadonlyMap<string, string>,
   width: number,
 ): string {
@@ -137,6 +139,7 @@ function drawPanel(
       labelAnchor: 'center',
       labelArrow: 'none',
       ...ticks,
+      ...(isFromZero && { zero: true }),
       ...(events.length > 0 ? { domain: [0, end] } : { inset: xTicks ? namedInset : 4 }),
     },
     y: {

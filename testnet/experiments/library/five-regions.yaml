@@ -2,9 +2,9 @@ name: five-regions
 title: Five validators on five continents
 about: |
   One validator each in Virginia, Ireland, Tokyo, São Paulo and Sydney, with the round trips that were measured between these
-  cloud regions. Nothing is broken. A quorum is four of the five, so every vote has to cross an ocean, and a verdict takes most of a
-  second. Purchases do not wait for it: the auditor approves them on credit. Sweep the rate and the bandwidth to see where the
-  validators' lines fill up. Bank, auditor, vendors and users have no region, so that both engines run the same network.
+  cloud regions. Nothing is broken. A quorum is four of the five, so each step of consensus waits for votes from other
+  continents. Most purchases do not wait for the verdict, because the auditor approves them on credit. Sweep the rate to see where that
+  credit runs out. Bank, auditor, vendors and users have no region, so that both engines run the same network.
 network:
   validators: 5
   regions: [us-east-1, eu-west-1, ap-northeast-1, sa-east-1, ap-southeast-2]

@@ -37,9 +37,13 @@ export function curveChart(report: SweepReport): ReadonlyMap<string, string> {
   })
   if (panels.length === 0) return new Map()
   const loads = [...new Set(rising.map(load.cell))].join(', ')
-  const subtitle = `${engine}; ${load.head} = ${loads}; seeds ${seeds[0]} to ${seeds.at(-1)}, each a dot; lines: medians`
+  const seedsText =
+    seeds.length === 1 ? `seed ${seeds[0]}` : `seeds ${seeds[0]} to ${seeds.at(-1)}, each a dot; lines: medians`
+  const subtitle = `${engine}; ${load.head} = ${loads}; ${seedsText}`
   const xLabel = 'throughput (tokens decided per second)'
-  return new Map([['latency-throughput', drawChart({ title: `${experiment}: ${title}`, subtitle, xLabel, panels })]])
+  return new Map([
+    ['latency-throughput', drawChart({ title: `${experiment}: ${title}`, subtitle, xLabel, isFromZero: true, panels })],
+  ])
 }
 
 const isLoad = (key: string): boolean => key.startsWith('load.')

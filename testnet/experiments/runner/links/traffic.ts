@@ -16,6 +16,7 @@ export function countTraffic(field: Field, ending: AbortSignal, onEnd: (traffic:
   const last = new Map<string, number>()
   const read = async (name: string, isFirst: boolean): Promise<void> => {
     const pid = field.pid(name)
+    if (pid === undefined) return
     const page = await getText('/metrics', field.http(name), readEveryMs).catch(() => '')
     for (const [, unit, kind, text] of page.matchAll(counterLine)) {
       const [key, value] = [`${pid} ${unit} ${kind}`, Number(text)]

@@ -1,0 +1,51 @@
+// The figures of consensus of made-up histories, and what a report says beside them.
+import { expect, test } from 'vitest'
+import { plausibleManifest, plausibleRun } from '../../testing/experiments.ts'
+import type { HistoryEvent } from '../history.ts'
+import { buildReport } from './build.ts'
+import { consensusOf } from './consensus.ts'
+import { consensusPart } from './consensus-part.ts'
+import { warningsOf } from './text.ts'
+
+const zeroTime = 1_000_000
+const run = plausibleRun()
+const final = (height: number, at: number, tookMs = 150) =>
+  ({ type: 'final', node: 'v1', height, at, time: zeroTime + at - tookMs }) as HistoryEvent
+const healed: HistoryEvent = { type: 'phase', phase: 'healed', at: 1_000 }
+const figuresOf = (...history: HistoryEvent[]) => consensusOf({ ...run, zeroTime, history })
+
+test('blocks before the load do not count, and a stall at the end of the faults does', () => {
+  const traffic: HistoryEvent = { type: 'traffic', at: 1_000, sent: { vote: { messages: 48, bytes: 4_000 } } }
+  const blocks = [final(1, -500), final(2, 100), final(3, 200), healed, traffic, final(4, 1_100, 900), final(5, 9_000)]
+  expect(figuresOf(...blocks)).toMatchObject({
+    blocks: 2,
+    blockPeriodMs: 500,
+    finality: { count: 2, max: 150 },
+    messagesPerBlock: 24,
+    bytesPerBlock: 2_000,
+  })
+  expect(figuresOf(final(1, -500), healed)).toBeUndefined()
+})
+
+test("finality leaves out the blocks whose leader's clock may be wrong", () => {
+  const skew: HistoryEvent = {
+    type: 'fault',
+    at: 150,
+    fault: 0,
+    action: 'clockSkew',
+    edge: 'begins',
+    nodes: [],
+    text: '',
+  }
+  expect(figuresOf(final(1, 100), skew, final(2, 200, 5_000))?.finality).toMatchObject({ count: 1, max: 150 })
+})
+
+test('a report says when probes count in its figures, and when regions had no effect', () => {
+  const report = buildReport(plausibleManifest, run, '')
+  const { load, network } = plausibleManifest
+  const withProbes = (probes: number) => ({ ...report, manifest: { ...plausibleManifest, load: { ...load, probes } } })
+  expect([4, 0].map(probes => consensusPart(withProbes(probes)).includes('Probes count'))).toEqual([true, false])
+  const manifest = { ...plausibleManifest, network: { ...network, regions: { 'eu-west-1': ['v1', 'bank'] } } }
+  expect(warningsOf({ ...report, manifest, engine: 'real' }).join()).toContain('gives a region to bank:')
+  expect(warningsOf({ ...report, manifest, engine: 'simulated' }).join()).not.toContain('region')
+})
