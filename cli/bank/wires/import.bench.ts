@@ -5,21 +5,11 @@ import { execFileSync, spawnSync } from 'node:child_process'
 import * as fs from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { fileURLToPath } from 'node:url'
 import { openBankHome } from '../../../node/bank/home.ts'
 import { runningService } from '../../../node/common/party/party-home.ts'
 import { paymentReference } from '../../../proto/joining/payment-reference.ts'
 import { bankIban, camtOf } from './testing/statements.ts'
-
-const program = fileURLToPath(new URL('../../mupib.js', import.meta.url))
-const reportUsage = 'data:text/javascript,process.on("exit",()=>console.error(JSON.stringify(process.resourceUsage())))'
-
-/** Returns a process's time on the processor in seconds, and its peak memory in MiB. */
-function usageOf(pid: number): { seconds: number; peakMiB: number } {
-  const [user, system] = fs.readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ')[1]!.split(' ').slice(11, 13)
-  const peak = /VmHWM:\s+(\d+)/.exec(fs.readFileSync(`/proc/${pid}/status`, 'utf8'))![1]
-  return { seconds: (Number(user) + Number(system)) / 100, peakMiB: Math.round(Number(peak) / 1024) }
-}
+import { program, reportUsage, usageOf } from './testing/usage.ts'
 
 function measure(entries: number, folder: string) {
   const dir = join(folder, 'network')
