@@ -1,7 +1,7 @@
 // Types the commands of docs/operating/production.md. It substitutes only:
 // - hosts: each is a folder with its own /etc, /var and so on, and has its own address on loopback (`localize`);
 // - what needs root or a registry: users, `npm ci` and systemd (`standIns`, testing/systemd.ts);
-// - what the page asks its reader for: TLS certificates, PostgreSQL, a server to sell, variables and a passphrase.
+// - what the page asks its reader for: TLS certificates, PostgreSQL, a server to sell, a statement, variables and a passphrase.
 import { execFile, execFileSync } from 'node:child_process'
 import { randomInt } from 'node:crypto'
 import { once, setMaxListeners } from 'node:events'
@@ -12,6 +12,7 @@ import * as path from 'node:path'
 import { text as textOf } from 'node:stream/consumers'
 import { promisify } from 'node:util'
 import { expect, it, onTestFinished } from 'vitest'
+import { bankIban, camtOf } from '../../cli/bank/wires/testing/statements.ts'
 import { root as checkout } from '../../cli/built.js'
 import { PostgresServer, postgresPrograms } from '../postgres/server.ts'
 import { Systemd } from './testing/systemd.ts'
@@ -81,6 +82,8 @@ function createHost(name, { scratch, subnet, database, port, certify }) {
   const { hostname: PGHOST, port: PGPORT, username: PGUSER, password: PGPASSWORD } = database
   const env = {
     ...chosen,
+    IBAN: bankIban,
+    HOLDER: 'Tokens & Co',
     ...(name === 'db' && { PGHOST, PGPORT, PGUSER, PGPASSWORD, PGDATABASE: 'postgres' }),
     NAME: member,
     PASSWORD: `of-${member}`,
@@ -144,8 +147,13 @@ it.skipIf(!canRun)(
     for (const { hosts: named, script } of partsOfPage()) {
       if (script.includes('# on b1 a1\nsystemctl stop')) {
         beforeTakeover = journals()
-        const car = 'mupib user pay --vendor shop --item car --price 1 --dir wallets/users/alice 2>&1'
+        const car = 'mupib user pay --vendor shop --item car --price 1 --dir wallet 2>&1'
         await expect(hosts.laptop.type(car, signal)).rejects.toMatchObject({ stdout: expect.stringMatching(/list/) })
+      }
+      if (script.includes('bank import')) {
+        const entries = [{ amount: 5_000, text: JSON.parse(printed.laptop).reference }]
+        const statement = camtOf([{ id: '1', date: '2027-01-04', opening: 0, entries }])
+        await hosts.b1.type(`cat > /media/stick/statement.xml <<'END'\n${statement}\nEND`, signal)
       }
       const results = await Promise.allSettled(named.map(name => hosts[name].type(script, signal)))
       for (const [at, { value, reason }] of results.entries()) {
@@ -159,15 +167,16 @@ it.skipIf(!canRun)(
     expect(beforeTakeover).not.toMatch(/"level":[456]0|warning|peer_refused/)
     for (const host of ['b1', 'b2', 'a1', 'a2']) expect(printed[host]).toContain('"state":"standby"')
     expect(printed.laptop.match(/the content of \/api\/report/g)).toHaveLength(3)
+    const user = (await hosts.laptop.type('cat /media/stick/user.txt', signal)).trim()
     const accounts = JSON.parse(await hosts.b2.type('as_service bank accounts', signal))
     // The shop has sold for 30 + 3 × 199 cents, and gets 98.5 % of that.
     expect(Object.fromEntries(accounts.map(({ name, balance }) => [name, balance]))).toMatchObject({
       shop: '617',
-      alice: '3000',
+      [user]: '3000',
     })
     const refund = `cd /var/lib/mupib/shop
       mupib vendor refund "$(mupib vendor sales | jq -r '.[0].payment')" --vendor shop`
-    expect(JSON.parse(await hosts.shop.type(refund, signal))).toMatchObject({ buyer: 'alice', amount: '199' })
+    expect(JSON.parse(await hosts.shop.type(refund, signal))).toMatchObject({ buyer: user, amount: '199' })
     expect(await hosts.g1.type('cat g1/genesis.json', signal)).toContain('"governors"')
   },
 )
