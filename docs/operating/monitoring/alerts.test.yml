@@ -281,6 +281,20 @@ tests:
 
   - interval: 1m
     input_series:
+      - { series: 'mupib_bank_certificates_ending{job="mupib", instance="bad", role="user"}', values: 3x60 }
+      - { series: 'mupib_bank_certificates_ending{job="mupib", instance="good", role="user"}', values: 0x60 }
+    alert_rule_test:
+      - { alertname: MupibCertificatesEnding, eval_time: 0m, exp_alerts: [] }
+      - alertname: MupibCertificatesEnding
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: mupib, instance: bad, role: user }
+            exp_annotations:
+              summary: Certificates of users at bad end within 30 days.
+              runbook_url: docs/operating/members.md#a-certificate-expires
+
+  - interval: 1m
+    input_series:
       - { series: 'mupib_auditor_exposure{job="mupib", instance="bad", bank="bank"}', values: 90x60 }
       - { series: 'mupib_auditor_exposure{job="mupib", instance="good", bank="bank"}', values: 70x60 }
       - { series: 'mupib_auditor_exposure_limit{job="mupib", instance="bad", bank="bank"}', values: 100x60 }

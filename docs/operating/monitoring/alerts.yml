@@ -156,6 +156,14 @@ groups:
           summary: Transfers of {{ $labels.instance }} wait for your ruling.
           runbook_url: docs/operating/stolen-keys.md#transfers-are-frozen-after-a-theft
 
+      - alert: MupibCertificatesEnding
+        expr: mupib_bank_certificates_ending > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: Certificates of {{ $labels.role }}s at {{ $labels.instance }} end within 30 days.
+          runbook_url: docs/operating/members.md#a-certificate-expires
+
       - alert: MupibExposureHigh
         expr: mupib_auditor_exposure > 0.8 * mupib_auditor_exposure_limit
         for: 5m

@@ -9,14 +9,14 @@ const recountMs = 6 * 3_600_000
 
 export class EndingCount {
   readonly #context: Context
-  #counts: Record<string, number> = {}
+  #counts: Record<string, number> = { user: 0, vendor: 0 }
   #countedAt = Number.NEGATIVE_INFINITY
 
   constructor(context: Context) {
     this.#context = context
   }
 
-  /** Returns the last counts by role, none at first, and begins to count again if they are old. */
+  /** Returns the last counts by role, zero at first, and begins to count again if they are old. */
   latest(): Record<string, number> {
     // A count fails only if the store is closed or damaged, which the bank's own work notices too.
     if (performance.now() - this.#countedAt > recountMs) this.#count().catch(() => this.forget())
