@@ -5,9 +5,12 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { readCertificateFile } from '../../node/common/party/party-home.ts'
 import { toHex } from '../../proto/bytes.ts'
 import { zeroDigest } from '../../proto/crypto/hash.ts'
+import { certificateToText } from '../../proto/payment/certificate-text.ts'
 import { signRecord } from '../../proto/records.ts'
+import { writeBatch } from '../bank/round-files.ts'
 import { type SoloNetwork, writeSoloNetwork } from '../testing/programs.ts'
 import { admit, issue, renew, revoke } from './authority.ts'
+import { certify } from './certify.ts'
 import { openAuthorityHome } from './home.ts'
 import { memberNamed } from './members.ts'
 import { keepDecided, keepPending, readPending, type StoredRecord } from './records.ts'
@@ -76,6 +79,22 @@ it("no certificate is issued for somebody else's key, or for one that is being r
   await expect(issued('mallory', 'two', key)).rejects.toEqual(withCode('conflict'))
   keepPending(openAuthorityHome({ dir: network.dir }), revocation(1, facts.fingerprint))
   await expect(issued('alice', 'three', key)).rejects.toEqual(withCode('certificate_dead'))
+})
+
+it('a batch renews no key that is revoked or replaced, whatever the bank has put into it', async () => {
+  const home = openAuthorityHome({ dir: network.dir })
+  const certificates = []
+  for (const [at, name] of ['robbed', 'moved', 'moved'].entries()) {
+    const { file } = await issue({ dir: network.dir }, name, { role: 'user', out: join(folder, `${at}`), days: 1 })
+    certificates.push(readCertificateFile(file!))
+  }
+  keepDecided(home, revocation(1, certificates[0].facts.fingerprint), '{}')
+  const [batch, out] = [join(folder, 'batch.json'), join(folder, 'out.json')]
+  writeBatch(batch, home.network, { bank: 'bank', applications: [], renewals: certificates.map(certificateToText) })
+  expect(await certify({ dir: network.dir }, batch, { out, days: 365 }, () => {})).toMatchObject({
+    renewed: 1,
+    skipped: [{ code: 'certificate_dead' }, { code: 'conflict' }],
+  })
 })
 
 it('no user gets a certificate for the key of a member, admitted or not, or the other way round', async () => {

@@ -180,6 +180,36 @@ it('a lost key is replaced only by hand, and the operator sees whether the first
   expect(world.bank.accountsNamed(ann.name)).toMatchObject([{ key: publicKey, balance: 515n }])
 })
 
+it('a transfer after the admission never becomes the proof for a new key', async () => {
+  const { join, transfer, list, certify, admitAll } = await joiningWorld()
+  const ann = await join('user', 'ann')
+  await list('--approve', ann.reference)
+  await certify()
+  await admitAll()
+  const thief = await join('user', 'thief', '--replace', ann.name)
+  await transfer(...[ann, thief].map(({ reference }) => ({ amount: 1, text: reference, iban: otherIban })))
+  expect(await list()).toMatchObject({ replacements: [{ paidFrom: otherIban, isConfirmed: false }] })
+})
+
+it('the kept files tell a restored bank again which IBAN has admitted a user', async () => {
+  const { join, transfer, round, list, admitAll, operate, file, world } = await joiningWorld()
+  await world.restartBank(store => fs.cpSync(store, `${store}.copy`, { recursive: true }))
+  const ann = await join('user', 'ann')
+  await transfer({ amount: 500, text: ann.reference })
+  await round()
+  const putBack = store => {
+    fs.rmSync(store, { recursive: true })
+    fs.renameSync(`${store}.copy`, store)
+  }
+  await world.restartBank(putBack, true, false)
+  await admitAll()
+  await operate('bank', 'import', file('day-1.xml'))
+  await world.restartBank(() => {})
+  await transfer({ amount: 1, text: (await join('user', 'new', '--replace', ann.name)).reference })
+  expect(await list()).toMatchObject({ replacements: [{ isConfirmed: true }] })
+  expect(world.bank.accountsNamed(ann.name)).toMatchObject([{ balance: 500n }])
+})
+
 it('wallets and running tills fetch their renewal, also after the expiry, but not with a revoked key', async () => {
   const { join, transfer, round, attempt, file, world } = await joiningWorld()
   const [ann, bob, shop] = [await join('user', 'ann'), await join('user', 'bob'), await join('vendor', 'shop')]

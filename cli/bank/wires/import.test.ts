@@ -108,6 +108,18 @@ it('BW6: a statement that does not continue the last one books nothing', async (
   expect(await balances()).toEqual({ alice: 15 })
 })
 
+it('BW6: a statement that begins with a booked day books nothing, also if that day has left the balance as it was', async () => {
+  const { cli, write, reference, balances, refusal } = await bankWithRealAccount()
+  const date = '2027-01-11'
+  const day = [
+    { amount: 5, text: reference('alice'), date },
+    { amount: -5, date },
+  ]
+  await cli('import', write([{ amount: 1, date: '2027-01-10' }, ...day]))
+  expect((await refusal('import', write([...day, { amount: 2 }]))).message).toContain('overlaps statement day-1')
+  expect(await balances()).toEqual({ alice: 5 })
+})
+
 it('BW7: an interrupted import blocks the next statement and all payouts, and its repeat books the rest', async () => {
   const { cli, write, reference, balances, refusal, inStore, books, file } = await bankWithRealAccount()
   const long = write(Array.from({ length: 1_200 }, () => ({ amount: 1, text: reference('alice') })))

@@ -135,7 +135,7 @@ it('BW2, BW3: statements mark payouts as paid, and credit back once what returns
   )
   expect(await states()).toEqual(['pending', 'pending'])
   await book(
-    { amount: -502, endToEndId: kiosk.id },
+    { amount: -502, endToEndId: kiosk.id, iban: payeeIban },
     { amount: -300, text: [`Payout ${shop.id.slice(0, 28)}`, shop.id.slice(28)] },
   )
   expect(await states()).toEqual(['paid', 'paid'])
@@ -163,6 +163,15 @@ it('BW2: one debit pays a whole batch, less what is cancelled; a payout that lea
   await book(debitOf(shop), debitOf(kiosk))
   expect(await balances()).toEqual({})
   expect((await books()).realAccount.arrears).toEqual([{ name: 'kiosk', amount: '500' }])
+})
+
+it('BW2: a fee that names a payout charges nobody, also if it is larger', async () => {
+  const { cli, book, payOut, reference, balances } = await withPayees()
+  const [kiosk] = (await payOut('a')).payouts
+  const fee = { amount: -900, endToEndId: kiosk.id }
+  await book({ amount: 500, text: reference('kiosk') }, fee, debitOf(kiosk), { ...fee, iban: payeeIban })
+  const waits = { amount: '-900', reason: 'payout_differs' }
+  expect([await balances(), await cli('unmatched')]).toMatchObject([{ kiosk: 500 }, [waits, waits]])
 })
 
 it('BW9: a credit goes back only to its sender, and not while a debit may have undone it', async () => {

@@ -119,9 +119,8 @@ export class ApplicationStore {
   }
 
   /**
-   * Notes that a transfer came under a reference, which makes an application paid. Call it for every credit that has an
-   * addressee, but only once for each reference in one write. After a restore, that also tells again which IBAN admitted
-   * a user.
+   * Notes that a transfer came under a reference, which makes an application paid. Call it only once for each
+   * reference in one write. For an open account, it tells again after a restore which IBAN admitted the user.
    */
   putTransfer(reference: string, transfer: FirstTransfer): WriteOp[] {
     const application = this.application(reference)

@@ -7,7 +7,7 @@ import type { Context } from '../context.ts'
 import { collectArrears, WireDraft } from './draft.ts'
 import { bookWire, deliver, paymentReferenceOf } from './matching.ts'
 import type { Position } from './store.ts'
-import { checkContinues, hashOf, realAccountOf, type StatementPart, statementName } from './wire.ts'
+import { checkContinues, hashOf, realAccountOf, type StatementPart, statementName, type Wire } from './wire.ts'
 
 export interface Imported {
   /** How many of the statement's wires the bank has booked so far. */
@@ -27,6 +27,9 @@ export function checkImportFinished({ last }: Position): void {
     })
 }
 
+const beginningOf = (account: string, balance: string, wire: Wire): string =>
+  hashOf(account, balance, wire.date, wire.amount, wire.bankReference, wire.reference, wire.text)
+
 /** BW6. */
 function beginStatement(draft: WireDraft, name: string, { head, wires: [wire], ignoresSequence }: StatementPart): void {
   const { context, store, position } = draft
@@ -35,15 +38,13 @@ function beginStatement(draft: WireDraft, name: string, { head, wires: [wire], i
   if (last?.account === head.account) checkContinues(last, head, realAccountOf(context.home).currency, ignoresSequence)
   // The operator has changed the bank's IBAN, and moved the money itself.
   else if (last) draft.addOwn(BigInt(head.opening) - BigInt(last.closing))
-  // If a statement's credits equal its debits, a second download with another id would continue the chain.
-  const beginning =
-    wire && hashOf(head.account, head.opening, wire.date, wire.amount, wire.bankReference, wire.reference, wire.text)
-  const overlapped = beginning && store.statementBeginning(beginning)
+  // If the credits of the last days equal their debits, a second download that begins with them would continue the chain.
+  const overlapped = wire && store.statementBeginning(beginningOf(head.account, head.opening, wire))
   if (overlapped)
     throw new MupibError('conflict', `statement ${head.id} overlaps statement ${overlapped}, which is booked`, {
       hint: `fetch the statements after ${last!.closingDate}`,
     })
-  draft.add(...store.putStatement(name, head, beginning))
+  draft.add(store.putStatement(name, head))
   const first = position.first ?? { opening: head.opening, entry: context.accounts.lastEntry() }
   draft.update({ first, last: { head, booked: 0 }, balance: head.opening })
 }
@@ -77,7 +78,9 @@ export async function importPart(context: Context, part: StatementPart): Promise
   let { wires: number } = draft.position
   let balance = BigInt(draft.position.balance)
   let waiting = 0
-  for (const wire of wires) {
+  for (const [at, wire] of wires.entries()) {
+    if (wire.date !== wires[at - 1]?.date)
+      draft.add(draft.store.putBeginning(beginningOf(head.account, String(balance), wire), head))
     const id = `${name}-${wire.position}`
     if (draft.store.wire(id)) throw new MupibError('bad_input', `statement ${head.id} has entry ${wire.position} twice`)
     bookWire(draft, { ...wire, id, number: ++number, paymentReference: paymentReferenceOf(wire) })

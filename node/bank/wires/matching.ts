@@ -1,7 +1,7 @@
 // Decides whose money a wire is, and books it.
 // BW1 A credit goes to the account of its payment reference. Without exactly one that has an account, it waits.
-// BW2 A debit marks a payout as paid only if it has the payout's id, no other IBAN and at least its amount. If the payout
-//    was cancelled or paid before, the payee is charged.
+// BW2 A debit marks a payout as paid only if it has the payout's id, no other IBAN and its amount. Only the first debit
+//    to the payee's IBAN may add a surcharge. If the payout was cancelled or paid before, the payee is charged.
 // BW3 A returned payout credits its payee once, with what has come back.
 // BW4 A reversed credit is taken from whoever has got it. What the account lacks is the operator's loss, until it has money.
 // BW5 Any other debit is the operator's own. It waits instead if it may be a customer's.
@@ -81,7 +81,9 @@ function bookReferenced(draft: WireDraft, wire: StoredWire): Outcome {
   const addressee = draft.context.applications.addressee(wire.paymentReference)
   draft.add(draft.store.putReversible(wire, true))
   if (!addressee) return 'unknown_reference'
-  draft.noteTransfer(wire.paymentReference, wire.iban)
+  // Vendors can work out an account's reference, so a later transfer must not pass for the one that admitted it. Only a
+  // restore opens an account before it books that transfer.
+  if ('application' in addressee || !draft.context.allowsSpending) draft.noteTransfer(wire.paymentReference, wire.iban)
   if ('application' in addressee) return 'applicant'
   deliver(draft, wire, addressee.account)
   return undefined
@@ -129,7 +131,9 @@ function bookDebit(draft: WireDraft, wire: StoredWire): Outcome {
   if (!named) return 'unknown_payout'
   const payout = named[0]!
   const isSingle = payoutId && !wire.isSum
-  const fits = amount >= BigInt(payout.amount) && (!wire.iban || wire.iban === payout.iban)
+  // The real bank's fee may have the id too, and be larger than a small payout.
+  const hasSurcharge = amount > BigInt(payout.amount) && wire.iban === payout.iban && !payout.isDebited
+  const fits = hasSurcharge || (amount === BigInt(payout.amount) && (!wire.iban || wire.iban === payout.iban))
   const paid = isSingle ? fits && named : payoutsSummingTo(amount, store.payoutsOf(payout.batch)!)
   // A credit that was sent back twice has no account to charge.
   if (!paid || paid.some(of => !isPending(of) && !of.account)) return 'payout_differs'

@@ -92,7 +92,7 @@ const text = codec.json<string>()
 const position = table(0xd0, [], codec.json<Position>())
 /** Name of a statement → its head. */
 const statements = table(0xd1, [column.text], codec.json<StatementHead>())
-/** Hash of a statement's opening balance and its first wire → the statement's id. */
+/** Hash of a day's first wire and the balance before it → the id of its statement. */
 const beginnings = table(0xd2, [column.hex(32)], text)
 const wires = table(0xd3, [column.text], codec.json<StoredWire>())
 /** Number of a waiting wire → its id and amount. */
@@ -143,13 +143,17 @@ export class WireStore {
     return statements.get(this.#source, [name])
   }
 
-  /** Returns the id of the statement with this beginning. */
+  /** Returns the id of the statement in which a day has this beginning. */
   statementBeginning(hash: string): string | undefined {
     return beginnings.get(this.#source, [hash])
   }
 
-  putStatement(name: string, head: StatementHead, beginning: string | undefined): WriteOp[] {
-    return [statements.put([name], head), ...(beginning ? [beginnings.put([beginning], head.id)] : [])]
+  putBeginning(hash: string, { id }: StatementHead): WriteOp {
+    return beginnings.put([hash], id)
+  }
+
+  putStatement(name: string, head: StatementHead): WriteOp {
+    return statements.put([name], head)
   }
 
   wire(id: string): StoredWire | undefined {

@@ -17,6 +17,8 @@ export interface TestDetail {
 /** Has one detail without an amount, unless `details` are given. */
 export interface TestEntry extends TestDetail {
   readonly amount: number
+  /** By default that of its statement. */
+  readonly date?: string
   readonly status?: string
   readonly isReversal?: boolean
   readonly batch?: { readonly id: string; readonly count: number }
@@ -75,7 +77,7 @@ function entryXml(entry: TestEntry, { date, currency = 'EUR' }: TestStatement, v
     directionTag(amount),
     tag('RvslInd', isReversal ? 'true' : undefined),
     tag(version === '08' ? 'Sts/Cd' : 'Sts', status),
-    tag('BookgDt/Dt', date),
+    tag('BookgDt/Dt', entry.date ?? date),
     tag('ValDt/Dt', date),
     tag('AcctSvcrRef', 'NOTPROVIDED'),
     tag(
