@@ -67,5 +67,7 @@ it('the production page says of each act of the authority whether it needs the v
   const authority = (await createProgram('authority')).commands.find(command => command.name() === 'authority')
   // The hosts above have issued a certificate while no validator ran.
   for (const act of authority.commands.map(command => command.name()))
-    expect(rows.find(row => row.includes(`authority ${act}`))).toMatch(act === 'issue' ? 'no network' : 'a connection')
+    expect(rows.find(row => row.includes(`authority ${act}`))).toMatch(
+      ['issue', 'certify'].includes(act) ? 'no network' : 'a connection',
+    )
 })

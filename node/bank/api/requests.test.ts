@@ -183,7 +183,8 @@ describe('who may ask what', () => {
     for (const [path, methods] of Object.entries(document.paths))
       for (const [method, operation] of Object.entries(methods)) {
         expect(Object.keys(operation.responses), `${method} ${path}`).toContain('200')
-        if (method === 'post') expect(operation.requestBody, path).toBeDefined()
+        // A stranger cannot send a body.
+        if (method === 'post' && path !== '/enrolments') expect(operation.requestBody, path).toBeDefined()
       }
     expect(await call(served.base, 'GET', '/status')).toMatchObject({ name: 'bank', state: 'running' })
   })

@@ -145,6 +145,7 @@ export const bankSchemas = {
   resumeCredits: route(
     'lets holders get the value of expired tokens again after a recovery',
     object({ wereHeld: { type: 'boolean' } }),
+    { body: noBody },
   ),
   openAccount: route('opens an account for the party of a certificate', object({ account }), {
     body: object({ certificate }),
