@@ -3,7 +3,7 @@ import * as fs from 'node:fs'
 import express from 'express'
 import Fastify from 'fastify'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
-import { closeChannel, openChannel } from '../../../cli/channel/operations.ts'
+import { closeChannel, openChannel, withChannels } from '../../../cli/channel/operations.ts'
 import { readPaymentResponse } from '../../../proto/x402/headers.ts'
 import { openChannelStore } from '../../common/channel/store.ts'
 import { withResolvers } from '../../common/runtime/with-resolvers.ts'
@@ -11,6 +11,8 @@ import { formatKey } from '../../common/storage/format.ts'
 import { paywall } from '../../paywall/paywall.ts'
 import type { PartyWorld } from '../../testing/parties/party-world.ts'
 import { eventually, until } from '../../testing/waiting.ts'
+import { stepClient } from '../channels/client-rules.ts'
+import { ChannelConnection } from '../channels/connection.ts'
 import { skipTime } from '../http/testing/market.ts'
 import { Bar, startWorld } from './testing/bar.ts'
 
@@ -272,6 +274,27 @@ describe('the life of a tab', () => {
     await bar.fetch()('/a')
     expect(await formats()).toEqual([5, 5, 3])
     expect(await bar.served.channels!.list()).toHaveLength(1)
+  })
+
+  it('is not served over the stream of ordinary channels, where its words would pay a second time', async () => {
+    const bar = await Bar.start(world, { '/*': '2500000micro' }, {}, { channels: { unit: '1', windowMs: 1_000 } })
+    await bar.fetch()('/a')
+    const { channel } = await bar.sellerTab()
+    await bar.wallet.close()
+    world.address(bar.vendor, bar.served.url)
+    const heard: unknown[] = []
+    const step = (context, state, event) => {
+      if (event.type === 'received') heard.push(event.message)
+      return stepClient(context, state, event)
+    }
+    await withChannels({ dir: bar.core.home.dir, user: undefined, step }, async channels => {
+      const other = await channels.open({ vendor: bar.vendor, payments: 10, suite: 'schnorr', expiresInMs: 3_600_000 })
+      const { multiaddrs } = await channels.listening(other.channel)
+      channels.store.tab = () => undefined
+      const connection = await ChannelConnection.open(channels, channel, multiaddrs, {})
+      await until(() => heard.length > 0).finally(() => connection.stop())
+    })
+    expect(heard[0]).toMatchObject({ type: 'refused', reason: 'not_open' })
   })
 
   // Last, because the ledger keeps the time that it has seen.
