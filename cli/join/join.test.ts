@@ -2,13 +2,15 @@ import * as fs from 'node:fs'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { askingAt } from '../../node/common/party/renewal.ts'
 import { readIdentity } from '../../node/common/runtime/network-files.ts'
-import { revoke } from '../../node/testing/parties/bank.ts'
+import { openLevelDatabase } from '../../node/common/storage/level-database.ts'
+import { openAccount, revoke } from '../../node/testing/parties/bank.ts'
+import { rowsOf } from '../../node/testing/storage/database-suite.ts'
 import { until } from '../../node/testing/waiting.ts'
-import { toHex } from '../../proto/bytes.ts'
+import { bytesOfHex, toHex } from '../../proto/bytes.ts'
 import { apply, meetBank } from '../../proto/joining/applicant.ts'
 import { signApplication } from '../../proto/joining/application.ts'
 import { signEnrolment } from '../../proto/joining/enrolment.ts'
-import { nameOfKey } from '../../proto/joining/payment-reference.ts'
+import { nameOfKey, paymentReference } from '../../proto/joining/payment-reference.ts'
 import { certificateToText } from '../../proto/payment/certificate-text.ts'
 import { keyOf } from '../../proto/testing/fixtures.ts'
 import { bankIban, senderIban } from '../bank/wires/testing/statements.ts'
@@ -44,6 +46,23 @@ it('a stranger joins with a transfer and a round, and every step can be repeated
   await attempt(file('ann'), 'user', 'withdraw', '--count', '2')
   expect(world.bank.accountsNamed(name)).toMatchObject([{ balance: 505n }])
   expect(await list()).toMatchObject({ users: 0, unpaid: 0, renewals: 0 })
+})
+
+it('an account that an earlier version has opened gets its reference at the next start', async () => {
+  const { transfer, world } = await joiningWorld()
+  const { network } = world.bank.home
+  const { key } = await openAccount(world.bank, world.net, 'user', 'old')
+  await world.restartBank(async store => {
+    const database = await openLevelDatabase(store, { genesisHash: bytesOfHex(network) })
+    const rows = await rowsOf(database, { gte: Uint8Array.of(0xc0), lt: Uint8Array.of(0xd0) })
+    await database.write(
+      rows.map(([key]) => ({ type: 'delete', key })),
+      { sync: true },
+    )
+    await database.close()
+  })
+  await transfer({ amount: 5, text: paymentReference(network, toHex(key.publicKey)) })
+  expect(world.bank.accountsNamed('old')).toMatchObject([{ balance: 5n }])
 })
 
 it('join leaves other folders alone, keeps its key, and needs the hash of genesis over plain HTTP', async () => {
