@@ -164,6 +164,12 @@ it("BW4: a reversed credit is taken back, and what is gone is the operator's los
   expect(await books()).toMatchObject({ own: { unmatched: '0' }, realAccount: { arrears: [] } })
 })
 
+it('BW5: a debit with the reference and the amount of a credit waits, also if it is not marked as a reversal', async () => {
+  const { book, cli, reference } = await bankWithRealAccount()
+  await book(...[100, -100].map(amount => ({ amount, text: reference('alice') })))
+  expect(await cli('unmatched')).toMatchObject([{ amount: '-100', reason: 'returned' }])
+})
+
 it("an applicant's first credit pays its application, which ends when its last credit is sent back", async () => {
   const { book, cli, reference, inStore, decide } = await bankWithRealAccount()
   const bob = reference('bob')

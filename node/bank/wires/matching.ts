@@ -123,6 +123,7 @@ function bookDebit(draft: WireDraft, wire: StoredWire): Outcome {
   const payoutId = payoutIdOf(draft, wire)
   const id = payoutId ?? ids.batchIn(`${wire.batchId}/${wire.note}`)
   if (!id) {
+    if (store.reversible(wire.paymentReference, amount)) return 'returned'
     draft.addOwn(-amount)
     endWait(draft, wire)
     return undefined
