@@ -345,6 +345,27 @@ describe('a dishonest seller', () => {
     expect(await buyerTabs(bar)).toMatchObject([{ spent: 2_000_000n, credit: 5n }])
   })
 
+  it('TB1: gets no credit for more of a whole stream than the buyer has counted', async () => {
+    const bar = await Bar.start(world, { '/*': { perEvent: '7micro' } })
+    const pay = bar.fetch()
+    await (await pay('/a')).text()
+    const hear = vi.spyOn(await bar.sellerTab(), 'hear')
+    const all = { charged: 1_000_000n }
+    for (const report of [all, {}, { ...all, isCut: true }, { isOpen: true }]) {
+      hear.mockResolvedValue(report)
+      bar.handler = (_, response) => {
+        // A body with a length is whole, whatever the till says.
+        if (!('isCut' in report)) response.writeHead(200, { 'content-type': 'text/event-stream' }).flushHeaders()
+        setImmediate(() => response.end('data: 1\n\n'))
+      }
+      await (await pay('/a')).text()
+    }
+    hear.mockResolvedValue(all)
+    bar.front = ({ headers }, response, pass) => (headers['payment-signature'] ? response.end('no report') : pass())
+    for (let round = 0; round < 3; round++) await (await pay('/a')).text()
+    expect(await buyerTabs(bar)).toMatchObject([{ spent: 35n, credit: 2n }])
+  })
+
   it('TB2: cannot take the buyer beyond its budget, even if that is killed while it reveals credit', async () => {
     const bar = await Bar.start(world, { '/*': '1500000micro' })
     const options = { budget: { amount: 10, per: 'day' }, tab: { deposit: 500, ahead: 3 } } as const
@@ -367,6 +388,14 @@ describe('a dishonest seller', () => {
     expect(new Set(ends)).toEqual(new Set([200, 'over_budget']))
     expect((await bar.sellerTab()).books.credit).toBe(9_000_000n)
     expect(bar.core.state.spending.spentIn('day')).toBe(9n)
+  })
+
+  it('gets no call for the rest of a budget that pays for no byte, where the buyer would wait for ever', async () => {
+    const bar = await Bar.start(world, { '/*': { perMiB: 300 } })
+    bar.handler = (_, response) => response.end(Buffer.alloc(100_000))
+    const pay = bar.fetch({ budget: { amount: 2, per: 'day' } })
+    await expect((await pay('/a')).arrayBuffer()).rejects.toMatchObject({ code: 'over_budget' })
+    await expect(pay('/a')).rejects.toMatchObject({ code: 'over_budget' })
   })
 
   it('leaves the budget what it does not claim', async () => {

@@ -3,6 +3,7 @@
 import { MupibError } from '../../../proto/errors.ts'
 import { createMeter, type Meter } from '../../../proto/tabs/meter.ts'
 import { isMetered } from '../../../proto/tabs/price.ts'
+import type { TabReport } from '../../../proto/tabs/wire.ts'
 import { toMupibError } from '../../common/runtime/errors.ts'
 import { atMost } from '../../common/runtime/timers.ts'
 import { type BuyerCall, windowOf } from './tab-call.ts'
@@ -39,12 +40,16 @@ class PaidStream {
       controller.enqueue(read.value)
       return this.#payOn()
     }
-    const wasStopped = this.#hasEnded
-    const inquiry = this.#end()
-    if (read.done === 'broken') this.#signal?.throwIfAborted()
+    const hasRunOut = read.done === true && !this.#hasEnded
     // A proxy may pass a cut stream on as a whole one, so the till is asked.
-    const report = await atMost(finalChargeMs, inquiry)
-    if (read.done === true && !wasStopped && (this.#hasLength || !report?.isCut)) return controller.close()
+    const isWhole = (report: TabReport | undefined): boolean => hasRunOut && (this.#hasLength || !report?.isCut)
+    const inquiry = this.#end(this.#meter && isWhole)
+    if (read.done === 'broken') this.#signal?.throwIfAborted()
+    if (isWhole(await atMost(finalChargeMs, inquiry))) {
+      // Otherwise a seller could keep its answer back, and gain the rest of the window from every stream.
+      if (this.#meter) this.#call.end(this.#meter.cost)
+      return controller.close()
+    }
     const cause = 'cause' in read ? read.cause : undefined
     throw this.#obstacle ?? new MupibError('unreachable', 'the stream was cut before its end', { cause })
   }
@@ -55,9 +60,9 @@ class PaidStream {
     if (this.#meter) await atMost(finalChargeMs, inquiry)
   }
 
-  #end(): ReturnType<BuyerCall['inquire']> {
+  #end(isWhole?: Parameters<BuyerCall['inquire']>[1]): ReturnType<BuyerCall['inquire']> {
     this.#hasEnded = true
-    return this.#call.inquire(this.#meter?.cost)
+    return this.#call.inquire(this.#meter?.cost, isWhole)
   }
 
   /** Raises the maximum once half a window is read. One message is under way at a time. */

@@ -1,6 +1,7 @@
 // One call on a tab at its buyer: reserves its maximum within the user's limits, and learns what it has cost.
 import { MupibError } from '../../../proto/errors.ts'
 import { formatAmount } from '../../../proto/money.ts'
+import { createMeter } from '../../../proto/tabs/meter.ts'
 import { formatMicros, isMetered, type TabPrice } from '../../../proto/tabs/price.ts'
 import { callName, type TabReport } from '../../../proto/tabs/wire.ts'
 import { currencyOf } from '../../common/party/currency.ts'
@@ -20,8 +21,8 @@ export const windowOf = (price: TabPrice, { ahead }: TabLimits): bigint =>
 export const firstMaxOf = (price: TabPrice, limits: TabLimits): bigint =>
   isMetered(price) ? least(windowOf(price, limits), limits.maxPrice) : price.amount
 
-/** Returns the least maximum with which a call can begin, in micros. A stream needs no whole window. */
-export const leastMaxOf = ({ kind, amount }: TabPrice): bigint => (kind === 'perMiB' ? 1n : amount)
+/** Returns the least maximum with which a call can begin, in micros. A stream needs one event or byte, or it would stall. */
+export const leastMaxOf = (price: TabPrice): bigint => (isMetered(price) ? createMeter(price).nextCost : price.amount)
 
 /** Returns what the budget has left, in minor units; undefined if there is none. Its period must be loaded. */
 export const roomIn = ({ state }: TabContext, { budget }: TabLimits): bigint | undefined =>
@@ -118,23 +119,26 @@ export class BuyerCall {
     const charged = report.refusal || status >= 400 ? 0n : report.charged
     if (charged === undefined) return false
     // A metered response costs something only while it streams.
-    this.#end(isMetered(this.price) ? 0n : charged)
+    this.end(isMetered(this.price) ? 0n : charged)
     return true
   }
 
-  #end(charged: bigint): void {
-    this.charged = least(charged, this.max)
+  /** Makes a charge final, unless one is already. */
+  end(charged: bigint): void {
+    this.charged ??= least(charged, this.max)
     this.tab.end(this.#reservation, charged, true)
   }
 
   /**
    * Ends the call at the till, and asks for its charge. Never throws: without an answer, the maximum stays in doubt.
    * @param received what the part of a stream that has arrived costs, which a till may have forgotten in a crash
+   * @param isWhole whether the application gets a metered body as a whole one, which then costs exactly `received`
    */
-  inquire(received = 0n): Promise<TabReport | undefined> {
+  inquire(received = 0n, isWhole?: (report: TabReport | undefined) => boolean): Promise<TabReport | undefined> {
     this.#inquiry ??= this.#finalReport().then(report => {
-      if (report?.charged === undefined) this.tab.end(this.#reservation, received, false)
-      else this.#end(report.charged)
+      if (isWhole?.(report)) this.end(received)
+      else if (report?.charged === undefined) this.tab.end(this.#reservation, received, false)
+      else this.end(report.charged)
       return report
     })
     return this.#inquiry

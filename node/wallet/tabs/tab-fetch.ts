@@ -1,7 +1,7 @@
 // Pays for a request through a tab. It remembers prices, so that later calls need no 402 first. It signs another voucher
 // for a request only if the seller has refused the last one, and never after a lost response.
 import { MupibError } from '../../../proto/errors.ts'
-import { formatPrice } from '../../../proto/tabs/price.ts'
+import { formatPrice, isMetered } from '../../../proto/tabs/price.ts'
 import { readReportHeader, readTabTerms, voucherHeader } from '../../../proto/tabs/wire.ts'
 import { headerNames, readDemand } from '../../../proto/x402/headers.ts'
 import { currencyOf } from '../../common/party/currency.ts'
@@ -162,6 +162,8 @@ export class TabFetch {
     }
     if (report && response.body) return { response: paidStream(call, response, request.signal) }
     void call.inquire()
+    // No paywall has counted this response, so a seller cannot charge a window for it.
+    if (isMetered(call.price) && response.status < 400) call.end(0n)
     return { response }
   }
 }
