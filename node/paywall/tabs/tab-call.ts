@@ -140,10 +140,15 @@ export class TabCall implements CallListener {
   #stream(): void {
     const { response } = this.#exchange
     this.#phase = 'streaming'
-    // A handler may charge right after it has ended the response.
-    this.#gate!.onEnd = () => queueMicrotask(() => this.#handlerEnded())
-    if (response.destroyed) this.#connectionClosed()
-    else response.once('close', () => this.#connectionClosed())
+    const onClose = (): void => this.#connectionClosed()
+    this.#gate!.onEnd = () => {
+      // Node also emits `close` for a whole response, and may do so before the microtask.
+      response.off('close', onClose)
+      // A handler may charge right after it has ended the response.
+      queueMicrotask(() => this.#handlerEnded())
+    }
+    if (response.destroyed) onClose()
+    else response.once('close', onClose)
   }
 
   /** A handler that gives up on a buyer who has left may not have come to its charge. */
