@@ -19,6 +19,7 @@ import type { Paid, Progress } from './paying.ts'
 
 // loaded only when a command runs, so that `mupib --help` is quick
 const operationsModule = () => import('./operations.ts')
+const tabsModule = () => import('./tabs.ts')
 
 const currencyFor = async ({ dir }: Output): Promise<Currency | undefined> =>
   (await import('../../node/common/party/currency-note.ts')).currencyIn(dir)
@@ -183,7 +184,9 @@ interface CloseOptions extends UserOptions {
 
 function addClose(channel: Command): void {
   chosen(
-    channel.command('close [channel]').description('end a channel: the vendor gets what was paid, the rest comes back'),
+    channel
+      .command('close [channel]')
+      .description('end a channel or a tab: the vendor gets what was paid, the rest comes back'),
   )
     .option('--alone', 'without the vendor; it may show more payments until the window ends')
     .addOption(new Option('--wait', 'until the ledger has settled it').conflicts('vendor'))
@@ -196,15 +199,20 @@ function addClose(channel: Command): void {
     .does(async (output, given: string | undefined, options: CloseOptions) => {
       const { closeChannel, endVendorChannel } = await operationsModule()
       const money = await moneyFor(output)
+      const tabs = await tabsModule()
       if (options.vendor !== undefined) {
+        const tab = await tabs.endVendorTab(output.dir, options.vendor, await channelNamed(given))
+        if (tab) return output.result(tab, () => tabs.tabsTable([tab], money))
         const ended = await endVendorChannel(output.dir, options.vendor, await channelNamed(given))
         output.result(ended, () => vendorTable([ended], money))
         return
       }
       const whose = { dir: output.dir, user: options.user }
       const { alone = false, wait = false } = options
-      const status = await closeChannel(whose, given, { alone, wait })
-      output.result(statusJson(status), () => statusText(status, money))
+      const tab = await tabs.closeTab(output, whose, given, alone)
+      const status = await closeChannel(whose, tab ?? given, { alone, wait })
+      const tabText = `settled: ${money(status.paid)} to the vendor, ${money(status.returned)} back`
+      output.result(statusJson(status), () => (tab ? tabText : statusText(status, money)))
     })
 }
 
@@ -255,7 +263,9 @@ const channelText = (shown: ClientChannelShown, money: Money, reputations?: stri
 
 function addShow(channel: Command): void {
   chosen(
-    channel.command('show [channel]').description("a wallet's channels; one of them with both parties' reputations"),
+    channel
+      .command('show [channel]')
+      .description("a wallet's channels and tabs; one of them with both parties' reputations"),
   )
     .option('--vendor <name>', 'the channels of this vendor, whose till runs, instead')
     .examples(
@@ -266,18 +276,30 @@ function addShow(channel: Command): void {
     .does(async (output, given: string | undefined, options: UserOptions & { vendor?: string }) => {
       const { showChannel, showChannels, vendorChannels } = await operationsModule()
       const money = await moneyFor(output)
+      const { besideTabs, isAskedFor, vendorTabs, walletTabs, tabsTable } = await tabsModule()
       if (options.vendor !== undefined) {
-        const channels = await vendorChannels(output.dir, options.vendor, given)
-        output.result(channels, () => vendorTable(channels, money))
+        const tabs = (await vendorTabs(output.dir, options.vendor)).filter(isAskedFor(given))
+        // A vendor needs no channels in its config for tabs.
+        const channels = await vendorChannels(output.dir, options.vendor, given).catch(error => {
+          if (tabs.length > 0 && (error.code === 'refused' || error.code === 'not_found')) return []
+          throw error
+        })
+        output.result([...channels, ...tabs], () => besideTabs(channels, vendorTable(channels, money), tabs, money))
         return
       }
       const whose = { dir: output.dir, user: options.user }
       if (given === undefined) {
-        const shown = await showChannels(whose, output.progress)
-        output.result(shown.map(shownJson), () => channelsTable(shown, money))
+        const all = await showChannels(whose, output.progress)
+        const tabs = await walletTabs(whose)
+        const shown = all.filter(({ channel }) => !tabs.some(isAskedFor(channel)))
+        output.result([...shown.map(shownJson), ...tabs], () =>
+          besideTabs(shown, channelsTable(shown, money), tabs, money),
+        )
         return
       }
       const { reputations, ...shown } = await showChannel(whose, given, output.progress)
+      const tab = (await walletTabs(whose)).find(isAskedFor(shown.channel))
+      if (tab) return output.result({ ...tab, reputations }, () => tabsTable([tab], money))
       const both = reputations && `client ${reputations.client.reputation}, vendor ${reputations.vendor.reputation}`
       output.result({ ...shownJson(shown), ...(reputations ? { reputations } : {}) }, () =>
         channelText(shown, money, both),

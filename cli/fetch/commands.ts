@@ -1,8 +1,10 @@
-// The command `fetch`: a curl that pays.
+// The commands `fetch`, a curl that pays, and `user proxy`, which pays for any other program.
 import { Option } from 'commander'
 import { outputFile } from '../terminal/output-paths.ts'
-import type { Command } from '../terminal/program.ts'
+import { type Command, wholeNumber } from '../terminal/program.ts'
 import type { DataPart, FetchFlags } from './fetching.ts'
+import { withLimitOptions } from './limit-options.ts'
+import type { ProxyFlags } from './proxy.ts'
 
 const append = (value: string, before: readonly string[] = []): string[] => [...before, value]
 
@@ -14,15 +16,10 @@ function dataOption(flags: string, description: string, isRaw: boolean): Option 
 
 /** Adds `fetch`. */
 export function addFetchCommand(program: Command): void {
-  program
+  const fetch = program
     .command('fetch <url>')
     .description('call a URL, pay if it asks for that, and print the body')
     .option('--max-price <amount>', 'the most that the call may cost; needed unless it is a dry run')
-    .option(
-      '--budget <amount>',
-      'the most that all paid calls of the wallet may cost in a day, or per /minute, /hour, /week, /month',
-    )
-    .option('--top-up <amount>', 'withdraw this much from the account if the wallet holds too little')
     .option('--idempotency-key <key>', 'calls with the same key are paid once, and get the same response')
     .option('--dry-run', 'send the request without a payment, and show what it would cost')
     .option('-X, --request <method>', 'the method (default: GET, or POST with --data)')
@@ -34,11 +31,11 @@ export function addFetchCommand(program: Command): void {
     .option('-o, --output <file>', 'write the body to this file; - is stdout', file =>
       file === '-' ? file : outputFile(file),
     )
-    .option('--allow-plain-http', 'also pay another machine without TLS')
-    .option('--user <name>', 'whose wallet, where --dir is the directory of a network')
+  withLimitOptions(fetch)
     .examples(
       'mupib fetch http://127.0.0.1:3000/articles/1 --dry-run --user alice',
       'mupib fetch http://127.0.0.1:3000/articles/1 --max-price 5 --budget 500/day --top-up 200 --user alice',
+      'mupib fetch http://127.0.0.1:3000/files/film.mp4 -o film.mp4 --max-price 50 --tab 500 --user alice',
       `mupib fetch http://127.0.0.1:3000/ask -H 'content-type: application/json' -d @question.json --max-price 20 --idempotency-key question-7 --user alice`,
     )
     // `--json BODY` leaves an excess argument, for which `runFetch` has a better hint than commander.
@@ -47,4 +44,21 @@ export function addFetchCommand(program: Command): void {
       const hasJsonFlag = command.optsWithGlobals().json === true
       return (await import('./fetching.ts')).runFetch(output, command.args, { ...flags, hasJsonFlag })
     })
+}
+
+/** Adds `proxy` to the commands `user …`. */
+export function addProxyCommand(user: Command): void {
+  const proxy = user
+    .command('proxy <url>')
+    .description(
+      'pay for the calls of any program to one server, until Ctrl-C; prints the base URL to give that program',
+    )
+    .requiredOption('--port <n>', 'where the proxy listens, on 127.0.0.1; 0 for any free port', wholeNumber(0, 65_535))
+    .requiredOption('--max-price <amount>', 'the most that one call or stream may cost')
+    .option('--secret-file <file>', "keeps the base URL's secret for the next start; is made if it is missing")
+  withLimitOptions(proxy)
+    .examples(
+      'mupib user proxy https://api.example.com --port 8403 --max-price 50 --budget 500/day --tab 500 --user alice',
+    )
+    .does(async (output, url: string, flags: ProxyFlags) => (await import('./proxy.ts')).serveProxy(output, url, flags))
 }

@@ -7,19 +7,23 @@ import type { ReadableStream } from 'node:stream/web'
 import { currencyOf } from '../../node/common/party/currency.ts'
 import { exitCodes, toMupibError } from '../../node/common/runtime/errors.ts'
 import { readBytes } from '../../node/common/runtime/files.ts'
-import { readLimits } from '../../node/wallet/http/open-wallet.ts'
-import { reportOn } from '../../node/wallet/http/paid-answer.ts'
-import { type Fetched, PayingClient } from '../../node/wallet/http/paying-client.ts'
-import type { PaidRequestInit, SpendingLimits } from '../../node/wallet/http/public-types.ts'
+import { type FetchLimits, PayingClient } from '../../node/wallet/http/paying-client.ts'
+import type { PaidRequestInit } from '../../node/wallet/http/public-types.ts'
 import { RepeatableRequest } from '../../node/wallet/http/repeatable-request.ts'
+import { leastMaxOf } from '../../node/wallet/tabs/tab-call.ts'
 import type { WalletCore } from '../../node/wallet/wallet.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { printable } from '../../proto/formatting.ts'
-import { type Currency, formatAmount } from '../../proto/money.ts'
-import { termsOf } from '../../proto/x402/headers.ts'
+import { formatAmount } from '../../proto/money.ts'
+import { formatMicros, formatPrice, micro, minorText } from '../../proto/tabs/price.ts'
+import { readTabTerms, type TabTerms } from '../../proto/tabs/wire.ts'
+import { headerNames, readDemand, termsOf } from '../../proto/x402/headers.ts'
 import { type Output, pairs } from '../terminal/output.ts'
 import { checkNotInput } from '../terminal/output-paths.ts'
 import { withWallet } from '../wallet/operations.ts'
+import type { LimitFlags } from './limit-options.ts'
+import { bodyBytesMax, inCommandWords, limitsOf } from './limits.ts'
+import { paidText, tabPaidText } from './paid-text.ts'
 
 /** The value of one `--data`, `--data-binary` or `--data-raw`. */
 export interface DataPart {
@@ -27,10 +31,7 @@ export interface DataPart {
   readonly isRaw: boolean
 }
 
-export interface FetchFlags {
-  readonly maxPrice?: string
-  readonly budget?: string
-  readonly topUp?: string
+export interface FetchFlags extends LimitFlags {
   readonly idempotencyKey?: string
   readonly dryRun?: boolean
   readonly request?: string
@@ -40,12 +41,7 @@ export interface FetchFlags {
   /** Whether the user has typed `--json`, which sends JSON in curl, and only chooses the output here. */
   readonly hasJsonFlag?: boolean
   readonly output?: string
-  readonly allowPlainHttp?: boolean
-  readonly user?: string
 }
-
-/** A request's body is held in memory, because it is sent twice. */
-const bodyBytesMax = 256 * 1024 * 1024
 
 const jsonHint = `--json only chooses the output; send JSON with -H 'content-type: application/json' -d DATA`
 
@@ -59,21 +55,32 @@ export async function runFetch(output: Output, operands: readonly string[], flag
   if (flags.maxPrice === undefined && !flags.dryRun)
     throw new MupibError('usage', 'say with --max-price what the call may cost', { hint: '--dry-run shows its price' })
   const init = await requestOf(flags, file)
-  let response: Response | undefined
+  const print = (response: Response, isOnTab: boolean): Promise<void> =>
+    printResponse(response, file, flags.include === true).catch(cause => Promise.reject(incomplete(cause, isOnTab)))
+  let printLater: (() => Promise<void>) | undefined
   const call = async (wallet: WalletCore): Promise<void> => {
     await wallet.learnCurrency()
-    if (flags.dryRun) return showPrice(output, wallet, await RepeatableRequest.of(url, init), flags)
-    const limits = { ...readLimits(wallet, limitsOf(flags)), allowsPlainHttp: flags.allowPlainHttp === true }
+    const limits = limitsOf(wallet, flags)
+    if (flags.dryRun) return showPrice(output, wallet, await RepeatableRequest.of(url, init), limits)
     const fetched = await new PayingClient(wallet).fetch(limits, url, init)
     const told = paidText(fetched, currencyOf(wallet.home))
     if (told) output.progress(told)
-    response = fetched.response
+    if (fetched.response.status >= 400) process.exitCode = exitCodes.refused
+    const { response, call: onTab } = fetched
+    // A stream on a tab needs the wallet until its end.
+    const isStream = onTab !== undefined && onTab.charged === undefined
+    try {
+      if (isStream) await print(response, true)
+      else printLater = () => print(response, onTab !== undefined)
+    } finally {
+      if (onTab) output.progress(await tabPaidText(onTab, currencyOf(wallet.home)))
+    }
   }
-  await withWallet(output.dir, flags.user, call, output.json ? undefined : output.progress)
+  await withWallet(output.dir, flags.user, call, output.json ? undefined : output.progress).catch(error => {
+    throw inCommandWords(error)
+  })
   // The wallet is closed by now, so a long download does not keep other commands waiting.
-  if (!response) return
-  await printResponse(response, file, flags.include === true)
-  if (response.status >= 400) process.exitCode = exitCodes.refused
+  await printLater?.()
 }
 
 /** With these headers, curl's users choose how a body travels. Here it is always sent at once, with its length. */
@@ -107,25 +114,23 @@ async function readData({ text, isRaw }: DataPart, outputFile: string | undefine
   return readBytes(text.slice(1), 'bad_input', bodyBytesMax)
 }
 
-function limitsOf({ maxPrice, budget, topUp }: FetchFlags): SpendingLimits {
-  const [, amount, per = 'day'] = /^([^/]*)(?:\/(.*))?$/s.exec(budget ?? '')!
-  return {
-    maxPrice: maxPrice ?? String(2n ** 63n - 1n),
-    ...(budget !== undefined && { budget: { amount: amount!, per: per as 'day' } }),
-    ...(topUp !== undefined && { topUp }),
-  }
-}
-
 /** Shows what a call would cost. Throws afterwards if that is beyond the limits, as the call itself would. */
 async function showPrice(
   output: Output,
   wallet: WalletCore,
   request: RepeatableRequest,
-  flags: FetchFlags,
+  limits: FetchLimits,
 ): Promise<void> {
-  const limits = readLimits(wallet, limitsOf(flags))
-  const { response, demand } = await new PayingClient(wallet).ask(request)
+  const { network } = wallet.home
+  const response = await request.send()
   const { status } = response
+  const required = status === 402 ? response.headers.get(headerNames.required) : null
+  const onTab = required !== null && (limits.tab || !readDemand(required, network)) && readTabTerms(required, network)
+  if (onTab) {
+    await response.body?.cancel()
+    return showTabPrice(output, wallet, onTab, limits)
+  }
+  const { demand } = await new PayingClient(wallet).readAnswer(request, response)
   if (!demand) {
     await response.body?.cancel()
     return output.result({ status, price: null }, () => `the server asks for no payment (status ${status})`)
@@ -143,28 +148,22 @@ async function showPrice(
   await wallet.calls.checkLimits(terms, limits)
 }
 
-/** Returns the status of a response that is no success, and where it leads if it is a redirect. */
-function statusText({ status, headers, url }: Response): string {
-  if (status < 300) return ''
-  const location = status < 400 ? headers.get('location') : null
-  if (location === null) return `status ${status}`
-  return `status ${status} (it leads to ${URL.canParse(location, url) ? new URL(location, url) : location})`
-}
-
-function paidText({ response, entry, isRepeat }: Fetched, currency: Currency | undefined): string {
-  const failure = statusText(response)
-  if (!entry) return failure
-  const what = `${formatAmount(entry.payment.details.price, currency)} to ${entry.vendor.name}`
-  const isWaived = reportOn(entry, response)?.errorReason === 'not_charged'
-  const told = {
-    delivered: `paid ${what}${isRepeat ? ' earlier, and nothing now' : ''}`,
-    claim: `paid ${what}, without a receipt`,
-    open: isWaived
-      ? `the server does not charge this call, and the tokens come back after the payment's deadline`
-      : `no charge is confirmed; unless one is made, the tokens come back after the payment's deadline`,
-    declined: 'not charged',
-  }[entry.state]
-  return failure ? `${failure}; ${told}` : told
+/** Throws afterwards if the price is too high. A tab counts credit against the budget, so that is not checked. */
+function showTabPrice(output: Output, { home }: WalletCore, terms: TabTerms, limits: FetchLimits): void {
+  const { vendor, item, price } = terms
+  const priceText = formatPrice(price, currencyOf(home))
+  output.result({ status: 402, price: minorText(price.amount), kind: price.kind, vendor, item }, () =>
+    pairs([
+      ['price', priceText],
+      ['vendor', vendor],
+      ['item', item],
+      ['charged', 'on a tab (--tab DEPOSIT), only if the call succeeds'],
+    ]),
+  )
+  const most = limits.tab?.maxPrice ?? limits.maxPrice * micro
+  if (leastMaxOf(price) <= most) return
+  const allowed = formatMicros(most, currencyOf(home))
+  throw new MupibError('price_too_high', `${vendor} asks for ${priceText}, and the most allowed is ${allowed}`)
 }
 
 /** Yields a response as `curl -i` prints it, or only its body. */
@@ -182,13 +181,17 @@ async function printResponse(response: Response, file: string | undefined, withH
     else if (!process.stdout.isTTY) await pipeline(source, process.stdout, { end: false })
     else await printText(source)
   } catch (cause) {
-    if ((cause as NodeJS.ErrnoException).code === 'EPIPE') return
-    const { code, message } = toMupibError(cause)
-    throw new MupibError(code === 'bug' ? 'unreachable' : code, `the body is incomplete: ${message}`, {
-      hint: 'a call with --idempotency-key can be repeated without paying again',
-      cause,
-    })
+    if ((cause as NodeJS.ErrnoException).code !== 'EPIPE') throw cause
   }
+}
+
+function incomplete(cause: unknown, isOnTab: boolean): MupibError {
+  const { code, message, hint } = toMupibError(cause)
+  const onTab = (code !== 'bug' && hint) || 'a tab keeps no responses, so a repeat is a new call'
+  return new MupibError(code === 'bug' ? 'unreachable' : code, `the body is incomplete: ${message}`, {
+    hint: isOnTab ? onTab : 'a call with --idempotency-key can be repeated without paying again',
+    cause,
+  })
 }
 
 async function printText(source: Readable): Promise<void> {

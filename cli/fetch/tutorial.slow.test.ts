@@ -21,7 +21,8 @@ async function freePort(): Promise<number> {
 
 it('the code of the tutorial runs, and prints what the page says', { timeout: 400_000 }, async () => {
   const page = fs.readFileSync(path.join(root, 'docs/getting-started/paid-api.md'), 'utf8')
-  const blocks = [...page.replaceAll('3000', String(await freePort())).matchAll(/^```(\w+)\n(.*?)^```$/gms)]
+  const ports = await Promise.all([freePort(), freePort()])
+  const blocks = [...page.replace(/\b300([01])\b/g, (_, at) => String(ports[at])).matchAll(/^```(\w+)\n(.*?)^```$/gms)]
   const cwd = fs.mkdtempSync(path.join(os.tmpdir(), 'mupib-tutorial-'))
   const shell = async (script: string): Promise<string> => {
     const direct = script.replaceAll('npx mupib', 'node node_modules/mupib/cli/mupib.js')
@@ -37,12 +38,13 @@ it('the code of the tutorial runs, and prints what the page says', { timeout: 40
   let [printed, served] = ['', '']
   for (const [, language, code] of blocks) {
     if (language === 'js') fs.writeFileSync(path.join(cwd, /^\/\/ (\S+)/.exec(code)![1]), code)
-    else if (language === 'text') expect(printed).toContain(code)
-    else if (code === 'node server.mjs\n') {
-      const server = spawn(process.execPath, ['server.mjs'], { cwd, stdio: ['ignore', 'pipe', 'inherit'] })
+    else if (language === 'text') expect(printed.replace(/(on the tab) \S+/g, '$1 …')).toContain(code)
+    else if (/^node (server|counter)\.mjs\n$/.test(code)) {
+      const before = served.length
+      const server = spawn(process.execPath, [code.slice(5, -1)], { cwd, stdio: ['ignore', 'pipe', 'inherit'] })
       onTestFinished(() => void server.kill())
       server.stdout.on('data', text => (served += text))
-      await until(() => served.includes('listening'), 60_000)
+      await until(() => served.includes('listening', before), 60_000)
     } else {
       printed = await shell(code)
       if (code === 'node client.mjs\n') expect(await shell(code)).toBe(printed)

@@ -57,7 +57,12 @@ function addPaywall(vendor: Command): void {
       .description('run a till with a reverse proxy that charges for the routes of any server, until Ctrl-C')
       .requiredOption('--upstream <url>', 'the server behind the paywall')
       .requiredOption('--port <n>', 'where the paywall listens; 0 for any free port', wholeNumber(0, 65_535))
-      .requiredOption('--price <route=price>', "such as 'GET /api/*=2'; repeat it for more routes", collect)
+      .requiredOption(
+        '--price <route=price>',
+        "such as 'GET /api/*=2', or with upto:5, 1/MiB or 0.00001EUR/event; repeat it for more routes",
+        collect,
+      )
+      .option('--tabs', 'also offer tabs for prices that tokens can pay')
       .option('--host <address>', 'the address to listen at', '127.0.0.1')
       .option('--settle-first <route>', 'a route of --price that is charged before it runs, even if it fails', collect)
       .option('--timeout <seconds>', 'how long the upstream may take (default: 30)', timeIn('s', 1, 3_600))
@@ -72,6 +77,7 @@ function addPaywall(vendor: Command): void {
     .examples(
       "mupib vendor paywall --vendor shop --upstream http://127.0.0.1:3000 --port 8402 --price 'GET /api/*=2'",
       "mupib vendor paywall --vendor shop --upstream http://127.0.0.1:3000 --port 8402 --price 'POST /ask=0.25EUR' --settle-first 'POST /ask'",
+      "mupib vendor paywall --vendor shop --upstream http://127.0.0.1:3000 --port 8402 --price 'POST /chat=upto:5' --price '/files/*=1/MiB'",
       "mupib vendor paywall --vendor shop --upstream http://127.0.0.1:3000 --port 8402 --price 'GET /articles/:id/*=2' --pass 'GET /articles/:id/*=86400' --wallet https://wallet.example.com/",
     )
     .does(async (output, options: ProxyOptions) => {
@@ -84,7 +90,7 @@ function addSales(vendor: Command): void {
   chosen(
     vendor
       .command('sales [payment]')
-      .description('what was sold, newest first; with a payment, that sale and all that was signed about it')
+      .description('what was sold, and tabs, newest first; with a payment, that sale and all that was signed about it')
       .option('--limit <n>', 'so many of the newest (default: all, or 10 with --follow)', wholeNumber(1))
       .option('-f, --follow', 'print sales as they happen, oldest first, until Ctrl-C'),
   )

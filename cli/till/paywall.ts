@@ -14,7 +14,7 @@ import { openTill } from '../../node/paywall/open-till.ts'
 import { paywall } from '../../node/paywall/paywall.ts'
 import { proxyTo, upstreamOf } from '../../node/paywall/proxy.ts'
 import { sellerOf } from '../../node/paywall/seller.ts'
-import type { Prices } from '../../node/paywall/types.ts'
+import type { PricedRoute, Prices, TabRoute } from '../../node/paywall/types.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { short } from '../../proto/formatting.ts'
 import type { Output } from '../terminal/output.ts'
@@ -34,6 +34,7 @@ export interface ProxyOptions {
   readonly timeout?: number
   readonly maxBody?: number
   readonly trustProxy?: boolean
+  readonly tabs?: boolean
   readonly cors?: readonly string[]
   readonly tlsCert?: string
   readonly tlsKey?: string
@@ -56,6 +57,15 @@ function byRoute(texts: readonly string[], flag: string, value: string, example:
   return values
 }
 
+/** Reads `2`, `upto:5`, `0.00001EUR/event` or `1/MiB`. The paywall reads the amount in it. Throws `usage`. */
+function priceOf(text: string): PricedRoute<unknown> | TabRoute<unknown> {
+  const [, upTo, amount = '', per] = /^(upto: ?)?([^/:]+?)(?: ?\/ ?(event|MiB))?$/i.exec(text) ?? []
+  if (!amount || (upTo && per))
+    throw new MupibError('usage', `"${text}" is no price`, { hint: 'such as 2, upto:5, 0.00001EUR/event or 1/MiB' })
+  if (per) return per.toLowerCase() === 'event' ? { perEvent: amount } : { perMiB: amount }
+  return upTo ? { upTo: amount } : { price: amount }
+}
+
 /** Throws `usage`. */
 function pricesOf({ price, settleFirst = [], pass = [] }: ProxyOptions): Prices {
   const prices = byRoute(price, '--price', 'PRICE', 'GET /api/*=2')
@@ -69,7 +79,10 @@ function pricesOf({ price, settleFirst = [], pass = [] }: ProxyOptions): Prices 
   }
   const passOf = (route: string) => passes.has(route) && { passSeconds: Number(passes.get(route)) }
   return Object.fromEntries(
-    [...prices].map(([route, price]) => [route, { price, settleFirst: settleFirst.includes(route), ...passOf(route) }]),
+    [...prices].map(([route, price]) => [
+      route,
+      { ...priceOf(price), settleFirst: settleFirst.includes(route), ...passOf(route) },
+    ]),
   )
 }
 
@@ -119,10 +132,15 @@ export async function servePaywall(output: Output, options: ProxyOptions): Promi
   )
   process.once('SIGINT', stop).once('SIGTERM', stop)
   try {
-    const { timeout: timeoutSeconds, maxBody: requestBytesMax, trustProxy, cors, wallet } = options
-    const wall = paywall(till, prices, { timeoutSeconds, requestBytesMax, trustProxy, cors, wallet })
+    const { timeout: timeoutSeconds, maxBody: requestBytesMax, trustProxy, cors, wallet, tabs } = options
+    const wall = paywall(till, prices, { timeoutSeconds, requestBytesMax, trustProxy, cors, wallet, tabs })
     const log: ServerLog = { info: (_, text) => output.progress(text), warn: (_, text) => warn(text) }
-    const { url, close } = await listen(proxyTo(upstream, wall, warn, { trustProxy }), options, tls, log)
+    const { url, close } = await listen(
+      proxyTo(upstream, wall, warn, { trustProxy, timeoutSeconds }),
+      options,
+      tls,
+      log,
+    )
     output.progress(`the paywall of ${till.name} answers at ${url} for ${upstream.href}; Ctrl-C stops it`)
     await stopped.finally(close)
   } finally {

@@ -9,6 +9,7 @@ import { withReference } from '../../node/till/refunds.ts'
 import type { SaleRefunds } from '../../node/till/store.ts'
 import { printableLine, short } from '../../proto/formatting.ts'
 import { formatAmount, parseAmount } from '../../proto/money.ts'
+import { besideTabs, vendorTabs, withTabs } from '../channel/tabs.ts'
 import { type Column, type Output, pairs, table } from '../terminal/output.ts'
 
 export interface SalesOptions {
@@ -56,7 +57,11 @@ function salesTable(rows: readonly SaleRow[], money: Money): string {
 export async function listSales(output: Output, { vendor, limit }: SalesOptions): Promise<void> {
   const sales: SaleRow[] = []
   await readSales(output.dir, vendor, sale => sales.push(sale), limit)
-  output.result(sales, rows => salesTable(rows, moneyIn(output)))
+  const rows = withTabs(sales, await vendorTabs(output.dir, vendor)).slice(0, limit)
+  output.result(rows, () => {
+    const [tabs, others] = [rows.filter(row => 'kind' in row), rows.filter(row => 'number' in row)]
+    return besideTabs(others, salesTable(others, moneyIn(output)), tabs, moneyIn(output))
+  })
 }
 
 /** Prints a line for each sale until Ctrl-C. */

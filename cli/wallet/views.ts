@@ -82,6 +82,10 @@ function paidText({ entry, problem }: Outcome, money: Money): string {
 const remarkOf = ({ problem, reason, reference, change }: Json): string =>
   String((problem as Json | undefined)?.message ?? reason ?? reference ?? (change ? 'change' : ''))
 
+/** A tab shows its charges until it is settled. */
+const amountOf = ({ price, spent, paid, amount = price ?? paid ?? spent }: Json, money: Money): string =>
+  amount === undefined ? '' : money(amount)
+
 const entryTable = (rows: readonly Json[], ifEmpty: string, money: Money): string =>
   table(
     rows,
@@ -91,10 +95,10 @@ const entryTable = (rows: readonly Json[], ifEmpty: string, money: Money): strin
       { head: 'kind', cell: row => String(row.kind) },
       { head: 'state', cell: row => String(row.state) },
       { head: 'tokens', cell: row => String(row.tokens || ''), right: true },
-      { head: 'amount', cell: ({ price, amount = price }) => (amount === undefined ? '' : money(amount)), right: true },
+      { head: 'amount', cell: row => amountOf(row, money), right: true },
       { head: 'vendor', cell: row => String(row.vendor ?? '') },
       { head: 'item', cell: row => String(row.item ?? '') },
-      { head: 'payment', cell: row => short(String(row.payment ?? '')) },
+      { head: 'payment', cell: row => short(String(row.payment ?? row.channel ?? '')) },
       { head: 'remark', cell: remarkOf },
     ],
     ifEmpty,

@@ -2,7 +2,7 @@
 
 import { MupibError } from '../../proto/errors.ts'
 import { toJson } from '../../proto/formatting.ts'
-import { formatPrice } from '../../proto/tabs/price.ts'
+import { formatPrice, isMetered } from '../../proto/tabs/price.ts'
 import { type TabTerms, tabRequirementsOf } from '../../proto/tabs/wire.ts'
 import { encodeHeader, headerNames, type PaymentRequired, x402Version } from '../../proto/x402/headers.ts'
 import { currencyOf } from '../common/party/currency.ts'
@@ -56,14 +56,15 @@ export function unpaidAnswer(seller: Seller, demand: Demand): StoredResponse {
   const priceText = tab ? formatPrice(tab.price, currencyOf(seller.home)) : seller.format(price)
   const vendor = seller.home.name
   const terms = termsHeader(seller, demand)
+  // A stream costs many times its rate, so its buyer has to choose the limit.
+  const most = tab && isMetered(tab.price) ? 'AMOUNT' : price
+  const flags = `--max-price ${most}${takesTokens ? '' : ' --tab DEPOSIT'}`
   if (isBrowser) {
-    const page = paymentPage({ vendor, method, url, price, priceText, payLink })
+    const page = paymentPage({ vendor, method, url, flags, priceText, payLink })
     const policy = { 'content-security-policy': "default-src 'none'; style-src 'unsafe-inline'" }
     return answer(402, 'text/html', page, { ...terms, ...policy })
   }
-  const hint = takesTokens
-    ? `mupib fetch URL --max-price ${price}`
-    : 'only a tab can pay this: wallet.fetch({ maxPrice, tab: { deposit } })'
+  const hint = `mupib fetch URL ${flags}`
   const message = `${vendor} asks ${priceText} for this call`
   return errorAnswer(402, new MupibError('payment_required', message, { hint, price, vendor }), terms)
 }

@@ -4,7 +4,8 @@ interface Shown {
   readonly vendor: string
   readonly method: string
   readonly url: string
-  readonly price: bigint
+  /** The options with which `mupib fetch` pays. */
+  readonly flags: string
   /** The price for people. */
   readonly priceText: string
   /** The wallet's page for this purchase, if the route has passes. */
@@ -16,8 +17,8 @@ const escaped = (text: string): string => text.replace(/[&<>"']/g, char => `&#${
 /** Quotes a word for a shell, because people paste the page's command and a link may come from anybody. */
 const quoted = (word: string): string => `'${word.replaceAll("'", "'\\''")}'`
 
-export function paymentPage({ vendor, method, url, price, priceText, payLink }: Shown): string {
-  const command = `mupib fetch ${method === 'GET' ? '' : `-X ${method} `}${quoted(url)} --max-price ${price}`
+export function paymentPage({ vendor, method, url, flags, priceText, payLink }: Shown): string {
+  const command = `mupib fetch ${method === 'GET' ? '' : `-X ${method} `}${quoted(url)} ${flags}`
   // The wallet pays without asking only if it sees that the reader comes from this site.
   const link = payLink && `<a href="${escaped(payLink)}" referrerpolicy="origin">Pay ${escaped(priceText)}</a>`
   const waysToPay = link

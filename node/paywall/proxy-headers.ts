@@ -6,12 +6,13 @@ import { headerNames } from '../../proto/x402/headers.ts'
 import { type Origin, originOf } from './origin.ts'
 import { hopHeaders } from './sending.ts'
 import type { CallInfo } from './types.ts'
+import { chargeField, isCharging } from './upstream-charge.ts'
 
 export type ProxiedRequest = IncomingMessage & { readonly payment?: CallInfo }
 type Headers = Record<string, string | string[]>
 
 /** Returns the headers of a message without those that describe its connection. A repeated header keeps all its lines. */
-function endToEnd({ headers, rawHeaders }: IncomingMessage): [name: string, value: string | string[]][] {
+export function endToEnd({ headers, rawHeaders }: IncomingMessage): [name: string, value: string | string[]][] {
   const named = (headers.connection ?? '').toLowerCase().split(/\s*,\s*/)
   const lines = new Map<string, string[]>()
   for (let at = 0; at < rawHeaders.length; at += 2) {
@@ -55,6 +56,9 @@ export function requestHeaders(request: ProxiedRequest, trustsProxy: boolean): H
       'mupib-payment': payment.payment,
       'mupib-price': `${payment.price}`,
     }),
+    // The paywall asks for this in the client's place where it counts a stream.
+    ...(payment && headers['accept-encoding'] === 'identity' && { 'accept-encoding': 'identity' }),
+    ...(isCharging(payment) && { te: 'trailers', connection: 'keep-alive, te' }),
     ...(coding ? { 'transfer-encoding': coding } : lengthOf(request)),
   }
 }
@@ -82,7 +86,8 @@ function throughPaywall(reference: string, upstream: URL, client: Origin): strin
 
 /** Returns the headers of an upstream's answer as the client gets them. */
 export function responseHeaders(answer: IncomingMessage, upstream: URL, client: Origin): Headers {
-  const passed = endToEnd(answer).map(([name, value]) => {
+  const forClient = endToEnd(answer).filter(([name]) => name !== chargeField)
+  const passed = forClient.map(([name, value]) => {
     if (name !== 'location' && name !== 'content-location') return [name, value]
     const references = [value].flat().map(reference => throughPaywall(reference, upstream, client))
     return [name, references.length === 1 ? references[0] : references]

@@ -7,8 +7,10 @@ import { errorAnswer } from './answers.ts'
 import { originForClient } from './origin.ts'
 import { resolveDots, splitTarget } from './paths.ts'
 import { folderOf, type ProxiedRequest, requestHeaders, responseHeaders } from './proxy-headers.ts'
+import { defaultTimeoutSeconds } from './seller.ts'
 import { endAfterUpload, sendAnswer } from './sending.ts'
 import type { Paywall, PaywallOptions } from './types.ts'
+import { isCharging, UpstreamCharge } from './upstream-charge.ts'
 
 type Warn = (message: string) => void
 
@@ -16,6 +18,8 @@ interface Upstream {
   readonly url: URL
   readonly agent: http.Agent
   readonly trustsProxy: boolean
+  /** How long the paywall waits for a final charge after the buyer has left, in milliseconds. */
+  readonly readOnMs: number
   readonly warn: Warn
 }
 
@@ -38,17 +42,24 @@ function copyResponse(upstream: Upstream, answer: http.IncomingMessage, response
   response.writeHead(statusCode, headers)
   // Sends the head now. `flushHeaders` would encode its bytes beyond ASCII a second time.
   response.write(Buffer.alloc(0))
-  answer.on('data', chunk => response.write(chunk) || answer.pause())
+  answer.on('data', chunk => response.write(chunk) || response.destroyed || answer.pause())
   response.on('drain', () => answer.resume())
   answer.on('end', () => ('content-length' in headers ? endAfterUpload(response) : response.end()))
 }
 
+/** Reads an answer that nobody gets any more. A buyer could otherwise hang up just before the trailer with its cost. */
+function readOn(answer: http.IncomingMessage, limitMs: number, abandon: () => void): void {
+  const timer = setTimeout(abandon, limitMs).unref()
+  answer.once('close', () => clearTimeout(timer)).resume()
+}
+
 function forward(upstream: Upstream, request: ProxiedRequest, response: http.ServerResponse): void {
   const { url, agent, trustsProxy, warn } = upstream
-  const { method } = request
+  const { method, payment } = request
   const path = method === 'OPTIONS' && request.url === '*' ? '*' : folderOf(url) + request.url
   const outgoing = protocolOf(url).request(url, { method, path, headers: requestHeaders(request, trustsProxy), agent })
   let answer: http.IncomingMessage | undefined
+  let charge: UpstreamCharge | undefined
   let isAbandoned = false
   const abandon = (): void => {
     isAbandoned = true
@@ -65,7 +76,10 @@ function forward(upstream: Upstream, request: ProxiedRequest, response: http.Ser
   outgoing.on('error', fail)
   outgoing.on('response', incoming => {
     try {
-      copyResponse(upstream, incoming.on('error', fail), response)
+      incoming.on('error', fail)
+      // Before the copy, so that the charge is final when the response ends.
+      if (isCharging(payment)) charge = new UpstreamCharge(payment, incoming, text => warn(`${url.origin}: ${text}`))
+      copyResponse(upstream, incoming, response)
       answer = incoming
     } catch (error) {
       fail(error as Error)
@@ -77,7 +91,13 @@ function forward(upstream: Upstream, request: ProxiedRequest, response: http.Ser
     // The rest of an upload would otherwise block the client's connection.
     request.unpipe(outgoing).resume()
   })
-  if (request.payment) request.payment.signal.addEventListener('abort', abandon)
+  const buyerLeft = (): void => {
+    if (answer && charge?.awaitsTrailer) readOn(answer, upstream.readOnMs, abandon)
+    else abandon()
+    // The head has told the cost, which the end makes final.
+    if (charge?.awaitsTrailer === false) response.end()
+  }
+  if (payment) payment.signal.addEventListener('abort', buyerLeft)
   else response.on('close', abandon)
   request.pipe(outgoing)
 }
@@ -88,7 +108,8 @@ const idleMs = 1_000
 /** Returns the listener of a server that has `wall` in front of an upstream. Give it the options that `wall` has. */
 export function proxyTo(url: URL, wall: Paywall, warn: Warn, options: PaywallOptions = {}): http.RequestListener {
   const agent = new (protocolOf(url).Agent)({ keepAlive: true, timeout: idleMs })
-  const upstream: Upstream = { url, agent, warn, trustsProxy: options.trustProxy === true }
+  const readOnMs = 1_000 * (options.timeoutSeconds ?? defaultTimeoutSeconds)
+  const upstream: Upstream = { url, agent, warn, readOnMs, trustsProxy: options.trustProxy === true }
   return (request, response) => {
     try {
       // The upstream gets the very path that has been priced.

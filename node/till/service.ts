@@ -18,6 +18,7 @@ import { addChannelRoutes } from './channels/routes.ts'
 import { salesPageMax } from './home.ts'
 import { evidenceToJson, saleToJson } from './json.ts'
 import { answer, offer, saleFields } from './schemas.ts'
+import type { TillTabs } from './tabs/tabs.ts'
 import type { TillCore } from './till.ts'
 
 /** What a vendor sells, and with whom it works: `GET /offer`. */
@@ -59,6 +60,7 @@ export function createVendorServer(till: TillCore, options: ServerOptions, chann
   addSalesRoutes(server, till)
   addRefundRoute(server, till)
   if (channels) addChannelRoutes(server, channels)
+  if (till.forCalls.tabs) addTabRoutes(server, till.forCalls.tabs)
   return server
 }
 
@@ -164,5 +166,18 @@ function addRefundRoute(server: FastifyInstance, till: TillCore): void {
     // A request may arrive twice, so the caller has to choose the reference.
     checkRefundOrder(asked)
     return refundResultToJson(await till.refund(checkDigest(request.params.digest), asked))
+  })
+}
+
+/** Adds the operator's routes for tabs. Buyers reach theirs through the paywall. */
+function addTabRoutes(server: FastifyInstance, tabs: TillTabs): void {
+  const listing = route('its tabs; spent is in millionths of a minor unit', object({ tabs: list(report) }))
+  server.get('/tabs', { config: { ...operatorScan.config, description: listing } }, async () => ({
+    tabs: await tabs.list(),
+  }))
+  const description = route('ends a tab, and claims what was spent', report, { params: object({ channel: hex(32) }) })
+  server.post<{ Params: { channel: string } }>('/tabs/:channel/close', { config: { description } }, async request => {
+    await tabs.end(checkDigest(request.params.channel))
+    return {}
   })
 }

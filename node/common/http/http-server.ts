@@ -24,7 +24,7 @@ export const httpServerOptions = {
  * Refuses requests that another site made the browser send. A name that somebody points at this machine (DNS
  * rebinding) is not a name of loopback, and a page from elsewhere has another origin. Throws `permission`.
  */
-export function checkSource({ headers }: FastifyRequest): void {
+export function checkSource({ headers }: Pick<FastifyRequest, 'headers'>): void {
   const { host, origin, 'sec-fetch-site': site = 'none', 'sec-fetch-mode': mode } = headers
   if (host === undefined || !isLoopback(host))
     throw new MupibError('permission', 'this server answers to loopback addresses only', {

@@ -5,6 +5,7 @@ import type { ChannelTerms } from '../../../proto/channel/terms.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import type { ChannelState } from '../../../proto/verdict.ts'
+import type { ChannelStore } from '../../common/channel/store.ts'
 import { CertificateChecks } from '../../common/http/identity.ts'
 import { stoppedError } from '../../common/runtime/mutex.ts'
 import { withResolvers } from '../../common/runtime/with-resolvers.ts'
@@ -27,6 +28,30 @@ export interface VendorTabShown {
   readonly spent: bigint
   /** Milliseconds since 1970. */
   readonly expiry: number
+}
+
+/** Returns the tabs in a till's channel store. Those in use have newer sums than their rows. */
+export async function showTabs(
+  store: ChannelStore,
+  inUse?: (channel: Digest) => SellerTab | undefined,
+): Promise<VendorTabShown[]> {
+  return (await store.tabs<SellerRow>()).flatMap(({ channel, row }) => {
+    // A lapsed offer may be deleted while the list is made.
+    const terms = store.channel(channel)?.terms
+    if (!terms) return []
+    const status = store.certified(channel)?.status
+    const { index, spent, isClosed } = inUse?.(channel)?.books ?? row
+    return {
+      channel,
+      client: toHex(terms.client),
+      state: status?.state === 'open' && isClosed ? 'closing' : (status?.state ?? 'offered'),
+      deposit: terms.unit * BigInt(terms.paymentsMax),
+      credit: terms.unit * BigInt(index),
+      ...(status?.state === 'settled' && { paid: status.paid }),
+      spent: BigInt(spent),
+      expiry: terms.expiry,
+    }
+  })
 }
 
 export class TillTabs {
@@ -96,25 +121,7 @@ export class TillTabs {
   /** Returns all tabs that the till has accepted. */
   async list(): Promise<VendorTabShown[]> {
     const channels = this.#channels
-    if (!channels) return []
-    const { store } = channels
-    return (await store.tabs<SellerRow>()).flatMap(({ channel, row }) => {
-      // A lapsed offer may be deleted while the list is made.
-      const terms = store.channel(channel)?.terms
-      if (!terms) return []
-      const status = store.certified(channel)?.status
-      const { index, spent, isClosed } = channels.tabOf(channel)?.books ?? row
-      return {
-        channel,
-        client: toHex(terms.client),
-        state: status?.state === 'open' && isClosed ? 'closing' : (status?.state ?? 'offered'),
-        deposit: terms.unit * BigInt(terms.paymentsMax),
-        credit: terms.unit * BigInt(index),
-        ...(status?.state === 'settled' && { paid: status.paid }),
-        spent: BigInt(spent),
-        expiry: terms.expiry,
-      }
-    })
+    return channels ? showTabs(channels.store, channel => channels.tabOf(channel)) : []
   }
 
   /** Closes the till's channels, including those that are no tabs. */

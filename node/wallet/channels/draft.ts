@@ -72,6 +72,6 @@ export async function draftChannel(
 export function checkNoTab(store: ChannelStore, channel: Digest): void {
   if (store.tab(channel))
     throw new MupibError('refused', 'this channel is a tab, which only pays for HTTP calls', {
-      hint: 'wallet.closeTabs() asks its seller to close it',
+      hint: `mupib channel close ${channel} asks its seller to close it`,
     })
 }

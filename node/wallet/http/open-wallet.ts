@@ -33,6 +33,13 @@ export async function openWallet(dir: string, { user }: { readonly user?: string
   return publicWallet(core, keepRenewing(home))
 }
 
+/** Throws `usage` in the name of the caller. @internal */
+export function coreOf(wallet: Wallet, caller: string): WalletCore {
+  const core = cores.get(wallet)
+  if (!core) throw new MupibError('usage', `${caller} needs a wallet from openWallet`)
+  return core
+}
+
 /** Returns the library's view of a wallet. @internal */
 export function publicWallet(core: WalletCore, onClose = (): void => {}): Wallet {
   const { home, state } = core
@@ -143,8 +150,7 @@ export function readFetchLimits(core: WalletCore, options: FetchOptions | undefi
  * })
  */
 export function clientScheme(wallet: Wallet, limits: SpendingLimits): ClientScheme {
-  const core = cores.get(wallet)
-  if (!core) throw new MupibError('usage', 'clientScheme needs a wallet from openWallet')
+  const core = coreOf(wallet, 'clientScheme')
   const { calls, home } = core
   const checked = readLimits(core, limits)
   return {

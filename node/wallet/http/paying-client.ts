@@ -64,10 +64,11 @@ export class PayingClient {
 
   /** Sends a request without a payment. Returns the response, and its demand if it has one. Throws `wrong_network`, `tab_required`. */
   async ask(request: RepeatableRequest): Promise<{ response: Response; demand?: Demand }> {
-    return this.#readAnswer(request, await request.send())
+    return this.readAnswer(request, await request.send())
   }
 
-  async #readAnswer(request: RepeatableRequest, response: Response): Promise<{ response: Response; demand?: Demand }> {
+  /** Like `ask`, for a request that has been sent. */
+  async readAnswer(request: RepeatableRequest, response: Response): Promise<{ response: Response; demand?: Demand }> {
     const required = response.status === 402 ? response.headers.get(headerNames.required) : null
     if (required === null) return { response }
     await discard(response)
@@ -90,7 +91,7 @@ export class PayingClient {
   }
 
   async #payWithTokens(request: RepeatableRequest, limits: FetchLimits, answer: Response): Promise<Fetched> {
-    const { response, demand } = await this.#readAnswer(request, answer)
+    const { response, demand } = await this.readAnswer(request, answer)
     if (!demand) return { response }
     const url = request.urlToPay(response, limits.allowsPlainHttp)
     request.signal?.throwIfAborted()

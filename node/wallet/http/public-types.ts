@@ -163,3 +163,34 @@ export interface ClientScheme {
     }): Promise<void>
   }
 }
+
+/**
+ * Options of `tabScheme`.
+ * @example
+ * const options: TabSchemeOptions = { sellers: 'https://api.example.com', maxPrice: 5, tab: { deposit: '5EUR' } }
+ */
+export interface TabSchemeOptions extends Omit<SpendingLimits, 'topUp'> {
+  /** The servers that may get a tab. The client does not tell a scheme which one has answered, so a 402 could name any. */
+  readonly sellers: string | readonly string[]
+  readonly tab: TabOptions
+}
+
+/**
+ * What `x402Client.register` of @x402/core takes for tabs.
+ * @example
+ * const scheme: TabScheme = tabScheme(wallet, { sellers: url, maxPrice: 5, tab: { deposit: '5EUR' } })
+ */
+export interface TabScheme {
+  readonly scheme: 'batch-settlement'
+  readonly createPaymentPayload: ClientScheme['createPaymentPayload']
+  readonly schemeHooks: {
+    onBeforePaymentCreation(context: {
+      readonly paymentRequired: { readonly resource?: { readonly url?: string } }
+      readonly selectedRequirements: object
+    }): Promise<void>
+    onPaymentResponse(context: {
+      readonly paymentPayload: { readonly payload: Readonly<Record<string, unknown>> }
+      readonly settleResponse?: { readonly success: boolean } | undefined
+    }): Promise<{ recovered: true } | undefined>
+  }
+}

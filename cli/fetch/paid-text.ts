@@ -1,0 +1,45 @@
+// Says what a call of `fetch` or `user proxy` has cost.
+import { atMost } from '../../node/common/runtime/timers.ts'
+import { reportOn } from '../../node/wallet/http/paid-answer.ts'
+import type { Fetched } from '../../node/wallet/http/paying-client.ts'
+import type { BuyerCall } from '../../node/wallet/tabs/tab-call.ts'
+import { short } from '../../proto/formatting.ts'
+import { type Currency, formatAmount } from '../../proto/money.ts'
+import { formatMicros } from '../../proto/tabs/price.ts'
+
+/** Returns the status of a response that is no success, and where it leads if it is a redirect. */
+function statusText({ status, headers, url }: Response): string {
+  if (status < 300) return ''
+  const location = status < 400 ? headers.get('location') : null
+  if (location === null) return `status ${status}`
+  return `status ${status} (it leads to ${URL.canParse(location, url) ? new URL(location, url) : location})`
+}
+
+/** Returns the status unless it is a success, and what tokens have paid. It is empty if there is neither. */
+export function paidText({ response, entry, isRepeat }: Fetched, currency: Currency | undefined): string {
+  const failure = statusText(response)
+  if (!entry) return failure
+  const what = `${formatAmount(entry.payment.details.price, currency)} to ${entry.vendor.name}`
+  const isWaived = reportOn(entry, response)?.errorReason === 'not_charged'
+  const told = {
+    delivered: `paid ${what}${isRepeat ? ' earlier, and nothing now' : ''}`,
+    claim: `paid ${what}, without a receipt`,
+    open: isWaived
+      ? `the server does not charge this call, and the tokens come back after the payment's deadline`
+      : `no charge is confirmed; unless one is made, the tokens come back after the payment's deadline`,
+    declined: 'not charged',
+  }[entry.state]
+  return failure ? `${failure}; ${told}` : told
+}
+
+/** How long to wait for the seller's final charge, in milliseconds. */
+const finalChargeMs = 5_000
+
+/** Call it once the response has ended or is given up, because it ends the call. */
+export async function tabPaidText(call: BuyerCall, currency: Currency | undefined): Promise<string> {
+  if (call.charged === undefined) await atMost(finalChargeMs, call.inquire())
+  const { charged, max, tab } = call
+  if (charged === 0n) return 'not charged'
+  const amount = charged === undefined ? `at most ${formatMicros(max, currency)}` : formatMicros(charged, currency)
+  return `paid ${amount} to ${tab.vendor}, on the tab ${short(tab.channel)}`
+}

@@ -1,0 +1,219 @@
+// Tabs without JavaScript: `vendor paywall` and `user proxy` as processes, and the commands that pay, show and close.
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import * as fs from 'node:fs'
+import { createServer, request as send } from 'node:http'
+import * as path from 'node:path'
+import { createInterface } from 'node:readline'
+import { text } from 'node:stream/consumers'
+import { gzipSync } from 'node:zlib'
+import OpenAI from 'openai'
+import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest'
+import { Browser, chromium, chromiumNote } from '../cli/testing/browser.ts'
+import { run } from '../cli/testing/in-process.ts'
+import { openAccount } from '../node/testing/parties/bank.ts'
+import { type PartyWorld, writePartyHome } from '../node/testing/parties/party-world.ts'
+import { eventually } from '../node/testing/waiting.ts'
+import { startWorld } from '../node/wallet/tabs/testing/bar.ts'
+import { type PaywallProcess, startPaywall } from './bench/load/paywall-process.ts'
+import { programFile } from './network/process-table.ts'
+
+const timeout = 180_000
+const MiB = 1024 * 1024
+let world: PartyWorld
+let shop: string
+let wall: PaywallProcess
+/** The requests that have reached the upstream. */
+const seen = []
+
+function upstream(request, response) {
+  seen.push(request)
+  const name = request.url.split(/[/?]/)[2]
+  if (name === 'file') return response.end(Buffer.alloc(3 * MiB))
+  if (name === 'feed') return response.end('a line\n'.repeat(250))
+  if (name === 'moved') return response.writeHead(302, { location: '/v1/quote?x' }).end()
+  if (name === 'zipped') return response.writeHead(200, { 'content-encoding': 'gzip' }).end(gzipSync('unzipped'))
+  if (name !== 'chat') return response.end('a quote')
+  response.writeHead(200, { 'content-type': 'text/event-stream', trailer: 'Mupib-Charge' })
+  for (const content of ['one', 'two'])
+    response.write(`data: ${JSON.stringify({ choices: [{ delta: { content } }] })}\n\n`)
+  response.addTrailers({ 'mupib-charge': '1500000micro' })
+  response.end('data: [DONE]\n\n')
+}
+
+const paywallFlags = (behind, ...prices) => [
+  '--dir',
+  shop,
+  '--upstream',
+  behind,
+  '--port',
+  '0',
+  ...prices.flatMap(price => ['--price', price]),
+]
+
+beforeAll(async () => {
+  world = await startWorld()
+  const server = createServer(upstream).listen(0, '127.0.0.1')
+  await once(server, 'listening')
+  world.onClose(async () => void server.close().closeAllConnections())
+  await openAccount(world.bank, world.net, 'vendor', 'shop', 0)
+  shop = await writePartyHome(world.net, 'vendor', 'shop', {})
+  const prices = [
+    '/v1/quote=10000micro',
+    '/v1/plain=2',
+    'POST /v1/chat/*=upto:5',
+    '/v1/feed=10000micro/event',
+    '/v1/file=1/MiB',
+  ]
+  wall = await startPaywall([...paywallFlags(`http://127.0.0.1:${server.address().port}`, ...prices), '--tabs'])
+}, timeout)
+afterAll(() => wall?.stop().then(() => world.close()))
+
+async function newBuyer(name: string) {
+  await openAccount(world.bank, world.net, 'user', name, 1_000)
+  return writePartyHome(world.net, 'user', name, { auditor: 'auditor' })
+}
+
+async function json(...words: string[]) {
+  const { output, errors } = await run(...words)
+  return errors ? JSON.parse(errors).error : JSON.parse(output)
+}
+
+it('fetch pays the four kinds of price on one tab, which all commands show and one closes', { timeout }, async () => {
+  const alice = await newBuyer('alice')
+  const file = path.join(world.net.dir, 'body')
+  const told = vi.spyOn(process.stderr, 'write').mockReturnValue(true)
+  onTestFinished(() => told.mockRestore())
+  const words = (page, flags) => ['fetch', `${wall.url}/v1/${page}`, '--dir', alice, '--max-price', '5', ...flags]
+  async function paid(page, ...flags) {
+    const { errors } = await run(...words(page, ['--tab', '100', '-o', file, ...flags]))
+    const amount = /^paid (\S+) to shop, on the tab /.exec(String(told.mock.lastCall))?.[1]
+    return [errors && JSON.parse(errors).error.code, amount, fs.statSync(file).size]
+  }
+  expect(await json(...words('quote', []))).toMatchObject({ code: 'tab_required', hint: 'allow tabs: --tab DEPOSIT' })
+  expect(await json(...words('file', ['--dry-run']))).toMatchObject({ price: '1', kind: 'perMiB', vendor: 'shop' })
+  expect(await json(...words('plain', ['--dry-run']))).toMatchObject({ price: '2', settlesFirst: false })
+  expect(await json(...words('quote', ['--tab-ahead', '1']))).toMatchObject({ code: 'usage' })
+  expect(await json('user', 'history', '--dir', alice)).toEqual([])
+
+  expect(await paid('quote')).toEqual(['', '0.01', 7])
+  expect(await paid('plain')).toEqual(['', '2', 7])
+  expect(await paid('chat/completions', '-d', 'x')).toEqual(['', '1.5', 112])
+  expect(await paid('feed')).toEqual(['', '2.5', 1_750])
+  expect(await paid('file')).toEqual(['', '3', 3 * MiB])
+  expect((await paid('file', '--max-price', '2')).slice(0, 2)).toEqual(['price_too_high', '2'])
+
+  const open = { kind: 'tab', state: 'open', deposit: '100', spent: '11.01' }
+  const [{ channel }] = await json('channel', 'show', '--dir', alice)
+  expect(await json('channel', 'show', '--dir', alice)).toMatchObject([{ ...open, vendor: 'shop' }])
+  expect(await json('channel', 'show', channel.slice(0, 6), '--dir', alice)).toMatchObject(open)
+  expect(await json('vendor', 'sales', '--dir', shop)).toMatchObject([{ ...open, channel }])
+  expect(await json('channel', 'show', '--dir', shop, '--vendor', 'shop')).toMatchObject([{ ...open, channel }])
+  expect(await json('channel', 'close', '--alone', '--dir', alice)).toMatchObject({ code: 'refused' })
+  expect(await json('channel', 'close', '--dir', alice)).toMatchObject({ state: 'settled', paid: '12', returned: '88' })
+  for (const command of [
+    ['channel', 'show', '--dir', alice],
+    ['vendor', 'sales', '--dir', shop],
+  ])
+    await eventually(async () => expect((await run(...command, '--no-json')).output).toMatch(/ settled .* 12 /))
+})
+
+async function startProxy(folder: string, ...flags: string[]) {
+  const words = ['user', 'proxy', `${wall.url}/v1`, '--dir', folder, '--port', '0', '--tab', '100', ...flags]
+  const child = spawn(process.execPath, [programFile, ...words])
+  onTestFinished(() => void child.kill('SIGKILL'))
+  const ended = Promise.all([once(child, 'close'), text(child.stderr)]).then(([[exitCode], said]) => ({
+    exitCode,
+    said,
+  }))
+  const failed = ended.then(({ said }) => [JSON.stringify({ url: said })])
+  const [line] = await Promise.race([once(createInterface({ input: child.stdout }), 'line'), failed])
+  return { url: new URL(JSON.parse(line).url), stop: () => child.kill('SIGINT') && ended }
+}
+
+it('user proxy pays for a program that knows its secret, within its limits, and for no browser', {
+  timeout,
+}, async () => {
+  const bob = await newBuyer('bob')
+  const secretFile = path.join(world.net.dir, 'secret')
+  const { url, stop } = await startProxy(bob, '--max-price', '5', '--budget', '9', '--secret-file', secretFile)
+  const secret = fs.readFileSync(secretFile, 'utf8').trim()
+  expect([url.pathname, fs.statSync(secretFile).mode & 0o777]).toEqual([`/${secret}`, 0o600])
+  async function call(target, headers = {}) {
+    const [response] = await once(send({ host: url.hostname, port: url.port, path: target, headers }).end(), 'response')
+    return { status: response.statusCode, headers: response.headers, body: await text(response) }
+  }
+
+  seen.length = 0
+  const quote = `/${secret}/quote`
+  const strangers = [
+    ['/quote'],
+    [`/${secret}x/quote`],
+    [`/${secret}/%2e%2e/other`],
+    [quote, { host: `shop.example:${url.port}` }],
+    [quote, { origin: url.origin }],
+    [quote, { 'sec-fetch-site': 'none' }],
+  ]
+  for (const stranger of strangers) expect((await call(...stranger)).status, String(stranger)).toBe(403)
+  expect(seen).toEqual([])
+
+  const openai = new OpenAI({ baseURL: url.href, apiKey: 'key', defaultHeaders: { referer: url.href }, maxRetries: 0 })
+  const words = []
+  for await (const { choices } of await openai.chat.completions.create({ model: 'm', messages: [], stream: true }))
+    words.push(choices[0].delta.content)
+  expect([words, seen[0].headers.authorization]).toEqual([['one', 'two'], 'Bearer key'])
+  expect(await call(quote)).toMatchObject({ status: 200, body: 'a quote' })
+  expect(await call(`/${secret}/moved`)).toMatchObject({ status: 302, headers: { location: `${url}/quote?x` } })
+  const zipped = await call(`/${secret}/zipped`)
+  expect([zipped.body, zipped.headers['content-encoding']]).toEqual(['unzipped', undefined])
+  expect(JSON.stringify(seen.map(({ url, headers }) => [url, headers]))).not.toContain(secret)
+
+  for (let left = 3; left > 0; left--) expect((await call(`/${secret}/plain`)).status).toBe(200)
+  const refused = await call(`/${secret}/plain`)
+  expect([refused.status, JSON.parse(refused.body).error.code]).toEqual([402, 'over_budget'])
+  // A stream that reaches the budget must not look whole.
+  await expect(call(`/${secret}/feed`)).rejects.toThrow()
+
+  const { exitCode, said } = await stop()
+  expect(said).toContain('POST /v1/chat/completions: paid 1.5 to shop')
+  expect([exitCode, said.split('\n').at(-2)]).toEqual([0, 'shop gets 9'])
+})
+
+it.skipIf(!chromium)(`a page that knows the secret cannot use the proxy${chromiumNote}`, { timeout }, async () => {
+  const { url, stop } = await startProxy(await newBuyer('dave'), '--max-price', '5')
+  const browser = await Browser.open()
+  onTestFinished(() => browser.close())
+  await browser.goto(`${wall.url}/v1/page`)
+  await browser.read(`Promise.allSettled([
+    fetch('${url}/quote', { mode: 'no-cors' }),
+    fetch('${url}/quote', { method: 'POST', body: 'x' }),
+    new Promise(onerror => Object.assign(new Image(), { onerror, src: '${url}/quote?image' })),
+  ])`)
+  await browser.goto(`${url}/quote?link`)
+  const { said } = await stop()
+  expect(said.match(/never for a browser/g).length).toBeGreaterThanOrEqual(4)
+  expect(said).not.toContain('paid')
+})
+
+it('a vendor closes a tab, and reads its tabs while its till does not run', { timeout }, async () => {
+  const carol = await newBuyer('carol')
+  const flags = ['--dir', carol, '--max-price', '1', '--tab', '10', '-o', path.join(world.net.dir, 'body'), '--quiet']
+  await run('fetch', `${wall.url}/v1/quote`, ...flags)
+  const [{ channel }] = await json('vendor', 'sales', '--dir', shop, '--limit', '1')
+  expect(await json('channel', 'close', channel.slice(0, 8), '--dir', shop, '--vendor', 'shop')).toMatchObject({
+    channel,
+  })
+  const newest = async () => (await json('vendor', 'sales', '--dir', shop))[0]
+  await eventually(
+    async () => expect(await newest()).toMatchObject({ channel, state: 'settled', paid: '1' }),
+    60_000,
+    300,
+  )
+  const running = await newest()
+  await wall.stop()
+  expect(await newest()).toEqual(running)
+  for (const price of ['/a=upto:1/MiB', '/a=1/hour', '/a=upto:'])
+    expect(await json('vendor', 'paywall', ...paywallFlags('http://127.0.0.1:1', price))).toMatchObject({
+      code: 'usage',
+    })
+})
