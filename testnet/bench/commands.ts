@@ -58,6 +58,7 @@ export function addBenchCommand(program: Command): void {
     )
     .option('--no-denominations', 'of purchases: pay --price with tokens of the base value, for comparison')
     .option('--calls <n>', 'of paywall: paid calls over which to watch its memory', wholeNumber(100, 10_000_000))
+    .option('--tab-calls <n>', 'of paywall: the same for calls on a tab', wholeNumber(100, 10_000_000))
     .addOption(warmUpOption())
     .addOption(outOption())
     .addOption(new Option('--peer <name>', 'measure throughput in turns with another ledger').choices(['cometbft']))

@@ -1,6 +1,6 @@
 // Measures calls through `mupib vendor paywall`: paid against free ones, the size of a header, and memory under load.
+// load/tab-calls.ts adds the figures of tabs.
 import { once } from 'node:events'
-import { existsSync, readFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
@@ -19,7 +19,8 @@ import { encodeHeader, headerNames, readPaymentRequired, x402Version } from '../
 import { bankOperator } from '../network/accounts.ts'
 import type { NetworkFiles } from '../network/folders.ts'
 import { onScratchNetwork, type Progress } from '../network/network.ts'
-import { startPaywall } from './load/paywall-process.ts'
+import { ownMemory, startPaywall } from './load/paywall-process.ts'
+import { benchDownload, benchTabCalls, serveDownload, succeed, tabLimits } from './load/tab-calls.ts'
 import { type BenchOptions, type BenchRow, latencyRows } from './row.ts'
 
 /** As in `bench purchases`. */
@@ -46,16 +47,10 @@ async function openBuyer(files: NetworkFiles, name: string): Promise<Buyer> {
   return { core, wallet, pay: wallet.fetch({ maxPrice: tokensPerCall, topUp }) }
 }
 
-/** Reads a response to its end. Throws `refused` unless it is a success. */
-async function succeed(call: Promise<Response>): Promise<void> {
-  const response = await call
-  const body = await response.text()
-  if (!response.ok) throw new MupibError('refused', `a call ended with ${response.status}: ${body}`)
-}
-
-/** Makes a free call, a paid call and a purchase at a till in turns, one at a time. Withdrawals are not timed. */
+/** Makes a free call, a paid call, a purchase at a till and a call on a tab in turns, one at a time. Withdrawals are not timed. */
 async function compare({ core, wallet, pay }: Buyer, url: string, options: BenchOptions, signal: AbortSignal) {
   const price = BigInt(tokensPerCall)
+  const payOnTab = wallet.fetch(tabLimits)
   const kinds = {
     'free call': () => succeed(pay(`${url}/free`)),
     'paid call': () => succeed(pay(`${url}/paid`)),
@@ -63,6 +58,7 @@ async function compare({ core, wallet, pay }: Buyer, url: string, options: Bench
       const { entry } = await core.pay({ vendor: 'vendor-1', item: 'product', price })
       if (entry.state !== 'delivered') throw new MupibError('refused', `a purchase ended as ${entry.state}`)
     },
+    'call on a tab': () => succeed(payOnTab(`${url}/tab`)),
   }
   const series = Object.entries(kinds).map(([name, run]) => ({ name, run, times: [] as number[] }))
   const from = performance.now() + options.warmUp * 1_000
@@ -100,12 +96,6 @@ async function headerRow({ core, wallet }: Buyer, url: string): Promise<BenchRow
     value: encodeHeader(signature).length,
     unit: 'bytes',
   }
-}
-
-/** Returns a process's resident memory in MiB, without the files of its store that the system has mapped; NaN without /proc. */
-function ownMemory(pid: number): number {
-  const file = `/proc/${pid}/status`
-  return existsSync(file) ? Number(/^RssAnon:\s*(\d+)/m.exec(readFileSync(file, 'utf8'))?.[1]) / 1024 : Number.NaN
 }
 
 /** Has all buyers make paid calls as fast as they are answered, and looks at the paywall's memory now and then. */
@@ -148,15 +138,20 @@ async function load(
 export function benchPaywall(options: BenchOptions, progress: Progress, signal: AbortSignal): Promise<BenchRow[]> {
   return onScratchNetwork({ validators: options.validators, vendors: 1 }, progress, signal, async ({ files }) => {
     const body = JSON.stringify({ text: 'x'.repeat(1_000) })
-    const upstream = createServer((_, response) => response.end(body)).listen(0, '127.0.0.1')
+    const upstream = createServer(({ url }, response) =>
+      url === '/file' ? serveDownload(response) : response.end(body),
+    ).listen(0, '127.0.0.1')
     const closers: (() => unknown)[] = [() => upstream.close().closeAllConnections()]
     try {
       await once(upstream, 'listening')
       const { folder } = await createVendor({ dir: files.dir, json: false, advise: String, progress }, 'shop')
-      const prices = [`/paid=${tokensPerCall}`, '/cheap/*=1', `/dear=${tokensInHeader}`].flatMap(price => [
-        '--price',
-        price,
-      ])
+      const prices = [
+        `/paid=${tokensPerCall}`,
+        '/cheap/*=1',
+        `/dear=${tokensInHeader}`,
+        '/tab=10000micro',
+        '/file=1/MiB',
+      ].flatMap(price => ['--price', price])
       const behind = `http://127.0.0.1:${(upstream.address() as AddressInfo).port}`
       const { url, process, stop } = await startPaywall([
         '--dir',
@@ -174,7 +169,11 @@ export function benchPaywall(options: BenchOptions, progress: Progress, signal: 
       const header = await headerRow(all[0]!, `${url}/dear`)
       progress(`free calls, paid calls and purchases in turns for ${options.seconds} s`)
       const compared = await compare(all[0]!, url, options, signal)
-      return [...compared, header, ...(await load(all, url, process.pid!, options, progress, signal))]
+      const loaded = await load(all, url, process.pid!, options, progress, signal)
+      const download = await benchDownload(all[0]!.wallet, `${url}/file`, process.pid!, progress, signal)
+      const seller = await createVendor({ dir: files.dir, json: false, advise: String, progress }, 'library')
+      const onTabs = await benchTabCalls(seller.folder, all[1]!.wallet, options, progress, signal)
+      return [...compared, header, ...loaded, ...download, ...onTabs]
     } finally {
       await shutDown(...closers.reverse())
     }

@@ -18,6 +18,8 @@ export interface BenchOptions {
   readonly denominations?: boolean
   /** How many paid calls `paywall` makes under load, in place of its seconds. */
   readonly calls?: number
+  /** The same for its calls on a tab. */
+  readonly tabCalls?: number
   /** Makes `sync` compare a restore with block sync, on a history of so many tokens. */
   readonly tokens?: number
 }

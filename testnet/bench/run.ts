@@ -46,6 +46,7 @@ const ignoring: Readonly<Record<keyof BenchOptions, readonly string[]>> = {
   price: benchNames.filter(name => name !== 'purchases'),
   denominations: benchNames.filter(name => name !== 'purchases'),
   calls: benchNames.filter(name => name !== 'paywall'),
+  tabCalls: benchNames.filter(name => name !== 'paywall'),
   warmUp: ['cometbft', 'idle', 'engines', 'sync-live', 'sizes', 'console', 'locks', 'claims', 'crypto'],
 }
 
@@ -53,7 +54,11 @@ const ignoring: Readonly<Record<keyof BenchOptions, readonly string[]>> = {
 export function checkGiven(name: string, isGiven: (option: string) => boolean): void {
   for (const [option, names] of Object.entries(ignoring))
     if (isGiven(option) && names.includes(name))
-      throw new MupibError('usage', `--${option.replace('U', '-u')} has no effect on ${name}`, { hint: 'leave it out' })
+      throw new MupibError(
+        'usage',
+        `--${option.replace(/[A-Z]/, letter => `-${letter.toLowerCase()}`)} has no effect on ${name}`,
+        { hint: 'leave it out' },
+      )
 }
 
 /** Runs one benchmark, or most of them one after the other. Throws `usage` if none has the name, or one needs more validators. */

@@ -1,6 +1,7 @@
 // `mupib vendor paywall` as a process of its own, which ends with this one.
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
+import { existsSync, readFileSync } from 'node:fs'
 import { createInterface } from 'node:readline'
 import { MupibError } from '../../../proto/errors.ts'
 import { programFile } from '../../network/process-table.ts'
@@ -37,4 +38,10 @@ export async function startPaywall(options: readonly string[]): Promise<PaywallP
     return ended
   }
   return { url, process: child, stop }
+}
+
+/** Returns a process's resident memory in MiB, without the files of its store that the system has mapped; NaN without /proc. */
+export function ownMemory(pid: number): number {
+  const file = `/proc/${pid}/status`
+  return existsSync(file) ? Number(/^RssAnon:\s*(\d+)/m.exec(readFileSync(file, 'utf8'))?.[1]) / 1024 : Number.NaN
 }
