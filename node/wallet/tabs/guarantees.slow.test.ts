@@ -13,6 +13,7 @@ import { keepCopy, restoreCopy, wipe } from '../../testing/parties/homes.ts'
 import type { PartyWorld } from '../../testing/parties/party-world.ts'
 import { eventually, until } from '../../testing/waiting.ts'
 import { draftChannel } from '../channels/draft.ts'
+import { skipTime } from '../http/testing/market.ts'
 import { Bar, startWorld } from './testing/bar.ts'
 
 let world: PartyWorld
@@ -404,5 +405,19 @@ describe('a dishonest seller', () => {
     const pay = bar.fetch({ budget: { amount: 10, per: 'day' } })
     for (let round = 0; round < 3; round++) await pay('/a').then(() => bar.wallet.closeTabs())
     await expect(pay('/a')).rejects.toMatchObject({ code: 'over_budget' })
+  })
+
+  // Last, because the ledger keeps the time that it has seen.
+  it('TB5: is found out before its next tab by a wallet that runs only now and then', async () => {
+    const bar = await Bar.start(world, { '/*': '1micro' })
+    await bar.fetch()('/a')
+    await bar.restartBuyer()
+    const tab = await bar.sellerTab()
+    tab.books.spent = tab.books.credit
+    await tab.close()
+    await eventually(() => expect(bar.money()).toEqual({ vendor: 2n, buyerLacks: 2n }), 10_000)
+    skipTime(3 * 3_600_000)
+    await expect(bar.fetch()('/a')).rejects.toMatchObject({ code: 'blocked' })
+    expect(await buyerTabs(bar)).toMatchObject([{ state: 'settled' }])
   })
 })

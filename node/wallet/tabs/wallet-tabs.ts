@@ -203,8 +203,8 @@ export class WalletTabs {
     return [...this.#tabs].filter(({ terms }) => Date.now() <= terms.expiry + terms.windowMs)
   }
 
-  #tabsAt({ origin, publicKey }: Quote): BuyerTab[] {
-    return this.#counted().filter(tab => tab.origin === origin && bytesEqual(tab.terms.vendor, publicKey))
+  #tabsAt({ origin, publicKey }: Quote, among = this.#counted()): BuyerTab[] {
+    return among.filter(tab => tab.origin === origin && bytesEqual(tab.terms.vendor, publicKey))
   }
 
   #isOver(tab: BuyerTab): boolean {
@@ -218,10 +218,11 @@ export class WalletTabs {
    */
   async #makeRoom(quote: Quote, limits: TabLimits, since: number): Promise<boolean> {
     const own = this.#tabsAt(quote)
-    const due = own.filter(tab => this.#isDue(tab))
+    // Old tabs too. A wallet that runs only now and then would otherwise never see what the seller has claimed of them.
+    const due = this.#tabsAt(quote, [...this.#tabs]).filter(tab => this.#isDue(tab))
     const failures = await Promise.all(due.map(tab => this.#failureOf(tab, since) ?? this.#tryToClose(tab)))
     if (failures.includes(undefined)) return true
-    const ended = due.findIndex(tab => tab.endedBy === 'seller')
+    const ended = due.findIndex(tab => tab.endedBy === 'seller' && own.includes(tab))
     if (ended >= 0) throw failures[ended]
     const isBusy = own.some(tab => tab.calls.size > 0 && (tab.isReady || tab.endedBy))
     const earlier = this.#failureOf(sellerKey(quote), isBusy ? undefined : since)
