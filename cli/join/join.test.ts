@@ -3,6 +3,7 @@ import { expect, it, onTestFinished, vi } from 'vitest'
 import { askingAt } from '../../node/common/party/renewal.ts'
 import { readIdentity } from '../../node/common/runtime/network-files.ts'
 import { openLevelDatabase } from '../../node/common/storage/level-database.ts'
+import { sellerOf } from '../../node/paywall/seller.ts'
 import { openAccount, revoke } from '../../node/testing/parties/bank.ts'
 import { rowsOf } from '../../node/testing/storage/database-suite.ts'
 import { until } from '../../node/testing/waiting.ts'
@@ -258,6 +259,7 @@ it('wallets and running tills fetch their renewal, also after the expiry, but no
   await until(() => stored() !== before)
   const { http } = readJson(file('shop/run.json'))
   expect((await (await fetch(`${http}/offer`)).json()).certificate).toBe(stored())
+  expect(sellerOf(till).vendorTerms.certificate).toBe(stored())
   expect(await attempt(file('shop'), 'vendor', 'sales')).toEqual([])
   expect(toHex(readIdentity(file('shop/key.json')).key.publicKey)).toBe(shop.publicKey)
   await until(() => world.bank.endingCertificates.latest().user === 0)

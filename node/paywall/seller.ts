@@ -46,8 +46,6 @@ export class Seller {
   /** The largest token that the vendor's bank issues; undefined while the bank has not answered. */
   tokenValueMax: bigint | undefined
   readonly tabs: CallSupport['tabs']
-  /** What the terms of all calls share. */
-  readonly vendorTerms: Pick<Terms, 'vendor' | 'certificate' | 'auditors'>
   /** The longest life of a payment in this network. */
   readonly timeoutSecondsMax: number
 
@@ -56,9 +54,13 @@ export class Seller {
     this.calls = new Calls(till, warn)
     this.tabs = till.tabs
     this.warn = warn
-    const { name, certificate, own, genesis } = till.home
-    this.vendorTerms = { vendor: name, certificate: certificateToText(certificate), auditors: own.auditors }
-    this.timeoutSecondsMax = Math.max(1, Math.floor(genesis.timing.paymentMs / 1_000))
+    this.timeoutSecondsMax = Math.max(1, Math.floor(till.home.genesis.timing.paymentMs / 1_000))
+  }
+
+  /** What the terms of all calls share. The certificate changes when the till fetches its renewal. */
+  get vendorTerms(): Pick<Terms, 'vendor' | 'certificate' | 'auditors'> {
+    const { name, certificate, own } = this.home
+    return { vendor: name, certificate: certificateToText(certificate), auditors: own.auditors }
   }
 
   /** Returns a price in minor units. Throws `bad_input` if it is none, or if no payment of it fits into a header. */
