@@ -7,6 +7,10 @@ import * as path from 'node:path'
 import { createInterface } from 'node:readline'
 import { text } from 'node:stream/consumers'
 import { gzipSync } from 'node:zlib'
+import { Client } from '@modelcontextprotocol/sdk/client/index.js'
+import { StreamableHTTPClientTransport } from '@modelcontextprotocol/sdk/client/streamableHttp.js'
+import { McpServer } from '@modelcontextprotocol/sdk/server/mcp.js'
+import { StreamableHTTPServerTransport } from '@modelcontextprotocol/sdk/server/streamableHttp.js'
 import OpenAI from 'openai'
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest'
 import { Browser, chromium, chromiumNote } from '../cli/testing/browser.ts'
@@ -26,9 +30,21 @@ let wall: PaywallProcess
 /** The requests that have reached the upstream. */
 const seen = []
 
+async function serveTools(request, response) {
+  const tools = new McpServer({ name: 'shop', version: '1' })
+  tools.registerTool('time', {}, () => {
+    response.setHeader('mupib-charge', '1')
+    return { content: [{ type: 'text', text: 'noon' }] }
+  })
+  const transport = new StreamableHTTPServerTransport({ enableJsonResponse: true })
+  await tools.connect(transport)
+  await transport.handleRequest(request, response)
+}
+
 function upstream(request, response) {
   seen.push(request)
   const name = request.url.split(/[/?]/)[2]
+  if (name === 'mcp') return request.method === 'POST' ? serveTools(request, response) : response.writeHead(405).end()
   if (name === 'file') return response.end(Buffer.alloc(3 * MiB))
   if (name === 'feed') return response.end('a line\n'.repeat(250))
   if (name === 'moved') return response.writeHead(302, { location: '/v1/quote?x' }).end()
@@ -61,6 +77,7 @@ beforeAll(async () => {
   const prices = [
     '/v1/quote=10000micro',
     '/v1/plain=2',
+    'POST /v1/mcp=upto:5',
     'POST /v1/chat/*=upto:5',
     '/v1/feed=10000micro/event',
     '/v1/file=1/MiB',
@@ -193,6 +210,16 @@ it.skipIf(!chromium)(`a page that knows the secret cannot use the proxy${chromiu
   const { said } = await stop()
   expect(said.match(/never for a browser/g).length).toBeGreaterThanOrEqual(4)
   expect(said).not.toContain('paid')
+})
+
+it('an MCP client that knows only a URL pays for its tool calls through both proxies', { timeout }, async () => {
+  const { url, stop } = await startProxy(await newBuyer('erin'), '--max-price', '5')
+  const agent = new Client({ name: 'agent', version: '1' })
+  await agent.connect(new StreamableHTTPClientTransport(new URL(`${url}/mcp`)))
+  const results = await Promise.all([1, 2, 3].map(() => agent.callTool({ name: 'time' })))
+  expect(results.map(({ content }) => content[0].text)).toEqual(['noon', 'noon', 'noon'])
+  await agent.close()
+  expect((await stop()).said).toContain('shop gets 3\n')
 })
 
 it('a vendor closes a tab, and reads its tabs while its till does not run', { timeout }, async () => {

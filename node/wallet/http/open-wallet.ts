@@ -105,11 +105,8 @@ function readAmount({ home }: WalletCore, name: string, value: unknown): bigint 
   }
 }
 
-/**
- * Throws `usage`, `bad_input`. A misspelt limit is refused, because the wallet would otherwise pay without it.
- * @internal
- */
-export function readLimits(core: WalletCore, limits: SpendingLimits | undefined): CallLimits {
+/** Throws `usage`, `bad_input`. A misspelt limit is refused, because the wallet would otherwise pay without it. */
+function readLimits(core: WalletCore, limits: SpendingLimits | undefined): CallLimits {
   const { maxPrice, budget, topUp, ...rest } = limits ?? {}
   const unknown = Object.keys(rest).find(name => name !== 'allowPlainHttp')
   if (unknown !== undefined)
