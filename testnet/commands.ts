@@ -161,6 +161,17 @@ function addUpAndDown(testnet: Command): void {
     })
 }
 
+function addShop(testnet: Command): void {
+  testnet
+    .command('shop')
+    .description('show how a person pays in the browser: a news site and a wallet with play money, until Ctrl-C')
+    .option('--validators <n>', 'how many validators', wholeNumber(1), 1)
+    .examples('mupib testnet shop', 'mupib testnet shop --validators 4')
+    .does(async (output, { validators }: { readonly validators: number }) =>
+      (await import('./shop/shop.ts')).runShop(output, validators),
+    )
+}
+
 function addFaults(testnet: Command): void {
   const faults: readonly (readonly [string, string, string, (actor: Actor) => unknown])[] = [
     ['kill', 'end a process at once (kill -9)', 'dead', killActor],
@@ -185,6 +196,7 @@ function addFaults(testnet: Command): void {
 export function addTestnetCommands(program: Command): void {
   const testnet = program.command('testnet').description('local networks: start, watch, break, replay purchases')
   addUpAndDown(testnet)
+  addShop(testnet)
   addStatusCommands(testnet)
   addValidatorCommands(testnet)
   addFaults(testnet)

@@ -27,7 +27,7 @@ export const chromiumFlags: readonly string[] = [
   '--disable-background-networking',
   '--disable-component-update',
   '--disable-sync',
-  '--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1',
+  '--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE localhost',
 ]
 
 type Json = Record<string, unknown>
@@ -40,19 +40,16 @@ interface Message {
   readonly error?: { readonly message: string }
 }
 
-/** One page, with its requests and complaints. */
-export class Browser {
-  /** Errors and warnings from the console, scripts and the content policy. */
+/** One process of Chromium, with a profile of its own. */
+class Chromium {
   readonly complaints: string[] = []
-  /** Requested addresses. */
   readonly requests: string[] = []
   readonly #process: ChildProcess
   readonly #folder: string
   readonly #waiting = new Map<number, { resolve(result: Json): void; reject(error: Error): void }>()
-  #session: unknown
   #sent = 0
 
-  private constructor() {
+  constructor() {
     this.#folder = fs.mkdtempSync(path.join(os.tmpdir(), 'mupib-browser-'))
     this.#process = spawn(chromium!, ['--remote-debugging-pipe', ...chromiumFlags, `--user-data-dir=${this.#folder}`], {
       stdio: ['ignore', 'ignore', 'ignore', 'pipe', 'pipe'],
@@ -66,36 +63,92 @@ export class Browser {
     })
   }
 
-  static async open(width = 1_280): Promise<Browser> {
-    const browser = new Browser()
-    const { targetId } = await browser.#call('Target.createTarget', { url: 'about:blank' })
-    const { sessionId } = await browser.#call('Target.attachToTarget', { targetId, flatten: true })
-    browser.#session = sessionId
-    for (const domain of ['Page', 'Runtime', 'Network', 'Log']) await browser.#call(`${domain}.enable`)
-    const metrics = { width, height: 900, deviceScaleFactor: 1, mobile: false }
-    await browser.#call('Emulation.setDeviceMetricsOverride', metrics)
-    return browser
-  }
-
   async close(): Promise<void> {
     const ended = new Promise(resolve => this.#process.once('exit', resolve))
     // if Chromium were killed, its helpers would still write into the folder
-    this.#session = undefined
-    await this.#call('Browser.close')
+    await this.call('Browser.close')
     await ended
     fs.rmSync(this.#folder, { recursive: true, force: true, maxRetries: 5 })
   }
 
+  call(method: string, params: Json = {}, sessionId?: unknown): Promise<Json> {
+    const id = ++this.#sent
+    const input = this.#process.stdio[3] as Writable
+    return new Promise((resolve, reject) => {
+      this.#waiting.set(id, { resolve, reject })
+      input.write(`${JSON.stringify({ id, method, params, sessionId })}\0`)
+    })
+  }
+
+  #hear({ id, method, params = {}, result = {}, error }: Message): void {
+    if (id !== undefined) {
+      const waiting = this.#waiting.get(id)
+      this.#waiting.delete(id)
+      if (error) waiting?.reject(new Error(error.message))
+      else waiting?.resolve(result)
+    }
+    if (method === 'Network.requestWillBeSent') this.requests.push((params.request as { url: string }).url)
+    if (method === 'Runtime.exceptionThrown') this.complaints.push(JSON.stringify(params.exceptionDetails))
+    if (method === 'Runtime.consoleAPICalled') this.complaints.push(JSON.stringify(params.args))
+    if (method === 'Log.entryAdded') this.complaints.push((params.entry as { text: string }).text)
+  }
+}
+
+/** One tab, with the requests and complaints of all tabs of its browser. */
+export class Browser {
+  /** Errors and warnings from the console, scripts and the content policy. */
+  readonly complaints: string[]
+  /** Requested addresses. */
+  readonly requests: string[]
+  readonly #chromium: Chromium
+  readonly #targetId: unknown
+  readonly #session: unknown
+
+  private constructor(chromium: Chromium, targetId: unknown, session: unknown) {
+    this.#chromium = chromium
+    this.#targetId = targetId
+    this.#session = session
+    this.complaints = chromium.complaints
+    this.requests = chromium.requests
+  }
+
+  static open(width = 1_280): Promise<Browser> {
+    return Browser.#openTab(new Chromium(), width)
+  }
+
+  /** Opens another tab in a window of its own, so that both are visible. */
+  openTab(width = 1_280): Promise<Browser> {
+    return Browser.#openTab(this.#chromium, width, { newWindow: true })
+  }
+
+  static async #openTab(chromium: Chromium, width: number, options: Json = {}): Promise<Browser> {
+    const { targetId } = await chromium.call('Target.createTarget', { url: 'about:blank', ...options })
+    const { sessionId } = await chromium.call('Target.attachToTarget', { targetId, flatten: true })
+    const tab = new Browser(chromium, targetId, sessionId)
+    for (const domain of ['Page', 'Runtime', 'Network', 'Log']) await tab.call(`${domain}.enable`)
+    await tab.call('Emulation.setDeviceMetricsOverride', { width, height: 900, deviceScaleFactor: 1, mobile: false })
+    return tab
+  }
+
+  async closeTab(): Promise<void> {
+    await this.#chromium.call('Target.closeTarget', { targetId: this.#targetId })
+  }
+
+  /** Ends the browser with all its tabs. */
+  close(): Promise<void> {
+    return this.#chromium.close()
+  }
+
   async goto(url: string): Promise<void> {
     // an address that differs only after # would not be loaded again
-    await this.#call('Page.navigate', { url: 'about:blank' })
-    await this.#call('Page.navigate', { url })
+    await this.call('Page.navigate', { url: 'about:blank' })
+    await this.call('Page.navigate', { url })
   }
 
   /** Returns an expression's value in the page, after awaiting it. */
   async read<T>(expression: string): Promise<T> {
     const asked = { expression, awaitPromise: true, returnByValue: true, userGesture: true }
-    const { result, exceptionDetails } = await this.#call('Runtime.evaluate', asked)
+    const { result, exceptionDetails } = await this.call('Runtime.evaluate', asked)
     if (exceptionDetails) throw new Error(`${expression}: ${JSON.stringify(exceptionDetails)}`)
     return (result as { value: T }).value
   }
@@ -116,26 +169,8 @@ export class Browser {
     throw new Error(`not within ${limitMs} ms: ${expression}; the page says: ${shown}; ${this.complaints.join('; ')}`)
   }
 
-  #call(method: string, params: Json = {}): Promise<Json> {
-    const id = ++this.#sent
-    const input = this.#process.stdio[3] as Writable
-    return new Promise((resolve, reject) => {
-      this.#waiting.set(id, { resolve, reject })
-      const session = this.#session === undefined ? {} : { sessionId: this.#session }
-      input.write(`${JSON.stringify({ id, method, params, ...session })}\0`)
-    })
-  }
-
-  #hear({ id, method, params = {}, result = {}, error }: Message): void {
-    if (id !== undefined) {
-      const waiting = this.#waiting.get(id)
-      this.#waiting.delete(id)
-      if (error) waiting?.reject(new Error(error.message))
-      else waiting?.resolve(result)
-    }
-    if (method === 'Network.requestWillBeSent') this.requests.push((params.request as { url: string }).url)
-    if (method === 'Runtime.exceptionThrown') this.complaints.push(JSON.stringify(params.exceptionDetails))
-    if (method === 'Runtime.consoleAPICalled') this.complaints.push(JSON.stringify(params.args))
-    if (method === 'Log.entryAdded') this.complaints.push((params.entry as { text: string }).text)
+  /** Sends this tab a command of the DevTools Protocol. */
+  call(method: string, params: Json = {}): Promise<Json> {
+    return this.#chromium.call(method, params, this.#session)
   }
 }

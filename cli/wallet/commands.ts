@@ -16,6 +16,7 @@ import { timeIn } from '../terminal/durations.ts'
 import { type Output, pairs } from '../terminal/output.ts'
 import { newFile } from '../terminal/output-paths.ts'
 import { type Command, wholeNumber } from '../terminal/program.ts'
+import { addPage } from './page-command.ts'
 import type { WalletViews } from './views.ts'
 
 // loaded only when a command runs, so that `mupib --help` is quick
@@ -78,6 +79,7 @@ export function addUserCommands(program: Command): void {
   addRecover(user)
   addReading(user)
   addBackup(user)
+  addPage(user)
 }
 
 type CreateOptions = Partial<WalletSettings> & { readonly network?: string }

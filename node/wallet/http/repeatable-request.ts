@@ -51,7 +51,11 @@ export class RepeatableRequest {
   readonly #body: Uint8Array
   readonly #init: RequestInit & { readonly method: string; readonly headers: Headers }
 
-  private constructor(request: Request, body: Buffer | null, { idempotencyKey, ...init }: PaidRequestInit) {
+  private constructor(
+    request: Request,
+    body: Buffer<ArrayBuffer> | null,
+    { idempotencyKey, ...init }: PaidRequestInit,
+  ) {
     const { url, method, headers, redirect } = request
     this.idempotencyKey = idempotencyKey
     if (body && init.body instanceof FormData) fixBoundary(headers, body)

@@ -1,0 +1,59 @@
+// Which payments need no click. An allowance is for one site and one vendor, because any site can show any vendor's
+// certificate. Each site has a daily budget of its own, so no site can use up another's.
+import type { WalletCore } from '../../../node/wallet/wallet.ts'
+import type { Session } from './session.ts'
+import { settings } from './settings.ts'
+import { type Allowance, type PageStore, withStore } from './store.ts'
+
+const dayMs = 86_400_000
+
+/** Browsers delete the data of a site that only redirects, and that nobody has clicked on for a week or more. */
+const confirmedMs = 3 * dayMs
+
+type Seller = Pick<Allowance, 'site' | 'vendor'>
+
+/** What the wallet withdraws when it runs out, in minor units. */
+export const topUpOf = (wallet: WalletCore): bigint => BigInt(settings.topUp ?? 100n * wallet.tokenValue)
+
+export const dailyBudgetOf = (wallet: WalletCore): bigint => topUpOf(wallet) / 2n
+
+/** Returns whether a price is small enough for an allowance. */
+export const isSmall = (wallet: WalletCore, price: bigint): boolean => 2n * price <= dailyBudgetOf(wallet)
+
+const isFor =
+  ({ site, vendor }: Seller) =>
+  (allowance: Allowance): boolean =>
+    allowance.site === site && allowance.vendor === vendor
+
+export const allowanceOf = (store: PageStore, seller: Seller): Allowance | undefined =>
+  store.records.allowances?.find(isFor(seller))
+
+/** Grants an allowance, or without `maxPrice` ends it. */
+export function setAllowance(store: PageStore, seller: Seller, maxPrice?: bigint): Promise<void> {
+  const { site, vendor } = seller
+  const others = (store.records.allowances ?? []).filter(allowance => !isFor(seller)(allowance))
+  const granted = maxPrice === undefined ? [] : [{ site, vendor, maxPrice, confirmedAt: Date.now() }]
+  return store.keep({ allowances: [...granted, ...others] })
+}
+
+export const endAllowance = (seller: Seller): Promise<void> => withStore(store => setAllowance(store, seller))
+
+/** Returns what a site has got in the last day, with or without a click. Payments count until the auditor rejects them. */
+export async function spentAt({ state }: WalletCore, site: string): Promise<bigint> {
+  let spent = 0n
+  for await (const entry of state.store.newest(Number.POSITIVE_INFINITY)) {
+    if (entry.kind !== 'payment') continue
+    if (entry.time < Date.now() - dayMs) break
+    if (entry.vendor.url === site && entry.state !== 'declined') spent += entry.payment.details.price
+  }
+  return spent
+}
+
+export async function isAllowed({ wallet, store }: Session, seller: Seller, price: bigint): Promise<boolean> {
+  const allowance = allowanceOf(store, seller)
+  if (!allowance || price > allowance.maxPrice || Date.now() > allowance.confirmedAt + confirmedMs) return false
+  // An old copy has forgotten what was spent, and may have an allowance that the reader has ended.
+  const restoredAt = wallet.restoration?.restoredAt ?? 0
+  if (Date.now() < restoredAt + dayMs || allowance.confirmedAt <= restoredAt) return false
+  return (await spentAt(wallet, seller.site)) + price <= dailyBudgetOf(wallet)
+}

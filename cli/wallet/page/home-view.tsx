@@ -1,0 +1,163 @@
+// The wallet's own page: balance, allowances and purchases.
+import type { JSX } from 'preact'
+import { useState } from 'preact/hooks'
+import { endAllowance } from './allowances.ts'
+import { transferDetails } from './joining.ts'
+import { type Overview, readOverview, returnTokens } from './overview.ts'
+import { Facts, Problem, Title, Transfer, useRepeat, useWork, Waiting, type Work } from './parts.tsx'
+import { settings } from './settings.ts'
+
+interface Shown {
+  readonly overview: Overview
+  readonly work: Work<Overview>
+}
+
+const recoverAgainMs = 5_000
+
+const dayOf = (time: number): string => new Date(time).toLocaleDateString('en-GB', { dateStyle: 'long' })
+const timeOf = (time: number): string =>
+  new Date(time).toLocaleString('en-GB', { dateStyle: 'medium', timeStyle: 'short' })
+
+function Balance({ overview, work }: Shown): JSX.Element {
+  const {
+    inAccount = 'your bank does not answer',
+    inBrowser,
+    waiting,
+    probablySpent,
+    expiry,
+    topUp,
+    isChecking,
+  } = overview
+  return (
+    <>
+      <Facts
+        of={{
+          'In your account': inAccount,
+          'In this browser': inBrowser,
+          'Being checked': waiting,
+          'Probably spent': probablySpent,
+        }}
+      />
+      {isChecking && (
+        <p class="notice">
+          This browser has gone back to older data. Your wallet is finding out how much of that money is left, which
+          takes some minutes. You can pay meanwhile.
+        </p>
+      )}
+      <p class="muted">
+        When this browser runs out, it takes {topUp} from your account.
+        {expiry !== undefined &&
+          ` What it holds expires from ${dayOf(expiry)} on, so move it back if you take a break.`}
+      </p>
+      {expiry !== undefined && (
+        <button type="button" onClick={() => work.run(returnTokens)}>
+          Move {inBrowser} back to the account
+        </button>
+      )}
+    </>
+  )
+}
+
+function Allowances({ overview: { allowances }, work }: Shown): JSX.Element {
+  return (
+    <section>
+      <h2>Sites that need not ask</h2>
+      {allowances.length === 0 && <p class="muted">None. You can allow a site when you pay there.</p>}
+      <ul>
+        {allowances.map(allowance => {
+          const { host } = new URL(allowance.site)
+          const end = (): void => work.run(() => endAllowance(allowance).then(readOverview))
+          return (
+            <li key={`${allowance.site} ${allowance.vendor}`}>
+              <span>
+                {host}
+                <small>
+                  {allowance.vendor}: {allowance.limits}
+                </small>
+              </span>
+              <button type="button" aria-label={`Remove ${host}`} onClick={end}>
+                Remove
+              </button>
+            </li>
+          )
+        })}
+      </ul>
+    </section>
+  )
+}
+
+function Purchases({ overview: { purchases } }: Pick<Shown, 'overview'>): JSX.Element {
+  return (
+    <section>
+      <h2>Purchases</h2>
+      {purchases.length === 0 && <p class="muted">None yet.</p>}
+      <ul>
+        {purchases.map(({ time, page, vendor, price, note }) => (
+          <li key={time}>
+            <span>
+              {page}
+              <small>
+                {vendor}, {timeOf(time)}
+              </small>
+            </span>
+            <span class="price">
+              {price}
+              <small>{note}</small>
+            </span>
+          </li>
+        ))}
+      </ul>
+    </section>
+  )
+}
+
+function PayingIn(): JSX.Element {
+  const { result, failure, isBusy } = useWork(transferDetails)
+  if (failure) return <Problem error={failure.error} />
+  if (isBusy) return <Waiting>Asking your bank…</Waiting>
+  return result ? <Transfer order={result} /> : <p>Your bank takes no transfers. Ask it how to pay in.</p>
+}
+
+function Advice({ overview: { name } }: Pick<Shown, 'overview'>): JSX.Element {
+  const [isPayingIn, setPayingIn] = useState(false)
+  return (
+    <section>
+      <h2>If this browser is cleared</h2>
+      <p>
+        Clearing its data deletes this wallet, and some browsers do that by themselves after a week without a visit. You
+        then lose your list of purchases, and cannot spend the money in this browser. Your account keeps its money.
+      </p>
+      <p>
+        To get the account back, open this page, choose “I have lost my wallet”, and enter your account's name. Write it
+        down now: <strong class="name">{name}</strong>
+      </p>
+      {!settings.playMoney && (
+        <details onToggle={event => setPayingIn(event.currentTarget.open)}>
+          <summary>Add money to your account</summary>
+          {isPayingIn && <PayingIn />}
+        </details>
+      )}
+    </section>
+  )
+}
+
+export function HomeView(): JSX.Element {
+  const work = useWork(readOverview)
+  const { result: overview, failure, isBusy } = work
+  useRepeat(work, readOverview, overview?.isUnfinished === true, recoverAgainMs)
+  return (
+    <>
+      <Title>Your wallet</Title>
+      {failure && <Problem error={failure.error} retry={() => work.run(readOverview)} />}
+      {!overview && isBusy && <Waiting>One moment…</Waiting>}
+      {overview && (
+        <div aria-busy={isBusy}>
+          <Balance overview={overview} work={work} />
+          <Allowances overview={overview} work={work} />
+          <Purchases overview={overview} />
+          <Advice overview={overview} />
+        </div>
+      )}
+    </>
+  )
+}

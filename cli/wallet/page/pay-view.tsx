@@ -1,0 +1,111 @@
+// Asks whether to pay for a page, and sends the reader back to it.
+import type { JSX } from 'preact'
+import { useEffect, useState } from 'preact/hooks'
+import { Facts, Problem, Title, useWork, Waiting } from './parts.tsx'
+import { beginPurchase, confirmPurchase, pageIn, type Question, type Step } from './purchase.ts'
+
+const warnings: Record<NonNullable<Question['warning']>, string> = {
+  pass_ended: 'You have bought this page before, and that time has run out.',
+  pass_refused:
+    'You have paid for this page already, but the site does not open it. Ask the seller before you pay again.',
+  old_copy:
+    'This browser has gone back to older data, so your wallet cannot tell whether you have bought this page before.',
+}
+
+/** For how long the question must have been in view before a click counts, in milliseconds. */
+const armingMs = 600
+
+/** A site could otherwise bring the question under the pointer between the two halves of a double click. */
+function useArming(): boolean {
+  const [isArmed, setArmed] = useState(false)
+  useEffect(() => {
+    let timer: NodeJS.Timeout | undefined
+    const restart = (): void => {
+      setArmed(false)
+      clearTimeout(timer)
+      if (!document.hidden) timer = setTimeout(() => setArmed(true), armingMs)
+    }
+    const ended = new AbortController()
+    for (const event of ['visibilitychange', 'focus']) addEventListener(event, restart, { signal: ended.signal })
+    restart()
+    return () => ended.abort()
+  }, [])
+  return isArmed
+}
+
+function durationText(seconds: number): string {
+  const units = [
+    ['day', 86_400],
+    ['hour', 3_600],
+    ['minute', 60],
+    ['second', 1],
+  ] as const
+  const [unit, length] = units.find(([, each]) => seconds >= 2 * each || seconds === each)!
+  return new Intl.NumberFormat('en', { style: 'unit', unit, unitDisplay: 'long' }).format(Math.floor(seconds / length))
+}
+
+function Asking({ question, pay }: { readonly question: Question; pay(allows: boolean): void }): JSX.Element {
+  const { offer, priceText, warning, allowance } = question
+  const { url, vendor, passSeconds, settlesFirst } = offer
+  const [allows, setAllows] = useState(allowance?.isGranted === true)
+  const isArmed = useArming()
+  const path = url.pathname + url.search
+  return (
+    <>
+      <Title>
+        Pay <span class="site">{url.host}</span>?
+      </Title>
+      <p class="amount">{priceText}</p>
+      <Facts
+        of={{
+          Seller: vendor,
+          Page: path.length > 120 ? `${path.slice(0, 120)}…` : path,
+          'Open for': durationText(passSeconds),
+        }}
+      />
+      {settlesFirst && <p class="notice">This seller charges even if the page then fails.</p>}
+      {warning && <p class="notice">{warnings[warning]}</p>}
+      {allowance && (
+        <label class="choice">
+          <input type="checkbox" checked={allows} onChange={event => setAllows(event.currentTarget.checked)} />
+          <span>Pay this site without asking, {allowance.text}</span>
+        </label>
+      )}
+      <button type="button" class="main" aria-disabled={!isArmed} onClick={() => isArmed && pay(allows)}>
+        Pay {priceText}
+      </button>
+      <p class="centred">
+        <a href={url.href}>Cancel</a>
+      </p>
+    </>
+  )
+}
+
+/**
+ * Returns whether the reader has just followed a link of this site. A window that has opened the wallet can change its
+ * fragment later, and the referrer would stay the same.
+ */
+function comesFrom({ origin }: URL, link: string): boolean {
+  const [arrival] = performance.getEntriesByType('navigation') as PerformanceNavigationTiming[]
+  const isFresh = arrival?.type === 'navigate' && new URL(arrival.name).hash === link && !document.hidden
+  return isFresh && URL.canParse(document.referrer) && new URL(document.referrer).origin === origin
+}
+
+/** `link` is the fragment `#pay=URL`. */
+export function PayView({ link }: { readonly link: string }): JSX.Element {
+  const leaving = async (next: Promise<Step>): Promise<Step> => {
+    const step = await next
+    if ('address' in step) location.replace(step.address)
+    return step
+  }
+  const begin = async (isFirst: boolean): Promise<Step> => {
+    const url = pageIn(new URLSearchParams(link.slice(1)).get('pay') ?? '')
+    return leaving(beginPurchase(url, isFirst && comesFrom(url, link)))
+  }
+  const { result, failure, isBusy, run } = useWork(() => begin(true))
+  if (failure) return <Problem error={failure.error} retry={() => run(() => begin(false))} />
+  if (isBusy || !result) return <Waiting>One moment…</Waiting>
+  if ('address' in result) return <Waiting>Paid. Opening the page…</Waiting>
+  const { question } = result
+  return <Asking question={question} pay={allows => run(() => leaving(confirmPurchase(question, allows)))} />
+}

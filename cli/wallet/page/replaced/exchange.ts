@@ -1,0 +1,36 @@
+// node/common/http/exchange.ts on `fetch`.
+import type { HttpReply, HttpRequest } from '../../../../node/common/http/exchange.ts'
+import { deadline } from '../../../../node/common/runtime/deadline.ts'
+import { MupibError } from '../../../../proto/errors.ts'
+
+/** A browser does not tell a page why a connection has failed. */
+export const tlsHint = (): undefined => undefined
+
+async function bodyOf({ body }: Response, { url, replyBytesMax }: HttpRequest): Promise<Uint8Array> {
+  const reader = body?.getReader()
+  const chunks: Uint8Array[] = []
+  let bytes = 0
+  for (let read = await reader?.read(); read?.value; read = await reader!.read()) {
+    chunks.push(read.value)
+    bytes += read.value.length
+    if (bytes <= replyBytesMax) continue
+    await reader!.cancel()
+    throw new MupibError('too_large', `${url} answers more than ${replyBytesMax} bytes`)
+  }
+  return Buffer.concat(chunks)
+}
+
+/** Throws `unreachable`, `timeout`, `too_large` (the reply), and `stopped` if the signal aborts. */
+export async function exchange(request: HttpRequest): Promise<HttpReply> {
+  const { url, party = url.origin, method, headers, body, limitMs, signal: stop } = request
+  const signal = deadline(Math.max(0, limitMs), ...(stop ? [stop] : []))
+  try {
+    const sent = { method, headers, body: body.length > 0 ? new Uint8Array(body) : null, signal }
+    const reply = await fetch(url, { ...sent, redirect: 'error', credentials: 'omit', cache: 'no-store' })
+    return { status: reply.status, headers: Object.fromEntries(reply.headers), body: await bodyOf(reply, request) }
+  } catch (cause) {
+    if (cause instanceof MupibError) throw cause
+    if (stop?.aborted) throw new MupibError('stopped', `the call of ${url} was ended`)
+    throw new MupibError(signal.aborted ? 'timeout' : 'unreachable', `${party} does not answer`, { cause })
+  }
+}

@@ -1,0 +1,17 @@
+// What a wallet elsewhere keeps in its folder. The page brings its own store, and has the addresses in its settings.
+import { MupibError } from '../../../../proto/errors.ts'
+import { settings } from '../settings.ts'
+
+export const servicesIn = (): Record<string, unknown> => settings.services
+
+/** The note is for commands that open no store. */
+export function noteCurrency(): void {}
+
+export function openLevelDatabase(): never {
+  throw new MupibError('bug', 'a wallet in a browser is opened with its store')
+}
+
+/** Tabs need a store of channels, and are left out. */
+export const WalletTabs = {
+  open: (): Promise<never> => Promise.reject(new MupibError('bug', 'a wallet in a browser has no tabs')),
+}

@@ -1,0 +1,70 @@
+// What the page says when something fails, for people who know nothing of tokens.
+import type { ErrorCode } from '../../../proto/errors.ts'
+
+const unreachable = 'The payment service cannot be reached. Check your connection, and try again. No money is lost.'
+const cannotSave =
+  'This browser cannot save your wallet. Free some space, allow this site to keep data, or leave the private window.'
+const badTerms = 'This site asks for payment in a way that this wallet does not accept. Nothing was paid.'
+const tooLittle = 'Your account has too little money for this. Nothing was paid. You can add money in your wallet.'
+const noChange = 'Your wallet could not get the exact amount from your bank. Nothing was paid. Try again later.'
+
+/** By the codes of the wallet's errors. Once a payment is signed, purchase.ts throws only `undecided` and `declined`. */
+const ofCodes: Partial<Record<ErrorCode, string>> = {
+  unreachable,
+  timeout: unreachable,
+  stopped: unreachable,
+  rate_limited: 'The payment service is busy. Try again in a minute.',
+  insufficient_funds: tooLittle,
+  insufficient_tokens: tooLittle,
+  no_change: noChange,
+  too_many: noChange,
+  malformed: badTerms,
+  refused: 'Your bank or the seller has refused this. Nothing was paid.',
+  blocked: 'Your bank has blocked your account. Please contact it.',
+  no_account: 'Your bank does not know this account. Check what you have typed, or contact the bank.',
+  certificate_dead: 'This wallet is no longer accepted: it has expired or was replaced. Please contact your bank.',
+  store_behind:
+    'This browser has gone back to older data. Your wallet is checking its money, which takes some minutes.',
+  store_missing: cannotSave,
+  store_write_failed: cannotSave,
+  store_newer: 'This page is older than your wallet. Reload it.',
+}
+
+const ofTroubles = {
+  unreachable,
+  clocks_differ: 'The payment service is not sure what time it is, so paying would not be safe. Try again later.',
+  no_wallet: 'This browser no longer has a wallet. Reload the page to get one.',
+  no_name: 'That is neither the name of an account nor a payment reference. Check what you have typed.',
+  bad_link: 'This link does not lead to a page that can be paid for safely. Nothing was paid.',
+  site_unreachable: 'The site does not answer your wallet. Try again later; you will not pay twice.',
+  not_for_sale: 'The site asks for no payment for this page.',
+  wrong_network: 'This site uses another payment service than your wallet. Nothing was paid.',
+  bad_terms: badTerms,
+  bad_vendor: 'The site cannot prove who the seller is. Nothing was paid.',
+  terms_changed: 'The site has changed its offer since you saw it. Nothing was paid.',
+  declined: 'The payment was declined, and you were not charged.',
+  undecided: 'The site has not delivered the page or confirmed the payment. You will not pay twice.',
+} as const
+
+/** A failure that only the page knows. */
+export class Trouble extends Error {
+  /** `waitMs`: how long the site can still take the payment. */
+  constructor(kind: keyof typeof ofTroubles, cause?: unknown, waitMs = 0) {
+    const wait = ` Unless it does so within ${Math.ceil(waitMs / 1_000)} seconds, you keep your money and can try again.`
+    super(ofTroubles[kind] + (waitMs > 0 ? wait : ''), { cause })
+  }
+}
+
+export function sentenceFor(error: unknown): string {
+  if (error instanceof Trouble) return error.message
+  const known = ofCodes[(error as { code?: ErrorCode } | undefined)?.code ?? 'bug']
+  return known ?? 'Something has gone wrong. Try again later; you will not pay twice.'
+}
+
+/** Returns what the reader can pass on to the bank's operator; empty if the sentence says all. */
+export function detailsOf(error: unknown): string {
+  const cause = error instanceof Trouble ? error.cause : error
+  return cause instanceof Error
+    ? `${(cause as { code?: unknown }).code ?? cause.name}: ${cause.message}`
+    : String(cause ?? '')
+}

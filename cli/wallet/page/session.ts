@@ -1,0 +1,102 @@
+// Opens the wallet for one action. Tabs take turns, and each
+// action reads the store anew, so the check for an old copy (U6) precedes every payment. No action waits for a person.
+import { setTimeout as pause } from 'node:timers/promises'
+import { exchangeWithOwner } from '../../../node/common/http/failover.ts'
+import { CertificateChecks } from '../../../node/common/http/identity.ts'
+import { nonceBytes, timeRequest, verifyReply } from '../../../node/common/http/signed-http.ts'
+import type { MemberRole } from '../../../node/common/party/party-home.ts'
+import { serviceNamed } from '../../../node/common/party/services.ts'
+import type { WalletHome } from '../../../node/wallet/home.ts'
+import { WalletCore } from '../../../node/wallet/wallet.ts'
+import { toHex } from '../../../proto/bytes.ts'
+import { parseCertificate } from '../../../proto/certificates.ts'
+import { Epochs } from '../../../proto/charter/epochs.ts'
+import { signingKeyFromSeed } from '../../../proto/crypto/keys.ts'
+import { FieldReader } from '../../../proto/field-reader.ts'
+import { Members } from '../../../proto/payment/members.ts'
+import { agreedOrigin, deviceNow, type Reading, setOrigin } from './clock.ts'
+import { renewIfDue } from './joining.ts'
+import { Trouble } from './sentences.ts'
+import { genesis, network, roots, settings } from './settings.ts'
+import { type Identity, type PageStore, withStore } from './store.ts'
+
+export interface Session {
+  readonly wallet: WalletCore
+  readonly store: PageStore
+}
+
+/** How long a service may take to tell the time, in milliseconds. The wallet's clock lags by about as much at worst. */
+const timeLimitMs = 5_000
+
+/** Accepts certificates that are newer than genesis. The thief of a revoked key is only one of the three clocks. */
+const checks = new CertificateChecks(roots)
+
+/** Returns undefined if the service does not answer in time, or has not signed. */
+async function readClock(role: MemberRole, name: string): Promise<Reading | undefined> {
+  const nonce = toHex(crypto.getRandomValues(new Uint8Array(nonceBytes)))
+  const request = { method: 'GET', headers: {}, body: new Uint8Array(), signal: undefined, replyBytesMax: 1_024 }
+  try {
+    const peer = serviceNamed('', name, role)
+    const sentAt = performance.now()
+    const reply = await exchangeWithOwner({
+      ...request,
+      url: new URL(`/time?nonce=${nonce}`, peer.base),
+      limitMs: timeLimitMs,
+    })
+    const receivedAt = performance.now()
+    const told = new FieldReader(JSON.parse(Buffer.from(reply.body).toString()), `the time of ${name}`, 'malformed')
+    const time = told.integer('time', 0, Number.MAX_SAFE_INTEGER)
+    verifyReply(checks, peer, timeRequest(network, nonce), reply, time)
+    return { earliest: time - receivedAt, latest: time - sentAt }
+  } catch {
+    return undefined
+  }
+}
+
+async function setClock(store: PageStore, bank: string): Promise<void> {
+  const readings = await Promise.all([readClock('bank', bank), readClock('auditor', settings.auditor)])
+  const { clockOffsetMs = 0 } = store.records
+  const { driftMs } = genesis.timing
+  const origin = agreedOrigin(readings, deviceNow() + clockOffsetMs - performance.now(), driftMs)
+  if (origin === undefined) throw new Trouble(readings.includes(undefined) ? 'unreachable' : 'clocks_differ')
+  setOrigin(origin)
+  const offset = Date.now() - deviceNow()
+  if (Math.abs(offset - clockOffsetMs) > driftMs / 4) await store.keep({ clockOffsetMs: offset })
+}
+
+/**
+ * Waits if the clock is now behind that of an earlier action. The auditor shows an old copy the payment with the latest
+ * time, so a new payment must not be dated before an earlier one.
+ */
+async function catchUpWithHistory(wallet: WalletCore): Promise<void> {
+  const aheadMs = Math.max(...(await wallet.history(16)).map(({ time }) => time)) + 1 - Date.now()
+  if (aheadMs > 0) await pause(Math.min(aheadMs, 2 * timeLimitMs + genesis.timing.driftMs))
+}
+
+function homeOf({ seed, bank }: Identity, der: Uint8Array): WalletHome {
+  const certificate = parseCertificate(der)
+  const { name, facts } = certificate
+  const user = { role: 'user', name, seed, key: signingKeyFromSeed(seed), certificate } as const
+  const ofNetwork = { genesis, network, roots, members: new Members(genesis), epochs: new Epochs(genesis) }
+  const files = { dir: '', certificateFile: '', servicesFile: 'this page', store: "this browser's data" }
+  return { ...user, ...ofNetwork, ...files, fingerprint: facts.fingerprint, own: { bank, auditor: settings.auditor } }
+}
+
+export const withWallet = <T>(work: (session: Session) => Promise<T>): Promise<T> =>
+  withStore(async store => {
+    const { identity } = store.records
+    if (!identity?.certificate) throw new Trouble('no_wallet')
+    await setClock(store, identity.bank)
+    const home = homeOf(identity, await renewIfDue(store, identity, identity.certificate))
+    const wallet = await WalletCore.open({ home, database: store })
+    try {
+      await catchUpWithHistory(wallet)
+      return await work({ wallet, store })
+    } finally {
+      await wallet.close()
+    }
+  })
+
+/** Returns whether a closed tab has left an order, a payment or a return undecided. */
+export const isUnfinished = ({ state }: WalletCore): boolean =>
+  state.openEntries.some(entry => entry.kind !== 'payment' || entry.state === 'open')

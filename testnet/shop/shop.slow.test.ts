@@ -1,0 +1,510 @@
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { createServer } from 'node:http'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import Fastify from 'fastify'
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
+import { Browser, chromium, chromiumNote } from '../../cli/testing/browser.ts'
+import { mupib } from '../../cli/testing/programs.ts'
+import { createVendor } from '../../cli/till/create.ts'
+import { allowWalletPagesAtStandby } from '../../node/common/http/cors.ts'
+import { standbyHeader } from '../../node/common/http/failover.ts'
+import { openTill } from '../../node/paywall/open-till.ts'
+import { paywall } from '../../node/paywall/paywall.ts'
+import { eventually } from '../../node/testing/waiting.ts'
+import { parseCertificate } from '../../proto/certificates.ts'
+import { blocksAt, openMarket } from '../load/market.ts'
+import { upNetwork } from '../network/network.ts'
+import { listProcesses } from '../network/process-table.ts'
+import { openShop, shopNetwork } from './shop.ts'
+import { clockAhead, Reader, stuckAt } from './testing/reader.ts'
+import { playMoney, serverOf } from './wallet-host.ts'
+
+const soon = check => eventually(check, 30_000, 200)
+const phone = 360
+const paymentMs = 12_000
+
+describe.skipIf(!chromium)(`a person in a browser${chromiumNote}`, { timeout: 120_000 }, () => {
+  const folder = mkdtempSync(join(tmpdir(), 'mupib-shop-test-'))
+  const ends = [() => rmSync(folder, { recursive: true, force: true })]
+  const sales = []
+  let files, shop, services, otherTill, browser, reader, honest
+
+  function page({ url }, response) {
+    if (url.endsWith('.svg'))
+      return response
+        .writeHead(200, { 'content-type': 'image/svg+xml' })
+        .end('<svg xmlns="http://www.w3.org/2000/svg" width="9" height="9"/>')
+    if (url.endsWith('/moved')) return response.writeHead(302, { location: `${url}/here` }).end()
+    response.writeHead(url.endsWith('/missing') ? 404 : 200, { 'content-type': 'text/html' })
+    response.end(`<article><img src="${url}/a.svg"></article>${url.endsWith('/long') ? ' '.repeat(2 ** 21) : ''}`)
+  }
+
+  function selling(price, { till = shop.till, passSeconds = 3_600, wallet = shop.wallet } = {}) {
+    const wall = paywall(till, { 'GET /a/:id/*': { price, passSeconds } }, { wallet })
+    return (request, response) => wall(request, response, () => page(request, response))
+  }
+
+  /** Returns the origin of a new site. */
+  async function serve(listener) {
+    const server = createServer(listener).listen(0, '127.0.0.1')
+    ends.push(() => server.close().closeAllConnections())
+    await once(server, 'listening')
+    return `http://localhost:${server.address().port}`
+  }
+
+  async function newTab(script = '') {
+    const other = new Reader(await browser.openTab(phone))
+    await other.has(script)
+    onTestFinished(() => other.tab.closeTab().catch(() => {}))
+    return other
+  }
+
+  async function buy(url, who = reader) {
+    await who.follows(url)
+    await who.confirms()
+    await who.reads(url)
+  }
+
+  async function allow(url) {
+    await reader.follows(url)
+    await reader.clicks('Pay this site without asking')
+    await reader.confirms()
+    await reader.reads(url)
+  }
+
+  /** Returns the prices of the sales at a path. */
+  const sold = path => sales.filter(({ item }) => item.split(' ')[1] === path).map(({ price }) => price)
+  const linkTo = url => `${shop.wallet}#pay=${encodeURIComponent(url)}`
+  const cents = (text, name) => Number(new RegExp(`${name}\\s+([\\d.]+) EUR`).exec(text)[1].replace('.', ''))
+
+  async function home() {
+    await reader.tab.goto(shop.wallet)
+    return reader.sees('In this browser')
+  }
+
+  async function emptyWallet() {
+    if (cents(await home(), 'In this browser') === 0) return
+    await reader.clicks('Move ')
+    await reader.tab.until('/In this browser\\s+0.00 EUR/.test(document.body.innerText)')
+  }
+
+  beforeAll(async () => {
+    const options = { ...shopNetwork, validators: 1, paymentMs, iban: 'DE89370400440532013000' }
+    const network = await upNetwork(join(folder, 'net'), options, () => {})
+    ends.push(() => network.stop())
+    files = network.files
+    services = JSON.parse(readFileSync(files.servicesFile, 'utf8'))
+    shop = await openShop(files)
+    ends.push(shop.close)
+    otherTill = await openTill((await createVendor({ dir: files.dir, json: true, progress() {} }, 'other')).folder)
+    ends.push(() => otherTill.close())
+    for (const till of [shop.till, otherTill]) till.on('sale', sale => sales.push(sale))
+    honest = await serve(selling(2))
+    browser = await Browser.open(phone)
+    ends.push(() => browser.close())
+    reader = new Reader(browser)
+  }, 180_000)
+
+  afterAll(async () => {
+    for (const end of ends.reverse()) await end()
+  })
+
+  it('gets a wallet, buys an article by keyboard, and reads it, at the width of a phone', async () => {
+    const url = `${shop.site}articles/two-cents`
+    await browser.goto(shop.site)
+    await reader.sees('Where your two cents went')
+    expect(await reader.fits('site')).toBe(true)
+    await reader.clicks('Where your two cents went')
+    await reader.sees('Payment required')
+    expect(await reader.fits('402')).toBe(true)
+    await reader.presses('Tab')
+    await reader.presses('Enter')
+    await reader.sees('Get a wallet with play money')
+    await browser.until('document.activeElement.tagName === "H1"')
+    expect(await reader.fits('welcome')).toBe(true)
+    await reader.presses('Tab')
+    await reader.presses('Enter')
+    expect(await reader.isAsked()).toMatch(
+      new RegExp(`Pay ${new URL(url).host}\\?\\s+0.02 EUR\\s+Seller\\s+daily-cent`),
+    )
+    await browser.until('document.querySelector("button").ariaDisabled === "false"')
+    expect(await reader.fits('question')).toBe(true)
+    for (const key of ['Tab', ' ', 'Tab', 'Enter']) await reader.presses(key)
+    await reader.reads(url)
+    expect(await reader.fits('article')).toBe(true)
+    expect(sold('/articles/two-cents')).toEqual([2])
+    const known = [shop.site, shop.wallet, services.bank, services.auditor].map(each => new URL(each).origin)
+    const asked = browser.requests.filter(each => each.startsWith('http')).map(each => new URL(each).origin)
+    expect([...new Set(asked)].sort()).toEqual(known.sort())
+    expect(browser.complaints.filter(text => !text.includes('402'))).toEqual([])
+  })
+
+  it('pays nothing for a reload, the back button or a lost cookie', async () => {
+    const url = `${shop.site}articles/two-cents`
+    for (const step of ['location.reload()', 'history.back()']) {
+      await browser.read(`window.isOld = true; ${step}`)
+      await browser.until('!window.isOld')
+      await reader.reads(url)
+    }
+    await browser.call('Network.clearBrowserCookies')
+    await reader.follows(`${url}?from=mail`)
+    await reader.reads(`${url}?from=mail`)
+    expect(sold('/articles/two-cents')).toEqual([2])
+  })
+
+  it('is not asked for a small price at an allowed site, but for a higher one, and once it is removed', async () => {
+    await reader.follows(`${shop.site}articles/no-questions`)
+    await reader.reads(`${shop.site}articles/no-questions`)
+    await buy(`${shop.site}articles/spent-twice`)
+    const text = await home()
+    expect(text).toContain('daily-cent: up to 0.02 EUR a page; 0.19 EUR of 0.50 EUR spent')
+    expect(text).toContain('/articles/spent-twice')
+    expect([cents(text, 'In your account'), cents(text, 'In this browser')]).toEqual([1_900, 81])
+    expect(await reader.fits('home')).toBe(true)
+    await reader.clicks('Remove')
+    await reader.sees('None. You can allow')
+  })
+
+  it('pays once for a redirect and for a long page, and nothing for a missing one', async () => {
+    await reader.follows(`${honest}/a/moved`)
+    await reader.confirms()
+    await reader.reads(`${honest}/a/moved/here`)
+    await buy(`${honest}/a/long`)
+    await reader.follows(`${honest}/a/missing`)
+    await reader.confirms()
+    await reader.sees('The site has not delivered the page')
+    expect(await reader.fits('problem')).toBe(true)
+    expect(['moved', 'long', 'missing'].map(id => sold(`/a/${id}`))).toEqual([[2], [2], []])
+  })
+
+  it('buys a page of another server through `vendor paywall`', async () => {
+    await createVendor({ dir: files.dir, json: true, progress() {} }, 'proxied')
+    const route = 'GET /a/:id/*'
+    const flags = {
+      dir: files.dir,
+      vendor: 'proxied',
+      upstream: await serve(page),
+      port: 0,
+      price: `${route}=3`,
+      pass: `${route}=60`,
+      wallet: shop.wallet,
+    }
+    const words = Object.entries(flags).flatMap(([name, value]) => [`--${name}`, String(value)])
+    const proxy = spawn(process.execPath, ['cli/mupib.js', 'vendor', 'paywall', ...words])
+    onTestFinished(() => proxy.kill() && once(proxy, 'exit'))
+    let said = ''
+    proxy.stderr.on('data', text => {
+      said += text
+    })
+    const [, origin] = await soon(() => /answers at (\S+)/.exec(said) ?? expect.fail(said))
+    await buy(`${origin}/a/proxied`)
+    sales.push(JSON.parse((await once(proxy.stdout, 'data')).toString()))
+    expect(sold('/a/proxied')).toEqual([3])
+  })
+
+  it('takes turns between two tabs, and pays once for a page that both buy (U21)', async () => {
+    const readers = [reader, await newTab()]
+    for (const ids of [
+      ['left', 'right'],
+      ['both', 'both'],
+    ]) {
+      const urls = ids.map(id => `${honest}/a/${id}`)
+      for (const [at, each] of readers.entries()) await each.follows(urls[at]).then(() => each.isAsked())
+      await Promise.all(readers.map((each, at) => each.confirms().then(() => each.reads(urls[at]))))
+    }
+    expect(['left', 'right', 'both'].map(id => sold(`/a/${id}`))).toEqual([[2], [2], [2]])
+  })
+
+  it.for(['before withdrawals', 'after withdrawals', 'before payment', 'after payment'])(
+    'pays once if the tab is closed %s',
+    async step => {
+      const url = `${honest}/a/${step.replace(' ', '-')}`
+      if (step.endsWith('withdrawals')) await emptyWallet()
+      const doomed = await newTab(stuckAt(...step.split(' ')))
+      await doomed.follows(url)
+      await doomed.confirms()
+      await doomed.tab.until('window.isStuck')
+      await doomed.tab.closeTab()
+      await reader.follows(url)
+      // A payment that was signed is finished without another click.
+      if (step.endsWith('withdrawals')) await reader.confirms()
+      await reader.reads(url)
+      expect(sold(new URL(url).pathname)).toEqual([2])
+    },
+  )
+
+  it.for(['before', 'after'])('gets its money if the tab is closed %s a return', async moment => {
+    const doomed = await newTab(stuckAt(moment, 'returns'))
+    await buy(`${honest}/a/${moment}-return`)
+    await doomed.tab.goto(shop.wallet)
+    await doomed.clicks('Move ')
+    await doomed.tab.until('window.isStuck')
+    await doomed.tab.closeTab()
+    expect(cents(await home(), 'In this browser')).toBe(0)
+  })
+
+  it.for([600_000, -600_000])('pays with a clock that is %i ms ahead', async ms => {
+    const wrong = await newTab(clockAhead(ms))
+    await buy(`${honest}/a/clock${ms}`, wrong)
+    expect((await wrong.tab.read('Date.now()')) - Date.now()).toBeCloseTo(ms, -5)
+    expect(sold(`/a/clock${ms}`)).toEqual([2])
+  })
+
+  it('is asked again at an allowed site after three days without a click, and for a page whose pass has ended', async () => {
+    let listener = selling(2)
+    const site = await serve((...given) => listener(...given))
+    await allow(`${site}/a/first`)
+    listener = selling(2, { passSeconds: 1 })
+    await soon(async () => {
+      await browser.goto(`${site}/a/first`)
+      await browser.until('document.querySelector("h1, article")')
+      expect(await browser.read('document.title')).toBe('Payment required')
+    })
+    await reader.clicks('Pay ')
+    expect(await reader.isAsked()).toContain('You have bought this page before')
+    await reader.inRecord(
+      'allowances',
+      'all => all.map(each => ({ ...each, confirmedAt: each.confirmedAt - 3 * 86_400_000 }))',
+    )
+    await reader.follows(`${site}/a/second`)
+    await reader.isAsked()
+    expect([sold('/a/first'), sold('/a/second')]).toEqual([[2], []])
+  })
+
+  it('does not let one service set its clock', async () => {
+    const withoutBank = `{ const send = fetch; fetch = (url, init) => send(String(url).replace('${services.bank}/time', '${services.bank}/none'), init) }`
+    const wrong = await newTab(clockAhead(1_800_000) + withoutBank)
+    await wrong.follows(`${honest}/a/one-witness`)
+    await wrong.sees('The payment service cannot be reached')
+  })
+
+  describe('at a hostile site', () => {
+    it.for([
+      ['price', () => selling(3)],
+      ['vendor', () => selling(2, { till: otherTill })],
+      ['duration', () => selling(2, { passSeconds: 1 })],
+    ])('pays no other %s than was shown (U20)', async ([what, later]) => {
+      let listener = selling(2)
+      await reader.follows(`${await serve((...given) => listener(...given))}/a/${what}`)
+      await reader.isAsked()
+      listener = later()
+      await reader.confirms()
+      await reader.sees('The site has changed its offer')
+      expect(sold(`/a/${what}`)).toEqual([])
+    })
+
+    it("pays not for another site's terms, and shows no text as markup", async () => {
+      const markup = '<img src=x onerror=alert(1)>'
+      const termsAt = async url => JSON.parse(atob((await fetch(url)).headers.get('payment-required')))
+      const listener = selling(2)
+      let terms
+      const site = await serve((request, response) => {
+        if (!terms) return listener(request, response)
+        const cors = { 'access-control-allow-origin': '*', 'access-control-expose-headers': '*' }
+        response.writeHead(402, { ...cors, 'payment-required': btoa(JSON.stringify(terms)) }).end(markup)
+      })
+      const [own, foreign] = await Promise.all([site, honest].map(origin => termsAt(`${origin}/a/1`)))
+      terms = foreign
+      await browser.goto(linkTo(`${site}/a/1`))
+      await reader.sees('in a way that this wallet does not accept')
+      terms = { ...own, accepts: [{ ...own.accepts[0], payTo: markup }] }
+      await browser.goto(linkTo(`${site}/a/1`))
+      await reader.sees('cannot prove who the seller is')
+      await browser.goto(linkTo(`${honest}/a/1?${markup.repeat(9)}`))
+      expect(await reader.isAsked()).toContain('%3Cimg')
+      expect(await browser.read('document.images.length')).toBe(0)
+      expect(await reader.fits('long-address')).toBe(true)
+      await browser.goto(linkTo('javascript:alert(1)'))
+      await reader.sees('This link does not lead to a page')
+    })
+
+    it('is not shown in a frame', async () => {
+      // Under the wallet's host name, so that the frame stays in this tab's process, where the test can read it.
+      const framing = await serve((_, response) =>
+        response
+          .writeHead(200, { 'content-type': 'text/html' })
+          .end(`<iframe src="${linkTo(`${honest}/a/framed`)}"></iframe>`),
+      )
+      await browser.goto(framing.replace('localhost', '127.0.0.1'))
+      await soon(async () => {
+        const { frameTree } = await browser.call('Page.getFrameTree')
+        const { executionContextId: contextId } = await browser.call('Page.createIsolatedWorld', {
+          frameId: frameTree.childFrames[0].frame.id,
+        })
+        const { result } = await browser.call('Runtime.evaluate', {
+          contextId,
+          expression: 'document.querySelector("main").innerText',
+        })
+        expect(result.value).toBe('This wallet does not work inside another page.')
+      })
+    })
+
+    it("loses no more than that site's budget to a loop, and nothing of another site's", async () => {
+      const wall = paywall(shop.till, { 'GET /a/:id/*': { price: 20, passSeconds: 60 } }, { wallet: shop.wallet })
+      let count = 0
+      const onTo = (response, url) =>
+        response.writeHead(200, { 'content-type': 'text/html' }).end(`<script>location = '${linkTo(url)}'</script>`)
+      const site = await serve((request, response) => {
+        if (request.url === '/theirs') return onTo(response, `${honest}/a/theirs`)
+        wall(request, response, () => onTo(response, `${site}/a/loop/x`.replace('loop', `loop${count++}`)))
+      })
+      await allow(`${honest}/a/allowed`)
+      await reader.follows(`${site}/a/loop`)
+      await reader.clicks('Pay this site without asking')
+      await reader.confirms()
+      await browser.until('/loop3/.test(document.body.innerText) && document.querySelector("button")')
+      expect(sales.filter(({ item }) => item.includes('/a/loop')).map(({ price }) => price)).toEqual([20, 20])
+      await browser.goto(`${site}/theirs`)
+      await reader.isAsked()
+      await reader.follows(`${honest}/a/own-budget`)
+      await reader.reads(`${honest}/a/own-budget`)
+      expect(sold('/a/theirs')).toEqual([])
+    })
+
+    it('can read neither metrics nor an operator’s route', async () => {
+      const canRead = url => browser.read(`fetch('${url}').then(() => true, () => false)`)
+      const paths = ['/health', '/metrics', '/status', '/accounts']
+      for (const service of [services.bank, services.auditor])
+        expect(await Promise.all(paths.map(path => canRead(service + path)))).toEqual([true, false, false, false])
+    })
+  })
+
+  it('recovers from a store that was rolled back, and buys a page again only after a click', async () => {
+    await home()
+    await reader.copiesStore('aside')
+    await reader.follows(`${honest}/a/forgotten`)
+    await reader.reads(`${honest}/a/forgotten`)
+    await home()
+    await reader.copiesStore('back')
+    await browser.call('Network.clearBrowserCookies')
+    await reader.follows(`${honest}/a/forgotten`)
+    expect(await reader.isAsked()).toContain('This browser has gone back to older data')
+    expect(await reader.fits('old-copy')).toBe(true)
+    expect(sold('/a/forgotten')).toEqual([2])
+    await reader.confirms()
+    await reader.reads(`${honest}/a/forgotten`)
+    await reader.follows(`${honest}/a/after-rollback`)
+    await reader.isAsked()
+    await home()
+    await browser.until('!document.body.innerText.includes("Being checked")', 60_000)
+    expect(cents(await reader.sees('Probably spent'), 'Probably spent')).toBe(2)
+  })
+
+  it('has lost nothing and spent no token twice after all that', async () => {
+    await emptyWallet()
+    const spent = sales.reduce((sum, { price }) => sum + price, 0)
+    expect(cents(await home(), 'In your account')).toBe(Number(playMoney) - spent)
+    const { auditor } = openMarket(files)
+    await auditor('POST', '/flush', {})
+    await soon(async () => expect((await blocksAt(auditor)).every(({ state }) => state === 'decided')).toBe(true))
+    expect((await auditor('GET', '/trust')).map(({ gamma }) => gamma)).toEqual([0])
+  })
+
+  it('joins by bank transfer at the page of `user page`, past a standby, renews, and gets the account back', async () => {
+    const standby = Fastify()
+    allowWalletPagesAtStandby(standby)
+    standby.setNotFoundHandler((_, reply) => reply.header(standbyHeader, 'yes').status(503).send({}))
+    ends.push(() => standby.close())
+    const [published, out] = [mkdtempSync(join(folder, 'published-')), join(folder, 'page')]
+    const bank = [await standby.listen({ host: '127.0.0.1', port: 0 }), services.bank]
+    writeFileSync(join(published, 'genesis.json'), readFileSync(files.genesisFile))
+    writeFileSync(join(published, 'services.json'), JSON.stringify({ ...services, bank }))
+    const run = async (...words) => {
+      const { exitCode, output, errors } = await mupib(
+        ...words,
+        ...(words.includes('--dir') ? [] : ['--dir', files.dir]),
+      )
+      expect(exitCode, errors).toBe(0)
+      return JSON.parse(output)
+    }
+    await run('user', 'page', '--out', out, '--top-up', '0.10EUR', '--dir', published)
+    const host = serverOf(
+      Object.fromEntries(readdirSync(out).map(name => [name, readFileSync(join(out, name), 'utf8')])),
+    )
+    ends.push(() => host.close())
+    const wallet = await host.listen({ host: '127.0.0.1', port: 0 })
+    const url = `${await serve(selling(2, { wallet }))}/a/joined`
+    const referenceShown = async () =>
+      /Reference\s+(RF[\w ]+)/.exec(await reader.sees('DE89 3704 0044 0532 0130 00'))[1]
+
+    await reader.follows(url)
+    await reader.clicks('Open an account')
+    const reference = await referenceShown()
+    expect(await browser.read('document.querySelector(".qr path").getTotalLength()')).toBeGreaterThan(1_000)
+    expect(await reader.fits('transfer')).toBe(true)
+    const [batch, certificates] = ['batch.json', 'certificates.json'].map(name => join(folder, name))
+    const round = async (days, ...approved) => {
+      await run('bank', 'applications', '--out', batch, ...approved)
+      await run('authority', 'certify', batch, '--out', certificates, '--days', days)
+      await run('bank', 'admit', certificates)
+    }
+    await round('30', '--approve', reference)
+    await browser.read('[...document.querySelectorAll("button")].find(each => each.innerText === "Check now")?.click()')
+    await reader.confirms()
+    await reader.sees('Your account has too little money')
+    const [{ key }] = JSON.parse(readFileSync(batch, 'utf8')).applications
+    await openMarket(files).bank('POST', '/deposits', { account: key, amount: 500n, reference: 'transfer' })
+    await reader.clicks('Try again')
+    await reader.confirms()
+    await reader.reads(url)
+    await round('365')
+    await browser.goto(wallet)
+    await reader.clicks('Add money')
+    const { certificate } = await reader.inRecord('identity', 'same => same')
+    expect(parseCertificate(Uint8Array.from(Object.values(certificate))).facts.notAfter).toBeGreaterThan(
+      Date.now() + 300 * 86_400_000,
+    )
+    expect(await referenceShown()).toBe(reference)
+    const text = await reader.sees('If this browser is cleared')
+    expect(cents(text, 'In this browser')).toBe(8)
+
+    const name = /Write it down now: (\S+)/.exec(text)[1]
+    await browser.call('Storage.clearDataForOrigin', { origin: wallet, storageTypes: 'all' })
+    await browser.goto(wallet)
+    await reader.clicks('I have lost my wallet')
+    await reader.clicks('The name of your account')
+    await browser.call('Input.insertText', { text: name })
+    expect(await reader.fits('lost')).toBe(true)
+    await reader.presses('Enter')
+    await referenceShown()
+    const [replacement] = (await run('bank', 'applications', '--out', batch)).replacements
+    expect(replacement.name).toBe(name)
+    await run(
+      'authority',
+      'issue',
+      name,
+      '--role',
+      'user',
+      '--public-key',
+      replacement.key,
+      '--out',
+      join(folder, 'new'),
+    )
+    await run('bank', 'open', join(folder, 'new', 'certificate.pem'))
+    await browser.goto(wallet)
+    expect(cents(await reader.sees('In your account'), 'In your account')).toBe(490)
+  })
+})
+
+it('testnet shop prints one address, and leaves nothing behind after Ctrl-C', { timeout: 120_000 }, async () => {
+  const TMPDIR = mkdtempSync(join(tmpdir(), 'mupib-shop-test-'))
+  const child = spawn(process.execPath, ['cli/mupib.js', 'testnet', 'shop'], {
+    env: { ...process.env, TMPDIR },
+    stdio: ['ignore', 'pipe', 'ignore'],
+  })
+  onTestFinished(() => {
+    child.kill()
+    rmSync(TMPDIR, { recursive: true, force: true })
+  })
+  const ofShop = () => listProcesses().filter(each => JSON.stringify(each).includes(TMPDIR))
+  const [printed] = await Promise.race([once(child.stdout, 'data'), once(child, 'exit')])
+  const { shop } = JSON.parse(printed.toString())
+  expect((await fetch(`${shop}articles/two-cents`)).status).toBe(402)
+  expect(ofShop().length).toBeGreaterThan(0)
+  child.kill('SIGINT')
+  expect(await once(child, 'exit')).toEqual([0, null])
+  expect([ofShop(), readdirSync(TMPDIR).filter(name => name.startsWith('mupib'))]).toEqual([[], []])
+})
