@@ -4,6 +4,7 @@
 //   perEvent, perMiB                                                   what has passed the gate
 //   upTo                                                               what the handler has charged when it ends the response
 //   upTo, begun and never ended by the handler                         the maximum
+//   still working when the tab closes                                  the price or the maximum
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { toHex } from '../../../proto/bytes.ts'
 import { MupibError } from '../../../proto/errors.ts'
@@ -71,7 +72,7 @@ export class TabCall implements CallListener {
     const outcome = await this.#outcome.promise
     clearTimeout(this.#timer)
     if ('instead' in outcome) return outcome.instead
-    if (this.#hasEnded()) return this.#fail(503, 'stopped', 'the tab was closed during the call')
+    if (this.#hasEnded()) return this.#fail(503, 'stopped', 'the till has stopped')
     if (held.brokenWith)
       return this.#fail(held.brokenWith, 'unreachable', 'the handler has failed before its response was whole')
     return this.#release(call, held, outcome)
@@ -192,16 +193,20 @@ export class TabCall implements CallListener {
     this.#connectionClosed()
   }
 
+  closing(): void {
+    if (this.#phase === 'streaming') this.cut('closed')
+  }
+
+  /**
+   * A close charges in full, or a buyer could have handlers run and then close its tab. A till that stops has itself to
+   * blame, so it keeps only what has been charged so far.
+   */
   cut(why: 'closed' | 'stopped'): void {
-    if (this.#phase === 'working') {
-      const message = why === 'closed' ? 'the tab was closed during the call' : 'the till has stopped'
-      this.#outcome.resolve({ instead: this.#fail(503, 'stopped', message) })
-      return
-    }
-    // A till that stops has itself to blame, so it keeps only what the handler has charged so far.
-    if (why === 'closed') this.#endUnfinished()
-    else this.#end(true)
-    this.#exchange.request.socket.destroy()
+    const isWorking = this.#phase === 'working'
+    if (why === 'closed' && !isMetered(this.#price)) this.#call?.chargeUpTo(this.#price.amount)
+    if (why === 'closed' || !isWorking) this.#exchange.request.socket.destroy()
+    this.#end(true)
+    if (isWorking) this.#outcome.resolve({ instead: this.#fail(503, 'stopped', 'the till has stopped') })
   }
 
   #header(report: TabReport, hasFailed = false): Record<string, string> {

@@ -33,6 +33,8 @@ export interface CallListener {
   raised(isLast: boolean): void
   /** The buyer no longer reads the response. */
   left(): void
+  /** The tab will close in a moment. A stream has to end now, but a handler that is still working may finish. */
+  closing(): void
   /** The tab closes, or the till stops. The listener has to end the call before it returns. */
   cut(why: 'closed' | 'stopped'): void
 }
@@ -62,10 +64,17 @@ interface Running {
   ended?: ReturnType<typeof withResolvers<void>>
 }
 
+function endOf(running: Running): Promise<void> {
+  running.ended ??= withResolvers()
+  return running.ended.promise
+}
+
 /** How long charges may stay unstored, in milliseconds. */
 const saveAfterMs = 1_000
 /** How long the answer to `end` waits for the handler, in milliseconds. The buyer then asks again. */
 const endWaitMs = 10_000
+/** How long a close waits for handlers, in milliseconds. It must fit into `channelLimits.expiryMarginMs`. */
+const closeWaitMs = 5_000
 /** Calls whose charges are kept for buyers who have missed them. */
 const reportsMax = 1_024
 
@@ -79,6 +88,7 @@ export class SellerTab {
   #claim: ChannelClaim | undefined
   #wordStored: Promise<void> = Promise.resolve()
   #timer: NodeJS.Timeout | undefined
+  #callsEnded: Promise<void> | undefined
   #isStopped = false
 
   constructor(context: TabContext, channel: Digest, terms: ChannelTerms) {
@@ -173,9 +183,9 @@ export class SellerTab {
 
   async #endFor(number: number, running: Running | undefined): Promise<TabReport> {
     if (running) {
-      running.ended ??= withResolvers()
+      const ended = endOf(running)
       running.listener.left()
-      await atMost(endWaitMs, running.ended.promise)
+      await atMost(endWaitMs, ended)
     } else if (!this.books.used.has(number)) {
       // The request may still be on its way, and must not run after the buyer has heard that it was free.
       this.books.used.add(number)
@@ -198,16 +208,25 @@ export class SellerTab {
     if (this.#reports.size > reportsMax) this.#reports.delete(this.#reports.keys().next().value!)
   }
 
-  /** Cuts and charges the open calls, stores the claim, and passes it on. May be called again. */
+  /** Ends the open calls, stores the claim, and passes it on. May be called again. */
   async close(joint?: Uint8Array): Promise<void> {
     if (this.#isStopped) return
-    const [wasClosed, before] = [this.books.isClosed, this.#claim]
     this.books.isClosed = true
-    for (const { listener } of this.#running.values()) listener.cut('closed')
+    const isFirst = !this.#callsEnded
+    this.#callsEnded ??= this.#endCalls()
+    await this.#callsEnded
+    if (this.#isStopped) return
+    const before = this.#claim
     this.#claim ??= this.#claimOf(joint)
-    if (!wasClosed || this.#claim !== before) this.#wordStored = this.#save()
+    if (isFirst || this.#claim !== before) this.#wordStored = this.#save()
     await this.#wordStored
     this.#context.onClosed(this.channel, this.#claim)
+  }
+
+  async #endCalls(): Promise<void> {
+    for (const { listener } of this.#running.values()) listener.closing()
+    await atMost(closeWaitMs, Promise.all([...this.#running.values()].map(endOf)))
+    for (const { listener } of this.#running.values()) listener.cut('closed')
   }
 
   /** The ledger takes no vendor's claim at index 0, so an unused tab settles early only with the buyer's signature. */
@@ -235,10 +254,10 @@ export class SellerTab {
     return failStop.guard(store.putTab(this.channel, row, progress))
   }
 
-  /** Cuts the open calls, and stores all charges. The tab stays open for the till's next start. */
+  /** Cuts the open calls, and stores all charges. An open tab stays open for the till's next start. */
   async stop(): Promise<void> {
     for (const { listener } of this.#running.values()) listener.cut('stopped')
     this.#isStopped = true
-    if (this.#timer) await this.#save()
+    if (this.#timer || this.books.isClosed) await this.#save()
   }
 }

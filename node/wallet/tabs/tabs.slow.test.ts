@@ -241,14 +241,20 @@ describe('the life of a tab', () => {
     expect(await bar.wallet.closeTabs()).toMatchObject([{ paid: 1 }])
   })
 
-  it('cuts a call that is still working when it closes, free of charge', async () => {
+  it('lets handlers finish when it closes, and charges those in full that take too long', async () => {
     const bar = await Bar.start(world, { '/*': { upTo: 5 } })
-    const begun = withResolvers()
-    bar.handler = ({ payment }) => begun.resolve(payment.charge(3))
-    const response = bar.fetch()('/a')
-    await begun.promise
-    expect(await bar.wallet.closeTabs()).toMatchObject([{ paid: 0 }])
-    expect((await response).status).toBe(503)
+    const go = withResolvers()
+    bar.handler = ({ url, payment }, response) => url === '/slow' || go.promise.then(() => response.end(payment.charge(2)))
+    const pay = bar.fetch()
+    const ends = Promise.allSettled([pay('/quick'), pay('/slow')])
+    await until(() => bar.runs === 2)
+    const { books } = await bar.sellerTab()
+    const closed = bar.wallet.closeTabs()
+    await until(() => books.isClosed)
+    go.resolve()
+    expect(await closed).toMatchObject([{ paid: 7 }])
+    expect(await ends).toMatchObject([{ value: { status: 200 } }, { reason: { code: 'unreachable' } }])
+    expect((await pay('/quick')).status).toBe(200)
   })
 
   it('gives format 5 only to a channel store that has a tab', async () => {
