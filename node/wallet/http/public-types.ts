@@ -137,8 +137,8 @@ export interface Wallet {
   /** Returns the newest payments, newest first; 100 by default. */
   payments(limit?: number): Promise<WalletPayment[]>
   /**
-   * Has every tab closed by its seller, and waits until the ledger has settled them. Calls that are still open are cut.
-   * Throws if a seller does not answer; the other tabs are closed all the same.
+   * Has every tab closed by its seller, and waits until the ledger has settled them. Streams are cut, and
+   * other calls get five seconds to finish. Throws if a seller does not answer; the other tabs are closed all the same.
    */
   closeTabs(): Promise<ClosedTab[]>
   /** Closes the store, so that another program can open the wallet. Tabs stay open for the wallet's next start. */

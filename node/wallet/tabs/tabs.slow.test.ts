@@ -244,7 +244,8 @@ describe('the life of a tab', () => {
   it('lets handlers finish when it closes, and charges those in full that take too long', async () => {
     const bar = await Bar.start(world, { '/*': { upTo: 5 } })
     const go = withResolvers()
-    bar.handler = ({ url, payment }, response) => url === '/slow' || go.promise.then(() => response.end(payment.charge(2)))
+    bar.handler = ({ url, payment }, response) =>
+      url === '/slow' || go.promise.then(() => response.end(payment.charge(2)))
     const pay = bar.fetch()
     const ends = Promise.allSettled([pay('/quick'), pay('/slow')])
     await until(() => bar.runs === 2)
