@@ -49,11 +49,7 @@ export const groups: readonly Group[] = [
   {
     name: 'user',
     description: 'wallets: withdraw tokens, pay, give back, back up',
-    async add(program) {
-      const [wallet, fetch] = [await import('./wallet/commands.ts'), await import('./fetch/commands.ts')]
-      wallet.addUserCommands(program)
-      fetch.addProxyCommand(program.commands.find(command => command.name() === 'user') as Command)
-    },
+    add: async program => (await import('./wallet/commands.ts')).addUserCommands(program),
   },
   {
     name: 'fetch',

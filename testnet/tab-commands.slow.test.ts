@@ -124,12 +124,14 @@ it('fetch pays the four kinds of price on one tab, which all commands show and o
   const [{ channel }] = await json('channel', 'show', '--dir', alice)
   expect(await json('channel', 'show', '--dir', alice)).toMatchObject([{ ...open, vendor: 'shop' }])
   expect(await json('channel', 'show', channel.slice(0, 6), '--dir', alice)).toMatchObject(open)
+  expect(await json('user', 'history', '--dir', alice)).toMatchObject([open])
   expect(await json('vendor', 'sales', '--dir', shop)).toMatchObject([{ ...open, channel }])
   expect(await json('channel', 'show', '--dir', shop, '--vendor', 'shop')).toMatchObject([{ ...open, channel }])
   expect(await json('channel', 'close', '--alone', '--dir', alice)).toMatchObject({ code: 'refused' })
   expect(await json('channel', 'close', '--dir', alice)).toMatchObject({ state: 'settled', paid: '12', returned: '88' })
   for (const command of [
     ['channel', 'show', '--dir', alice],
+    ['user', 'history', '--dir', alice],
     ['vendor', 'sales', '--dir', shop],
   ])
     await eventually(async () => expect((await run(...command, '--no-json')).output).toMatch(/ settled .* 12 /))

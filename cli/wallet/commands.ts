@@ -11,6 +11,7 @@ import type { WalletCore } from '../../node/wallet/wallet.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { printableLine } from '../../proto/formatting.ts'
 import { limits } from '../../proto/limits.ts'
+import { addProxyCommand } from '../fetch/commands.ts'
 import { addJoin } from '../join/command.ts'
 import { timeIn } from '../terminal/durations.ts'
 import { type Output, pairs } from '../terminal/output.ts'
@@ -80,6 +81,7 @@ export function addUserCommands(program: Command): void {
   addReading(user)
   addBackup(user)
   addPage(user)
+  addProxyCommand(user)
 }
 
 type CreateOptions = Partial<WalletSettings> & { readonly network?: string }
@@ -311,7 +313,13 @@ function addReading(user: Command): void {
               if (error.code !== 'not_found') output.progress(`the bank did not list refunds: ${error.message}`)
               return []
             })
-        const rows = views.history(await wallet.history(options.limit), refunds).slice(0, options.limit)
+        const { walletTabs, withTabs } = await import('../channel/tabs.ts')
+        const tabs = await walletTabs({ dir: output.dir, user: options.user }).catch(error => {
+          if (error.code !== 'store_locked') throw error
+          output.progress('tabs are not listed, because another command uses the channels of this wallet')
+          return []
+        })
+        const rows = withTabs(views.history(await wallet.history(options.limit), refunds), tabs).slice(0, options.limit)
         output.result(rows, views.entryTable)
       }),
     )
