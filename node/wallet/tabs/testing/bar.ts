@@ -21,7 +21,7 @@ import type { WalletCore } from '../../wallet.ts'
 type Handler = (request: IncomingMessage & { payment: CallInfo }, response: ServerResponse) => unknown
 
 /** What each buyer has at the bank at first. */
-export const startMoney = 10_000n
+const startMoney = 10_000n
 
 /** Starts a network for all tests of a file. */
 export async function startWorld(): Promise<PartyWorld> {
