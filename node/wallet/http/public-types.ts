@@ -74,14 +74,16 @@ export interface ClosedTab {
  */
 export interface PaidRequestInit extends RequestInit {
   /**
-   * Calls with the same key are paid once, and get the same response. They must have the same method, URL and body.
+   * Calls with the same key are paid once. They must have the same method, URL and body. A repeat gets the same response
+   * while the server keeps it, and else fails with `response_gone`; a stream or a long response is never kept.
    * Without this option, an `Idempotency-Key` header serves as the key.
    */
   readonly idempotencyKey?: string | undefined
 }
 
 /**
- * Like the global `fetch`, but pays if the server answers 402.
+ * Like the global `fetch`, but pays if the server answers 402. It returns a paid redirect without following it, and
+ * rejects with a `MupibError` if it cannot pay.
  * @example
  * const pay = wallet.fetch({ maxPrice: 5 })
  * const article = await (await pay(url)).text()
@@ -131,6 +133,7 @@ export interface Wallet {
   readonly network: `mupib:${string}`
   /** Returns a `fetch` that pays within these limits. */
   fetch(options: FetchOptions): PayingFetch
+  /** Returns what the wallet's tokens are worth, without the money in the account. */
   balance(): WalletBalance
   /** Moves money from the user's account at the bank into the wallet. */
   withdraw(amount: AmountInput): Promise<void>
