@@ -137,6 +137,19 @@ describe.skipIf(!postgresPrograms())('bank and auditor on PostgreSQL', () => {
     for (const { logFile } of pairs.flat()) expect(fs.readFileSync(logFile, 'utf8')).not.toContain(server.password)
   })
 
+  test("a wallet's page can tell owner from standby, and read the metrics of neither", async () => {
+    const isOpen = async (machine, method, page) =>
+      (await fetch(addressOf(machine) + page, { method })).headers.has('access-control-allow-origin')
+    for (const machine of await ready(pairs[0])) {
+      const asked = [
+        isOpen(machine, 'GET', '/health'),
+        isOpen(machine, 'OPTIONS', '/account'),
+        isOpen(machine, 'GET', '/metrics'),
+      ]
+      expect(await Promise.all(asked)).toEqual([true, true, false])
+    }
+  })
+
   test("a command on the standby's machine takes nothing over", async () => {
     const [owner, standby] = await ready(pairs[0])
     const accounts = () => mupib('bank', 'accounts', '--dir', standby.folder)
