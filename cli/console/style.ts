@@ -33,7 +33,7 @@ small, .note, .card h2 small { color: var(--muted); font-size: 0.85rem; font-wei
 .dense .link { stroke-width: 0.5; }
 .validator { cursor: pointer; outline: none; }
 .validator text { fill: var(--ink); font-weight: 650; text-anchor: middle; }
-.validator .below { fill: var(--muted); font-weight: 400; font-size: 11.5px; }
+.validator .below { fill: var(--muted); font-weight: 400; font-size: 11.5px; stroke: var(--card); stroke-width: 6; stroke-linejoin: round; paint-order: stroke; }
 .body { stroke: var(--line); stroke-width: 2; }
 .body.voted { stroke: var(--first); }
 .leads { fill: none; stroke: var(--second); stroke-width: 2.5; }

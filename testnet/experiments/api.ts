@@ -53,6 +53,7 @@ let lastRun: Promise<unknown> = Promise.resolve()
 /**
  * Runs an experiment: one that ships, a file, or an object with a file's keys. A failed run is a result too, so look at
  * `report.outcome`. Throws `bad_input` or `usage` for what cannot be run, and the signal's reason if that aborts.
+ * The message names the first mistake of a file, and the error's `fields.problems` lists the others too.
  * @example
  * const { report } = await runExperiment('leader-crash', {
  *   checks: { 'nobody is accused': ({ history }) => history.every(event => event.type !== 'accused') },

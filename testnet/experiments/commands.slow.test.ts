@@ -82,8 +82,8 @@ describe('run refuses', () => {
       problems: [{ line: 3 }, { line: 5, column: 5, path: 'faults[0].kil', hint: 'did you mean kill?' }],
     })
     expect(people.errors.trimEnd().split('\n')).toEqual([
-      `${file}:5:5: faults[0].kil: is no fault and no key of one (did you mean kill?)`,
-      `mupib: ${file}:3:1: netwrk: is no key that is known here [bad_input] (did you mean network?)`,
+      `${file}:3:1: netwrk: is no key that is known here (did you mean network?)`,
+      `mupib: ${file}:5:5: faults[0].kil: is no fault and no key of one [bad_input] (did you mean kill?)`,
     ])
   })
 

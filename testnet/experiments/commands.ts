@@ -155,16 +155,16 @@ async function runMany(
   return runTrials(trials, { ...options, progress: line => output.progress(line), signal })
 }
 
-/** Runs `work`. An error's message names only the first problem of an experiment file, so this prints the others. */
+/** Runs `work`. For people, it prints all problems of an experiment file in their order, the last as the error. */
 async function tellingAll<T>(output: Output, work: () => Promise<T>): Promise<T> {
   try {
     return await work()
   } catch (error) {
-    if (error instanceof MupibError && !output.json) {
-      const { file, problems = [] } = error.fields as { file?: string; problems?: readonly Problem[] }
-      for (const problem of problems.slice(1)) output.progress(`${problemText(file ?? '', problem)} (${problem.hint})`)
-    }
-    throw error
+    if (!(error instanceof MupibError) || output.json) throw error
+    const { file = '', problems = [] } = error.fields as { file?: string; problems?: readonly Problem[] }
+    if (problems.length < 2) throw error
+    for (const problem of problems.slice(0, -1)) output.progress(`${problemText(file, problem)} (${problem.hint})`)
+    throw new MupibError(error.code, problemText(file, problems.at(-1)!), { hint: problems.at(-1)!.hint })
   }
 }
 

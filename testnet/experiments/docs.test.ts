@@ -5,6 +5,7 @@ import { expect, test } from 'vitest'
 import * as z from 'zod'
 import { adversaryNames } from '../../consensus/adversaries/index.ts'
 import { dishonestClients, dishonestVendors } from '../load/dishonest/index.ts'
+import { shippedRegions, shippedRoundTripMs } from '../network/relay/round-trips.ts'
 import { runProgram } from '../shared/run-program.ts'
 import { actionNames, invariantIds, manifestSchema } from './file/manifest.ts'
 import { parseManifest } from './file/parse.ts'
@@ -51,6 +52,15 @@ test('the table of faults has every fault, and agrees on who gives it', () => {
 test('every behaviour of clients and vendors in channels is explained', () => {
   for (const behaviours of [dishonestClients, dishonestVendors])
     expect(namesIn(reference).join(' ')).toContain(Object.keys(behaviours).join(' '))
+})
+
+test('the table of round trips is the one that ships', () => {
+  expect(rowsOf(/^\d+\. `/).map(cells => cells.slice(1, -1))).toEqual(
+    shippedRegions.map((from, at) => [
+      `${at + 1}. \`${from}\``,
+      ...shippedRegions.map(to => `${shippedRoundTripMs(from, to)}`),
+    ]),
+  )
 })
 
 test('every adversary is explained', () => {

@@ -15,6 +15,8 @@ export function drawPlot(options: Plot.PlotOptions): string {
   return svg.innerHTML
 }
 
-/** Coordinates to a hundredth of a pixel: the file is a third of the size. */
+/** Rounds coordinates to a hundredth of a pixel, which leaves a third of the file. Labels keep their digits. */
 export const shortNumbers = (svg: string): string =>
-  svg.replaceAll(/-?\d+\.\d{3,}/g, number => String(Math.round(Number(number) * 100) / 100))
+  svg.replaceAll(/<[^<>]*>/g, tag =>
+    tag.replaceAll(/-?\d+\.\d{3,}/g, number => String(Math.round(Number(number) * 100) / 100)),
+  )

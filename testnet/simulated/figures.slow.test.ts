@@ -50,3 +50,13 @@ test('regions delay validators, the auditor and each user', { timeout: 120_000 }
   expect(quickest('user-1')).toBeLessThan(100)
   expect(quickest('user-2')).toBeGreaterThan(200)
 })
+
+test('the load waits for a far validator, so that its start is not in the figures', { timeout: 120_000 }, async () => {
+  const regions = { near: ['v1', 'v2', 'v3'], far: ['v4'] }
+  const roundTrips = { near: { near: '20ms', far: '400ms' } }
+  const { report } = await run({ regions, roundTrips }, { rate: 10, blockSize: 1 }, '2s')
+  expect(report.nodes.map(({ states }) => states[0])).toEqual(Array(4).fill({ fromMs: 0, state: 'voting' }))
+  // No view runs into its timeout of a second.
+  expect(report.verdictLatency!.max).toBeLessThan(1_000)
+  expect(report.consensus!.finality!.max).toBeLessThan(1_000)
+})

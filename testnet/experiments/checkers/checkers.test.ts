@@ -484,7 +484,7 @@ describe('the checkers', () => {
     expect(brokenIn({ ...good, lost: ['v4'], history: behind })).toEqual([])
     const silent = without(event => event.at > 15_000 && ['final', 'return'].includes(event.type))(good.history)
     const i9 = check({ ...good, lost: ['v3', 'v4', 'v5'], history: silent }).find(({ invariant }) => invariant === 'I9')
-    expect(i9?.verdict).toBe('idle')
+    expect(i9).toMatchObject({ verdict: 'idle', evidence: [expect.stringContaining('no quorum')] })
   })
 
   test('ask for a verdict if a call that timed out before healing is repeated', () => {

@@ -1,19 +1,25 @@
 // I15: each epoch has one charter, and every final block belongs to the epoch that the last charter below it began.
 // I16: pruned and restored nodes hold the same blocks and verdicts as archives.
 import { epochOfView } from '../../../proto/views.ts'
-import type { Checker } from '../history.ts'
+import type { Checker, Place } from '../history.ts'
 import { brief, counted, eventsOf, honestFinals, Inquiry, soundOf } from './inquiry.ts'
 
 export const epochsFollow: Checker = run => {
   const inquiry = new Inquiry('I15', 'each epoch has one charter, and its blocks end with the next one')
   const charters = [...eventsOf(run, 'epoch')].filter(({ epoch }) => epoch > 0).sort((a, b) => a.height - b.height)
   if (charters.length === 0) return inquiry.finding()
+  const placeOf = (height: number): Place => {
+    const finals = honestFinals(run).filter(final => final.height === height)
+    return { nodes: [], views: finals.map(({ view }) => view) }
+  }
   for (const [at, { epoch, height, validators }] of charters.entries()) {
-    if (epoch !== at + 1) inquiry.broken(`height ${height} begins epoch ${epoch}, where ${at + 1} is the next`)
+    if (epoch !== at + 1)
+      inquiry.broken(`height ${height} begins epoch ${epoch}, where ${at + 1} is the next`, placeOf(height))
     inquiry.restsOn(`epoch ${epoch} after height ${height}: ${validators.join(', ')}`)
   }
   for (const { kind, height, refusal } of eventsOf(run, 'record'))
-    if (kind === 'charter' && refusal !== undefined) inquiry.broken(`height ${height} holds a refused charter`)
+    if (kind === 'charter' && refusal !== undefined)
+      inquiry.broken(`height ${height} holds a refused charter`, placeOf(height))
   for (const { node, height, view } of honestFinals(run)) {
     inquiry.checked += 1
     const epoch = charters.filter(charter => charter.height < height).length

@@ -204,7 +204,9 @@ export const recoversAfterHealing: Checker = run => {
     'after healing the next verdict comes within (dead leaders in a row + 2) timeouts and the redial cap, and all nodes catch up',
   )
   const healedAt = phaseAt(run, 'healed')
-  if (healedAt === undefined || !hasQuorum(run)) return inquiry.finding()
+  if (healedAt === undefined) return inquiry.finding()
+  if (!hasQuorum(run))
+    return { ...inquiry.finding(), evidence: ['too many validators lie or are lost: the others are no quorum'] }
   const recovery = recoveryOf(run)
   if (recovery) judge(inquiry, run, healedAt, recovery)
   for (const { at, recovery } of mendedOf(run)) judge(inquiry, run, at, recovery)

@@ -27,6 +27,7 @@ const typeTexts: Readonly<Record<string, string>> = {
   tuple: 'a list of two',
 }
 
+const referenceHint = 'see docs/reference/experiment-files.md'
 const timeHint = 'write a number and its unit, such as 250ms, 5s or 2m'
 const signedTimeHint = 'write a sign, a number and its unit, such as +5s or -300ms'
 const faultHint = `a fault is one of ${actionNames.join(', ')}; such as {at: 2s, for: 3s, kill: {nodes: v1}}`
@@ -76,7 +77,7 @@ function choose(issue: z.core.$ZodIssueInvalidUnion): Flaw[] {
 
 function keysHint(path: Path): string {
   const keys = keysAt(path)
-  return keys.length === 0 ? 'see docs/reference/experiment-files.md' : `keys here: ${[...new Set(keys)].join(', ')}`
+  return keys.length === 0 ? referenceHint : `keys here: ${[...new Set(keys)].join(', ')}`
 }
 
 function missing(path: Path): Flaw {
@@ -129,7 +130,7 @@ function flawOf(issue: Issue): Flaw[] {
       return choose(issue as z.core.$ZodIssueInvalidUnion)
     case 'invalid_key': {
       const what = issue.issues[0]?.message ?? 'another key'
-      return [{ path, isKey: true, message: `must be ${what}`, hint: `write ${what}` }]
+      return [{ path, isKey: true, message: `must be ${what}`, hint: referenceHint }]
     }
     case 'invalid_value': {
       const values = issue.values.map(String)
@@ -149,7 +150,7 @@ function flawOf(issue: Issue): Flaw[] {
     case 'too_big':
       return [bound(path, 'most', count(issue.maximum, issue.origin))]
     case 'invalid_format':
-      return [{ path, message: `must be ${issue.message}`, hint: time ?? `write ${issue.message}` }]
+      return [{ path, message: `must be ${issue.message}`, hint: time ?? referenceHint }]
     default:
       return [{ path, message: faultCount(issue.input), hint: faultHint }]
   }

@@ -26,10 +26,18 @@ test.for([
   ['regions: { us-east-1: [v5] }', /us-east-1\[0\]: this network has no v5/],
   ['regions: { us-east-1: [leader] }', /us-east-1\[0\]: must be a party/],
   ['regions: { us-east-1: [v1], eu-west-1: [v1] }', /eu-west-1\[0\]: v1 is named twice/],
-  ['regions: [a, us-east-1], roundTrips: { a: { b: 5ms } }', /no round trip between us-east-1 and a is known/],
+  ['regions: [a, us-east-1], roundTrips: { a: { a: 5ms } }', /no round trip between us-east-1 and a is known/],
+  [
+    'regions: [us-east-1, eu-west-1], roundTrips: { us-east-1: { eu-west1: 5ms } }',
+    /\.eu-west1: is not among.*did you mean eu-west-1/,
+  ],
+  [
+    'regions: { us-east-1: [v1] }, roundTrips: { us-west-1: { us-east-1: 5ms } }',
+    /roundTrips\.us-west-1: is not among/,
+  ],
   ['regions: [a, b], roundTrips: { a: { b: 5 } }', /roundTrips\.a\.b: must be a time with its unit/],
   ['roundTrips: { a: { b: 5ms } }', /roundTrips: places nobody/],
-  ['bandwidth: 100MB', /bandwidth: must be bits per second/],
+  ['bandwidth: 100MB', /bandwidth: must be bits per second.*1Gbit see docs/],
 ] as const)('%s is refused', ([network, expected]) => {
   let problems: readonly Problem[] = []
   try {

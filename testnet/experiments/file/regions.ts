@@ -43,6 +43,20 @@ function roundTripsOf(regions: readonly string[], pathOf: (at: number) => Flaw['
   })
 }
 
+/** Refuses round trips of regions that the network lacks. After a misspelling, the time that ships would hold unnoticed. */
+function strayRegions({ regions, roundTrips = {} }: Geography): Flaw[] {
+  const names = Object.keys(regions)
+  return Object.entries(roundTrips)
+    .flatMap(([from, row]) => [[from], ...Object.keys(row).map(to => [from, to])])
+    .filter(keys => !names.includes(keys.at(-1)!))
+    .map(keys => ({
+      path: ['network', 'roundTrips', ...keys],
+      isKey: true,
+      message: 'is not among network.regions',
+      hint: meant(keys.at(-1)!, names),
+    }))
+}
+
 /** Returns the problems of `regions` and `roundTrips`. `processes` are the names that the network has. */
 export function regionsIn(manifest: Manifest, processes: readonly string[]): Flaw[] {
   const { regions, roundTrips } = manifest.network
@@ -52,7 +66,8 @@ export function regionsIn(manifest: Manifest, processes: readonly string[]): Fla
     return roundTrips ? [{ path: ['network', 'roundTrips'], message: 'places nobody', hint }] : []
   }
   const geography = geographyOf(manifest)!
-  if (Array.isArray(regions)) return roundTripsOf(regions, at => [...path, at], geography)
+  if (Array.isArray(regions))
+    return [...roundTripsOf(regions, at => [...path, at], geography), ...strayRegions(geography)]
   const names = Object.keys(regions)
   if (names.length === 0) return [{ path, message: 'names no region', hint: 'such as [us-east-1, eu-west-1]' }]
   const users = Array.from({ length: manifest.load.users }, (_, at) => `user-${at + 1}`)
@@ -67,5 +82,5 @@ export function regionsIn(manifest: Manifest, processes: readonly string[]): Fla
       return []
     }),
   )
-  return [...roundTripsOf(names, at => [...path, names[at]!], geography), ...misplaced]
+  return [...roundTripsOf(names, at => [...path, names[at]!], geography), ...strayRegions(geography), ...misplaced]
 }

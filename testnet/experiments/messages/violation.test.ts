@@ -1,5 +1,6 @@
 // Which views, validators and messages a diagram shows.
 import { expect, test } from 'vitest'
+import { firstViewOf } from '../../../proto/views.ts'
 import { drawDiagram } from './diagram.ts'
 import { diagramOf } from './violation.ts'
 
@@ -67,4 +68,29 @@ test('a large network keeps the validators of the violation and their final bloc
   const picture = drawDiagram(diagram)
   expect(picture).toContain('Not shown: 21 validators and 2 steps.')
   expect(picture).not.toContain('<b>')
+})
+
+const votesIn = (...views) => views.map(view => vote('v1', 'v2', view, 'notarize', 'a', { sentAt: 1, arrivedAt: 2 }))
+const charter = epoch => ({ type: 'epoch', at: 0, epoch, height: 1, validators: names(4) })
+
+test('different state roots are shown in the view of their block, and text stays text', () => {
+  const finals = ['<b>&', 'c'].map((stateRoot, at) => ({ ...final(`v${at + 1}`, 4, 'a'), stateRoot }))
+  const diagram = diagramOf(runOf(finals), votesIn(4, 9))
+  expect(diagram).toMatchObject({ invariant: 'I5', views: [4] })
+  expect(drawDiagram(diagram)).toContain('state &lt;b&gt;&amp; at v1')
+})
+
+test.for([
+  ['a charter that skips an epoch', [charter(2)]],
+  ['a refused charter', [charter(1), { type: 'record', at: 0, kind: 'charter', height: 1, refusal: 'stale' }]],
+])('%s is shown in the view of its block', ([, events]) => {
+  const diagram = diagramOf(runOf([...events, final('v1', 4, 'a')]), votesIn(4, 9))
+  expect(diagram).toMatchObject({ invariant: 'I15', views: [4] })
+})
+
+test('a block of the wrong epoch is shown in its view, whose label is not rounded like a coordinate', () => {
+  const view = firstViewOf(1) + 123
+  const diagram = diagramOf(runOf([charter(1), { ...final('v1', view, 'a'), at: 3 }]), votesIn(4, view))
+  expect(diagram).toMatchObject({ invariant: 'I15', views: [view] })
+  expect(drawDiagram(diagram)).toContain('>1.123</text>')
 })

@@ -16,11 +16,20 @@ const figuresOf = (...history: HistoryEvent[]) => consensusOf({ ...run, zeroTime
 
 test('blocks before the load do not count, and a stall at the end of the faults does', () => {
   const traffic: HistoryEvent = { type: 'traffic', at: 1_000, sent: { vote: { messages: 48, bytes: 4_000 } } }
-  const blocks = [final(1, -500), final(2, 100), final(3, 200), healed, traffic, final(4, 1_100, 900), final(5, 9_000)]
+  const blocks = [
+    final(1, -500),
+    final(2, 100, 120),
+    final(3, 200),
+    healed,
+    traffic,
+    final(4, 1_100, 900),
+    final(5, 9_000),
+  ]
   expect(figuresOf(...blocks)).toMatchObject({
     blocks: 2,
     blockPeriodMs: 500,
-    finality: { count: 2, max: 150 },
+    // Block 2 was proposed before the load began.
+    finality: { count: 1, max: 150 },
     messagesPerBlock: 24,
     bytesPerBlock: 2_000,
   })
@@ -37,7 +46,7 @@ test("finality leaves out the blocks whose leader's clock may be wrong", () => {
     nodes: [],
     text: '',
   }
-  expect(figuresOf(final(1, 100), skew, final(2, 200, 5_000))?.finality).toMatchObject({ count: 1, max: 150 })
+  expect(figuresOf(final(1, 100, 50), skew, final(2, 200, 190))?.finality).toMatchObject({ count: 1, max: 50 })
 })
 
 test('a report says when probes count in its figures, and when regions had no effect', () => {
@@ -48,4 +57,13 @@ test('a report says when probes count in its figures, and when regions had no ef
   const manifest = { ...plausibleManifest, network: { ...network, regions: { 'eu-west-1': ['v1', 'bank'] } } }
   expect(warningsOf({ ...report, manifest, engine: 'real' }).join()).toContain('gives a region to bank:')
   expect(warningsOf({ ...report, manifest, engine: 'simulated' }).join()).not.toContain('region')
+})
+
+test('a report says that a validator has halted, and why I9 asks nothing of it', () => {
+  const halt = { type: 'sample', at: 99_000, node: 'v1', state: 'halted', height: 0, view: 0 } as HistoryEvent
+  const split = { ...run, adversaries: ['v5', 'v6', 'v7'], history: [...run.history, halt] }
+  expect(warningsOf(buildReport(plausibleManifest, split, ''))).toEqual([
+    expect.stringMatching(/^v1 has halted at height \d+$/),
+    expect.stringMatching(/^I9 was not checked: .* no quorum$/),
+  ])
 })

@@ -184,7 +184,7 @@ export function rulesPart({ findings, manifest, expectations }: ExperimentReport
     const isGood = verdict === 'holds' ? !isMeant : isMeant
     const kind = verdict === 'idle' ? 'idle' : isGood ? 'pass' : 'fail'
     const mark = verdict === 'idle' ? '–' : isGood ? '✓' : '✗'
-    const shown = verdict === 'idle' ? ['nothing in this run put it to the test'] : evidence
+    const shown = verdict === 'idle' && evidence.length === 0 ? ['nothing in this run put it to the test'] : evidence
     const meant = isMeant ? ' (this experiment is made to break it)' : ''
     const list = [
       ...shown,

@@ -64,14 +64,15 @@ export const deliveries = (run: Run): EventOf<'payment'>[] =>
 /**
  * Returns the time from each block's proposal to these observations of its finality. A block's time is its leader's
  * clock at the proposal, so blocks count only until a fault first sets a clock wrong. If a node did not log
- * when it got a block, the observation has the block's own time, and is left out.
+ * when it got a block, the observation has the block's own time, and is left out. So are blocks that were proposed
+ * before the load.
  */
 export function finalities(run: Run, finals: readonly EventOf<'final'>[]): { at: number; ms: number }[] {
   const { zeroTime } = run
   if (zeroTime === undefined) return []
   const skew = [...eventsOf(run, 'fault')].find(({ action, edge }) => action.startsWith('clock') && edge === 'begins')
   return finals
-    .filter(({ at }) => at >= 0 && (!skew || at < skew.at))
+    .filter(({ at, time }) => time >= zeroTime && (!skew || at < skew.at))
     .map(({ at, time }) => ({ at, ms: zeroTime + at - time }))
     .filter(({ ms }) => ms > 0)
 }

@@ -42,9 +42,16 @@ export const probesNote =
 /** If a smaller share of the scheduled purchases was sent, the report warns that the load was not reached. */
 const sentShareMin = 0.95
 
-/** Returns warnings about unfinished work, regions that had no effect and a load that was not reached. */
-export function warningsOf({ load, engine, manifest, unfinished = [] }: ExperimentReport): string[] {
+/**
+ * Returns warnings about unfinished work, halted validators, rules that did not apply, regions that had no effect and
+ * a load that was not reached.
+ */
+export function warningsOf({ load, engine, manifest, nodes, findings, unfinished = [] }: ExperimentReport): string[] {
   const warnings = unfinished.map(what => `At the end, ${what}`)
+  for (const { name, role, states, height } of nodes)
+    if (role === 'honest' && states.at(-1)?.state === 'halted') warnings.push(`${name} has halted at height ${height}`)
+  for (const { invariant, verdict, evidence } of findings)
+    if (verdict === 'idle' && evidence[0]) warnings.push(`${invariant} was not checked: ${evidence[0]}`)
   const unplaced = engine === 'real' ? placedParties(manifest) : []
   if (unplaced.length > 0)
     warnings.push(`Only a simulation gives a region to ${unplaced.join(', ')}: they had no delay`)

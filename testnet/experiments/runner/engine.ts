@@ -41,6 +41,7 @@ import { openPostgres } from './faults/takeovers.ts'
 import { startStandbys } from './faults/validators.ts'
 import { Field } from './field.ts'
 import { bringBack, finishCertifying, finishStoreChecks } from './healing.ts'
+import { untilInStep } from './links/in-step.ts'
 import { placeParties } from './links/placement.ts'
 import { countTraffic } from './links/traffic.ts'
 import { Observer } from './observer.ts'
@@ -295,6 +296,7 @@ function recordTraffic({ field, recorder }: RealRun, cleanups: Cleanup[]): () =>
 async function conduct(run: RealRun, breaking: FaultPhase, cleanups: Cleanup[]): Promise<void> {
   const { manifest, recorder, observer, purchases, probes, progress, signal } = run
   const { phases } = manifest
+  if (manifest.network.regions) await untilInStep(run)
   progress('warm-up: payments begin')
   recorder.begin()
   recorder.see({ type: 'phase', phase: 'warmUp' })

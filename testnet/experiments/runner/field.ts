@@ -49,6 +49,7 @@ export interface NodeStatus {
   readonly pendingRecords: number
   readonly notarized: readonly { readonly validator: string; readonly digest: string; readonly outcome: string }[]
   readonly nullified: readonly string[]
+  readonly peers: readonly { readonly name: string; readonly connected: boolean }[]
 }
 
 /** Ignores the error that a process has already exited, and throws any other. */
