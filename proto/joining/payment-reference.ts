@@ -41,9 +41,12 @@ const candidates = new RegExp(`(?=(RF[0-9]{2}[${alphabet}]{${bodyLength}}))`, 'g
 /**
  * Returns the different payment references in a text, whatever their case, and whatever spaces or signs split them. Of
  * other words that begin like one, 1 in 97 has the right check digits by chance, so the caller looks all of them up.
+ * If there is none, O counts as 0, and I and L as 1.
  */
 export function paymentReferencesIn(text: string): string[] {
   const joined = text.replace(/[^0-9A-Za-z]/g, '').toUpperCase()
   const found = [...joined.matchAll(candidates)].map(([, candidate]) => candidate!)
-  return [...new Set(found)].filter(candidate => withCheckDigits(candidate.slice(4)) === candidate)
+  const valid = [...new Set(found)].filter(candidate => withCheckDigits(candidate.slice(4)) === candidate)
+  if (valid.length > 0 || !/[OIL]/.test(joined)) return valid
+  return paymentReferencesIn(joined.replaceAll('O', '0').replace(/[IL]/g, '1'))
 }

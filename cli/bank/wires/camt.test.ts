@@ -80,6 +80,13 @@ it('reads amounts in any decimal form, prefixes of namespaces, UTF-16, and a ret
   ])
 })
 
+it('reads a declared code page, and says what to do with an undeclared one or a folder', async () => {
+  const text = camt([{ amount: 1, name: 'Müßig' }])
+  expect(await entriesOf(Buffer.from(text.replace('UTF-8', 'ISO-8859-1'), 'latin1'))).toMatchObject([{ name: 'Müßig' }])
+  expect((await dryRun(Buffer.from(text, 'latin1'))).error.hint).toBe('get the file again, as XML in UTF-8')
+  expect((await run('bank', 'import', folder, '--dry-run')).errors).toContain('is a folder')
+})
+
 const good = camt([{ amount: 100, text: 'words' }])
 it.for([
   ['wrong sums', camtOf([{ ...day, entries: [], closing: 1 }]), 'do not add up'],
@@ -88,6 +95,7 @@ it.for([
   ['a negative amount', good.replace('>1.00<', '>-1.00<'), 'no amount in EUR'],
   ['no closing balance', good.replace('CLBD', 'CLAV'), 'no closing balance'],
   ['a notification', good.replace('camt.053', 'camt.054'), 'is camt.054.001.08'],
+  ['an archive', 'PK\x03\x04', 'is a ZIP archive'],
   ['other XML', '<html/>', 'no ISO 20022 document'],
   ['no statement', camtOf([]), 'holds no statement'],
   ['a file that was cut off', good.slice(0, -30), 'not well-formed'],

@@ -13,6 +13,7 @@ const wiresMax = 250_000
 
 /** Codes of a transaction that undoes another: returned, refunded, and cancelled on request. */
 const returnCodes = ['RRTN', 'ARET', 'RPCR', 'UPDD']
+const feeCodes = ['CHRG', 'FEES', 'COMM', 'COME', 'COMI', 'COMT']
 
 export interface Statement {
   readonly head: StatementHead
@@ -27,7 +28,7 @@ export interface Statement {
 }
 
 /** What one `TxDtls` says. The parties are of both sides, because only its entry tells the direction. */
-interface Detail extends Pick<Wire, 'reference' | 'text' | 'note' | 'endToEndId' | 'batchId' | 'isReturn'> {
+interface Detail extends Pick<Wire, 'reference' | 'text' | 'note' | 'endToEndId' | 'batchId' | 'isReturn' | 'isFee'> {
   readonly amount: { readonly text: string; readonly currency: string | undefined }
   readonly direction: string
   readonly debtor: Pick<Wire, 'name' | 'iban'>
@@ -45,8 +46,8 @@ const dayOf = (date: Element | undefined): string => kept(textAt(date, 'Dt', 'Dt
 
 const isTrue = (text: string): boolean => text === 'true' || text === '1'
 
-const hasReturnCode = (element: Element | undefined): boolean =>
-  returnCodes.includes(textAt(element, 'BkTxCd/Domn/Fmly/SubFmlyCd'))
+const hasCode = (element: Element | undefined, codes: readonly string[]): boolean =>
+  codes.includes(textAt(element, 'BkTxCd/Domn/Fmly/SubFmlyCd'))
 
 function detailOf(element: Element | undefined): Detail {
   const amount = first(element, 'Amt') ?? first(element, 'AmtDtls/TxAmt/Amt')
@@ -65,7 +66,8 @@ function detailOf(element: Element | undefined): Detail {
     note: joined(element, 'AddtlTxInf'),
     endToEndId: kept(textAt(element, 'Refs/EndToEndId')),
     batchId: kept(joined(element, 'Refs/PmtInfId', 'Refs/MsgId')),
-    isReturn: first(element, 'RtrInf') !== undefined || hasReturnCode(element),
+    isReturn: first(element, 'RtrInf') !== undefined || hasCode(element, returnCodes),
+    isFee: hasCode(element, feeCodes),
   }
 }
 
@@ -137,12 +139,13 @@ class StatementReader {
       date: dayOf(first(entry, 'BookgDt')),
       bankReference: kept(textAt(entry, 'AcctSvcrRef', 'NtryRef')),
     }
-    const isReturn = isTrue(textAt(entry, 'RvslInd')) || hasReturnCode(entry)
+    const isReturn = isTrue(textAt(entry, 'RvslInd')) || hasCode(entry, returnCodes)
+    const isFee = hasCode(entry, feeCodes)
     const add = (position: string, amount: bigint, detail: Detail, isSum = false): void => {
       const { reference, text, note, endToEndId } = detail
       const { name, iban } = amount > 0n ? detail.debtor : detail.creditor
       const texts = { name, iban, reference, text, note, endToEndId, batchId: batchId || detail.batchId }
-      const marks = { isReturn: isReturn || detail.isReturn, isSum }
+      const marks = { isReturn: isReturn || detail.isReturn, isSum, isFee: isFee || detail.isFee }
       if (amount !== 0n) this.wires.push({ position, amount: String(amount), ...shared, ...texts, ...marks })
     }
     const note = joined(entry, 'AddtlNtryInf')
@@ -203,6 +206,8 @@ function checkKind(file: string): void {
   const isRepeated = /^camt\.05[24]/.test(kind)
   throw new MupibError('bad_input', `${file} is ${kind || 'no ISO 20022 document'}, and not a statement in camt.053`, {
     hint: `${isRepeated ? 'its payments come again in the statement; ' : ''}ask your real bank for ${versions.join(' or ')}`,
+    reason: 'other_document',
+    file,
   })
 }
 
@@ -233,7 +238,8 @@ export function readStatements(file: string, own?: Currency): Statement[] {
         hint: 'ask your real bank for statements of shorter periods',
       })
   }
-  if (statements.length === 0) throw new MupibError('bad_input', `${file} holds no statement`)
+  if (statements.length === 0)
+    throw new MupibError('bad_input', `${file} holds no statement`, { reason: 'other_document', file })
   return statements
 }
 
@@ -243,5 +249,7 @@ export function checkFaultless(file: string, statements: readonly Statement[]): 
   if (faulty)
     throw new MupibError('bad_input', `${file}: statement ${faulty.head.id} cannot be booked: ${faulty.fault}`, {
       hint: 'fetch it again from your real bank',
+      reason: 'faulty_statement',
+      file,
     })
 }

@@ -121,6 +121,13 @@ export function assign(output: Output, id: string, user: string | undefined, opt
   const { own, against } = options
   if ([user, own, against].filter(given => given !== undefined).length !== 1)
     throw new MupibError('usage', 'name an account, --own or --against, and only one of them')
-  if (user !== undefined) return decideOn(output, 'assign', id, options, bank => accountOf(bank, output.dir, user))
+  const explain = (error: unknown): never => {
+    if (!(error instanceof MupibError) || !/^(user-|rf\d)/i.test(user!) || error.code !== 'bad_input') throw error
+    const hint =
+      'name an open account; admit an applicant first: mupib bank applications --out FILE --approve REFERENCE'
+    throw new MupibError('bad_input', `no account has the name ${user}`, { hint })
+  }
+  if (user !== undefined)
+    return decideOn(output, 'assign', id, options, bank => accountOf(bank, output.dir, user).catch(explain))
   return decideOn(output, own ? 'own' : 'against', id, options, () => against ?? '')
 }

@@ -83,17 +83,20 @@ it('BW6: a statement that does not continue the last one books nothing', async (
   const entries = [{ amount: 5, text: reference('alice') }, { amount: -5 }]
   const first = { id: 'first', date: '2027-01-05', sequence: 7 }
   await cli('import', write(entries, first))
-  for (const [changes, cause] of [
-    [{ iban: payeeIban }, 'another account'],
-    [{ currency: 'CHF' }, 'another currency'],
-    [{ closing: 1 }, 'do not add up'],
-    [{ opening: 1 }, 'gap'],
-    [{ sequence: 9 }, 'gap between their numbers'],
-    [{ date: '2027-01-04' }, 'older'],
-    [{ ...first, id: 'fetched again' }, 'overlaps statement first'],
-    [{ ...first, entries: [{ amount: 6 }, { amount: -6 }] }, 'another statement first'],
+  for (const [changes, cause, reason] of [
+    [{ iban: payeeIban }, 'another account', 'other_account'],
+    [{ currency: 'CHF' }, 'another currency', 'other_currency'],
+    [{ closing: 1 }, 'do not add up', 'faulty_statement'],
+    [{ opening: 1 }, 'gap', 'gap'],
+    [{ sequence: 9 }, 'gap between their numbers', 'gap_in_numbers'],
+    [{ date: '2027-01-04' }, 'older', 'older'],
+    [{ ...first, id: 'fetched again' }, 'overlaps statement first', 'overlap'],
+    [{ ...first, entries: [{ amount: 6 }, { amount: -6 }] }, 'another statement first', 'changed_statement'],
   ] as const)
-    expect((await refusal('import', write(entries, changes))).message).toContain(cause)
+    expect(await refusal('import', write(entries, changes))).toMatchObject({
+      reason,
+      message: expect.stringContaining(cause),
+    })
 
   const [second, third] = [6, 7].map(day => ({ id: `day ${day}`, date: `2027-01-0${day}`, opening: 0, entries }))
   fs.writeFileSync(file('two.xml'), camtOf([second, { ...third, opening: 1 }]))
@@ -118,6 +121,31 @@ it('BW6: a statement that begins with a booked day books nothing, also if that d
   await cli('import', write([{ amount: 1, date: '2027-01-10' }, ...day]))
   expect((await refusal('import', write([...day, { amount: 2 }]))).message).toContain('overlaps statement day-1')
   expect(await balances()).toEqual({ alice: 5 })
+})
+
+it('BW6: booked statements may come again with gaps, and a skipped one blocks nothing unless it has entries', async () => {
+  const { cli, refusal, file } = await bankWithRealAccount()
+  const day = (sequence, entries = []) => {
+    const statement = { id: `S${sequence}`, date: `2027-01-0${sequence}`, sequence, opening: 0, entries }
+    fs.writeFileSync(file(statement.id), camtOf([statement]))
+    return file(statement.id)
+  }
+  await cli('import', day(2), day(4), '--ignore-numbers')
+  await cli('import', day(2), day(3), day(4), day(5))
+  expect((await cli('import', day(2), day(4), day(6))).statements.map(of => of.repeated)).toEqual([true, true, false])
+  expect(await refusal('import', day(3, [{ amount: 1 }, { amount: -1 }]), day(7))).toMatchObject({
+    reason: 'older',
+    hint: expect.stringContaining('bank deposit'),
+  })
+})
+
+it('BW1: O passes for 0 and l for 1, and a credit for an applicant cannot be assigned before its admission', async () => {
+  const { book, cli, reference, balances, refusal, file } = await bankWithRealAccount()
+  const mistyped = ['alice', 'kiosk', 'shop'].map(name => reference(name).replaceAll('0', 'O').replaceAll('1', 'l'))
+  await book(...mistyped.map(text => ({ amount: 1, text })), { amount: 2 })
+  expect(await balances()).toEqual({ alice: 1, kiosk: 1, shop: 1 })
+  const [{ id }] = await cli('unmatched')
+  expect((await refusal('assign', id, reference('eve'), '--decisions', file('d.json'))).hint).toContain('--approve')
 })
 
 it('BW7: an interrupted import blocks the next statement and all payouts, and its repeat books the rest', async () => {

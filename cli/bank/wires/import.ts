@@ -3,6 +3,7 @@ import { openBankHome } from '../../../node/bank/home.ts'
 import type { WireOperations } from '../../../node/bank/wires/operations.ts'
 import {
   type Batch,
+  byAge,
   checkContinues,
   type Decision,
   realAccountOf,
@@ -24,6 +25,7 @@ import { messageKindOf, piecesOf } from './xml.ts'
 export interface ImportOptions {
   readonly dryRun?: boolean
   readonly ignoreNumbers?: boolean
+  readonly skipMissing?: boolean
   readonly offline?: boolean
 }
 
@@ -83,27 +85,25 @@ function ownStatements(output: Output, file: string, iban: string, currency: Cur
   const all = readStatements(file, currency)
   const ofAccount = all.filter(({ head }) => head.account === iban)
   const own = ofAccount.filter(({ head }) => head.currency === currency.code)
-  const refusal = (cause: string): MupibError => new MupibError('bad_input', `${file} ${cause}`)
+  const refusal = (reason: string, cause: string): MupibError =>
+    new MupibError('bad_input', `${file} ${cause}`, { reason, file })
   if (ofAccount.length === 0)
-    throw refusal(`is of another account, ${all[0]!.head.account}; the bank's IBAN is ${iban}`)
+    throw refusal('other_account', `is of another account, ${all[0]!.head.account}; the bank's IBAN is ${iban}`)
   if (own.length === 0)
-    throw refusal(`is in another currency, ${ofAccount[0]!.head.currency}; the bank's is ${currency.code}`)
+    throw refusal(
+      'other_currency',
+      `is in another currency, ${ofAccount[0]!.head.currency}; the bank's is ${currency.code}`,
+    )
   checkFaultless(file, own)
   if (own.length < all.length)
     output.progress(`${file}: left out ${all.length - own.length} statements of other accounts`)
   return own
 }
 
-/** Sorts statements by age, and drops copies. Throws `conflict` unless each follows the one before. */
-function chainOf(statements: readonly Statement[], currency: Currency, ignoresSequence: boolean): Statement[] {
+/** Sorts statements by age, and drops copies. */
+function chainOf(statements: readonly Statement[]): Statement[] {
   const different = new Map(statements.map(of => [`${statementName(of.head)} ${of.head.digest}`, of]))
-  const chain = [...different.values()].sort(
-    ({ head: a }, { head: b }) =>
-      a.closingDate.localeCompare(b.closingDate) || a.sequence - b.sequence || a.page - b.page,
-  )
-  for (const [at, { head }] of chain.slice(1).entries())
-    checkContinues(chain[at]!.head, head, currency, ignoresSequence)
-  return chain
+  return [...different.values()].sort((a, b) => byAge(a.head, b.head))
 }
 
 async function bookStatement(
@@ -138,15 +138,28 @@ async function bookStatement(
 }
 
 /** Books batches and decisions in the order in which they were made, since each may depend on the other kind. */
-async function restore(bank: WireOperations, batches: Batch[], decisions: Decision[]) {
+async function restore(bank: WireOperations, batches: Batch[], decisions: Decision[], skipsMissing = false) {
   for (const list of [batches, decisions]) list.sort((a, b) => b.number - a.number)
-  const restored = { batches: 0, decisions: 0 }
+  const restored = { batches: 0, decisions: 0, skipped: [] as string[] }
   while (batches.length + decisions.length > 0) {
     const isBatch =
       (batches.at(-1)?.time ?? Number.POSITIVE_INFINITY) <= (decisions.at(-1)?.time ?? Number.POSITIVE_INFINITY)
-    const { isNew } = await (isBatch
-      ? bank.bookBatch({ batch: batches.pop()! })
-      : bank.decide({ decision: decisions.pop()!, isRestored: true }))
+    const next = (isBatch ? batches : decisions).pop()!
+    const book = (skips: boolean) =>
+      'action' in next
+        ? bank.decide({ decision: next, isRestored: true, skips })
+        : bank.bookBatch({ batch: next, skips })
+    const { isNew } = await book(false).catch(error => {
+      const isMissing = error?.code === 'no_account' || (!isBatch && ['not_found', 'conflict'].includes(error?.code))
+      if (!isMissing) throw error
+      const cause = `${'action' in next ? `decision ${next.number} about ${next.subject}` : `batch ${next.id}`}: ${error.message}`
+      restored.skipped.push(cause)
+      if (skipsMissing) return book(true)
+      throw new MupibError(error.code, `the statements are booked, but the restore has stopped at ${cause}`, {
+        ...error.fields,
+        hint: `${error.hint}; then repeat this command. If that cannot be done, add --skip-missing`,
+      })
+    })
     if (isNew) restored[isBatch ? 'batches' : 'decisions'] += 1
   }
   return restored
@@ -159,27 +172,34 @@ export async function importFiles(output: Output, files: readonly string[], opti
   const home = openBankHome(output.dir)
   const { iban, currency } = realAccountOf(home, currencyIn(output.dir))
   const read = ofKind('statements').flatMap(file => ownStatements(output, file, iban, currency))
-  const chain = chainOf(read, currency, ignoreNumbers)
+  const chain = chainOf(read)
   const batches = ofKind('batch').map(file => readPain(file, currency))
   const decisions = ofKind('decisions').flatMap(file => readDecisions(file, home))
   const isRestore = batches.length + decisions.length > 0
   const hint = (): string => 'repeat the command; it books nothing twice'
   const result = await withBooks(output, options, ({ wires: bank }) =>
     underWay(output, hint, async () => {
+      // Before it books a new statement, the bank itself checks those that are older than its last one.
+      const { lastStatement: last } = await bank.realAccount()
+      const newer = chain.filter(({ head }) => last?.account !== iban || byAge(head, last) >= 0)
+      for (const [at, { head }] of newer.slice(1).entries())
+        checkContinues(newer[at]!.head, head, currency, ignoreNumbers)
       const statements = []
       for (const statement of chain) statements.push(await bookStatement(output, bank, statement, ignoreNumbers))
-      return { ...sumsOf(chain), statements, ...(isRestore && { restored: await restore(bank, batches, decisions) }) }
+      const restored = isRestore && (await restore(bank, batches, decisions, options.skipMissing))
+      return { ...sumsOf(chain), statements, ...(restored && { restored }) }
     }),
   )
   output.result(result, ({ statements, restored }) => {
     const lines = statements.map(({ id, date, closingBalance, booked, waiting, repeated }) => {
       const what = repeated
-        ? 'was booked before, so nothing has moved'
+        ? 'has nothing new, so nothing has moved'
         : `has ${booked} entries booked, of which ${waiting} wait`
       return `statement ${id} ${what}; closing balance ${formatAmount(closingBalance, currency)} on ${date}`
     })
     if (restored)
       lines.push(`booked ${restored.batches} batches and ${restored.decisions} decisions that the store lacked`)
+    for (const cause of restored?.skipped ?? []) lines.push(`skipped what is missing in ${cause}`)
     if (statements.some(({ waiting }) => waiting > 0)) lines.push('see what waits: mupib bank unmatched')
     return lines.join('\n')
   })

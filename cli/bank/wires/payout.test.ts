@@ -160,7 +160,7 @@ it('BW2: one debit pays a whole batch, less what is cancelled; a payout that lea
   expect((await refusal('cancel-payout', kiosk.id, '--decisions', file('decisions.json'))).message).toContain(
     'not pending',
   )
-  await book(debitOf(shop), debitOf(kiosk))
+  await book(...[shop, kiosk].map(payout => ({ ...debitOf(payout), iban: payeeIban })))
   expect(await balances()).toEqual({})
   expect((await books()).realAccount.arrears).toEqual([{ name: 'kiosk', amount: '500' }])
 })
@@ -172,6 +172,67 @@ it('BW2: a fee that names a payout charges nobody, also if it is larger', async 
   await book({ amount: 500, text: reference('kiosk') }, fee, debitOf(kiosk), { ...fee, iban: payeeIban })
   const waits = { amount: '-900', reason: 'payout_differs' }
   expect([await balances(), await cli('unmatched')]).toMatchObject([{ kiosk: 500 }, [waits, waits]])
+})
+
+it('BW2, BW3, BW4: a fee waits although it has the id and the amount of a payout, or those of a credit', async () => {
+  const { cli, book, payOut, reference, balances, books } = await withPayees()
+  const [kiosk] = (await payOut('a')).payouts
+  const fee = { ...debitOf(kiosk), iban: payeeIban, code: 'CHRG' }
+  await book(fee)
+  expect(await cli('payouts')).toHaveLength(2)
+  await book(
+    debitOf(kiosk),
+    { ...fee, amount: 20, isReversal: true },
+    { amount: 500, endToEndId: kiosk.id, isReturn: true },
+    fee,
+    { amount: -500, text: `fee for the return of ${kiosk.id}` },
+    { amount: -900, text: `fee for the return of ${kiosk.id}` },
+    { amount: -500, text: reference('kiosk'), isReturn: true, code: 'FEES' },
+  )
+  expect(await balances()).toEqual({ kiosk: 500 })
+  expect((await cli('unmatched')).map(({ amount }) => Number(amount))).toEqual([-500, 20, -500, -500, -900, -500])
+  await books()
+})
+
+it('spells the name of a sender for SEPA, and warns of payees that a SEPA bank may refuse', async () => {
+  const { cli, book, payOut, decide } = await withPayees()
+  const { warnings } = await cli('iban', 'shop', 'BR1800360305000010009795493C1', '--holder', 'João')
+  expect(warnings).toEqual([expect.stringContaining('outside SEPA'), expect.stringContaining('"Joao"')])
+  await book({ amount: 5, name: 'Łukasz Żółć & Söhne <GmbH> 李' })
+  await decide('send-back', (await cli('unmatched'))[0].id)
+  const { payouts, notices } = await payOut('a')
+  expect(payouts.at(-1).holder).toBe('Lukasz Zolc + Sohne GmbH')
+  expect(notices).toContainEqual(expect.stringContaining('(João) is outside SEPA'))
+})
+
+it('a restore follows a replaced key, and can go on without an account that never opens again', async () => {
+  const { cli, book, payOut, decide, refusal, file, balances, books, backUp, open } = await bankWithRealAccount()
+  const putBack = backUp()
+  for (const name of ['hal', 'gone']) await open('user', name)
+  await book({ amount: 600 }, { amount: 40 }, { amount: 5 }, { amount: -700, isReversal: true })
+  const waiting = await cli('unmatched')
+  for (const [at, name] of ['hal', 'gone', 'alice', 'hal'].entries()) await decide('assign', waiting[at].id, name)
+  await cli('iban', 'gone', payeeIban, '--holder', 'Gone')
+  await decide('cancel-payout', (await payOut('a')).id)
+  await book(debitOf((await payOut('b')).payouts[0]))
+
+  putBack()
+  await open('user', 'hal', 'new key')
+  const restore = ['import', ...['day-1.xml', 'day-2.xml', 'a.xml', 'b.xml', 'decisions.json'].map(file)]
+  expect(await refusal(...restore)).toMatchObject({
+    code: 'no_account',
+    message: expect.stringContaining('stopped at decision 2'),
+    hint: expect.stringContaining('--skip-missing'),
+  })
+  expect(await balances()).toEqual({ hal: 600 })
+  expect((await cli(...restore, '--skip-missing')).restored.skipped).toHaveLength(3)
+  expect(await balances()).toEqual({ alice: 5 })
+  await decide('assign', waiting[1].id, '--own')
+  expect((await books()).realAccount).toMatchObject({
+    steps: { ownEntries: '0', pendingPayouts: '0' },
+    arrears: [{ name: 'hal', amount: '100' }],
+  })
+  expect(await payOut('c')).toMatchObject({ payouts: [] })
 })
 
 it('BW9: a credit goes back only to its sender, and not while a debit may have undone it', async () => {

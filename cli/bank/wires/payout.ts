@@ -7,7 +7,7 @@ import { statOf, writeOnce } from '../../../node/common/runtime/files.ts'
 import { underWay } from '../../../node/common/runtime/interrupt.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import { printable, printableLine } from '../../../proto/formatting.ts'
-import { parseIban } from '../../../proto/joining/iban.ts'
+import { isInSepa, parseIban, sepaName } from '../../../proto/joining/iban.ts'
 import { isoTime } from '../../../proto/time.ts'
 import { confirm } from '../../node/confirm.ts'
 import { type Output, table } from '../../terminal/output.ts'
@@ -51,13 +51,19 @@ export async function setIban(
       .setPayee({ account, iban, holder, reserve, time: Date.now() })
       .catch(naming(account, user))
     const { role, name } = payee
-    output.result({ role, name, iban, holder, reserve: payee.reserve }, () => {
+    const isSepa = iban !== '' && (await bank.wires.realAccount()).currency.code === 'EUR'
+    const warnings: string[] = []
+    if (isSepa && !isInSepa(iban)) warnings.push('this IBAN is outside SEPA, so your real bank may refuse the batch')
+    if (isSepa && sepaName(holder) !== holder)
+      warnings.push(`if your real bank takes only SEPA's characters, name the holder "${sepaName(holder)}"`)
+    output.result({ role, name, iban, holder, reserve: payee.reserve, warnings }, () => {
       if (!iban) return `${role} ${name} is paid out no more`
       const advice =
         role === 'vendor' && payee.reserve === '0'
           ? '\nits refunds will fail after a payout, unless you set --reserve'
           : ''
-      return `each batch pays ${role} ${name} to ${iban} (${holder}), and leaves ${money(payee.reserve)}${advice}`
+      const pays = `each batch pays ${role} ${name} to ${iban} (${holder}), and leaves ${money(payee.reserve)}`
+      return [pays + advice, ...warnings].join('\n')
     })
   })
 }

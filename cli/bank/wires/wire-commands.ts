@@ -28,8 +28,16 @@ function addMoneyIn(bank: Command): void {
     )
     .option('--dry-run', 'only print the entries and their sums, of any account and without a bank')
     .option('--ignore-numbers', 'accept a statement although its sequence number skips some')
+    .option(
+      '--skip-missing',
+      'in a restore, go on past decisions and payouts whose account or subject is gone for good',
+    )
     .option(...offline)
-    .examples('mupib bank import monday.xml', 'mupib bank import monday.xml --dry-run', 'mupib bank import kept/*')
+    .examples(
+      'mupib bank import monday.xml',
+      'mupib bank import monday.xml --dry-run',
+      'mupib bank import kept/*.xml kept/decisions.json',
+    )
     .does(async (output, files: string[], options: ImportOptions) => {
       const { importFiles, showStatements } = await import('./import.ts')
       await (options.dryRun ? showStatements(output, files) : importFiles(output, files, options))

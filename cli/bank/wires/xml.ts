@@ -1,8 +1,10 @@
 // Reads large XML files piece by piece, and writes XML. The reader takes no document type, and so expands no entities.
 import { closeSync, openSync, readSync } from 'node:fs'
+import { join } from 'node:path'
 import { SaxesParser } from 'saxes'
 import { toMupibError } from '../../../node/common/runtime/errors.ts'
 import { statOf } from '../../../node/common/runtime/files.ts'
+import { toLatin1 } from '../../../proto/bytes.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import { textPieces } from '../../../proto/text.ts'
 
@@ -50,7 +52,10 @@ export function textAt(element: Element | undefined, ...paths: readonly string[]
 /** Yields the text of a file in pieces. Throws `bad_input`, `too_large`, `permission`. */
 export function* piecesOf(file: string): Generator<string> {
   const stats = statOf(file)
-  if (!stats?.isFile()) throw new MupibError('bad_input', `no file at ${file}`)
+  const refusal = (message: string, hint?: string): MupibError =>
+    new MupibError('bad_input', message, { ...(hint && { hint }), reason: 'unreadable', file })
+  if (stats?.isDirectory()) throw refusal(`${file} is a folder`, `name its files, such as ${join(file, '*.xml')}`)
+  if (!stats?.isFile()) throw refusal(`no file at ${file}`)
   if (stats.size > xmlLimits.fileBytes)
     throw new MupibError(
       'too_large',
@@ -66,8 +71,15 @@ export function* piecesOf(file: string): Generator<string> {
     return buffer.subarray(0, readSync(handle, buffer, 0, length, position))
   }
   try {
-    yield* textPieces(read, file, 'bad_input')
+    const start = toLatin1(read(0, 200))
+    if (start.startsWith('PK')) throw refusal(`${file} is a ZIP archive`, 'unpack it, and name the files in it')
+    const codePage = /^<\?xml[^>]*encoding\s*=\s*["'](iso-8859-15?|windows-1252)["']/i.exec(start)?.[1]
+    if (!codePage) return yield* textPieces(read, file, 'bad_input')
+    for (let at = 0; at < stats.size; at += 65_536) yield new TextDecoder(codePage).decode(read(at, 65_536))
   } catch (error) {
+    // The decoder's hint is for spreadsheets.
+    if (error instanceof MupibError && error.fields.line)
+      throw refusal(error.message, 'get the file again, as XML in UTF-8')
     throw toMupibError(error)
   } finally {
     if (handle !== undefined) closeSync(handle)
@@ -83,7 +95,11 @@ const sizeOf = ({ children }: Element): number => children.reduce((sum, child) =
 export function* elementsOf(file: string, names: readonly string[]): Generator<Element> {
   const parser = new SaxesParser()
   const refuse = (cause: string): never => {
-    throw new MupibError('bad_input', `${file}: line ${parser.line}: ${cause}`, { line: parser.line })
+    throw new MupibError('bad_input', `${file}: line ${parser.line}: ${cause}`, {
+      reason: 'unreadable',
+      file,
+      line: parser.line,
+    })
   }
   const ready: Element[] = []
   let current: Element | undefined

@@ -27,6 +27,7 @@ const wire = object({
   bankReference: field,
   isReturn: flag,
   isSum: flag,
+  isFee: flag,
 })
 const head = object({
   id: field,
@@ -55,7 +56,7 @@ const decision = object({
 
 /** For each operation: whether it books, what it does, and its body. */
 const routes: Record<keyof WireOperations, readonly ['books' | 'reads', string, object]> = {
-  realAccount: ['reads', "the bank's real account, and its currency", object({})],
+  realAccount: ['reads', "the bank's real account, its currency, and its last statement", object({})],
   importPart: [
     'books',
     'books a part of a statement of the real account, once',
@@ -67,7 +68,7 @@ const routes: Record<keyof WireOperations, readonly ['books' | 'reads', string, 
     object({ after: count }),
   ],
   decisions: ['reads', "the operator's decisions about waiting entries and pending payouts", object({})],
-  decide: ['books', 'books the next such decision, once', object({ decision, isRestored: flag })],
+  decide: ['books', 'books the next such decision, once', object({ decision, isRestored: flag }, { skips: flag })],
   setPayee: [
     'books',
     "sets where an account's payouts go; an empty IBAN ends them",
@@ -78,7 +79,11 @@ const routes: Record<keyof WireOperations, readonly ['books' | 'reads', string, 
     'the batch of payouts with a name, or a plan for it',
     object({ name: field }, { previous: object({ id: field, digest: hex(32) }) }),
   ],
-  bookBatch: ['books', 'books a planned batch, or one from a kept file, once', object({ batch }, { planned })],
+  bookBatch: [
+    'books',
+    'books a planned batch, or one from a kept file, once',
+    object({ batch }, { planned, skips: flag }),
+  ],
   payouts: ['reads', 'the payouts of a batch, or all pending ones', object({}, { batch: field })],
 }
 

@@ -55,7 +55,7 @@ export class Enrolments {
       return refused(
         'certificate_dead',
         'this key was revoked or replaced',
-        `mupib ${role} join --replace, in a new folder`,
+        `mupib ${role} join URL --dir NEW-FOLDER --replace ${name}`,
       )
     const account = accounts.account(key)
     if (account && account.role !== role) return refused('wrong_role', `this key has the account of a ${account.role}`)

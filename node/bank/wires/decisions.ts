@@ -20,9 +20,15 @@ const notFound = (id: string): MupibError =>
 
 /**
  * Books the next decision, and returns false if the bank has it already. A restored one is stored even if the statements
- * have settled its subject meanwhile. The caller holds the `books` mutex. Throws `not_found`, `no_account`, `conflict`.
+ * have settled its subject meanwhile, and with `skips` it is only stored. The caller holds the `books` mutex. Throws
+ * `not_found`, `no_account`, `conflict`.
  */
-export async function decide(context: Context, decision: Decision, isRestored: boolean): Promise<boolean> {
+export async function decide(
+  context: Context,
+  decision: Decision,
+  isRestored: boolean,
+  skips = false,
+): Promise<boolean> {
   const draft = new WireDraft(context)
   const { number, action } = decision
   const known = draft.store.decision(number)
@@ -32,7 +38,8 @@ export async function decide(context: Context, decision: Decision, isRestored: b
       known ? `the bank has another decision ${number}` : `the bank lacks decision ${number - 1}`,
       isRestored ? 'restore the store again, and import all files before you decide anything' : 'repeat the command',
     )
-  const isApplied = action === 'cancel' ? await cancel(draft, decision) : decideWire(draft, decision, isRestored)
+  const isApplied =
+    !skips && (action === 'cancel' ? await cancel(draft, decision) : decideWire(draft, decision, isRestored))
   if (!isApplied && !isRestored) {
     if (isRepeat(draft, decision)) return false
     throw refusal(
@@ -61,14 +68,12 @@ async function cancel(draft: WireDraft, { subject }: Decision): Promise<boolean>
   for (const payout of payouts) {
     const { id, amount, account, source } = payout
     draft.putPayout({ ...payout, isCancelled: true })
-    draft.move(
-      'payout_return',
-      id,
-      BigInt(amount),
-      'cash',
-      account ? draft.context.accounts.heirOf(account) : 'unmatched',
-    )
-    if (!account) draft.putWire({ ...draft.store.wire(source)!, reason: 'returned' })
+    const credit = draft.store.wire(source)
+    const to = account ? draft.context.accounts.heirOf(account) : credit && 'unmatched'
+    // A restore has booked the payout as the operator's own if it could not open the payee's account.
+    if (to) draft.move('payout_return', id, BigInt(amount), 'cash', to)
+    else draft.addOwn(BigInt(amount))
+    if (credit) draft.putWire({ ...credit, reason: 'returned' })
   }
   await retryPayoutWires(draft)
   return payouts.length > 0
@@ -76,8 +81,10 @@ async function cancel(draft: WireDraft, { subject }: Decision): Promise<boolean>
 
 /** Returns false if there is nothing to decide. */
 function decideWire(draft: WireDraft, decision: Decision, isRestored: boolean): boolean {
-  const { number, action, subject, target } = decision
+  const { number, action, subject } = decision
   const { accounts } = draft.context
+  // After a restore, a key that was replaced since the copy has no account of its own.
+  const target = action === 'assign' ? accounts.heirOf(decision.target) : decision.target
   let wire = draft.store.wire(subject)
   if (!wire) throw notFound(subject)
   if (isRestored && wire.account && wire.decision === undefined) wire = retrieve(draft, wire, `decision ${number}`)
@@ -88,7 +95,7 @@ function decideWire(draft: WireDraft, decision: Decision, isRestored: boolean): 
   const amount = BigInt(wire.amount)
   if (action === 'send_back') sendBack(draft, decided)
   else if (action === 'against') setAgainst(draft, decided, target)
-  else if (action === 'assign' && amount > 0n) deliver(draft, decided, accounts.heirOf(target))
+  else if (action === 'assign' && amount > 0n) deliver(draft, decided, target)
   else {
     if (action === 'assign') draft.charge('chargeback', subject, -amount, target)
     else draft.addOwn(amount)

@@ -24,6 +24,7 @@ export function checkImportFinished({ last }: Position): void {
   if (last && last.booked < last.head.wires)
     throw new MupibError('conflict', `the import of statement ${last.head.id} was interrupted`, {
       hint: 'repeat it: mupib bank import FILE',
+      reason: 'interrupted',
     })
 }
 
@@ -43,6 +44,7 @@ function beginStatement(draft: WireDraft, name: string, { head, wires: [wire], i
   if (overlapped)
     throw new MupibError('conflict', `statement ${head.id} overlaps statement ${overlapped}, which is booked`, {
       hint: `fetch the statements after ${last!.closingDate}`,
+      reason: 'overlap',
     })
   draft.add(store.putStatement(name, head))
   const first = position.first ?? { opening: head.opening, entry: context.accounts.lastEntry() }
@@ -64,7 +66,12 @@ export async function importPart(context: Context, part: StatementPart): Promise
   if (known && (known.digest !== head.digest || known.opening !== head.opening))
     throw new MupibError('conflict', `the bank has booked another statement ${head.id} of ${head.closingDate}`, {
       hint: 'ask your real bank which one holds; it has to correct an entry in a later statement',
+      reason: 'changed_statement',
     })
+  const newest = draft.position.last?.head
+  // The operator may have skipped a day without entries, and kept its statement all the same.
+  if (head.wires === 0 && newest?.account === iban && head.closingDate < newest.closingDate)
+    return { upTo: 0, booked: 0, waiting: 0, isRepeat: true }
   if (!known) beginStatement(draft, name, part)
   const { last } = draft.position
   if (known && (statementName(last!.head) !== name || last!.booked === head.wires))

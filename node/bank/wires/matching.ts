@@ -1,7 +1,8 @@
 // Decides whose money a wire is, and books it.
 // BW1 A credit goes to the account of its payment reference. Without exactly one that has an account, it waits.
 // BW2 A debit marks a payout as paid only if it has the payout's id, no other IBAN and its amount. Only the first debit
-//    to the payee's IBAN may add a surcharge. If the payout was cancelled or paid before, the payee is charged.
+//    to the payee's IBAN may add a surcharge. If the payout was cancelled or paid before, the payee is charged, but only
+//    by a debit to its IBAN or for several payouts. What the real bank marks as a fee never pays, returns or undoes anything.
 // BW3 A returned payout credits its payee once, with what has come back.
 // BW4 A reversed credit is taken from whoever has got it. What the account lacks is the operator's loss, until it has money.
 // BW5 Any other debit is the operator's own. It waits instead if it may be a customer's.
@@ -66,7 +67,7 @@ function bookCredit(draft: WireDraft, wire: StoredWire): Outcome {
     ? BigInt(wire.amount) <= BigInt(payout.amount)
     : wire.amount === payout.amount && payout.isDebited
   // A cancelled payout was credited back already.
-  if (!fits || payout.isReturned || (payout.isCancelled && !payout.isDebited)) return 'payout_differs'
+  if (!fits || wire.isFee || payout.isReturned || (payout.isCancelled && !payout.isDebited)) return 'payout_differs'
   draft.putPayout({ ...payout, isReturned: true })
   if (!payout.account) return 'returned'
   const { accounts } = draft.context
@@ -93,7 +94,7 @@ function bookReferenced(draft: WireDraft, wire: StoredWire): Outcome {
 function bookReversal(draft: WireDraft, wire: StoredWire): Outcome {
   const amount = -BigInt(wire.amount)
   const credit = wire.paymentReference ? draft.store.reversible(wire.paymentReference, amount) : undefined
-  if (!credit?.reason && !credit?.account) return 'returned'
+  if (wire.isFee || (!credit?.reason && !credit?.account)) return 'returned'
   reverse(draft, wire, credit)
   return undefined
 }
@@ -136,8 +137,10 @@ function bookDebit(draft: WireDraft, wire: StoredWire): Outcome {
   const hasSurcharge = amount > BigInt(payout.amount) && wire.iban === payout.iban && !payout.isDebited
   const fits = hasSurcharge || (amount === BigInt(payout.amount) && (!wire.iban || wire.iban === payout.iban))
   const paid = isSingle ? fits && named : payoutsSummingTo(amount, store.payoutsOf(payout.batch)!)
-  // A credit that was sent back twice has no account to charge.
-  if (!paid || paid.some(of => !isPending(of) && !of.account)) return 'payout_differs'
+  if (!paid || wire.isFee) return 'payout_differs'
+  // A credit that was sent back twice has no account to charge, and an unmarked fee may equal a small payout.
+  const mayCharge = (of: StoredPayout) => of.account && (paid.length > 1 || wire.iban === of.iban)
+  if (!paid.every(of => isPending(of) || mayCharge(of))) return 'payout_differs'
   for (const of of paid) if (!isPending(of)) draft.charge('chargeback', wire.id, BigInt(of.amount), of.account!)
   // A payout that has left again can come back again.
   const debited = paid.map(of => (isPending(of) ? of : { ...of, isReturned: false }))

@@ -10,6 +10,7 @@ import type { StoredBatch, StoredPayout } from './store.ts'
 import { type Batch, type Decision, PayoutIds, realAccountOf, type StatementPart, wireLimits } from './wire.ts'
 
 export type WireOperations = ReturnType<typeof wireOperations>
+type Planned = Pick<StoredBatch, 'name' | 'reviewed'>
 
 function stateOf({ isReturned, isDebited, isCancelled }: StoredPayout) {
   if (isReturned) return 'returned'
@@ -25,21 +26,21 @@ export function wireOperations(context: Context, checkStore: () => void) {
       return work()
     })
   return {
-    realAccount: async () => realAccountOf(home),
+    realAccount: async () => ({ ...realAccountOf(home), lastStatement: wires.position().last?.head }),
     importPart: (part: StatementPart) => change(() => importPart(context, part)),
     /** Returns a page of the waiting wires. */
     waiting: async ({ after }: { after: number }) => ({ wires: await wires.waiting(after, wireLimits.pageWires) }),
     decisions: async () => ({ decisions: await wires.decisionsAfter(0) }),
-    decide: async ({ decision, isRestored }: { decision: Decision; isRestored: boolean }) => ({
-      isNew: await change(() => decide(context, decision, isRestored)),
+    decide: async ({ decision, isRestored, skips }: { decision: Decision; isRestored: boolean; skips?: boolean }) => ({
+      isNew: await change(() => decide(context, decision, isRestored, skips)),
     }),
     setPayee: (order: PayeeOrder) => change(() => setPayee(context, order)),
     async planBatch(request: PlanRequest) {
       await change(() => collectArrears(context))
       return planBatch(context, request)
     },
-    bookBatch: async ({ batch, planned }: { batch: Batch; planned?: Pick<StoredBatch, 'name' | 'reviewed'> }) => ({
-      isNew: await change(() => bookBatch(context, batch, planned)),
+    bookBatch: async ({ batch, planned, skips }: { batch: Batch; planned?: Planned; skips?: boolean }) => ({
+      isNew: await change(() => bookBatch(context, batch, planned, skips)),
     }),
     /** Returns the payouts of the batch with a name or an id, or else all that are pending. */
     async payouts({ batch }: { batch?: string | undefined }) {

@@ -87,14 +87,17 @@ const changedError = (what: string): MupibError =>
   })
 
 /** Returns a function that finds the account of a payment reference. It reads all accounts only if it has to. */
-function accountFinder({ accounts, applications }: Context): (reference: string) => Promise<AccountId> {
+function accountFinder(
+  { accounts, applications }: Context,
+  skips: boolean,
+): (reference: string) => Promise<AccountId | undefined> {
   let all: Map<string, AccountId> | undefined
   return async reference => {
     const addressee = applications.addressee(reference)
     if (addressee && 'account' in addressee) return addressee.account
     all ??= new Map((await accounts.accounts()).map(({ key }) => [applications.referenceOf(key), key]))
     const key = all.get(reference)
-    if (key) return accounts.heirOf(key)
+    if (key || skips) return key && accounts.heirOf(key)
     throw new MupibError('no_account', `no account has the payment reference ${reference}`, {
       hint: 'open the accounts that are newer than the copy: mupib bank admit FILE',
     })
@@ -144,14 +147,15 @@ function debitSendBack(draft: WireDraft, { id, source, amount, iban }: PayoutOrd
 }
 
 /**
- * Books a planned batch (BW8), or without a name one from a kept file. Returns false if the bank has it already. The
- * caller holds the `books` mutex. Throws `bad_input`, `conflict`, `store_behind`, `no_account`, `not_found`, and like
- * `checkMayPay`.
+ * Books a planned batch (BW8), or without a name one from a kept file. Returns false if the bank has it already. With
+ * `skips`, a kept payout without an account is the operator's own. The caller holds the `books` mutex. Throws `bad_input`,
+ * `conflict`, `store_behind`, `no_account`, `not_found`, and like `checkMayPay`.
  */
 export async function bookBatch(
   context: Context,
   batch: Batch,
   planned?: Pick<StoredBatch, 'name' | 'reviewed'>,
+  skips = false,
 ): Promise<boolean> {
   const draft = new WireDraft(context)
   const { store, ids, position } = draft
@@ -170,13 +174,15 @@ export async function bookBatch(
       hint: 'import the files of the batches between them too',
     })
   if (planned) await checkMayPay(context)
-  const accountOf = accountFinder(context)
+  const accountOf = accountFinder(context, skips && !planned)
   const toNewIbans: string[] = []
   for (const payout of payouts) {
-    const account = payout.source.startsWith('RF') ? await accountOf(payout.source) : undefined
+    const isSendBack = !payout.source.startsWith('RF')
+    const account = isSendBack ? undefined : await accountOf(payout.source)
     if (account && (!planned || store.payee(context.accounts.account(account)!)?.news === 'changed'))
       toNewIbans.push(payout.id)
-    if (!account) debitSendBack(draft, payout, !planned)
+    if (isSendBack) debitSendBack(draft, payout, !planned)
+    else if (!account) draft.addOwn(-BigInt(payout.amount))
     else if (planned) await debitPayee(draft, payout, account)
     else restorePayee(draft, payout, account, batch.time)
     draft.putPayout({ ...payout, batch: id, account })

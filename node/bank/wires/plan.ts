@@ -1,7 +1,7 @@
 // Plans a batch of payouts, and lists what the operator has to see before it is booked. A plan changes nothing, and
 // `bookBatch` checks it again, so planning holds no mutex.
 import { MupibError } from '../../../proto/errors.ts'
-import { isHolder } from '../../../proto/joining/iban.ts'
+import { isInSepa, sepaName } from '../../../proto/joining/iban.ts'
 import type { Currency } from '../../../proto/money.ts'
 import { isoTime } from '../../../proto/time.ts'
 import { amountText } from '../../common/party/currency.ts'
@@ -80,8 +80,7 @@ async function sendBackOrders(context: Context, notices: string[]): Promise<Orde
   const debited = new Set(debits.map(({ amount }) => amount.slice(1)))
   return urgent.flatMap(({ id, reason, amount, iban, name }) => {
     if (reason !== 'sending_back') return []
-    const holder = [...name.replace(/\p{C}/gu, '')].slice(0, 70).join('').trim()
-    if (!debited.has(amount)) return [{ source: id, amount, iban, holder: isHolder(holder) ? holder : 'NOTPROVIDED' }]
+    if (!debited.has(amount)) return [{ source: id, amount, iban, holder: sepaName(name) || 'NOTPROVIDED' }]
     notices.push(`the credit ${id} is not sent back yet, because a waiting debit of the same amount may have undone it`)
     return []
   })
@@ -90,7 +89,7 @@ async function sendBackOrders(context: Context, notices: string[]): Promise<Orde
 /** Lists the money that has reached accounts on the operator's word since the last batch. */
 async function creditsByHand(context: Context, since: StoredBatch['reviewed']): Promise<string[]> {
   const { accounts, wires, home } = context
-  const nameOf = (key: AccountId): string => accounts.account(key)?.name ?? key
+  const nameOf = (key: AccountId): string => accounts.account(accounts.heirOf(key))?.name ?? key
   const notices: string[] = []
   for await (const { kind, postings, reference, time } of accounts.journal(since.entry)) {
     const gain = kind === 'deposit' && postings.find(({ account }) => account !== 'cash')
@@ -130,6 +129,8 @@ export async function planBatch(context: Context, request: PlanRequest): Promise
   const reviewed = { entry: accounts.lastEntry(), decision: wires.position().decisions }
   const notices: string[] = []
   const orders = [...(await payeeOrders(context, currency, notices)), ...(await sendBackOrders(context, notices))]
+  for (const { iban, holder } of currency.code === 'EUR' ? orders : [])
+    if (!isInSepa(iban)) notices.push(`${iban} (${holder}) is outside SEPA, so the real bank may refuse the file`)
   const surplus = await surplusOf(context)
   if (surplus !== undefined && surplus < 0n)
     notices.push(`the real account holds ${amountText(home, -surplus)} less than the bank owes: mupib bank books`)

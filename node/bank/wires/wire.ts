@@ -46,6 +46,8 @@ export interface Wire {
   readonly isReturn: boolean
   /** It is the sum of several payments, whose details are missing or do not add up. */
   readonly isSum: boolean
+  /** The real bank marks it as a fee. */
+  readonly isFee: boolean
 }
 
 /** A statement of the real account, without its wires. */
@@ -173,6 +175,10 @@ export class PayoutIds {
   }
 }
 
+/** Sorts statements, the oldest first. */
+export const byAge = (a: StatementHead, b: StatementHead): number =>
+  a.closingDate.localeCompare(b.closingDate) || a.sequence - b.sequence || a.page - b.page
+
 /** Throws `conflict` unless `next` begins where `last` ends. */
 export function checkContinues(
   last: StatementHead,
@@ -180,20 +186,27 @@ export function checkContinues(
   currency: Currency,
   ignoresSequence: boolean,
 ): void {
-  const refuse = (cause: string, hint: string): never => {
-    throw new MupibError('conflict', `statement ${next.id} does not follow statement ${last.id}: ${cause}`, { hint })
+  const refuse = (reason: string, cause: string, hint: string): never => {
+    const message = `statement ${next.id} does not follow statement ${last.id}: ${cause}`
+    throw new MupibError('conflict', message, { hint, reason, statement: next.id })
   }
   const missing = `import every statement since ${last.closingDate}, in order`
+  if (next.closingDate < last.closingDate || next.openingDate < last.openingDate)
+    refuse(
+      'older',
+      `it is from ${next.openingDate} to ${next.closingDate}, which is older`,
+      `take it out of the kept files, and ${missing}; only if --ignore-numbers has skipped it, book its entries with "mupib bank deposit" and "mupib bank debit"`,
+    )
   if (next.opening !== last.closing)
     refuse(
+      'gap',
       `there is a gap or an overlap, since its opening balance is ${formatAmount(next.opening, currency)} and the last closing balance ${formatAmount(last.closing, currency)}`,
       missing,
     )
   // The balances alone miss a statement whose credits equal its debits.
-  if (next.closingDate < last.closingDate || next.openingDate < last.openingDate)
-    refuse(`it is from ${next.openingDate} to ${next.closingDate}, which is older`, missing)
   if (!ignoresSequence && last.sequence > 0 && next.sequence > last.sequence + 1)
     refuse(
+      'gap_in_numbers',
       `there is a gap between their numbers, ${last.sequence} and ${next.sequence}`,
       `${missing}; if your real bank skips numbers, add --ignore-numbers`,
     )

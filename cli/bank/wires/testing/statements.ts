@@ -21,6 +21,8 @@ export interface TestEntry extends TestDetail {
   readonly date?: string
   readonly status?: string
   readonly isReversal?: boolean
+  /** The sub-family of its transaction code. */
+  readonly code?: string
   readonly batch?: { readonly id: string; readonly count: number }
   readonly details?: readonly TestDetail[]
 }
@@ -82,7 +84,7 @@ function entryXml(entry: TestEntry, { date, currency = 'EUR' }: TestStatement, v
     tag('AcctSvcrRef', 'NOTPROVIDED'),
     tag(
       'BkTxCd/Domn',
-      tag('Cd', 'PMNT') + tag('Fmly', tag('Cd', amount > 0 ? 'RCDT' : 'ICDT') + tag('SubFmlyCd', 'ESCT')),
+      tag('Cd', 'PMNT') + tag('Fmly', tag('Cd', amount > 0 ? 'RCDT' : 'ICDT') + tag('SubFmlyCd', entry.code ?? 'ESCT')),
     ),
     tag(
       'NtryDtls',
