@@ -279,6 +279,11 @@ describe.skipIf(!chromium)(`a person in a browser${chromiumNote}`, { timeout: 12
     const wrong = await newTab(clockAhead(1_800_000) + withoutBank)
     await wrong.follows(`${honest}/a/one-witness`)
     await wrong.sees('The payment service cannot be reached')
+    // Nor in small steps, each of which is within the drift.
+    await wrong.inRecord('clockOffsetMs', '() => -1_798_100')
+    await wrong.clicks('Try again')
+    await wrong.isAsked()
+    expect(await wrong.inRecord('clockOffsetMs', 'same => same')).toBe(-1_798_100)
   })
 
   describe('at a hostile site', () => {
@@ -319,6 +324,21 @@ describe.skipIf(!chromium)(`a person in a browser${chromiumNote}`, { timeout: 12
       expect(await reader.fits('long-address')).toBe(true)
       await browser.goto(linkTo('javascript:alert(1)'))
       await reader.sees('This link does not lead to a page')
+    })
+
+    it('pays neither for a click that comes at once, nor for a link that is changed afterwards', async () => {
+      let listener = selling(2)
+      const site = await serve((...given) => listener(...given))
+      await allow(`${site}/a/granted`)
+      listener = selling(3)
+      const hasty = await newTab(`new MutationObserver(() =>
+        document.querySelector('button.main')?.click()).observe(document, { childList: true, subtree: true })`)
+      await hasty.follows(`${site}/a/hasty`)
+      await hasty.tab.until('document.querySelector("button")?.ariaDisabled === "false"')
+      listener = selling(2)
+      await hasty.tab.read(`location = '${linkTo(`${site}/a/swapped`)}'`)
+      await hasty.tab.until('/swapped\\s+Open for/.test(document.body.innerText)')
+      expect([sold('/a/hasty'), sold('/a/swapped')]).toEqual([[], []])
     })
 
     it('is not shown in a frame', async () => {

@@ -27,12 +27,13 @@ export interface Reading {
  */
 export function agreedOrigin(
   [bank, auditor]: readonly (Reading | undefined)[],
-  device: number,
+  device: number | undefined,
   driftMs: number,
 ): number | undefined {
   const agree = (one: Reading | undefined, other: Reading | undefined): boolean =>
     !!one && !!other && Math.max(one.earliest, other.earliest) - Math.min(one.latest, other.latest) <= driftMs
   if (agree(bank, auditor)) return Math.min(bank!.earliest, auditor!.earliest)
+  if (device === undefined) return undefined
   const witness = [auditor, bank].find(service => agree(service, { earliest: device, latest: device }))
   return witness && Math.min(device, witness.latest)
 }

@@ -61,7 +61,9 @@ async function setClock(store: PageStore, bank: string): Promise<void> {
   if (origin === undefined) throw new Trouble(readings.includes(undefined) ? 'unreachable' : 'clocks_differ')
   setOrigin(origin)
   const offset = Date.now() - deviceNow()
-  if (Math.abs(offset - clockOffsetMs) > driftMs / 4) await store.keep({ clockOffsetMs: offset })
+  // One service must not change the offset. It could otherwise move the clock by the drift at each action, without end.
+  const isFromBoth = agreedOrigin(readings, undefined, driftMs) !== undefined
+  if (isFromBoth && Math.abs(offset - clockOffsetMs) > driftMs / 4) await store.keep({ clockOffsetMs: offset })
 }
 
 /**

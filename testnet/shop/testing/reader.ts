@@ -77,8 +77,8 @@ export class Reader {
     return this.tab.read('document.documentElement.scrollWidth <= innerWidth')
   }
 
-  /** At the wallet's page: passes one of its records through a function, and returns it if it is the identity. */
-  inRecord(key: 'identity' | 'allowances', change: string): Promise<unknown> {
+  /** At the wallet's page: passes one of its records through a function, and returns it unless it has bigints. */
+  inRecord(key: 'identity' | 'allowances' | 'clockOffsetMs', change: string): Promise<unknown> {
     return this.tab.read(`(async () => {
       const done = request => new Promise(resolve => { request.onsuccess = () => resolve(request.result) })
       const { name } = (await indexedDB.databases()).find(({ name }) => name.startsWith('mupib'))
@@ -87,7 +87,7 @@ export class Reader {
       const record = (${change})(await done(records.get('${key}')))
       await done(records.put(record, '${key}'))
       disk.close()
-      return ${key === 'identity' ? 'record' : 'undefined'}
+      return ${key === 'allowances' ? 'undefined' : 'record'}
     })()`)
   }
 
