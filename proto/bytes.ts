@@ -6,6 +6,9 @@ import { bufferText, NodeBuffer } from './platform.ts'
 const utf8 = new TextEncoder()
 const utf8Strict = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
 
+/** Returns the UTF-8 of a text. Node's `Buffer` takes a part of a pool, where `TextEncoder` would allocate. */
+export const utf8Of = (text: string): Uint8Array => (NodeBuffer ? NodeBuffer.from(text) : utf8.encode(text))
+
 const hexPairs = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, '0'))
 
 /** Lower-case hex of bytes. */
@@ -247,7 +250,7 @@ export class Writer {
   /** Writes a 32-bit length, then UTF-8 text. Lone surrogates have no encoding. */
   text(text: string): this {
     if (/\p{Cs}/u.test(text)) throw new MupibError('malformed', 'text with half a character')
-    return this.bytes(NodeBuffer ? NodeBuffer.from(text) : utf8.encode(text))
+    return this.bytes(utf8Of(text))
   }
 
   boolean(value: boolean): this {

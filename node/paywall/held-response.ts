@@ -23,7 +23,27 @@ function readWrite(given: readonly unknown[]): { chunk: Buffer | undefined; call
   return { chunk, callback }
 }
 
+const holder = Symbol('held response')
+type Held = ServerResponse & { [holder]: HeldResponse }
+
 export class HeldResponse {
+  /**
+   * Frameworks read these to decide whether they may still send an error page. All responses share the getters, and keep
+   * them: V8 would turn a response with getters of its own, or with a deleted property, into a slow dictionary.
+   */
+  static readonly #getters: PropertyDescriptorMap = {
+    headersSent: HeldResponse.#whileHeld('headersSent', held => held.#status !== undefined),
+    writableEnded: HeldResponse.#whileHeld('writableEnded', held => held.#hasEnded),
+  }
+
+  static #whileHeld(name: string, read: (held: HeldResponse) => boolean): PropertyDescriptor {
+    function get(this: Held): boolean {
+      const held = this[holder]
+      return held.#mode === 'holding' ? read(held) : Reflect.get(Object.getPrototypeOf(this), name, this)
+    }
+    return { configurable: true, get }
+  }
+
   readonly #response: ServerResponse & { flush?(): void }
   readonly #bytesMax: number
   /** The methods as they were. Middleware that comes later wraps the replacements, so those stay for good. */
@@ -70,11 +90,8 @@ export class HeldResponse {
       if (isDiverted && this.#mode === 'holding') this.#divertedListeners.push(listener)
       return response
     }
-    // Frameworks read these to decide whether they may still send an error page.
-    Object.defineProperties(response, {
-      headersSent: { configurable: true, get: () => this.#status !== undefined },
-      writableEnded: { configurable: true, get: () => this.#hasEnded },
-    })
+    ;(response as Held)[holder] = this
+    Object.defineProperties(response, HeldResponse.#getters)
     response.once('close', () => {
       this.#isClosed = true
       if (this.#isStream) this.#unwanted.abort()
@@ -182,8 +199,6 @@ export class HeldResponse {
     this.#mode = 'passing'
     for (const callback of this.#callbacks.splice(0)) setImmediate(callback)
     clearTimeout(this.#timer)
-    Reflect.deleteProperty(this.#response, 'headersSent')
-    Reflect.deleteProperty(this.#response, 'writableEnded')
     return body
   }
 

@@ -283,7 +283,7 @@ class Wall {
     const hasLeft = (): boolean => socket.destroyed || response.headersSent
     const isBrowser = headers.accept?.includes('text/html') ?? false
     const item = itemOf({ method, url, path, body })
-    const demand = { ...route, price, takesTokens, tab, item, method, url, isBrowser, hasLeft }
+    const demand = { price, takesTokens, tab, item, method, url, isBrowser, hasLeft, ...route }
     if (!route.pass || (method !== 'GET' && method !== 'HEAD')) return demand
     const plain = splitOffPass(url)
     const passSeconds = route.pass.seconds
@@ -299,7 +299,13 @@ class Wall {
   #run(exchange: Exchange, { item }: Demand, paid: Paid, bytesMax = this.#responseBytesMax): HeldResponse {
     const held = new HeldResponse(exchange.response, bytesMax)
     exchange.held = held
-    const payment: CallInfo = { ...paid, signal: held.signal }
+    // Node makes a signal when it is first read, which is slow, and few handlers read it.
+    const payment: CallInfo = {
+      get signal() {
+        return held.signal
+      },
+      ...paid,
+    }
     for (const request of [exchange.given, exchange.request]) Object.assign(request, { payment })
     const run = async (): Promise<unknown> => exchange.next()
     run().catch(error => {

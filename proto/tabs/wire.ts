@@ -44,11 +44,19 @@ export interface TabTerms {
   readonly timeoutSeconds: number
 }
 
+const requirementsWith = (network: Digest, terms: TabTerms, extra: Requirements['extra']): Requirements => ({
+  scheme: tabScheme,
+  network: networkId(network),
+  asset: tabAsset,
+  amount: String(terms.price.amount),
+  payTo: terms.vendor,
+  maxTimeoutSeconds: terms.timeoutSeconds,
+  extra,
+})
+
 export function tabRequirementsOf(network: Digest, terms: TabTerms): Requirements {
   const { vendor, price, timeoutSeconds, ...extra } = terms
-  const amount = String(price.amount)
-  const common = { scheme: tabScheme, network: networkId(network), asset: tabAsset } as const
-  return { ...common, amount, payTo: vendor, maxTimeoutSeconds: timeoutSeconds, extra: { kind: price.kind, ...extra } }
+  return requirementsWith(network, terms, { kind: price.kind, ...extra })
 }
 
 /** Returns whether an entry of `accepts` can be paid through a tab in this network. */
@@ -88,7 +96,7 @@ export function readTabTerms(text: string, network: Digest): TabTerms | undefine
 
 /** Returns the header PAYMENT-SIGNATURE for a voucher. It repeats only as much of the terms as the seller compares. */
 export function voucherHeader(network: Digest, terms: TabTerms, voucher: string): string {
-  const accepted = { ...tabRequirementsOf(network, terms), extra: { kind: terms.price.kind } }
+  const accepted = requirementsWith(network, terms, { kind: terms.price.kind })
   return encodeHeader({ x402Version, accepted, payload: { voucher } })
 }
 

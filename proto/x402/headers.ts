@@ -4,7 +4,7 @@
 //   PAYMENT-RESPONSE    seller → buyer: what became of the payment
 // Other implementations add fields of their own, so the readers here ignore what they do not know.
 
-import { fromBase64, toBase64 } from '../bytes.ts'
+import { fromBase64, toBase64, utf8Of } from '../bytes.ts'
 import type { Digest } from '../crypto/hash.ts'
 import { MupibError } from '../errors.ts'
 import { FieldReader } from '../field-reader.ts'
@@ -143,11 +143,10 @@ export type PaymentResponse = {
   }
 }
 
-const utf8 = new TextEncoder()
 const utf8Strict = new TextDecoder('utf-8', { fatal: true })
 
 export const encodeHeader = (content: PaymentRequired | PaymentSignature | PaymentResponse): string =>
-  toBase64(utf8.encode(JSON.stringify(content)))
+  toBase64(utf8Of(JSON.stringify(content)))
 
 /** Returns the fields of one of the three headers. Throws `malformed`. */
 export function decodeHeader(name: string, text: string): FieldReader {

@@ -121,8 +121,8 @@ export class RepeatableRequest {
 
   /** Like `send`, but follows no redirect, because the payment would go along. */
   sendPaid(url: string, header: string): Promise<Response> {
-    const headers = new Headers(this.#init.headers)
-    headers.set(headerNames.signature, header)
+    const headers = [...this.#init.headers].filter(([name]) => name !== headerNames.signature)
+    headers.push([headerNames.signature, header])
     return this.#fetch(url, { ...this.#init, headers, redirect: 'manual' })
   }
 

@@ -240,8 +240,8 @@ export class BuyerTab {
     const { index, acknowledged } = this.books
     await this.#written
     this.#chain ??= new PaywordChain(terms.nonce, this.#top, terms.paymentsMax)
-    const voucher = { purpose, channel, run, call: number, index, word: this.#chain.value(index), max }
-    return signVoucher({ ...voucher, acknowledged }, item, this.#context.home.key)
+    const voucher = { purpose, channel, run, call: number, index, word: this.#chain.value(index), max, acknowledged }
+    return signVoucher(voucher, item, this.#context.home.key)
   }
 
   /** Sends a voucher to the tab's address. Throws like `postToSeller`, and `malformed`. */

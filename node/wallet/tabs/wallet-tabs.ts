@@ -182,7 +182,7 @@ export class WalletTabs {
 
   #planOf({ deposit, maxPrice }: TabLimits) {
     const size = sizeOfTab(deposit, maxPrice)
-    return { ...size, deposit: channelEscrow(size) * micro }
+    return { deposit: channelEscrow(size) * micro, ...size }
   }
 
   #checkAllowed({ vendor, price }: Quote, limits: TabLimits): void {
