@@ -18,7 +18,10 @@ import { run } from '../cli/testing/in-process.ts'
 import { openAccount } from '../node/testing/parties/bank.ts'
 import { type PartyWorld, writePartyHome } from '../node/testing/parties/party-world.ts'
 import { eventually } from '../node/testing/waiting.ts'
+import { openVendorHome } from '../node/till/home.ts'
+import { openWalletHome } from '../node/wallet/home.ts'
 import { startWorld } from '../node/wallet/tabs/testing/bar.ts'
+import { toHex } from '../proto/bytes.ts'
 import { type PaywallProcess, startPaywall } from './bench/load/paywall-process.ts'
 import { programFile } from './network/process-table.ts'
 
@@ -27,6 +30,7 @@ const MiB = 1024 * 1024
 let world: PartyWorld
 let shop: string
 let wall: PaywallProcess
+let wallFlags: string[]
 /** The requests that have reached the upstream. */
 const seen = []
 
@@ -47,6 +51,7 @@ function upstream(request, response) {
   if (name === 'mcp') return request.method === 'POST' ? serveTools(request, response) : response.writeHead(405).end()
   if (name === 'file') return response.end(Buffer.alloc(3 * MiB))
   if (name === 'feed') return response.end('a line\n'.repeat(250))
+  if (name === 'endless') return response.write('a beginning')
   if (name === 'moved') return response.writeHead(302, { location: '/v1/quote?x' }).end()
   if (name === 'zipped') return response.writeHead(200, { 'content-encoding': 'gzip' }).end(gzipSync('unzipped'))
   if (name !== 'chat') return response.end('a quote')
@@ -82,7 +87,8 @@ beforeAll(async () => {
     '/v1/feed=10000micro/event',
     '/v1/file=1/MiB',
   ]
-  wall = await startPaywall([...paywallFlags(`http://127.0.0.1:${server.address().port}`, ...prices), '--tabs'])
+  wallFlags = [...paywallFlags(`http://127.0.0.1:${server.address().port}`, ...prices), '--tabs']
+  wall = await startPaywall(wallFlags)
 }, timeout)
 afterAll(() => wall?.stop().then(() => world.close()))
 
@@ -118,7 +124,7 @@ it('fetch pays the four kinds of price on one tab, which all commands show and o
   expect(await paid('chat/completions', '-d', 'x')).toEqual(['', '1.5', 112])
   expect(await paid('feed')).toEqual(['', '2.5', 1_750])
   expect(await paid('file')).toEqual(['', '3', 3 * MiB])
-  expect((await paid('file', '--max-price', '2')).slice(0, 2)).toEqual(['price_too_high', '2'])
+  expect((await paid('feed', '--max-price', '2')).slice(0, 2)).toEqual(['price_too_high', '2'])
 
   const open = { kind: 'tab', state: 'open', deposit: '100', spent: '11.01' }
   const [{ channel }] = await json('channel', 'show', '--dir', alice)
@@ -126,6 +132,7 @@ it('fetch pays the four kinds of price on one tab, which all commands show and o
   expect(await json('channel', 'show', channel.slice(0, 6), '--dir', alice)).toMatchObject(open)
   expect(await json('user', 'history', '--dir', alice)).toMatchObject([open])
   expect(await json('vendor', 'sales', '--dir', shop)).toMatchObject([{ ...open, channel }])
+  expect(await json('vendor', 'sales', channel, '--dir', shop)).toMatchObject({ ...open, channel })
   expect(await json('channel', 'show', '--dir', shop, '--vendor', 'shop')).toMatchObject([{ ...open, channel }])
   expect(await json('channel', 'close', '--alone', '--dir', alice)).toMatchObject({ code: 'refused' })
   expect(await json('channel', 'close', '--dir', alice)).toMatchObject({ state: 'settled', paid: '12', returned: '88' })
@@ -135,6 +142,8 @@ it('fetch pays the four kinds of price on one tab, which all commands show and o
     ['vendor', 'sales', '--dir', shop],
   ])
     await eventually(async () => expect((await run(...command, '--no-json')).output).toMatch(/ settled .* 12 /))
+  const statement = () => run('vendor', 'statement', '--dir', shop, '--no-json')
+  await eventually(async () => expect((await statement()).output).toMatch(/channels and tabs +12\n/))
 })
 
 async function startProxy(folder: string, ...flags: string[]) {
@@ -147,7 +156,7 @@ async function startProxy(folder: string, ...flags: string[]) {
   }))
   const failed = ended.then(({ said }) => [JSON.stringify({ url: said })])
   const [line] = await Promise.race([once(createInterface({ input: child.stdout }), 'line'), failed])
-  return { url: new URL(JSON.parse(line).url), stop: () => child.kill('SIGINT') && ended }
+  return { url: new URL(JSON.parse(line).url), stop: (signal = 'SIGINT') => child.kill(signal) && ended }
 }
 
 it('user proxy pays for a program that knows its secret, within its limits, and for no browser', {
@@ -193,7 +202,13 @@ it('user proxy pays for a program that knows its secret, within its limits, and 
   // A stream that reaches the budget must not look whole.
   await expect(call(`/${secret}/feed`)).rejects.toThrow()
 
+  await (await fetch(`${url}/endless/left`)).body.cancel()
+  const cut = await fetch(`${url}/endless/cut`)
+  seen.at(-1).socket.destroy()
+  await expect(cut.text()).rejects.toThrow()
+
   const { exitCode, said } = await stop()
+  expect(said.match(/.*endless.*/g)).toEqual(['GET /v1/endless/cut: the response was cut before its end [unreachable]'])
   expect(said).toContain('POST /v1/chat/completions: paid 1.5 to shop')
   expect([exitCode, said.split('\n').at(-2)]).toEqual([0, 'shop gets 9'])
 })
@@ -222,6 +237,29 @@ it('an MCP client that knows only a URL pays for its tool calls through both pro
   expect(results.map(({ content }) => content[0].text)).toEqual(['noon', 'noon', 'noon'])
   await agent.close()
   expect((await stop()).said).toContain('shop gets 3\n')
+})
+
+it('SIGKILL of the seller and of the buyer loses no money and no charge', { timeout }, async () => {
+  const frank = await newBuyer('frank')
+  const balances = () =>
+    [openWalletHome(frank), openVendorHome(shop)].map(({ key }) => world.bank.account(toHex(key.publicKey)).balance)
+  const [, earned] = balances()
+  let proxy = await startProxy(frank, '--max-price', '5')
+  const buy = async page => expect(await (await fetch(`${proxy.url}/${page}`)).text()).toBe('a quote')
+  for (const page of ['plain', 'plain', 'quote']) await buy(page)
+  await wall.stop('SIGKILL')
+  wall = await startPaywall([...wallFlags, '--port', new URL(wall.url).port])
+  await buy('plain')
+  await proxy.stop('SIGKILL')
+  const [{ spent, spentMax, credit }] = await json('channel', 'show', '--dir', frank)
+  expect([Number(spent) < 6.01, spentMax]).toEqual([true, credit])
+  expect((await run('channel', 'show', '--dir', frank, '--no-json')).output).toContain(`${spent} to ${credit}`)
+
+  proxy = await startProxy(frank, '--max-price', '5')
+  await buy('plain')
+  expect((await proxy.stop()).said).toContain('shop gets 9\n')
+  expect(await json('channel', 'show', '--dir', frank)).toMatchObject([{ state: 'settled', spent: '8.01', paid: '9' }])
+  await eventually(() => expect(balances()).toEqual([991n, earned + 9n]), 30_000)
 })
 
 it('a vendor closes a tab, and reads its tabs while its till does not run', { timeout }, async () => {

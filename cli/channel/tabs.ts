@@ -28,6 +28,7 @@ type TabJson = {
   readonly deposit: bigint | string
   readonly credit: bigint | string
   readonly spent: string
+  readonly spentMax?: string | undefined
   readonly paid?: bigint | string
   readonly expiry: string
 }
@@ -40,6 +41,7 @@ const tabJson = (tab: BuyerTabShown | VendorTabShown): TabJson => ({
   time: isoTime(tab.expiry - tabLimits.lifeMs),
   ...tab,
   spent: minorText(BigInt(tab.spent)),
+  spentMax: 'spentMax' in tab ? minorText(tab.spentMax) : undefined,
   expiry: isoTime(tab.expiry),
 })
 
@@ -48,7 +50,7 @@ export const tabsTable = (tabs: readonly TabJson[], money: Money): string =>
     { head: 'tab', cell: tab => short(tab.channel) },
     { head: tabs[0]?.vendor ? 'vendor' : 'client', cell: tab => tab.vendor ?? short(tab.client!) },
     { head: 'state', cell: tab => tab.state },
-    { head: 'spent', cell: tab => money(tab.spent), right: true },
+    { head: 'spent', cell: tab => money(tab.spent) + (tab.spentMax ? ` to ${money(tab.spentMax)}` : ''), right: true },
     { head: 'credit', cell: tab => money(tab.credit), right: true },
     { head: 'deposit', cell: tab => money(tab.deposit), right: true },
     { head: 'to vendor', cell: tab => (tab.paid === undefined ? '' : money(tab.paid)), right: true },

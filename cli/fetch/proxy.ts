@@ -63,7 +63,7 @@ class PayingProxy {
     let name = 'a request'
     let fetched: Fetched | undefined
     const hangUp = new AbortController()
-    response.once('close', () => response.writableFinished || hangUp.abort())
+    response.once('close', () => response.writableFinished || response.errored || hangUp.abort())
     try {
       const url = this.#admit(request)
       name = `${request.method} ${url.pathname}`
@@ -72,9 +72,12 @@ class PayingProxy {
       response.writeHead(status, this.#headersOf(fetched.response, url, request)).write(Buffer.alloc(0))
       await pipeline(body ?? [], response)
     } catch (error) {
-      const failure = inCommandWords(toMupibError(error))
-      const hasLeft = hangUp.signal.aborted && !(error instanceof MupibError)
-      this.#log(`${name}: ${hasLeft ? 'the connection has ended early' : `${failure.message} [${failure.code}]`}`)
+      const isOurs = error instanceof MupibError
+      const cause = fetched && !isOurs ? new MupibError('unreachable', 'the response was cut before its end') : error
+      const failure = inCommandWords(toMupibError(cause))
+      if (isOurs || !hangUp.signal.aborted) this.#log(`${name}: ${failure.message} [${failure.code}]`)
+      // Many programs hang up once they have what they need, which is no failure.
+      else if (!fetched) this.#log(`${name}: the program has hung up before the response`)
       sendAnswer(response, errorAnswer(statusOf(failure), failure))
       hangUp.abort()
     }

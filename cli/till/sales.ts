@@ -9,7 +9,7 @@ import { withReference } from '../../node/till/refunds.ts'
 import type { SaleRefunds } from '../../node/till/store.ts'
 import { printableLine, short } from '../../proto/formatting.ts'
 import { formatAmount, parseAmount } from '../../proto/money.ts'
-import { besideTabs, vendorTabs, withTabs } from '../channel/tabs.ts'
+import { besideTabs, tabsTable, vendorTabs, withTabs } from '../channel/tabs.ts'
 import { type Column, type Output, pairs, table } from '../terminal/output.ts'
 
 export interface SalesOptions {
@@ -76,7 +76,14 @@ export async function printSales(output: Output, { vendor, limit = 10 }: SalesOp
 }
 
 export async function showSale(output: Output, payment: string, { vendor }: SalesOptions): Promise<void> {
-  output.result(await saleOf(output.dir, vendor, payment), ({ evidence: _, refunds = [], ...sale }) => {
+  const found = await saleOf(output.dir, vendor, payment).catch(async error => {
+    const tabs = error.code === 'not_found' ? await vendorTabs(output.dir, vendor) : []
+    const tab = tabs.find(({ channel }) => channel === payment)
+    if (!tab) throw error
+    output.result(tab, () => tabsTable([tab], moneyIn(output)))
+  })
+  if (!found) return
+  output.result(found, ({ evidence: _, refunds = [], ...sale }) => {
     const money = moneyIn(output)
     const isMoney = (name: string): boolean => name === 'price' || name === 'refunded'
     return pairs([

@@ -66,11 +66,13 @@ export async function showStatement(output: Output, options: StatementOptions): 
   const money = await moneyIn(output.dir)
   const [prices, fees] = (['price', 'fee'] as const).map(name => rows.reduce((sum, row) => sum + (row[name] ?? 0n), 0n))
   const unpriced = rows.filter(({ kind, price }) => kind === 'transfer' && price === undefined).length
+  const settled = rows.reduce((sum, { kind, amount }) => sum + (kind === 'settle' ? BigInt(amount) : 0n), 0n)
   output.result({ ...statement, prices, fees, unpriced, rows }, ({ opening, closing }) => {
     const sums = pairs([
       ['opening balance', money(opening)],
       ['prices of sales', money(prices)],
       ['fees', money(fees)],
+      ['from channels and tabs', settled === 0n ? undefined : money(settled)],
       ['sales that the till lacks', unpriced || undefined],
       ['closing balance', money(closing)],
     ])

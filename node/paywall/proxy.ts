@@ -65,12 +65,12 @@ function forward(upstream: Upstream, request: ProxiedRequest, response: http.Ser
     isAbandoned = true
     outgoing.destroy()
   }
-  const fail = (error: Error): void => {
+  const fail = (error: Error, how = 'does not answer'): void => {
     // An upstream may hang up on an upload that it has answered, or send bytes beyond the end of its answer.
     if (isAbandoned || answer?.complete) return
     abandon()
     warn(`${url.origin} has failed: ${error.message}`)
-    const failure = new MupibError('unreachable', 'the server behind the paywall does not answer')
+    const failure = new MupibError('unreachable', `the server behind the paywall ${how}`)
     sendAnswer(response, errorAnswer(502, failure))
   }
   outgoing.on('error', fail)
@@ -82,7 +82,7 @@ function forward(upstream: Upstream, request: ProxiedRequest, response: http.Ser
       copyResponse(upstream, incoming, response)
       answer = incoming
     } catch (error) {
-      fail(error as Error)
+      fail(error as Error, "has sent a faulty response; the seller's log says why")
     }
   })
   outgoing.on('close', () => {

@@ -66,7 +66,7 @@ it('charges what the header or the trailer says, and shows the buyer neither', {
   for (const [answer, micros] of cases) {
     given = answer
     const response = await pay(given.path ?? '/chat', { headers: charge('1micro') })
-    await response.text()
+    expect(await response.text()).toContain(given.shown ? 'has sent a faulty response' : 'answer')
     expect([response.status, response.headers.get('mupib-charge')]).toEqual([given.shown ?? given.status ?? 200, null])
     await costs(micros)
   }

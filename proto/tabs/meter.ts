@@ -17,6 +17,9 @@ export interface Meter {
 export const createMeter = ({ kind, amount }: TabPrice, contentType = ''): Meter =>
   kind === 'perMiB' ? new ByteMeter(amount) : new EventMeter(amount, /^text\/event-stream/i.test(contentType))
 
+/** Returns what so many bytes cost at a rate per MiB, in micros. */
+export const costOfBytes = (bytes: bigint, rate: bigint): bigint => (bytes * rate + MiB - 1n) / MiB
+
 class ByteMeter implements Meter {
   readonly #rate: bigint
   #bytes = 0n
@@ -26,11 +29,11 @@ class ByteMeter implements Meter {
   }
 
   get cost(): bigint {
-    return (this.#bytes * this.#rate + MiB - 1n) / MiB
+    return costOfBytes(this.#bytes, this.#rate)
   }
 
   get nextCost(): bigint {
-    return ((this.#bytes + 1n) * this.#rate + MiB - 1n) / MiB
+    return costOfBytes(this.#bytes + 1n, this.#rate)
   }
 
   take(chunk: Uint8Array, max: bigint): number {

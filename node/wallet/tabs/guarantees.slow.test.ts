@@ -407,6 +407,20 @@ describe('a dishonest seller', () => {
     await expect(pay('/a')).rejects.toMatchObject({ code: 'over_budget' })
   })
 
+  it('leaves the budget all credit that comes back, of any minute and any start of the wallet', async () => {
+    const bar = await Bar.start(world, { '/*': { upTo: (request => Number(request.url.slice(1))) as never } })
+    bar.handler = ({ payment }, response) => response.end(payment.charge(1))
+    const options = { budget: { amount: 50, per: 'day' } } as const
+    await bar.fetch(options)('/5')
+    await bar.fetch(options)('/10')
+    skipTime(60_000)
+    await bar.fetch(options)('/20')
+    await bar.restartBuyer()
+    expect(await bar.wallet.closeTabs()).toMatchObject([{ paid: 3 }])
+    await bar.core.state.spending.load('day')
+    expect(bar.core.state.spending.spentIn('day')).toBe(3n)
+  })
+
   // Last, because the ledger keeps the time that it has seen.
   it('TB5: is found out before its next tab by a wallet that runs only now and then', async () => {
     const bar = await Bar.start(world, { '/*': '1micro' })

@@ -139,6 +139,15 @@ describe('a price perMiB', () => {
     expect([await buyerSpent(bar), (await bar.sellerTab()).books.spent]).toEqual([22_000_004n, 22_000_004n])
   })
 
+  it('refuses a download whose length exceeds maxPrice, which then costs one window at most', async () => {
+    const bar = await Bar.start(world, { '/*': { perMiB: 1 } })
+    bar.handler = ({ url }, response) => response.end(url === '/fits' ? file.subarray(1) : file)
+    const pay = bar.fetch({ maxPrice: 5 })
+    await expect(pay('/a')).rejects.toMatchObject({ code: 'price_too_high' })
+    expect(await bar.wallet.closeTabs()).toMatchObject([{ paid: 1 }])
+    expect((await (await pay('/fits')).arrayBuffer()).byteLength).toBe(5 * MiB)
+  })
+
   it('is not compressed on either side of the paywall, and a compressed body is refused free of charge', async () => {
     const bar = await Bar.start(world, { '/*': { perMiB: 1 } })
     const text = 'x'.repeat(3 * MiB)

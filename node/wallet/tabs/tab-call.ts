@@ -28,12 +28,12 @@ export const leastMaxOf = (price: TabPrice): bigint => (isMetered(price) ? creat
 export const roomIn = ({ state }: TabContext, { budget }: TabLimits): bigint | undefined =>
   budget && budget.amount - state.spending.spentIn(budget.per)
 
-export function overBudget({ home, state }: TabContext, { budget }: TabLimits, price: bigint): MupibError {
+export function overBudget({ home, state }: TabContext, { budget }: TabLimits): MupibError {
   const currency = currencyOf(home)
   const spent = state.spending.spentIn(budget!.per)
   const room = `${formatAmount(spent, currency)} of ${formatAmount(budget!.amount, currency)} per ${budget!.per} are spent`
-  return new MupibError('over_budget', `${formatMicros(price, currency)} more would exceed the budget: ${room}`, {
-    hint: 'wait, or raise the budget; the credit of a tab counts from the moment it is given',
+  return new MupibError('over_budget', `the call needs more credit than the budget has left: ${room}`, {
+    hint: 'wait, or raise the budget; the credit of a tab counts from the moment it is given, until a close returns it',
     spent: String(spent),
   })
 }
@@ -84,7 +84,7 @@ export class BuyerCall {
     const granted = least(more, books.affordable(room))
     if (granted >= stepMin) tab.reserve(this.#reservation, granted, limits.ahead, room)
     if (this.max >= wanted) return undefined
-    if (granted < more && !isBeyondDeposit) return overBudget(this.#context, limits, more - granted)
+    if (granted < more && !isBeyondDeposit) return overBudget(this.#context, limits)
     if (granted < more)
       return new MupibError('insufficient_funds', 'the stream has used up its tab', { hint: 'raise tab.deposit' })
     const most = formatMicros(limits.maxPrice, currencyOf(this.#context.home))

@@ -1,7 +1,8 @@
 // Pays for a request through a tab. It remembers prices, so that later calls need no 402 first. It signs another voucher
 // for a request only if the seller has refused the last one, and never after a lost response.
 import { MupibError } from '../../../proto/errors.ts'
-import { formatPrice, isMetered } from '../../../proto/tabs/price.ts'
+import { costOfBytes } from '../../../proto/tabs/meter.ts'
+import { formatMicros, formatPrice, isMetered } from '../../../proto/tabs/price.ts'
 import { readReportHeader, readTabTerms, voucherHeader } from '../../../proto/tabs/wire.ts'
 import { headerNames, readDemand } from '../../../proto/x402/headers.ts'
 import { currencyOf } from '../../common/party/currency.ts'
@@ -160,11 +161,25 @@ export class TabFetch {
       void call.inquire()
       throw mayBeCharged(call, `${quote.vendor} has got this request twice, and the first response is lost`)
     }
-    if (report && response.body) return { response: paidStream(call, response, request.signal) }
+    if (report && response.body)
+      return { response: await this.#unlessTooDear(call, paidStream(call, response, request.signal)) }
     void call.inquire()
     // No paywall has counted this response, so a seller cannot charge a window for it.
     if (isMetered(call.price) && response.status < 400) call.end(0n)
     return { response }
+  }
+
+  /** Throws `price_too_high` for a download whose length shows that it would be paid up to `maxPrice`, and then cut. */
+  async #unlessTooDear({ price, limits, tab, name }: BuyerCall, response: Response): Promise<Response> {
+    const bytes = Number(response.headers.get('content-length'))
+    const cost = price.kind === 'perMiB' && Number.isSafeInteger(bytes) ? costOfBytes(BigInt(bytes), price.amount) : 0n
+    if (cost <= limits.maxPrice) return response
+    await response.body!.cancel()
+    const [asked, allowed] = [cost, limits.maxPrice].map(sum => formatMicros(sum, currencyOf(this.#wallet.home)))
+    throw new MupibError('price_too_high', `${tab.vendor} asks for ${asked}, and the most allowed is ${allowed}`, {
+      hint: 'the first window of this download may be charged',
+      payment: name,
+    })
   }
 }
 

@@ -30,11 +30,16 @@ export interface TabContext extends WalletContext {
   readonly onCallEnded: () => void
 }
 
+/** The credit of one minute: when that minute began, in milliseconds since 1970, and the sum in minor units. */
+type Counted = readonly [time: number, amount: string]
+
 /** A tab's row in the wallet's channel store. Sums are in micros. */
 export interface BuyerRow {
   readonly index: number
   readonly acknowledged: string
   readonly bound: string
+  /** When the budget has counted the credit. A reviewed tab no longer needs that. */
+  readonly counted?: readonly Counted[] | undefined
   /** Who has ended the tab. `seller` means long before its expiry. */
   readonly endedBy?: 'buyer' | 'seller' | undefined
   /** The wallet has compared the settlement with its books, and is done with the tab. */
@@ -69,8 +74,8 @@ export class BuyerTab {
   /** False while the bank has not been asked to open the tab, or has refused. */
   mayHoldMoney = true
   isClosing = false
-  /** The newest credit, in minor units, and when the budget counted it. */
-  lastCredit = { time: 0, amount: 0n }
+  /** Newest first. */
+  counted: readonly Counted[]
   readonly #context: TabContext
   readonly #top: Uint8Array
   /** Opening and closing take turns. */
@@ -86,7 +91,7 @@ export class BuyerTab {
 
   constructor(context: TabContext, channel: Digest) {
     const { terms, own } = context.store.channel(channel)!
-    const { index, acknowledged, bound, endedBy } = context.store.tab<BuyerRow>(channel)!
+    const { index, acknowledged, bound, endedBy, counted = [] } = context.store.tab<BuyerRow>(channel)!
     const { top, vendor } = decodeOwn(own)
     this.#context = context
     this.#top = top
@@ -98,6 +103,7 @@ export class BuyerTab {
     this.origin = new URL(vendor.url).origin
     this.books = new BuyerBooks(terms, { index, acknowledged: BigInt(acknowledged), bound: BigInt(bound) })
     this.endedBy = endedBy
+    this.counted = counted
   }
 
   /** What the ledger has certified last; undefined for a draft. */
@@ -204,8 +210,10 @@ export class BuyerTab {
     const credit = this.books.reserve(amount, ahead, room)
     call.max += amount
     if (credit > 0n) {
-      this.lastCredit = { time: Date.now(), amount: credit }
-      const counted = state.store.write(state.spending.add(this.lastCredit.time, credit))
+      const time = Math.floor(Date.now() / 60_000) * 60_000
+      const [, before = '0'] = this.counted.find(([at]) => at === time) ?? []
+      this.counted = [[time, `${BigInt(before) + credit}`], ...this.counted.filter(([at]) => at !== time)]
+      const counted = state.store.write(state.spending.add(time, credit))
       this.#written = Promise.all([this.#written, counted]).then(() => {})
     }
     // `voucher` waits for this write, and throws its error.
@@ -226,6 +234,7 @@ export class BuyerTab {
       index,
       acknowledged: `${acknowledged}`,
       bound: `${bound}`,
+      counted: isReviewed ? undefined : this.counted,
       endedBy: this.endedBy,
       isReviewed,
     }

@@ -1,9 +1,11 @@
 // A wallet's tabs, as its user sees them.
 import { channelEscrow } from '../../../proto/channel/terms.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'
+import { micro } from '../../../proto/tabs/price.ts'
 import type { ChannelState } from '../../../proto/verdict.ts'
 import type { ChannelStore } from '../../common/channel/store.ts'
 import { vendorPlace } from '../channels/draft.ts'
+import { least } from './rules.ts'
 import type { BuyerRow, BuyerTab } from './tab.ts'
 
 export interface BuyerTabShown {
@@ -18,6 +20,8 @@ export interface BuyerTabShown {
   readonly paid?: bigint
   /** The sum of the charges that the wallet has heard of, in micros. */
   readonly spent: bigint
+  /** Set if the seller may have charged more than `spent`, as after a crash of the wallet: the most, in micros. */
+  readonly spentMax?: bigint
   /** Milliseconds since 1970. */
   readonly expiry: number
 }
@@ -31,12 +35,14 @@ export async function showTabs(store: ChannelStore, inUse: readonly BuyerTab[] =
     const { terms } = stored
     const { name, url } = vendorPlace(stored)
     const tab = inUse.find(one => one.channel === channel)
-    const { index, acknowledged } = tab?.books ?? row
+    const { index, acknowledged, bound } = tab?.books ?? row
     const status = store.certified(channel)?.status
     const state = status?.state === 'open' && (tab ?? row).endedBy ? 'closing' : (status?.state ?? 'draft')
     const money = { deposit: channelEscrow(terms), credit: terms.unit * BigInt(index), spent: BigInt(acknowledged) }
     const settled = status?.state === 'settled' && { paid: status.paid }
-    return [{ channel, vendor: name, origin: new URL(url).origin, state, ...money, ...settled, expiry: terms.expiry }]
+    const spentMax = settled ? least(BigInt(bound), settled.paid * micro) : BigInt(bound)
+    const sums = { ...money, ...(spentMax > money.spent && { spentMax }), ...settled }
+    return [{ channel, vendor: name, origin: new URL(url).origin, state, ...sums, expiry: terms.expiry }]
   })
   return shown.sort((a, b) => a.expiry - b.expiry)
 }

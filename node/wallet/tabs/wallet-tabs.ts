@@ -300,7 +300,7 @@ export class WalletTabs {
     checkBankServes(home)
     const { unit, paymentsMax } = this.#planOf(limits)
     const [room, needed] = [roomIn(this.#context, limits), leastMaxOf(quote.price)]
-    if (room !== undefined && room < unitsFor(needed, unit) * unit) throw overBudget(this.#context, limits, needed)
+    if (room !== undefined && room < unitsFor(needed, unit) * unit) throw overBudget(this.#context, limits)
     if (this.#tabsAt(quote).length >= tabsOfSellerMax)
       throw new MupibError('too_many', `${quote.vendor} has not settled its last ${tabsOfSellerMax} tabs`)
     const now = Date.now()
@@ -359,15 +359,18 @@ export class WalletTabs {
   /** Notes how the seller has behaved, and takes credit that has come back out of the budget. */
   async #review(tab: BuyerTab, { index, paid }: ChannelStatus): Promise<void> {
     const { state } = this.#context
-    const { books, lastCredit } = tab
+    const { books } = tab
     await this.#records.note(tab.vendor, {
       isOverclaimed: books.isOverclaimed(index),
       isEarly: tab.endedBy === 'seller',
     })
     await tab.save(books.bound, true)
-    // Only the newest credit is taken out, because the wallet knows the minute in which that was counted.
-    const returned = least(books.credit / micro - paid, lastCredit.amount)
-    if (returned > 0n) await state.store.write(state.spending.add(lastCredit.time, -returned))
+    // What comes back is the newest credit. Each part leaves the minute in which it was counted.
+    let returned = books.credit / micro - paid
+    for (const [time, amount] of tab.counted) {
+      if (returned > 0n) await state.store.write(state.spending.add(time, -least(returned, BigInt(amount))))
+      returned -= BigInt(amount)
+    }
   }
 
   /** Has every tab closed by its seller, which cuts open calls. Returns the settled ones. Throws if one stays open. */
