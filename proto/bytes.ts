@@ -52,11 +52,14 @@ export const toBase64 = (bytes: Uint8Array): string =>
   bufferText ? bufferText.base64Slice.call(bytes, 0, bytes.length) : btoa(toLatin1(bytes))
 
 /** Decodes what `toBase64` returned; throws `malformed` on anything else. */
-export function fromBase64(text: string): Uint8Array {
+export const fromBase64 = (text: string): Uint8Array => new Uint8Array(fromBase64Briefly(text))
+
+/** Like `fromBase64`, but the bytes may lie in Node's shared pool. That saves an allocation, so use it if you keep nothing. */
+export function fromBase64Briefly(text: string): Uint8Array {
   let bytes: Uint8Array | undefined
   try {
     bytes = NodeBuffer
-      ? new Uint8Array(NodeBuffer.from(text, 'base64'))
+      ? NodeBuffer.from(text, 'base64')
       : Uint8Array.from(atob(text), character => character.charCodeAt(0))
   } catch {
     // refused below

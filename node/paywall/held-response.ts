@@ -188,13 +188,16 @@ export class HeldResponse {
     const headers = Object.entries(this.#response.getHeaders())
       .filter(([name]) => !hopHeaders.includes(name))
       .map(([name, value]) => [name, Array.isArray(value) ? value : String(value)])
-    const body = Buffer.concat(this.#chunks)
-    this.#chunks = [body]
-    return { status: this.#status!, headers: Object.fromEntries(headers), body }
+    this.#chunks = [this.#body()]
+    return { status: this.#status!, headers: Object.fromEntries(headers), body: this.#body() }
+  }
+
+  #body(): Buffer {
+    return this.#chunks.length === 1 ? this.#chunks[0]! : Buffer.concat(this.#chunks)
   }
 
   #stopHolding(): Buffer {
-    const body = this.#chunks.length === 1 ? this.#chunks[0]! : Buffer.concat(this.#chunks)
+    const body = this.#body()
     this.#chunks = []
     this.#mode = 'passing'
     for (const callback of this.#callbacks.splice(0)) setImmediate(callback)

@@ -4,7 +4,7 @@
 //   PAYMENT-RESPONSE    seller → buyer: what became of the payment
 // Other implementations add fields of their own, so the readers here ignore what they do not know.
 
-import { fromBase64, toBase64, utf8Of } from '../bytes.ts'
+import { fromBase64Briefly, toBase64, utf8Of } from '../bytes.ts'
 import type { Digest } from '../crypto/hash.ts'
 import { MupibError } from '../errors.ts'
 import { FieldReader } from '../field-reader.ts'
@@ -152,7 +152,7 @@ export const encodeHeader = (content: PaymentRequired | PaymentSignature | Payme
 export function decodeHeader(name: string, text: string): FieldReader {
   let content: unknown
   try {
-    content = JSON.parse(utf8Strict.decode(fromBase64(text)))
+    content = JSON.parse(utf8Strict.decode(fromBase64Briefly(text)))
   } catch (cause) {
     throw new MupibError('malformed', `the header ${name} is not the base64 of JSON`, { cause })
   }

@@ -83,10 +83,10 @@ export class PayingClient {
     // A tab stores no responses, so it cannot keep the promise of an idempotency key.
     if (!limits.tab || request.idempotencyKey !== undefined)
       return this.#payWithTokens(request, limits, await request.send())
-    const { failure, ...fetched } = await this.#onTabs.fetch(request, limits.tab, limits.allowsPlainHttp)
+    const fetched = await this.#onTabs.fetch(request, limits.tab, limits.allowsPlainHttp)
     if (fetched.call) return fetched
     return this.#payWithTokens(request, limits, fetched.response).catch(error => {
-      throw error?.code === 'insufficient_tokens' && failure ? failure : error
+      throw error?.code === 'insufficient_tokens' && fetched.failure ? fetched.failure : error
     })
   }
 

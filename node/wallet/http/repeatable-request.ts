@@ -48,6 +48,7 @@ export class RepeatableRequest {
   readonly origin: string
   readonly signal: AbortSignal | undefined
   readonly url: string
+  readonly #parsed: URL
   readonly #body: Uint8Array
   readonly #init: RequestInit & { readonly method: string; readonly headers: Headers }
 
@@ -60,7 +61,8 @@ export class RepeatableRequest {
     this.idempotencyKey = idempotencyKey
     if (body && init.body instanceof FormData) fixBoundary(headers, body)
     this.digest = digestOf(method, url, sha256Hex(body ?? Buffer.alloc(0)))
-    this.origin = new URL(url).origin
+    this.#parsed = new URL(url)
+    this.origin = this.#parsed.origin
     this.signal = init.signal ?? undefined
     this.url = url
     this.#body = body ?? new Uint8Array(0)
@@ -96,7 +98,7 @@ export class RepeatableRequest {
 
   /** The item that a paywall computes for this request, unless a proxy rewrites its URL. */
   get item(): string {
-    const { origin, pathname: path, search } = new URL(this.url)
+    const { origin, pathname: path, search } = this.#parsed
     return itemOf({ method: this.method, url: origin + path + search, path, body: this.#body })
   }
 
@@ -142,7 +144,7 @@ export class RepeatableRequest {
 
   /** Returns the URL that has answered 402, or else the request's own. Throws `refused` if a payment must not go there. */
   urlToPay(answer: Response | undefined, allowsPlainHttp: boolean): string {
-    const url = new URL(answer?.redirected ? answer.url : this.url)
+    const url = answer?.redirected ? new URL(answer.url) : this.#parsed
     // A redirect may have changed the method, and the request's own headers are not meant for another server.
     if (answer?.redirected && (url.origin !== this.origin || !['GET', 'HEAD'].includes(this.#init.method)))
       throw new MupibError('refused', `the request was redirected to ${url.href}, which asks for a payment`, {
