@@ -14,7 +14,8 @@ function drawn(modules: readonly (readonly boolean[])[]): string {
 function nextStep({ state, role, replaces, iban }: JoinResult): string {
   const repeat = "Repeat this command after the bank's next round, usually within a day."
   if (state === 'admitted') {
-    const use = role === 'user' ? 'mupib user withdraw --amount 500' : 'mupib vendor serve'
+    const use =
+      role === 'user' ? 'mupib user withdraw --amount 500' : 'mupib vendor paywall for a site, or mupib vendor serve'
     return `You are admitted.${iban ? ' Transfers with this reference go to your account.' : ''} Next: ${use}`
   }
   if (replaces)
@@ -53,9 +54,11 @@ export function addJoin(group: Command, role: CustomerRole): void {
       const joined = await joinBank(output.dir, role, url, options)
       const qr = joined.epc && drawn(qrModules(joined.epc))
       output.result({ ...joined, qr }, ({ name, state, bank, holder, iban, bic, reference, payto }) => {
-        const facts = pairs(
-          Object.entries({ name, state, bank, 'pay to': holder, IBAN: iban, BIC: bic, reference, link: payto }),
-        )
+        const shown =
+          role === 'vendor' && state !== 'admitted'
+            ? { name, state: 'waiting for approval', bank, reference }
+            : { name, state, bank, 'pay to': holder, IBAN: iban, BIC: bic, reference, link: payto }
+        const facts = pairs(Object.entries(shown))
         return [facts, ...(qr && role === 'user' ? [qr] : []), nextStep(joined)].join('\n\n')
       })
     })

@@ -112,6 +112,7 @@ it('a vendor is certified only by its reference, and nobody applies for a name t
   const { join, round, attempt, batch, certificates, world } = await joiningWorld()
   const squatter = await join('vendor', 'squatter', '--name', 'shop')
   const { reference } = await join('vendor', 'shop', '--name', 'shop')
+  expect(await join('vendor', 'shop', '--no-json')).toMatch(/waiting for approval\nbank .*\nreference .*\n\nTell/)
   const impostor = await join('vendor', 'impostor', '--name', 'auditor')
   expect(await round()).toMatchObject({ certified: { vendors: [], unapproved: 3 }, admitted: { opened: 0 } })
   const byName = ['authority', 'certify', batch, '--out', certificates, '--vendor', 'shop']

@@ -8,7 +8,7 @@ import { encodeHeader, headerNames, type PaymentRequired, x402Version } from '..
 import { currencyOf } from '../common/party/currency.ts'
 import type { StoredResponse } from './call-store.ts'
 import type { Ask, Call, Outcome } from './calls.ts'
-import { paymentPage } from './page.ts'
+import { pagePolicy, paymentPage } from './page.ts'
 import type { Seller } from './seller.ts'
 
 /** A request that has a price. */
@@ -61,8 +61,7 @@ export function unpaidAnswer(seller: Seller, demand: Demand): StoredResponse {
   const flags = `--max-price ${most}${takesTokens ? '' : ' --tab DEPOSIT'}`
   if (isBrowser) {
     const page = paymentPage({ vendor, method, url, flags, priceText, payLink })
-    const policy = { 'content-security-policy': "default-src 'none'; style-src 'unsafe-inline'" }
-    return answer(402, 'text/html', page, { ...terms, ...policy })
+    return answer(402, 'text/html', page, { ...terms, 'content-security-policy': pagePolicy })
   }
   const hint = `mupib fetch URL ${flags}`
   const message = `${vendor} asks ${priceText} for this call`

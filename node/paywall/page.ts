@@ -1,4 +1,5 @@
 // The page that a browser gets with status 402.
+import { createHash } from 'node:crypto'
 
 interface Shown {
   readonly vendor: string
@@ -17,18 +18,40 @@ const escaped = (text: string): string => text.replace(/[&<>"']/g, char => `&#${
 /** Quotes a word for a shell, because people paste the page's command and a link may come from anybody. */
 const quoted = (word: string): string => `'${word.replaceAll("'", "'\\''")}'`
 
+/**
+ * The link works without this script. With it, the wallet takes this page's place in the history, so that Back leaves the
+ * article, and learns the fragment, which no server sees.
+ */
+const script = `const link = document.getElementById('pay')
+link.href += encodeURIComponent(location.hash)
+link.onclick = event => {
+  if (event.ctrlKey || event.metaKey || event.shiftKey) return
+  event.preventDefault()
+  location.replace(link.href)
+}`
+
+const scriptHash = createHash('sha256').update(script).digest('base64')
+export const pagePolicy: string = `default-src 'none'; style-src 'unsafe-inline'; script-src 'sha256-${scriptHash}'`
+
 export function paymentPage({ vendor, method, url, flags, priceText, payLink }: Shown): string {
   const command = `mupib fetch ${method === 'GET' ? '' : `-X ${method} `}${quoted(url)} ${flags}`
-  // The wallet pays without asking only if it sees that the reader comes from this site.
-  const link = payLink && `<a href="${escaped(payLink)}" referrerpolicy="origin">Pay ${escaped(priceText)}</a>`
-  const waysToPay = link
-    ? `${link}\n<p>Or with a mupib wallet in a terminal`
-    : 'A browser cannot pay this by itself. With a mupib wallet'
+  const forPrograms = `With a mupib wallet in a terminal, run:
+<pre>${escaped(command)}</pre>
+<p>Programs find the terms in the header PAYMENT-REQUIRED, as x402 version 2 defines it.`
+  const waysToPay = payLink
+    ? `<p><a id="pay" href="${escaped(payLink)}">Pay ${escaped(priceText)}</a>
+<p>This opens your wallet, or helps you to get one. If you have paid for this page and it is still yours, the click is free.
+<p><a href="/">Back to the site</a>
+<details><summary>For programmers</summary><p>${forPrograms}</details>
+<script>${script}</script>`
+    : `<p>A browser cannot pay this by itself. ${forPrograms}`
+  // The wallet pays without asking only if the referrer shows that the reader comes from this site.
   return `<!doctype html>
 <html lang="en">
 <meta charset="utf-8">
 <meta name="viewport" content="width=device-width, initial-scale=1">
 <meta name="color-scheme" content="light dark">
+<meta name="referrer" content="origin">
 <title>Payment required</title>
 <style>
   body { font: 1rem/1.5 system-ui, sans-serif; max-width: 40rem; margin: 12vh auto; padding: 0 1.25rem }
@@ -37,18 +60,16 @@ export function paymentPage({ vendor, method, url, flags, priceText, payLink }: 
   dd { margin: 0 }
   dd, pre { overflow-wrap: anywhere }
   pre { white-space: pre-wrap; background: #8882; padding: 1rem; border-radius: .4rem }
-  a { display: inline-block; padding: .7rem 2rem; border-radius: .5rem; background: #00727a; color: #fff; font-weight: 600; text-decoration: none }
+  #pay { display: inline-block; padding: .7rem 2rem; border-radius: .5rem; background: #00727a; color: #fff; font-weight: 600; text-decoration: none }
 </style>
 <main>
 <h1>Payment required</h1>
 <dl>
 <dt>Price<dd><strong>${escaped(priceText)}</strong>
-<dt>For<dd>${escaped(`${method} ${url}`)}
+<dt>For<dd>${escaped(payLink ? url.replace(/^https?:\/\//, '') : `${method} ${url}`)}
 <dt>Seller<dd>${escaped(vendor)}
 </dl>
-<p>${waysToPay}, run:
-<pre>${escaped(command)}</pre>
-<p>Programs find the terms in the header PAYMENT-REQUIRED, as x402 version 2 defines it.
+${waysToPay}
 </main>
 </html>
 `

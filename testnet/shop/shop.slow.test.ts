@@ -89,6 +89,7 @@ describe.skipIf(!chromium)(`a person in a browser${chromiumNote}`, { timeout: 12
     if (cents(await home(), 'In this browser') === 0) return
     await reader.clicks('Move ')
     await reader.tab.until('/In this browser\\s+0.00 EUR/.test(document.body.innerText)')
+    expect(await browser.read('document.activeElement.innerText')).toBe('The money is back in your account.')
   }
 
   beforeAll(async () => {
@@ -144,24 +145,30 @@ describe.skipIf(!chromium)(`a person in a browser${chromiumNote}`, { timeout: 12
 
   it('pays nothing for a reload, the back button or a lost cookie', async () => {
     const url = `${shop.site}articles/two-cents`
-    for (const step of ['location.reload()', 'history.back()']) {
+    await browser.read('history.back()')
+    await browser.until(`location.href === '${shop.site}'`)
+    for (const step of ['history.forward()', 'location.reload()']) {
       await browser.read(`window.isOld = true; ${step}`)
       await browser.until('!window.isOld')
       await reader.reads(url)
     }
     await browser.call('Network.clearBrowserCookies')
-    await reader.follows(`${url}?from=mail`)
-    await reader.reads(`${url}?from=mail`)
+    await reader.follows(`${url}?from=mail#end`)
+    await reader.reads(`${url}?from=mail#end`)
     expect(sold('/articles/two-cents')).toEqual([2])
   })
 
   it('is not asked for a small price at an allowed site, but for a higher one, and once it is removed', async () => {
     await reader.follows(`${shop.site}articles/no-questions`)
     await reader.reads(`${shop.site}articles/no-questions`)
+    await reader.follows(`${shop.site}articles/spent-twice`)
+    expect(await reader.isAsked()).toContain('costs more than you have allowed')
+    await reader.clicks('Cancel')
+    await browser.until(`location.href === '${shop.site}'`)
     await buy(`${shop.site}articles/spent-twice`)
     const text = await home()
-    expect(text).toContain('daily-cent: up to 0.02 EUR a page; 0.19 EUR of 0.50 EUR spent')
-    expect(text).toContain('/articles/spent-twice')
+    expect(text).toMatch(/daily-cent: up to 0.02 EUR a page; asks above 0.50 EUR a day.* asking: 0.19 EUR/)
+    expect(await browser.read('document.querySelector("li a").href')).toBe(`${shop.site}articles/spent-twice`)
     expect([cents(text, 'In your account'), cents(text, 'In this browser')]).toEqual([1_900, 81])
     expect(await reader.fits('home')).toBe(true)
     await reader.clicks('Remove')
@@ -175,9 +182,13 @@ describe.skipIf(!chromium)(`a person in a browser${chromiumNote}`, { timeout: 12
     await buy(`${honest}/a/long`)
     await reader.follows(`${honest}/a/missing`)
     await reader.confirms()
-    await reader.sees('The site has not delivered the page')
+    expect(await reader.sees('This page does not exist')).toMatch(/Open your wallet\s+Back to localhost/)
     expect(await reader.fits('problem')).toBe(true)
     expect(['moved', 'long', 'missing'].map(id => sold(`/a/${id}`))).toEqual([[2], [2], []])
+    await reader.clicks('Try again')
+    await reader.sees('could not deliver this page')
+    await reader.follows(`${honest}/a/größe\u202e/é`)
+    expect(await reader.isAsked()).toContain('/a/größe%E2%80%AE/é')
   })
 
   it('buys a page of another server through `vendor paywall`', async () => {
@@ -377,6 +388,7 @@ describe.skipIf(!chromium)(`a person in a browser${chromiumNote}`, { timeout: 12
       await reader.confirms()
       await browser.until('/loop3/.test(document.body.innerText) && document.querySelector("button")')
       expect(sales.filter(({ item }) => item.includes('/a/loop')).map(({ price }) => price)).toEqual([20, 20])
+      await reader.sees('daily limit')
       await browser.goto(`${site}/theirs`)
       await reader.isAsked()
       await reader.follows(`${honest}/a/own-budget`)
@@ -482,6 +494,11 @@ describe.skipIf(!chromium)(`a person in a browser${chromiumNote}`, { timeout: 12
     expect(cents(text, 'In this browser')).toBe(8)
 
     const name = /Write it down now: (\S+)/.exec(text)[1]
+    await run('authority', 'revoke', name, '--reason', 'device lost')
+    await soon(async () => {
+      await browser.goto(wallet)
+      expect(await reader.sees('In this browser')).toContain('it has expired or was replaced')
+    })
     await browser.call('Storage.clearDataForOrigin', { origin: wallet, storageTypes: 'all' })
     await browser.goto(wallet)
     await reader.clicks('I have lost my wallet')

@@ -49,11 +49,15 @@ export async function spentAt({ state }: WalletCore, site: string): Promise<bigi
   return spent
 }
 
-export async function isAllowed({ wallet, store }: Session, seller: Seller, price: bigint): Promise<boolean> {
+export type Verdict = 'allowed' | 'not_allowed' | 'dearer' | 'unconfirmed' | 'over_budget'
+
+export async function verdictOn({ wallet, store }: Session, seller: Seller, price: bigint): Promise<Verdict> {
   const allowance = allowanceOf(store, seller)
-  if (!allowance || price > allowance.maxPrice || Date.now() > allowance.confirmedAt + confirmedMs) return false
+  if (!allowance) return 'not_allowed'
+  if (price > allowance.maxPrice) return 'dearer'
+  if (Date.now() > allowance.confirmedAt + confirmedMs) return 'unconfirmed'
   // An old copy has forgotten what was spent, and may have an allowance that the reader has ended.
   const restoredAt = wallet.restoration?.restoredAt ?? 0
-  if (Date.now() < restoredAt + dayMs || allowance.confirmedAt <= restoredAt) return false
-  return (await spentAt(wallet, seller.site)) + price <= dailyBudgetOf(wallet)
+  if (Date.now() < restoredAt + dayMs || allowance.confirmedAt <= restoredAt) return 'unconfirmed'
+  return (await spentAt(wallet, seller.site)) + price <= dailyBudgetOf(wallet) ? 'allowed' : 'over_budget'
 }

@@ -5,6 +5,7 @@ import { endAllowance } from './allowances.ts'
 import { transferDetails } from './joining.ts'
 import { type Overview, readOverview, returnTokens } from './overview.ts'
 import { Facts, Problem, Title, Transfer, useRepeat, useWork, Waiting, type Work } from './parts.tsx'
+import { sentenceFor } from './sentences.ts'
 import { settings } from './settings.ts'
 
 interface Shown {
@@ -18,9 +19,12 @@ const dayOf = (time: number): string => new Date(time).toLocaleDateString('en-GB
 const timeOf = (time: number): string =>
   new Date(time).toLocaleString('en-GB', { dateStyle: 'medium', timeStyle: 'short' })
 
+/** The button that was clicked is gone, so the confirmation takes the focus. */
+const focus = (element: HTMLElement | null): void => element?.focus()
+
 function Balance({ overview, work }: Shown): JSX.Element {
   const {
-    inAccount = 'your bank does not answer',
+    inAccount = overview.isShutOut ? undefined : 'your bank does not answer',
     inBrowser,
     waiting,
     probablySpent,
@@ -66,7 +70,13 @@ function Allowances({ overview: { allowances }, work }: Shown): JSX.Element {
       <ul>
         {allowances.map(allowance => {
           const { host } = new URL(allowance.site)
-          const end = (): void => work.run(() => endAllowance(allowance).then(readOverview))
+          const end = (): void =>
+            work.run(() =>
+              endAllowance(allowance).then(async () => ({
+                ...(await readOverview()),
+                done: `${host} has to ask again.`,
+              })),
+            )
           return (
             <li key={`${allowance.site} ${allowance.vendor}`}>
               <span>
@@ -92,10 +102,10 @@ function Purchases({ overview: { purchases } }: Pick<Shown, 'overview'>): JSX.El
       <h2>Purchases</h2>
       {purchases.length === 0 && <p class="muted">None yet.</p>}
       <ul>
-        {purchases.map(({ time, page, vendor, price, note }) => (
+        {purchases.map(({ time, page, url, vendor, price, note }) => (
           <li key={time}>
             <span>
-              {page}
+              {url ? <a href={url}>{page}</a> : page}
               <small>
                 {vendor}, {timeOf(time)}
               </small>
@@ -125,7 +135,8 @@ function Advice({ overview: { name } }: Pick<Shown, 'overview'>): JSX.Element {
       <h2>If this browser is cleared</h2>
       <p>
         Clearing its data deletes this wallet, and some browsers do that by themselves after a week without a visit. You
-        then lose your list of purchases, and cannot spend the money in this browser. Your account keeps its money.
+        then lose your list of purchases, and cannot spend the money in this browser. Your account keeps its money. Some
+        weeks after the browser's money has expired, your bank may credit it to you too.
       </p>
       <p>
         To get the account back, open this page, choose “I have lost my wallet”, and enter your account's name. Write it
@@ -152,6 +163,16 @@ export function HomeView(): JSX.Element {
       {!overview && isBusy && <Waiting>One moment…</Waiting>}
       {overview && (
         <div aria-busy={isBusy}>
+          {overview.isShutOut && (
+            <p role="alert" class="problem">
+              {sentenceFor({ code: 'certificate_dead' })}
+            </p>
+          )}
+          {overview.done && (
+            <p key={overview.done} role="status" tabIndex={-1} ref={focus}>
+              {overview.done}
+            </p>
+          )}
           <Balance overview={overview} work={work} />
           <Allowances overview={overview} work={work} />
           <Purchases overview={overview} />

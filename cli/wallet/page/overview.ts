@@ -4,12 +4,15 @@ import { amountText } from '../../../node/common/party/currency.ts'
 import type { PaymentEntry } from '../../../node/wallet/entries.ts'
 import { isPaid, worthOf } from '../../../node/wallet/rules.ts'
 import { dailyBudgetOf, spentAt, topUpOf } from './allowances.ts'
+import { callOf } from './purchase.ts'
+import { readable } from './sentences.ts'
 import { isUnfinished, type Session, withWallet } from './session.ts'
 import type { Allowance } from './store.ts'
 
 export interface Bought {
   readonly time: number
   readonly page: string
+  readonly url: string | undefined
   readonly vendor: string
   readonly price: string
   /** Empty if it is paid. */
@@ -19,6 +22,10 @@ export interface Bought {
 /** Amounts are formatted for people. Those that are 0 or unknown are undefined. */
 export interface Overview {
   readonly name: string
+  /** What the reader's last click has done. */
+  readonly done?: string
+  /** The bank no longer accepts this browser's key. */
+  readonly isShutOut: boolean
   readonly inAccount: string | undefined
   readonly inBrowser: string
   /** Tokens that are pledged, being checked or on their way back. */
@@ -40,24 +47,31 @@ const entriesShown = 200
 async function overviewOf({ wallet, store }: Session, hasRecovered: boolean): Promise<Overview> {
   const { state, home } = wallet
   const text = (amount: bigint): string => amountText(home, amount)
-  const account = await wallet.account({ limitMs: silentMs }).catch(() => undefined)
+  let isShutOut = false
+  const account = await wallet.account({ limitMs: silentMs }).catch((error): undefined => {
+    // The bank does not sign its answer to a dead certificate. Believing it costs nothing, because it is only shown.
+    isShutOut = [error.code, error.cause?.code].includes('certificate_dead')
+  })
   const free = state.tokensIn('free').filter(({ group }) => group.expiry > Date.now())
   const unchecked = worthOf(state.tokensIn('unchecked'))
   const spent = hasRecovered ? unchecked : 0n
   const waiting = worthOf([...state.usable].filter(token => token.state.kind !== 'free')) - spent
   const boughtOf = ({ time, vendor, payment: { details }, state }: PaymentEntry): Bought => ({
     time,
-    page: new URL(vendor.url).host + details.item.split(' ')[1],
+    page: new URL(vendor.url).host + readable(details.item.split(' ')[1] ?? ''),
+    url: callOf(wallet, { site: vendor.url, item: details.item }, 0)?.url,
     vendor: vendor.name,
     price: text(details.price),
     note: isPaid(state) ? '' : state === 'open' ? 'not confirmed yet' : 'not charged',
   })
   const withLimits = async (allowance: Allowance) => {
-    const daily = `${text(await spentAt(wallet, allowance.site))} of ${text(dailyBudgetOf(wallet))}`
-    return { ...allowance, limits: `up to ${text(allowance.maxPrice)} a page; ${daily} spent in the last day` }
+    const spent = `Spent in the last day, with or without asking: ${text(await spentAt(wallet, allowance.site))}`
+    const limits = `up to ${text(allowance.maxPrice)} a page; asks above ${text(dailyBudgetOf(wallet))} a day. ${spent}`
+    return { ...allowance, limits }
   }
   return {
     name: home.name,
+    isShutOut,
     inAccount: /^-?\d{1,20}$/.test(String(account?.balance)) ? text(BigInt(String(account!.balance))) : undefined,
     inBrowser: text(worthOf(free)),
     waiting: waiting > 0n ? text(waiting) : undefined,
@@ -84,5 +98,5 @@ export const returnTokens = (): Promise<Overview> =>
     await session.wallet.reachBank()
     const problem = (await session.wallet.returnTokens()).find(outcome => outcome.problem)?.problem
     if (problem) throw problem
-    return recovered(session)
+    return { ...(await recovered(session)), done: 'The money is back in your account.' }
   })

@@ -3,6 +3,7 @@ import type { JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import { Facts, Problem, Title, useWork, Waiting } from './parts.tsx'
 import { beginPurchase, confirmPurchase, pageIn, type Question, type Step } from './purchase.ts'
+import { readable } from './sentences.ts'
 
 const warnings: Record<NonNullable<Question['warning']>, string> = {
   pass_ended: 'You have bought this page before, and that time has run out.',
@@ -10,6 +11,13 @@ const warnings: Record<NonNullable<Question['warning']>, string> = {
     'You have paid for this page already, but the site does not open it. Ask the seller before you pay again.',
   old_copy:
     'This browser has gone back to older data, so your wallet cannot tell whether you have bought this page before.',
+}
+
+const reasonsToAsk: Partial<Record<NonNullable<Question['verdict']>, string>> = {
+  dearer: 'Your wallet asks because this page costs more than you have allowed this site.',
+  unconfirmed: 'Your wallet asks from time to time, even at a site that you have allowed.',
+  over_budget:
+    "Your wallet asks because this page would exceed the site's daily limit. Pages that you confirm count too.",
 }
 
 /** For how long the question must have been in view before a click counts, in milliseconds. */
@@ -45,11 +53,11 @@ function durationText(seconds: number): string {
 }
 
 function Asking({ question, pay }: { readonly question: Question; pay(allows: boolean): void }): JSX.Element {
-  const { offer, priceText, warning, allowance } = question
+  const { offer, priceText, warning, verdict = 'not_allowed', allowance } = question
   const { url, vendor, passSeconds, settlesFirst } = offer
   const [allows, setAllows] = useState(allowance?.isGranted === true)
   const isArmed = useArming()
-  const path = url.pathname + url.search
+  const path = readable(url.pathname + url.search)
   return (
     <>
       <Title>
@@ -65,6 +73,7 @@ function Asking({ question, pay }: { readonly question: Question; pay(allows: bo
       />
       {settlesFirst && <p class="notice">This seller charges even if the page then fails.</p>}
       {warning && <p class="notice">{warnings[warning]}</p>}
+      {reasonsToAsk[verdict] && <p class="notice">{reasonsToAsk[verdict]}</p>}
       {allowance && (
         <label class="choice">
           <input type="checkbox" checked={allows} onChange={event => setAllows(event.currentTarget.checked)} />
@@ -75,7 +84,7 @@ function Asking({ question, pay }: { readonly question: Question; pay(allows: bo
         Pay {priceText}
       </button>
       <p class="centred">
-        <a href={url.href}>Cancel</a>
+        <a href={url.origin}>Cancel</a>
       </p>
     </>
   )
@@ -93,17 +102,28 @@ function comesFrom({ origin }: URL, link: string): boolean {
 
 /** `link` is the fragment `#pay=URL`. */
 export function PayView({ link }: { readonly link: string }): JSX.Element {
+  const page = new URLSearchParams(link.slice(1)).get('pay') ?? ''
+  const site = /^https?:/.test(page) && URL.canParse(page) ? new URL(page) : undefined
   const leaving = async (next: Promise<Step>): Promise<Step> => {
     const step = await next
-    if ('address' in step) location.replace(step.address)
+    if ('address' in step) location.replace(step.address + (site?.hash ?? ''))
     return step
   }
   const begin = async (isFirst: boolean): Promise<Step> => {
-    const url = pageIn(new URLSearchParams(link.slice(1)).get('pay') ?? '')
+    const url = pageIn(page)
     return leaving(beginPurchase(url, isFirst && comesFrom(url, link)))
   }
   const { result, failure, isBusy, run } = useWork(() => begin(true))
-  if (failure) return <Problem error={failure.error} retry={() => run(() => begin(false))} />
+  if (failure)
+    return (
+      <>
+        <Problem error={failure.error} retry={() => run(() => begin(false))} />
+        <p class="centred">
+          <a href="./">Open your wallet</a>
+        </p>
+        <p class="centred">{site && <a href={site.origin}>Back to {site.host}</a>}</p>
+      </>
+    )
   if (isBusy || !result) return <Waiting>One moment…</Waiting>
   if ('address' in result) return <Waiting>Paid. Opening the page…</Waiting>
   const { question } = result

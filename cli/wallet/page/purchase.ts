@@ -25,7 +25,7 @@ import {
 import { isItemFor, passSecondsOf, urlWithPass } from '../../../proto/x402/pass.ts'
 import { readPayload } from '../../../proto/x402/payload.ts'
 import { isPrivateLine } from '../addresses.ts'
-import { allowanceOf, dailyBudgetOf, isAllowed, isSmall, setAllowance, topUpOf } from './allowances.ts'
+import { allowanceOf, dailyBudgetOf, isSmall, setAllowance, topUpOf, type Verdict, verdictOn } from './allowances.ts'
 import { Trouble } from './sentences.ts'
 import { isUnfinished, type Session, withWallet } from './session.ts'
 import { network, roots } from './settings.ts'
@@ -48,6 +48,8 @@ export interface Question {
   readonly priceText: string
   /** Why this may be a second purchase. */
   readonly warning: 'pass_ended' | 'pass_refused' | 'old_copy' | undefined
+  /** What the site's allowance says to this price. */
+  readonly verdict?: Verdict
   /** The allowance that the reader can grant, if the price is small. */
   readonly allowance: { readonly maxPrice: bigint; readonly text: string; readonly isGranted: boolean } | undefined
 }
@@ -103,10 +105,12 @@ function checkVendor({ home }: WalletCore, { vendor, certificate }: Offer): void
   }
 }
 
-const keyOf = ({ site, item }: Offer, number: number): string => `${site} ${item} ${number}`
+type Page = Pick<Offer, 'site' | 'item'>
 
-const callOf = ({ state }: WalletCore, offer: Offer, number: number): KeyedCall | undefined =>
-  state.store.keyedCall(keyDigest(keyOf(offer, number)))
+const keyOf = ({ site, item }: Page, number: number): string => `${site} ${item} ${number}`
+
+export const callOf = ({ state }: WalletCore, page: Page, number: number): KeyedCall | undefined =>
+  state.store.keyedCall(keyDigest(keyOf(page, number)))
 
 function nextNumber(wallet: WalletCore, offer: Offer): number {
   let number = 0
@@ -129,13 +133,18 @@ async function send(wallet: WalletCore, offer: Offer, number: number): Promise<P
   const call = callOf(wallet, offer, number)!
   const stored = (): PaymentEntry => wallet.state.entry(call.entry) as PaymentEntry
   if (!isOpenEntry(stored())) return stored()
+  let trouble: 'undecided' | 'no_page' | 'page_failed' = 'undecided'
   const failure: unknown = await sendPayment(wallet, await requestFor(call.url, keyOf(offer, number)), call)
-    .then(({ response }) => discard(response))
+    .then(({ response, report }) => {
+      if (report?.errorReason === 'not_charged')
+        trouble = [404, 410].includes(response.status) ? 'no_page' : 'page_failed'
+      return discard(response)
+    })
     .catch(error => error)
   await wallet.state.written()
   // A browser hides the receipt that comes with a redirect, and a site may send none. The auditor knows in any case.
   const { entry } = await wallet.calls.inquire(stored())
-  if (entry.state === 'open') throw new Trouble('undecided', failure, entry.payment.details.deadline - Date.now())
+  if (entry.state === 'open') throw new Trouble(trouble, failure, entry.payment.details.deadline - Date.now())
   return entry
 }
 
@@ -196,8 +205,11 @@ export async function beginPurchase(url: URL, isFromSite: boolean): Promise<Step
   const offer = await offerAt(url)
   return withWallet(async session => {
     const step = await look(session, offer)
-    if (!isFromSite || !('question' in step) || step.question.number > 0 || step.question.warning) return step
-    return (await isAllowed(session, offer, offer.price)) ? buy(session, step.question) : step
+    if (!('question' in step) || step.question.number > 0 || step.question.warning) return step
+    const verdict = await verdictOn(session, offer, offer.price)
+    return isFromSite && verdict === 'allowed'
+      ? buy(session, step.question)
+      : { question: { ...step.question, verdict } }
   })
 }
 

@@ -1,14 +1,14 @@
 // What the page says when something fails, for people who know nothing of tokens.
 import type { ErrorCode } from '../../../proto/errors.ts'
 
-const unreachable = 'The payment service cannot be reached. Check your connection, and try again. No money is lost.'
+const unreachable = 'The payment service cannot be reached. It may be down, or you may be offline. No money is lost.'
 const cannotSave =
   'This browser cannot save your wallet. Free some space, allow this site to keep data, or leave the private window.'
 const badTerms = 'This site asks for payment in a way that this wallet does not accept. Nothing was paid.'
 const tooLittle = 'Your account has too little money for this. Nothing was paid. You can add money in your wallet.'
 const noChange = 'Your wallet could not get the exact amount from your bank. Nothing was paid. Try again later.'
 
-/** By the codes of the wallet's errors. Once a payment is signed, purchase.ts throws only `undecided` and `declined`. */
+/** By the codes of the wallet's errors. Once a payment is signed, purchase.ts throws only a `Trouble`. */
 const ofCodes: Partial<Record<ErrorCode, string>> = {
   unreachable,
   timeout: unreachable,
@@ -44,13 +44,15 @@ const ofTroubles = {
   terms_changed: 'The site has changed its offer since you saw it. Nothing was paid.',
   declined: 'The payment was declined, and you were not charged.',
   undecided: 'The site has not delivered the page or confirmed the payment. You will not pay twice.',
+  no_page: 'This page does not exist. The site says that it charges nothing for it.',
+  page_failed: 'The site could not deliver this page, and says that it charges nothing for it.',
 } as const
 
 /** A failure that only the page knows. */
 export class Trouble extends Error {
   /** `waitMs`: how long the site can still take the payment. */
   constructor(kind: keyof typeof ofTroubles, cause?: unknown, waitMs = 0) {
-    const wait = ` Unless it does so within ${Math.ceil(waitMs / 1_000)} seconds, you keep your money and can try again.`
+    const wait = ` Unless the site takes the money within ${Math.ceil(waitMs / 1_000)} seconds, you can spend it again.`
     super(ofTroubles[kind] + (waitMs > 0 ? wait : ''), { cause })
   }
 }
@@ -60,6 +62,13 @@ export function sentenceFor(error: unknown): string {
   const known = ofCodes[(error as { code?: ErrorCode } | undefined)?.code ?? 'bug']
   return known ?? 'Something has gone wrong. Try again later; you will not pay twice.'
 }
+
+/** Decodes the letters in an address. All else stays encoded, because invisible characters could reorder the text. */
+export const readable = (address: string): string =>
+  address.replace(/(%[89a-f][\da-f])+/gi, bytes => {
+    const text = new URLSearchParams(`=${bytes}`).get('')!
+    return /^[\p{L}\p{M}]+$/u.test(text) ? text : bytes
+  })
 
 /** Returns what the reader can pass on to the bank's operator; empty if the sentence says all. */
 export function detailsOf(error: unknown): string {
