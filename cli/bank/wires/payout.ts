@@ -11,7 +11,6 @@ import { isInSepa, parseIban, sepaName } from '../../../proto/joining/iban.ts'
 import { isoTime } from '../../../proto/time.ts'
 import { confirm } from '../../node/confirm.ts'
 import { type Output, table } from '../../terminal/output.ts'
-import { outputFile } from '../../terminal/output-paths.ts'
 import { accountOf } from '../arguments.ts'
 import { withBooks } from '../lazy.ts'
 import { amountIn, type Money, moneyIn } from '../money.ts'
@@ -115,10 +114,9 @@ const takenError = (file: string): MupibError =>
   })
 
 export async function payOut(output: Output, options: PayoutOptions): Promise<void> {
-  const name = options.batch
+  const { batch: name, out: file } = options
   if (!/^[\p{L}\p{N}][\p{L}\p{N}._-]{0,63}$/u.test(name))
     throw new MupibError('usage', "a batch's name has up to 64 letters, digits, points, dashes and underscores")
-  const file = outputFile(options.out)
   const money = await moneyIn(output.dir)
   await withBooks(output, options, async ({ wires: bank }) => {
     const { currency } = await bank.realAccount()

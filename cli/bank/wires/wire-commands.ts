@@ -1,4 +1,5 @@
 // The commands `bank import|unmatched|assign|send-back|iban|payout|payouts|cancel-payout`: the bank's real account.
+import { outputFile } from '../../terminal/output-paths.ts'
 import type { Command } from '../../terminal/program.ts'
 import { offline } from '../lazy.ts'
 import type { AssignOptions, DecisionOptions } from './decisions.ts'
@@ -88,7 +89,7 @@ function addMoneyOut(bank: Command): void {
     .command('payout')
     .description('debit all payees, and write the file (pain.001) that you upload to the real bank')
     .requiredOption('--batch <name>', 'names the batch; a repeat writes the same file and debits nothing')
-    .requiredOption('--out <file>', 'where to write it; keep it')
+    .requiredOption('--out <file>', 'where to write it; keep it', outputFile)
     .option('--previous <file>', "the file of the batch before; every batch but the bank's first needs it")
     .option(...offline)
     .examples('mupib bank payout --batch tuesday --out kept/tuesday.xml --previous kept/monday.xml')
