@@ -92,6 +92,15 @@ describe('a pass (PW6)', () => {
     expect(await statusOf('/articles/3', { ...pass, secret: new Uint8Array(16) })).toBe(402)
   })
 
+  it('is not got for a cheaper URL that is cut elsewhere into host and path', async () => {
+    // The readable part of an item ends within these slashes, which routes ignore.
+    const [cheap, dear] = ['api?', 'articles/7'].map(path => '/'.repeat(64) + path)
+    const { pass } = await buy(site + cheap + dear)
+    const request = { path: urlWithPass(dear, pass), headers: { host: new URL(site).host + cheap } }
+    const reply = await new Promise(resolve => get(site, request, resolve))
+    expect(reply.resume().statusCode).toBe(402)
+  })
+
   it('covers one URL on any other route, and no higher computed price', async () => {
     const { pass } = await buy(`${site}/story?id=1`)
     expect([await statusOf('/story?id=1', pass), await statusOf('/story?id=2', pass)]).toEqual([200, 402])

@@ -278,7 +278,9 @@ class Wall {
     const { price, takesTokens, onTab } = typeof route.cost === 'function' ? await route.cost(given, body) : route.cost
     const tab = onTab && tabOfferOf(this.#seller, request, route.name, onTab)
     const { path, query } = splitTarget(request.originalUrl ?? request.url ?? '/')
-    const { scheme, host } = originForClient(request, this.#trustsProxy)
+    const { scheme, host: claimed } = originForClient(request, this.#trustsProxy)
+    // With a slash in the host, two requests could have one URL, and a payment for the cheaper would be a pass for the other.
+    const host = this.#passes ? claimed.replaceAll('/', '%2F') : claimed
     const url = `${scheme}://${host}${path}${query}`
     const hasLeft = (): boolean => socket.destroyed || response.headersSent
     const isBrowser = headers.accept?.includes('text/html') ?? false
