@@ -9,7 +9,7 @@ import type { LooseToken, TokenGroup } from '../../proto/token.ts'
 import { type Codec, codec, column, table } from '../common/party/table.ts'
 import type { Database, WriteOp } from '../common/storage/database.ts'
 import { CorruptionError } from '../common/storage/errors.ts'
-import { newestFormatOperation } from '../common/storage/format.ts'
+import { fourthFormatOperation } from '../common/storage/format.ts'
 import type { KeyRange } from '../common/storage/keys.ts'
 import {
   type Entry,
@@ -204,7 +204,7 @@ export class WalletStore {
     return [
       tables.entries.put(key, entryToJson(entry)),
       isOpenEntry(entry) ? tables.openEntries.put(key, true) : tables.openEntries.delete(key),
-      ...(needsNewestFormat(entry) ? [newestFormatOperation] : []),
+      ...(needsNewestFormat(entry) ? [fourthFormatOperation] : []),
     ]
   }
 

@@ -7,7 +7,7 @@ import { groupDigest, type LooseToken, verifyToken } from '../../../proto/token.
 import type { TokenVerdict, TransactionVerdict } from '../../../proto/verdict.ts'
 import type { ActorHome } from '../../common/party/party-home.ts'
 import type { WriteOp } from '../../common/storage/database.ts'
-import { newestFormatOperation } from '../../common/storage/format.ts'
+import { fourthFormatOperation } from '../../common/storage/format.ts'
 
 export type KnownBanks = Pick<ActorHome, 'members' | 'network'>
 
@@ -36,7 +36,7 @@ export const tokenValueOf = (banks: KnownBanks, token: LooseToken): bigint =>
 
 /** Returns what to write together with these tokens. Earlier versions would count a large one at the base value. */
 export const formatFor = (banks: KnownBanks, tokens: readonly LooseToken[]): WriteOp[] =>
-  tokens.some(token => isLarge(banks, token)) ? [newestFormatOperation] : []
+  tokens.some(token => isLarge(banks, token)) ? [fourthFormatOperation] : []
 
 interface ValuedToken extends TokenVerdict {
   /** What it counts for, in minor units. */

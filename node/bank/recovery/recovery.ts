@@ -11,7 +11,7 @@ import { createAmount } from '../../../proto/money.ts'
 import type { Publication, Return, SequenceHead, SignedRecord } from '../../../proto/records.ts'
 import type { LedgerClient } from '../../common/ledger-client/types.ts'
 import { lostRecords } from '../../common/party/decided-records.ts'
-import { newestFormatOperation } from '../../common/storage/format.ts'
+import { fourthFormatOperation } from '../../common/storage/format.ts'
 import { lostIssueEvent } from '../accounts/accounts.ts'
 import type { Context } from '../context.ts'
 import type { SequenceKind, StoredAnswer } from '../tokens/own-record-store.ts'
@@ -73,7 +73,7 @@ function restorePublication(context: Context, { signed, stored }: LostRecord<Pub
       records.putAnswer('publication', number, stored),
     )
     // An earlier version would list this publication's orders as if they were for tokens of the base value.
-    if (value !== home.members.named('bank', home.name).tokenValue) draft.add(newestFormatOperation)
+    if (value !== home.members.named('bank', home.name).tokenValue) draft.add(fourthFormatOperation)
     return context.write(draft.operations)
   })
 }

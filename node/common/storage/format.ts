@@ -26,7 +26,7 @@ export const formatOperation = (format: number): WriteOp => ({
 })
 
 /** Belongs in every batch that writes a row of format 4. */
-export const newestFormatOperation = formatOperation(4)
+export const fourthFormatOperation = formatOperation(4)
 
 /** Belongs in the batch that creates a tab. */
 export const tabFormatOperation = formatOperation(5)

@@ -8,7 +8,7 @@ import { afterEach, describe, expect, test, vi } from 'vitest'
 import { rowsOf } from '../../testing/storage/database-suite.ts'
 import { runWriter, withTempFolder } from '../../testing/storage/temp-folder.ts'
 import { toStored } from './database.ts'
-import { bankFormatOperation, newestFormat, newestFormatOperation } from './format.ts'
+import { bankFormatOperation, fourthFormatOperation, newestFormat } from './format.ts'
 import { batchMarkerKey, blockKey, metaKey, newestVotesKey, prefixes, rangeOf } from './keys.ts'
 import { checkStore, copyStore, type LevelDatabase, openLevelDatabase } from './level-database.ts'
 import * as files from './leveldb-files.ts'
@@ -150,7 +150,7 @@ describe('opening', () => {
   test('a store that got the newest format keeps it', () =>
     withTempFolder(async folder => {
       await makeStore(folder, 1)
-      for (const operations of [[newestFormatOperation], [{ type: 'delete', key: blockKey(1) }]] as const) {
+      for (const operations of [[fourthFormatOperation], [{ type: 'delete', key: blockKey(1) }]] as const) {
         const database = await open(folder)
         await database.write(operations, { sync: true })
         expect(database.get(metaKey('format'))).toEqual(Uint8Array.of(4))
@@ -161,7 +161,7 @@ describe('opening', () => {
   test('a row of an earlier format does not lower the format', () =>
     withTempFolder(async folder => {
       const database = await open(folder)
-      for (const operations of [[bankFormatOperation, newestFormatOperation], [newestFormatOperation]]) {
+      for (const operations of [[bankFormatOperation, fourthFormatOperation], [fourthFormatOperation]]) {
         await database.write(operations, { sync: true })
         expect(database.get(metaKey('format'))).toEqual(Uint8Array.of(6))
       }

@@ -16,7 +16,7 @@ import { groupFromJson, groupToJson } from '../../../proto/payment/payment.ts'
 import { isoTime } from '../../../proto/time.ts'
 import type { TokenGroup } from '../../../proto/token.ts'
 import type { WriteOp } from '../../common/storage/database.ts'
-import { newestFormatOperation } from '../../common/storage/format.ts'
+import { fourthFormatOperation } from '../../common/storage/format.ts'
 import type { WalletContext } from '../context.ts'
 import {
   type Entry,
@@ -241,7 +241,7 @@ export async function fillStore(store: WalletStore, backup: Backup, now: number)
     ...writeOffs.flatMap(writeOff => store.putWriteOff(writeOff)),
     store.putTotals({ ...noTotals, received: tokens.length }),
     store.putRestoration({ restoredAt: now, auditors: [settings.auditor, ...formerAuditors] }),
-    ...(backup.needsNewestFormat ? [newestFormatOperation] : []),
+    ...(backup.needsNewestFormat ? [fourthFormatOperation] : []),
   ]
   await store.write(operations)
 }
