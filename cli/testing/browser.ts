@@ -166,7 +166,8 @@ export class Browser {
       await new Promise(resolve => setTimeout(resolve, 10))
     }
     const shown = await this.read<string>('document.body.innerText')
-    throw new Error(`not within ${limitMs} ms: ${expression}; the page says: ${shown}; ${this.complaints.join('; ')}`)
+    const complaints = [...new Set(this.complaints)].join('; ')
+    throw new Error(`not within ${limitMs} ms: ${expression}; the page says: ${shown}; ${complaints}`)
   }
 
   /** Sends this tab a command of the DevTools Protocol. */

@@ -85,11 +85,24 @@ describe.skipIf(!chromium)(`a person in a browser${chromiumNote}`, { timeout: 12
     return reader.sees('In this browser')
   }
 
+  /** Opens the wallet, and waits until it has the tokens back that were pledged to a page that was not charged. */
+  async function settledHome() {
+    await home()
+    await browser.until('!document.body.innerText.includes("Being checked")', 60_000)
+    return reader.sees('In this browser')
+  }
+
   async function emptyWallet() {
-    if (cents(await home(), 'In this browser') === 0) return
+    if (cents(await settledHome(), 'In this browser') === 0) return
     await reader.clicks('Move ')
     await reader.tab.until('/In this browser\\s+0.00 EUR/.test(document.body.innerText)')
     expect(await browser.read('document.activeElement.innerText')).toBe('The money is back in your account.')
+  }
+
+  async function emptyQueue() {
+    const { auditor } = openMarket(files)
+    await auditor('POST', '/flush', {})
+    await soon(async () => expect((await blocksAt(auditor)).every(({ state }) => state === 'decided')).toBe(true))
   }
 
   beforeAll(async () => {
@@ -405,6 +418,8 @@ describe.skipIf(!chromium)(`a person in a browser${chromiumNote}`, { timeout: 12
   })
 
   it('recovers from a store that was rolled back, and buys a page again only after a click', async () => {
+    // If these purchases filled the reader's queue, the bank would pay for their tokens, and none would stay in doubt.
+    await emptyQueue()
     await home()
     await reader.copiesStore('aside')
     await reader.follows(`${honest}/a/forgotten`)
@@ -420,19 +435,15 @@ describe.skipIf(!chromium)(`a person in a browser${chromiumNote}`, { timeout: 12
     await reader.reads(`${honest}/a/forgotten`)
     await reader.follows(`${honest}/a/after-rollback`)
     await reader.isAsked()
-    await home()
-    await browser.until('!document.body.innerText.includes("Being checked")', 60_000)
-    expect(cents(await reader.sees('Probably spent'), 'Probably spent')).toBe(2)
+    expect(cents(await settledHome(), 'Probably spent')).toBe(2)
   })
 
   it('has lost nothing and spent no token twice after all that', async () => {
     await emptyWallet()
     const spent = sales.reduce((sum, { price }) => sum + price, 0)
     expect(cents(await home(), 'In your account')).toBe(Number(playMoney) - spent)
-    const { auditor } = openMarket(files)
-    await auditor('POST', '/flush', {})
-    await soon(async () => expect((await blocksAt(auditor)).every(({ state }) => state === 'decided')).toBe(true))
-    expect((await auditor('GET', '/trust')).map(({ gamma }) => gamma)).toEqual([0])
+    await emptyQueue()
+    expect((await openMarket(files).auditor('GET', '/trust')).map(({ gamma }) => gamma)).toEqual([0])
   })
 
   it('joins by bank transfer at the page of `user page`, past a standby, renews, and gets the account back', async () => {
