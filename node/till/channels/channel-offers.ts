@@ -95,7 +95,7 @@ export const tabOffer: ChannelOffer = {
 
 /** Checks what `checkWanted` leaves open about the terms of a new tab. Throws `channel_terms`. */
 export function checkTabTerms(terms: ChannelTerms, now: number): void {
-  // The buyer's clock may be ahead by as much as any signed request allows.
+  // The buyer sets the expiry by its own clock, so the till allows for one that is up to `openWithinMs` ahead.
   if (terms.expiry > now + tabLimits.lifeMs + channelLimits.openWithinMs)
     throw new MupibError('channel_terms', 'a tab lasts an hour at most', { field: 'expiry', hint: 'check the clock' })
   if (channelEscrow(terms) * micro > limits.amount)
