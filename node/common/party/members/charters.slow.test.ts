@@ -92,7 +92,7 @@ it('purchases go on through changes, tills and wallets hear of them, and every f
   for (const [number, next] of [{ rules: 2 }, { validators: ['w0'] }, { validators: ['w1'] }].entries()) {
     await net.changeValidators(next)
     await buy()
-    await eventually(() => expect(till.home.epochs.present.number).toBe(number + 1), 40_000)
+    await eventually(() => expect(till.home.epochs.present.number).toBe(number + 1), 10_000)
     const user = toHex(wallet.home.key.publicKey)
     const files = [await tokenProof(auditor, `bank-${number + 1}-0`, undefined), await trustFileJson(auditor, user)]
     const [proof, trust] = files.map(file => verifyText(JSON.stringify(file), net.genesis).result.epoch)

@@ -19,10 +19,12 @@ import { LostSales } from '../../../till/recovery/lost-sales.ts'
 import { LostTransfers } from '../../../till/recovery/lost-transfers.ts'
 import * as exchanges from '../../http/exchange.ts'
 import { CertificateChecks } from '../../http/identity.ts'
+import { object, schemaFault } from '../../http/schemas.ts'
 import { createServer } from '../../http/server.ts'
 import { writeKeyFile } from '../../runtime/files.ts'
 import { createMemoryDatabase } from '../../storage/memory-database.ts'
-import { identityOf } from '../party-home.ts'
+import { identityOf, type PartyHome } from '../party-home.ts'
+import type { PartyLog } from '../party-log.ts'
 import { MemberNews } from './member-news.ts'
 
 let world: PartyWorld
@@ -248,6 +250,36 @@ describe('news of members', () => {
     })
     onTestFinished(() => slow.mockRestore())
     expect((await world.wallet('alice', 10, { auditor: 'late' })).balance()).toMatchObject({ auditor: 'late' })
+  })
+
+  async function followBank(home: PartyHome, log?: PartyLog) {
+    const options = { home, database: createMemoryDatabase(), bank: 'bank', auditors: [] }
+    const news = await MemberNews.open(log ? { ...options, log } : options)
+    onTestFinished(() => news.close())
+    news.follow()
+  }
+
+  it('includes a charter that came while no request was open, without waiting out a long poll', async () => {
+    const { home } = await world.wallet('alice', 0)
+    await world.net.changeValidators({ rules: 2 })
+    await until(() => world.bank.home.epochs.present.number === 1)
+    expect(home.epochs.present.number).toBe(0)
+    await followBank(home)
+    await eventually(() => expect(home.epochs.present.number).toBe(1), 10_000)
+  })
+
+  it('is still asked of a bank of 0.2.0, which refuses a request that names an epoch', async () => {
+    const { home } = await world.wallet('alice', 0)
+    const old = createServer({ identity: identityOf(world.bank.home), checks: new CertificateChecks(home.roots) })
+    old.setSchemaErrorFormatter(schemaFault)
+    const text = { type: 'string' }
+    const querystring = object({ membership: text, revocation: text }, { wait: text })
+    const [answer, log] = [vi.fn(async () => ({})), vi.fn()]
+    old.get('/members', { config: { access: ['user'] }, schema: { querystring } }, answer)
+    await world.serve('bank', old)
+    await followBank(home, log)
+    await until(() => answer.mock.calls.length > 1 || log.mock.calls.length > 0)
+    expect(log.mock.calls).toEqual([])
   })
 
   it('is awaited little longer than a long poll takes, since the line may be dead', async () => {

@@ -73,6 +73,8 @@ export class MemberNews {
   readonly #memberChecks: CertificateChecks
   /** By name. */
   readonly #following = new Map<string, Promise<void>>()
+  /** Names of services that run 0.2.0 or earlier, and so refuse a long poll that names an epoch. */
+  readonly #refusingEpoch = new Set<string>()
   #refreshing: Promise<void> | undefined
   #refreshedAt = Number.NEGATIVE_INFINITY
 
@@ -109,10 +111,13 @@ export class MemberNews {
     const newest = losses?.newestOf(name)
     const shown = newest ? `&newest=${newest}` : ''
     const numbers = `membership=${known.membership.number}&revocation=${known.revocation.number}${loss}${shown}`
+    // Without the epoch, a service would hold the request although a charter has come since its last reply.
+    const epoch = home.epochs.present.number
+    const wait = this.#refusingEpoch.has(name) ? '&wait=1' : `&epoch=${epoch}&wait=1`
     const limits = { signal: this.#closing.signal, limitMs: limitMs ?? longPollLimitMs }
     const caller = { identity: home, checks: this.#checks, ...limits }
     const peer = serviceNamed(home.servicesFile, name, role)
-    const reply = await signedCall(caller, peer, 'GET', `/members?${numbers}${limitMs === undefined ? '&wait=1' : ''}`)
+    const reply = await signedCall(caller, peer, 'GET', `/members?${numbers}${limitMs === undefined ? wait : ''}`)
     const told = new FieldReader(reply, `the news of ${name}`, 'malformed')
     const signer = this.#checks.lastOf(role, name, Date.now())
     if (told.has('epoch') && told.integer('epoch', 1, countTextMax) > home.epochs.present.number)
@@ -130,7 +135,9 @@ export class MemberNews {
       this.#memberChecks.check(signer.der, [role], Date.now())
       await this.#hearLoss(name, told.integer('recoveredAt', 1, countTextMax))
     }
-    return authorityKinds.some(kind => book.head(kind).number > known[kind].number)
+    return (
+      home.epochs.present.number > epoch || authorityKinds.some(kind => book.head(kind).number > known[kind].number)
+    )
   }
 
   #stored(writing: Promise<void>): Promise<void> {
@@ -184,7 +191,12 @@ export class MemberNews {
       this.#isOwn(source.name) || !this.#options.home.members.hasEnded(source.role, source.name)
     while (!signal.aborted && isWanted()) {
       const startedAt = performance.now()
-      const isNews = await this.#ask(source).catch(error => this.#failed(source, error))
+      const isNews = await this.#ask(source).catch(error => {
+        const { code, fields } = toMupibError(error)
+        if (code === 'bad_input' && fields.field === 'epoch' && !this.#refusingEpoch.has(source.name))
+          this.#refusingEpoch.add(source.name)
+        else this.#failed(source, error)
+      })
       if (isNews !== undefined && (isNews || performance.now() - startedAt >= longPollMsMin)) backoff.reset()
       else await backoff.pause(signal)
     }

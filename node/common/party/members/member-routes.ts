@@ -17,12 +17,17 @@ const waitMs = 30_000
 
 const page = object({ records: list(anyHex(limits.recordBytes), pageMax, 1), answer: anyHex(limits.clientFrameBytes) })
 const schema = route(
-  "the authority's records after those that the caller knows, by their numbers; wait=1 waits for one",
+  "the authority's records after those that the caller knows, by their numbers; wait=1 waits for one, or for a later epoch",
   object({}, { membership: page, revocation: page, recoveredAt: count, epoch: count }),
   {
     querystring: object(
       { membership: countText, revocation: countText },
-      { recoveredAt: countText, newest: { type: 'string' }, wait: { type: 'string', enum: ['0', '1'] } },
+      {
+        epoch: countText,
+        recoveredAt: countText,
+        newest: { type: 'string' },
+        wait: { type: 'string', enum: ['0', '1'] },
+      },
     ),
   },
 )
@@ -42,6 +47,8 @@ const chartersSchema = route(
 interface Query {
   readonly membership: string
   readonly revocation: string
+  /** The caller's present epoch. */
+  readonly epoch?: string
   /** The last `recoveredAt` that the caller has dealt with. */
   readonly recoveredAt?: string
   readonly wait?: string
@@ -75,8 +82,9 @@ export function addMemberRoutes(server: FastifyInstance, book: MemberRegistry, l
       // also an earlier time is news, since a clock may have been wrong
       const hasLoss = (): boolean =>
         query.recoveredAt !== undefined && ![0, Number(query.recoveredAt)].includes(lossOf())
-      const hasNews = hasLoss() || authorityKinds.some(kind => book.head(kind).number > Number(query[kind]))
-      if (query.wait === '1' && !hasNews) {
+      const hasCharter = query.epoch !== undefined && book.epochs.present.number > Number(query.epoch)
+      const hasRecord = authorityKinds.some(kind => book.head(kind).number > Number(query[kind]))
+      if (query.wait === '1' && !(hasRecord || hasCharter || hasLoss())) {
         const { promise: woken, resolve: wake } = withResolvers()
         const forget = book.onChange(wake)
         reply.raw.once('close', wake)
