@@ -91,7 +91,7 @@ export function isOpenEntry(entry: Entry): boolean {
  * Returns whether release 7235c2e would misread an entry. It would post the payment for an HTTP call to the till (U10),
  * and take every token for one of the base value.
  */
-export function needsNewestFormat(entry: Entry): boolean {
+export function needsFourthFormat(entry: Entry): boolean {
   switch (entry.kind) {
     case 'withdrawal':
       return entry.value !== undefined

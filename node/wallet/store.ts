@@ -17,7 +17,7 @@ import {
   entryToJson,
   isOpenEntry,
   type KeyEpoch,
-  needsNewestFormat,
+  needsFourthFormat,
   type Withdrawal,
   type WriteOff,
   writeOffFromJson,
@@ -204,7 +204,7 @@ export class WalletStore {
     return [
       tables.entries.put(key, entryToJson(entry)),
       isOpenEntry(entry) ? tables.openEntries.put(key, true) : tables.openEntries.delete(key),
-      ...(needsNewestFormat(entry) ? [fourthFormatOperation] : []),
+      ...(needsFourthFormat(entry) ? [fourthFormatOperation] : []),
     ]
   }
 

@@ -1,4 +1,4 @@
-// What the wallet's own page shows. Looking at it also finishes what closed tabs and an old copy have left open.
+// What the wallet's own page shows. Looking at it also finishes what closed browser tabs and an old copy have left open.
 import { silentMs } from '../../../node/common/http/client.ts'
 import { amountText } from '../../../node/common/party/currency.ts'
 import type { PaymentEntry } from '../../../node/wallet/entries.ts'

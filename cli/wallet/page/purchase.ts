@@ -60,7 +60,7 @@ export type Step = { readonly address: string } | { readonly question: Question 
 /** A site gets no cookie, and cannot send the wallet elsewhere. */
 const asPage = { headers: { accept: 'text/html' }, credentials: 'omit', cache: 'no-store', redirect: 'error' } as const
 
-/** How long a site may take, in milliseconds. Meanwhile it keeps the wallet's other tabs waiting. */
+/** How long a site may take, in milliseconds. Meanwhile the wallet waits in all other browser tabs. */
 const siteMsMax = 45_000
 
 /** Returns a site's answer without its body, which is never shown at the wallet's origin. */
@@ -222,7 +222,7 @@ export async function confirmPurchase(question: Question, allows: boolean): Prom
   const present = await offerAt(offer.url)
   if (shownFields.some(field => present[field] !== offer[field])) throw new Trouble('terms_changed')
   return withWallet(async session => {
-    // Another tab has paid for the page meanwhile.
+    // Another browser tab has paid for the page meanwhile.
     if (nextNumber(session.wallet, offer) !== number) return look(session, offer)
     if (allowance?.isGranted && !allows) await setAllowance(session.store, offer)
     const step = await buy(session, question)

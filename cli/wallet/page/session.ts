@@ -1,5 +1,5 @@
-// Opens the wallet for one action. Tabs take turns, and each
-// action reads the store anew, so the check for an old copy (U6) precedes every payment. No action waits for a person.
+// Opens the wallet for one action. Browser tabs take turns, and each action reads the store anew, so the check for an
+// old copy (U6) precedes every payment. No action waits for a person.
 import { setTimeout as pause } from 'node:timers/promises'
 import { exchangeWithOwner } from '../../../node/common/http/failover.ts'
 import { CertificateChecks } from '../../../node/common/http/identity.ts'
@@ -99,6 +99,6 @@ export const withWallet = <T>(work: (session: Session) => Promise<T>): Promise<T
     }
   })
 
-/** Returns whether a closed tab has left an order, a payment or a return undecided. */
+/** Returns whether a closed browser tab has left an order, a payment or a return undecided. */
 export const isUnfinished = ({ state }: WalletCore): boolean =>
   state.openEntries.some(entry => entry.kind !== 'payment' || entry.state === 'open')

@@ -76,7 +76,7 @@ export class PageStore implements Database {
         for (const table of ['rows', 'records'] satisfies Table[]) opening.result.createObjectStore(table)
       }
       disk = await resultOf(opening)
-      // This waits for a write that a closed tab has left under way.
+      // This waits for a write that a closed browser tab has left under way.
       const reading = disk.transaction(['rows', 'records'])
       const [rows, records] = await Promise.all([
         entriesOf<Uint8Array>(reading.objectStore('rows')),
@@ -167,7 +167,7 @@ export class PageStore implements Database {
   }
 }
 
-/** Runs work on the store, once no other tab does. The browser frees the lock when a tab is closed. */
+/** Runs work on the store, once no other browser tab does. The browser frees the lock when its holder is closed. */
 export const withStore = <T>(work: (store: PageStore) => Promise<T>): Promise<T> =>
   navigator.locks.request(storeName, async () => {
     const store = await PageStore.open()

@@ -22,7 +22,7 @@ import {
   type Entry,
   entryFromJson,
   entryToJson,
-  needsNewestFormat,
+  needsFourthFormat,
   type WriteOff,
   writeOffFromJson,
   writeOffToJson,
@@ -38,7 +38,7 @@ const backupFormats = ['mupib-wallet/1', 'mupib-wallet/2'] as const
 /** The contents of a backup. */
 export interface Backup {
   /** It holds something that release 7235c2e would misread. */
-  readonly needsNewestFormat: boolean
+  readonly needsFourthFormat: boolean
   readonly network: Digest
   readonly name: string
   readonly certificate: Certificate
@@ -99,7 +99,7 @@ export async function backupText(
     .filter(({ tokens }) => tokens.length > 0)
   const hasLarge = groups.some(({ group }) => isLarge(home, group))
   const content = {
-    format: backupFormats[hasLarge || entries.some(needsNewestFormat) ? 1 : 0],
+    format: backupFormats[hasLarge || entries.some(needsFourthFormat) ? 1 : 0],
     createdAt: isoTime(now),
     network: home.network,
     name: home.name,
@@ -203,7 +203,7 @@ export function readBackup(value: unknown, passphrases: readonly string[] = []):
   // The time is only for people who look into the file.
   fields.text('createdAt')
   const backup: Backup = {
-    needsNewestFormat: format !== backupFormats[0],
+    needsFourthFormat: format !== backupFormats[0],
     network,
     name: fields.text('name'),
     certificate: parseCertificate(certificateBytes(fields.text('certificate'))),
@@ -241,7 +241,7 @@ export async function fillStore(store: WalletStore, backup: Backup, now: number)
     ...writeOffs.flatMap(writeOff => store.putWriteOff(writeOff)),
     store.putTotals({ ...noTotals, received: tokens.length }),
     store.putRestoration({ restoredAt: now, auditors: [settings.auditor, ...formerAuditors] }),
-    ...(backup.needsNewestFormat ? [fourthFormatOperation] : []),
+    ...(backup.needsFourthFormat ? [fourthFormatOperation] : []),
   ]
   await store.write(operations)
 }
