@@ -1,5 +1,8 @@
-// The steps that both halves of a stored network's history use.
+// The steps that several parts of a stored network's history use.
+import { once } from 'node:events'
 import * as fs from 'node:fs'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
 import * as path from 'node:path'
 import type { CommandLine } from './command-line.ts'
 
@@ -39,4 +42,11 @@ export async function addUser(mupib: CommandLine, name: string, deposit: number,
   await mupib.run(`bank open ${name}`)
   await mupib.run(`bank deposit ${name} ${deposit}`)
   await mupib.run(`user withdraw --user ${name} --count ${tokens}`)
+}
+
+/** Runs a server that always gives one answer, for as long as `use` takes. */
+export async function withUpstream(body: string, use: (origin: string) => Promise<void>): Promise<void> {
+  const upstream = createServer((_, response) => response.setHeader('x-report', 'first').end(body))
+  await once(upstream.listen(0, '127.0.0.1'), 'listening')
+  await use(`http://127.0.0.1:${(upstream.address() as AddressInfo).port}`).finally(() => upstream.close())
 }

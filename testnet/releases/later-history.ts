@@ -1,12 +1,9 @@
 // The second half of a stored network's history: what releases after 7235c2e can store. Only dave pays here, so the
 // amounts of the first half hold for every release.
-import { once } from 'node:events'
-import { createServer } from 'node:http'
-import type { AddressInfo } from 'node:net'
 import { MupibError } from '../../proto/errors.ts'
 import { pause } from '../shared/waiting.ts'
 import type { Answer, CommandLine } from './command-line.ts'
-import { addUser, configure, longLife, renewVendor, write } from './history-parts.ts'
+import { addUser, configure, longLife, renewVendor, withUpstream, write } from './history-parts.ts'
 import { runTool } from './stored-network.ts'
 
 /** Of the tokens that are pruned. */
@@ -65,17 +62,14 @@ async function payForCall(mupib: CommandLine): Promise<void> {
   await mupib.run('vendor create shop')
   await renewVendor(mupib, 'shop')
   configure(mupib, 'vendors/shop', { responses: { keepSeconds: 365 * 86_400 } })
-  const upstream = createServer((_, response) => response.setHeader('x-report', 'first').end('{"report":1}'))
-  await once(upstream.listen(0, '127.0.0.1'), 'listening')
-  const { port } = upstream.address() as AddressInfo
-  const paywall = `vendor paywall --vendor shop --upstream http://127.0.0.1:${port} --port 0 --price /report=25`
+  const paywall = 'vendor paywall --vendor shop --port 0 --price /report=25'
   const idempotencyKey = 'report-1'
   const call = async (origin: string): Promise<void> => {
     const url = `${origin}/report`
     await mupib.run(`fetch ${url} --user dave --max-price 25 --idempotency-key ${idempotencyKey}`)
     write(mupib, 'paid-call.json', { url, idempotencyKey })
   }
-  await mupib.whileServing(paywall, call).finally(() => upstream.close())
+  await withUpstream('{"report":1}', upstream => mupib.whileServing(`${paywall} --upstream ${upstream}`, call))
   await mupib.run('auditor flush')
 }
 

@@ -5,8 +5,10 @@ import { errorText, exitCodeOf } from '../../node/common/runtime/errors.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { PostgresServer } from '../postgres/server.ts'
 import { inScratch } from '../shared/scratch.ts'
+import { businessFolder, playBusinessHistory } from './business-history.ts'
 import { CommandLine } from './command-line.ts'
 import { playHistory } from './history.ts'
+import { write } from './history-parts.ts'
 import { archiveOf, runTool, type Stock, stockFile } from './stored-network.ts'
 
 const archiveBytesMax = 1_000_000
@@ -63,10 +65,13 @@ async function makeNetwork(given: string): Promise<string> {
     fs.mkdirSync(folder)
     progress('founding a network and trading on it; this takes a few minutes')
     const madeAt = new Date().toISOString()
-    const mupib = new CommandLine(path.join(checkout, bin.mupib), folder)
+    const program = path.join(checkout, bin.mupib)
+    const mupib = new CommandLine(program, folder)
     const postgres = await PostgresServer.open()
     const stock: Stock = { commit, madeAt, ...(await playHistory(mupib, postgres.url).finally(() => postgres.close())) }
-    fs.writeFileSync(path.join(folder, stockFile), `${JSON.stringify(stock, null, 2)}\n`)
+    write(mupib, stockFile, stock)
+    const business = new CommandLine(program, path.join(folder, businessFolder))
+    write(business, stockFile, { commit, ...(await playBusinessHistory(business)) } satisfies Stock)
     const draft = path.join(scratch, path.basename(archive))
     await pack(folder, draft, [scratch, checkout])
     fs.copyFileSync(draft, archive)

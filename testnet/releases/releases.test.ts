@@ -16,7 +16,7 @@ const withoutProse = (output: unknown): object =>
   JSON.parse(JSON.stringify(output), (key, value) => (key === 'statement' ? undefined : value))
 
 it('has the stored network of each release', () => {
-  expect(releases).toEqual(expect.arrayContaining(['7235c2e', 'ebb2ebd']))
+  expect(releases).toEqual(expect.arrayContaining(['7235c2e', 'ebb2ebd', 'df65430']))
 })
 
 describe.each(releases)('the stored network of %s', release => {
