@@ -166,9 +166,10 @@ function addShop(testnet: Command): void {
     .command('shop')
     .description('show how a person pays in the browser: a news site and a wallet with play money, until Ctrl-C')
     .option('--validators <n>', 'how many validators', wholeNumber(1), 1)
-    .examples('mupib testnet shop', 'mupib testnet shop --validators 4')
-    .does(async (output, { validators }: { readonly validators: number }) =>
-      (await import('./shop/shop.ts')).runShop(output, validators),
+    .option('--base-port <port>', 'use the ports from this one on (default: free ones)', wholeNumber(1, 65_533))
+    .examples('mupib testnet shop', 'mupib testnet shop --validators 4 --base-port 9000')
+    .does(async (output, options: { readonly validators: number; readonly basePort?: number }) =>
+      (await import('./shop/shop.ts')).runShop(output, options),
     )
 }
 

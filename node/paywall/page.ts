@@ -20,7 +20,7 @@ const quoted = (word: string): string => `'${word.replaceAll("'", "'\\''")}'`
 
 /**
  * The link works without this script. With it, the wallet takes this page's place in the history, so that Back leaves the
- * article, and learns the fragment, which no server sees.
+ * article, and learns the fragment, which no server sees. A reader whose browser could not keep the pass gets no link.
  */
 const script = `const link = document.getElementById('pay')
 link.href += encodeURIComponent(location.hash)
@@ -28,7 +28,15 @@ link.onclick = event => {
   if (event.ctrlKey || event.metaKey || event.shiftKey) return
   event.preventDefault()
   location.replace(link.href)
-}`
+}
+let keepsCookies = false
+try {
+  document.cookie = 'mupib-test=1; SameSite=Lax'
+  keepsCookies = document.cookie.includes('mupib-test=1')
+  document.cookie = 'mupib-test=; SameSite=Lax; Max-Age=0'
+} catch {}
+document.getElementById('offer').hidden = !keepsCookies
+document.getElementById('no-cookies').hidden = keepsCookies`
 
 const scriptHash = createHash('sha256').update(script).digest('base64')
 export const pagePolicy: string = `default-src 'none'; style-src 'unsafe-inline'; script-src 'sha256-${scriptHash}'`
@@ -39,8 +47,11 @@ export function paymentPage({ vendor, method, url, flags, priceText, payLink }: 
 <pre>${escaped(command)}</pre>
 <p>Programs find the terms in the header PAYMENT-REQUIRED, as x402 version 2 defines it.`
   const waysToPay = payLink
-    ? `<p><a id="pay" href="${escaped(payLink)}">Pay ${escaped(priceText)}</a>
+    ? `<div id="offer"><p><a id="pay" href="${escaped(payLink)}">Pay ${escaped(priceText)}</a>
 <p>This opens your wallet, or helps you to get one. If you have paid for this page and it is still yours, the click is free.
+<noscript><p>Pay only if this site may set cookies, because a cookie opens the page.</noscript></div>
+<p id="no-cookies" role="alert" hidden><strong>Your browser blocks this site's cookies.</strong> A paid page opens only with a cookie. Allow
+them for this site, and <a href="">try again</a>. If you have paid already, you will not pay twice.
 <p><a href="/">Back to the site</a>
 <details><summary>For programmers</summary><p>${forPrograms}</details>
 <script>${script}</script>`

@@ -446,6 +446,35 @@ describe.skipIf(!chromium)(`a person in a browser${chromiumNote}`, { timeout: 12
     expect((await openMarket(files).auditor('GET', '/trust')).map(({ gamma }) => gamma)).toEqual([0])
   })
 
+  it('is told before paying that its cookies are blocked, and that it is offline', async () => {
+    const other = await newTab()
+    await other.tab.call('Emulation.setDocumentCookieDisabled', { disabled: true })
+    await other.tab.goto(`${honest}/a/cookies`)
+    expect(await other.sees("blocks this site's cookies")).not.toContain('Pay 0.02')
+    expect(await other.fits('no-cookies')).toBe(true)
+    await other.tab.call('Emulation.setDocumentCookieDisabled', { disabled: false })
+    await other.clicks('try again')
+    await other.clicks('Pay 0.02')
+    await other.isAsked()
+    const line = { offline: true, latency: 0, downloadThroughput: -1, uploadThroughput: -1 }
+    await other.tab.call('Network.emulateNetworkConditions', line)
+    await other.confirms()
+    expect(await other.sees('You are offline')).not.toContain('The site does not answer')
+    expect(sold('/a/cookies')).toEqual([])
+  })
+
+  it('gets a new wallet with one click if its data is cleared under an open question', async () => {
+    expect(await home()).not.toContain('I have lost my wallet')
+    await reader.follows(`${honest}/a/cleared`)
+    await reader.isAsked()
+    await browser.call('Storage.clearDataForOrigin', { origin: new URL(shop.wallet).origin, storageTypes: 'all' })
+    await reader.confirms()
+    await reader.clicks('Set up a wallet')
+    await reader.clicks('Get a wallet with play money')
+    await reader.confirms()
+    await reader.reads(`${honest}/a/cleared`)
+  })
+
   it('joins by bank transfer at the page of `user page`, past a standby, renews, and gets the account back', async () => {
     const standby = Fastify()
     allowWalletPagesAtStandby(standby)
@@ -539,7 +568,7 @@ describe.skipIf(!chromium)(`a person in a browser${chromiumNote}`, { timeout: 12
 
 it('testnet shop prints one address, and leaves nothing behind after Ctrl-C', { timeout: 120_000 }, async () => {
   const TMPDIR = mkdtempSync(join(tmpdir(), 'mupib-shop-test-'))
-  const child = spawn(process.execPath, ['cli/mupib.js', 'testnet', 'shop'], {
+  const child = spawn(process.execPath, ['cli/mupib.js', 'testnet', 'shop', '--base-port', '9410'], {
     env: { ...process.env, TMPDIR },
     stdio: ['ignore', 'pipe', 'ignore'],
   })
@@ -550,7 +579,8 @@ it('testnet shop prints one address, and leaves nothing behind after Ctrl-C', { 
   const ofShop = () => listProcesses().filter(each => JSON.stringify(each).includes(TMPDIR))
   const [printed] = await Promise.race([once(child.stdout, 'data'), once(child, 'exit')])
   const { shop } = JSON.parse(printed.toString())
-  expect((await fetch(`${shop}articles/two-cents`)).status).toBe(402)
+  expect([shop, (await fetch(`${shop}articles/two-cents`)).status]).toEqual(['http://localhost:9410/', 402])
+  expect(await (await fetch('http://127.0.0.1:9411/')).text()).toContain('mupib wallet')
   expect(ofShop().length).toBeGreaterThan(0)
   child.kill('SIGINT')
   expect(await once(child, 'exit')).toEqual([0, null])

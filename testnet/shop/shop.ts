@@ -5,6 +5,7 @@ import type { AddressInfo } from 'node:net'
 import type { Output } from '../../cli/terminal/output.ts'
 import { createVendor } from '../../cli/till/create.ts'
 import { listen } from '../../node/common/http/server.ts'
+import { toMupibError } from '../../node/common/runtime/errors.ts'
 import { aborted, interruptible } from '../../node/common/runtime/interrupt.ts'
 import { abandon, shutDown } from '../../node/common/runtime/shut-down.ts'
 import { openTill } from '../../node/paywall/open-till.ts'
@@ -32,8 +33,8 @@ const host = '127.0.0.1'
 /** A missing article gets 404 from the site, which is not charged. */
 const priceOf = ({ url }: IncomingMessage): number => articles.get(articlePathOf(url)[0] ?? '')?.price ?? 0
 
-/** Opens the shop on a running network. */
-export async function openShop(network: NetworkFiles): Promise<Shop> {
+/** Opens the shop on a running network. The site gets `port` and the wallet the next one, or both get free ones. */
+export async function openShop(network: NetworkFiles, port = 0): Promise<Shop> {
   const { folder } = await createVendor({ dir: network.dir, json: true, advise: text => text, progress() {} }, vendor)
   const page = await walletHost(network)
   const till = await openTill(folder)
@@ -45,11 +46,11 @@ export async function openShop(network: NetworkFiles): Promise<Shop> {
       () => till.close(),
     )
   try {
-    const wallet = `${await listen(page, { host, port: 0 })}/`
+    const wallet = `${await listen(page, { host, port: port && port + 1 })}/`
     const wall = paywall(till, { 'GET /articles/:id/*': { price: priceOf, passSeconds: 86_400 } }, { wallet })
     const site = newsSite(wallet)
     server.on('request', (request, response) => wall(request, response, () => site(request, response)))
-    await once(server.listen(0, host), 'listening')
+    await once(server.listen(port, host), 'listening').catch(error => Promise.reject(toMupibError(error)))
     // To a browser, this name and the wallet's address are two sites, as they are in real life.
     return { site: `http://localhost:${(server.address() as AddressInfo).port}/`, wallet, till, close }
   } catch (error) {
@@ -58,15 +59,25 @@ export async function openShop(network: NetworkFiles): Promise<Shop> {
 }
 
 /** Runs the shop on a network of its own until Ctrl-C, and then removes both. */
-export const runShop = (output: Output, validators: number): Promise<void> =>
+export const runShop = (
+  output: Output,
+  { basePort, ...options }: Pick<UpOptions, 'validators' | 'basePort'>,
+): Promise<void> =>
   interruptible(signal =>
-    onScratchNetwork({ ...shopNetwork, validators }, output.progress, signal, async ({ files }) => {
-      const { site, till, close } = await openShop(files)
-      till.on('sale', ({ item, price }) =>
-        output.progress(`sold ${item.split(' ')[1]} for ${sellerOf(till).format(BigInt(price))}`),
-      )
-      output.result({ shop: site }, result => result.shop)
-      output.progress('open this address in a browser on this machine, and buy an article; Ctrl-C ends it')
-      await Promise.race([aborted(signal), once(till, 'error').then(([error]) => Promise.reject(error))]).finally(close)
-    }),
+    onScratchNetwork(
+      { ...shopNetwork, ...options, ...(basePort && { basePort: basePort + 2 }) },
+      output.progress,
+      signal,
+      async ({ files }) => {
+        const { site, till, close } = await openShop(files, basePort)
+        till.on('sale', ({ item, price }) =>
+          output.progress(`sold ${item.split(' ')[1]} for ${sellerOf(till).format(BigInt(price))}`),
+        )
+        output.result({ shop: site }, result => result.shop)
+        output.progress('open this address in a browser on this machine, and buy an article; Ctrl-C ends it')
+        await Promise.race([aborted(signal), once(till, 'error').then(([error]) => Promise.reject(error))]).finally(
+          close,
+        )
+      },
+    ),
   )

@@ -138,10 +138,14 @@ function Advice({ overview: { name } }: Pick<Shown, 'overview'>): JSX.Element {
         then lose your list of purchases, and cannot spend the money in this browser. Your account keeps its money. Some
         weeks after the browser's money has expired, your bank may credit it to you too.
       </p>
-      <p>
-        To get the account back, open this page, choose “I have lost my wallet”, and enter your account's name. Write it
-        down now: <strong class="name">{name}</strong>
-      </p>
+      {settings.playMoney ? (
+        <p>On this test network, you simply get a new wallet with new play money.</p>
+      ) : (
+        <p>
+          To get the account back, open this page, choose “I have lost my wallet”, and enter your account's name. Write
+          it down now: <strong class="name">{name}</strong>
+        </p>
+      )}
       {!settings.playMoney && (
         <details onToggle={event => setPayingIn(event.currentTarget.open)}>
           <summary>Add money to your account</summary>

@@ -2,7 +2,7 @@
 import type { ComponentChildren, JSX } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
 import { qrModules, type TransferOrder } from '../../../proto/joining/transfer.ts'
-import { detailsOf, sentenceFor } from './sentences.ts'
+import { detailsOf, sentenceFor, Trouble } from './sentences.ts'
 
 export interface Work<T> {
   /** The last result. It stays while the next action runs, and if that fails. */
@@ -53,12 +53,14 @@ export const Waiting = ({ children }: { readonly children: ComponentChildren }):
 
 export function Problem({ error, retry }: { readonly error: unknown; readonly retry?: () => void }): JSX.Element {
   const details = detailsOf(error)
+  // Without a wallet, only the page's start leads on. It keeps the link to what the reader wanted to buy.
+  const isGone = error instanceof Trouble && error.kind === 'no_wallet'
   return (
     <div class="problem">
       <p role="alert">{sentenceFor(error)}</p>
-      {retry && (
-        <button type="button" onClick={retry}>
-          Try again
+      {(retry || isGone) && (
+        <button type="button" onClick={isGone ? () => location.reload() : retry}>
+          {isGone ? 'Set up a wallet' : 'Try again'}
         </button>
       )}
       {details && (

@@ -33,10 +33,12 @@ const ofCodes: Partial<Record<ErrorCode, string>> = {
 const ofTroubles = {
   unreachable,
   clocks_differ: 'The payment service is not sure what time it is, so paying would not be safe. Try again later.',
-  no_wallet: 'This browser no longer has a wallet. Reload the page to get one.',
+  no_wallet: 'This browser no longer has a wallet. Its data was cleared.',
   no_name: 'That is neither the name of an account nor a payment reference. Check what you have typed.',
   bad_link: 'This link does not lead to a page that can be paid for safely. Nothing was paid.',
-  site_unreachable: 'The site does not answer your wallet. Try again later; you will not pay twice.',
+  site_unreachable:
+    'The site does not answer your wallet, or you are offline. Try again later; you will not pay twice.',
+  offline: 'You are offline. Try again once you are connected; you will not pay twice.',
   not_for_sale: 'The site asks for no payment for this page.',
   wrong_network: 'This site uses another payment service than your wallet. Nothing was paid.',
   bad_terms: badTerms,
@@ -50,10 +52,14 @@ const ofTroubles = {
 
 /** A failure that only the page knows. */
 export class Trouble extends Error {
+  readonly kind: keyof typeof ofTroubles
+
   /** `waitMs`: how long the site can still take the payment. */
   constructor(kind: keyof typeof ofTroubles, cause?: unknown, waitMs = 0) {
     const wait = ` Unless the site takes the money within ${Math.ceil(waitMs / 1_000)} seconds, you can spend it again.`
-    super(ofTroubles[kind] + (waitMs > 0 ? wait : ''), { cause })
+    const isOffline = ['unreachable', 'site_unreachable', 'undecided'].includes(kind) && navigator.onLine === false
+    super(ofTroubles[isOffline ? 'offline' : kind] + (waitMs > 0 ? wait : ''), { cause })
+    this.kind = kind
   }
 }
 
