@@ -299,8 +299,12 @@ function addShow(channel: Command): void {
       }
       const { reputations, ...shown } = await showChannel(whose, given, output.progress)
       const tab = (await walletTabs(whose)).find(isAskedFor(shown.channel))
-      if (tab) return output.result({ ...tab, reputations }, () => tabsTable([tab], money))
       const both = reputations && `client ${reputations.client.reputation}, vendor ${reputations.vendor.reputation}`
+      if (tab)
+        return output.result(
+          { ...tab, reputations },
+          () => tabsTable([tab], money) + (both ? `\n\nreputation: ${both}` : ''),
+        )
       output.result({ ...shownJson(shown), ...(reputations ? { reputations } : {}) }, () =>
         channelText(shown, money, both),
       )

@@ -62,7 +62,9 @@ export class WalletCore {
     this.#payments = new Payments(this.#context)
     this.#recovery = new Recovery(this.#context, this.#orders, this.#payments)
     this.#funds = new Funds(this.#context, this.#orders, this.#recovery)
-    this.calls = new CallPayments(this.#context, this.#payments, this.#recovery, this.#funds)
+    this.calls = new CallPayments(this.#context, this.#payments, this.#recovery, this.#funds, async (budget, amount) =>
+      (await this.tabs()).freeBudget(budget, amount),
+    )
   }
 
   /** Opens the store. Open entries wait for `recover`, except HTTP calls. Throws like opening a store, `not_admitted`. */

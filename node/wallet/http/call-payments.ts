@@ -53,6 +53,9 @@ export interface SignedCall {
   readonly header: string
 }
 
+/** Closes idle tabs whose unused credit keeps the budget from covering an amount. */
+type FreeBudget = (budget: Budget, amount: bigint) => Promise<unknown>
+
 /** How long a user waits for the tokens of overdue calls, in milliseconds. A silent auditor must not block the wallet. */
 const overdueMsMax = 3_000
 
@@ -65,8 +68,16 @@ export class CallPayments {
   readonly #recovery: RecoveryHooks
   readonly #funds: Funds
   readonly #overdue: OverdueCalls
+  readonly #freeBudget: FreeBudget
 
-  constructor(context: WalletContext, payments: Payments, recovery: RecoveryHooks, funds: Funds) {
+  constructor(
+    context: WalletContext,
+    payments: Payments,
+    recovery: RecoveryHooks,
+    funds: Funds,
+    freeBudget: FreeBudget,
+  ) {
+    this.#freeBudget = freeBudget
     this.#context = context
     this.#payments = payments
     this.#recovery = recovery
@@ -119,7 +130,11 @@ export class CallPayments {
     const { accepted } = demand
     const terms = termsOf(accepted)
     const { vendor: name, item, price, auditors } = terms
-    await this.checkLimits(terms, limits)
+    await this.checkLimits(terms, limits).catch(async error => {
+      if (!hasCode(error, 'over_budget')) throw error
+      await this.#freeBudget(limits.budget!, price).catch(() => {})
+      this.#checkLoadedLimits(terms, limits)
+    })
     await Promise.all([news.refresh({ role: 'auditor', name: home.own.auditor }), this.#recovery.checkStore()])
     checkBankServes(home)
     const { publicKey } = parties.checkVendor(name, certificateBytes(terms.certificate)).facts

@@ -5,6 +5,7 @@ import { MupibError } from '../../../proto/errors.ts'
 import { headerNames } from '../../../proto/x402/headers.ts'
 import { itemOf } from '../../../proto/x402/item.ts'
 import { tlsHint } from '../../common/http/exchange.ts'
+import { patientFetch } from './patient-fetch.ts'
 import type { PaidRequestInit } from './public-types.ts'
 
 /** Returns the form in which an idempotency key is stored. */
@@ -130,7 +131,7 @@ export class RepeatableRequest {
 
   async #fetch(url: string, init: RequestInit): Promise<Response> {
     try {
-      return await fetch(url, init)
+      return await patientFetch(url, init)
     } catch (cause) {
       this.signal?.throwIfAborted()
       const reason = ((cause as Error).cause ?? cause) as Error & { readonly code?: unknown }

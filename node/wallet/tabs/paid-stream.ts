@@ -6,7 +6,7 @@ import { isMetered } from '../../../proto/tabs/price.ts'
 import type { TabReport } from '../../../proto/tabs/wire.ts'
 import { toMupibError } from '../../common/runtime/errors.ts'
 import { atMost } from '../../common/runtime/timers.ts'
-import { type BuyerCall, windowOf } from './tab-call.ts'
+import { type BuyerCall, isOverBudget, windowOf } from './tab-call.ts'
 
 /** How long the end of a body waits for the final charge, in milliseconds. The wallet goes on asking afterwards. */
 const finalChargeMs = 5_000
@@ -66,15 +66,17 @@ class PaidStream {
   }
 
   /** Raises the maximum once half a window is read. One message is under way at a time. */
-  #payOn(): void {
+  #payOn(hasFreedBudget = false): void {
     const [call, meter] = [this.#call, this.#meter]
     if (!meter || this.#isPaying || this.#hasSaidLast || this.#hasEnded) return
     const window = windowOf(call.price, call.limits)
     const before = call.max
     if (before - meter.cost > window / 2n) return
     const obstacle = call.raiseTo(meter.cost + window)
+    const isStuck = obstacle !== undefined && meter.nextCost > call.max
+    if (isStuck && isOverBudget(obstacle) && !hasFreedBudget && call.max === before) return void this.#freeBudget()
     // Only the seller knows whether the stream needs more, so the wallet leaves it to the seller to cut it.
-    this.#hasSaidLast = obstacle !== undefined && meter.nextCost > call.max
+    this.#hasSaidLast = isStuck && (hasFreedBudget || !isOverBudget(obstacle))
     if (this.#hasSaidLast) this.#obstacle = obstacle
     else if (call.max === before) return
     this.#isPaying = true
@@ -88,6 +90,13 @@ class PaidStream {
       },
       error => this.#stop(toMupibError(error)),
     )
+  }
+
+  async #freeBudget(): Promise<void> {
+    this.#isPaying = true
+    await this.#call.freeBudget()
+    this.#isPaying = false
+    this.#payOn(true)
   }
 
   /** Ends a stream for which the seller would wait in vain. */

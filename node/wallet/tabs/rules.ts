@@ -67,6 +67,12 @@ export class BuyerBooks implements BuyerState {
     return this.deposit - this.acknowledged - this.doubted
   }
 
+  /** The credit that a close would return, at best, in minor units. */
+  get unused(): bigint {
+    const { unit } = this.#size
+    return (BigInt(this.index) - unitsFor(this.acknowledged, unit)) * unit
+  }
+
   /**
    * Returns the highest index that the budget allows (TB2).
    * @param room what the budget has left, in minor units; undefined if there is no budget

@@ -3,6 +3,7 @@ import { MupibError } from '../../../proto/errors.ts'
 import { errorIn } from '../../common/http/client.ts'
 import { following } from '../../common/runtime/deadline.ts'
 import { isOutcomeUnknown } from '../../common/runtime/errors.ts'
+import { patientFetch } from '../http/patient-fetch.ts'
 
 /** Longer than a till waits for a handler before it answers `end`, in milliseconds. */
 const answerMsMax = 20_000
@@ -29,7 +30,7 @@ export async function postToSeller(address: string, message: object, ending: Abo
   const timer = setTimeout(() => request.abort(), answerMsMax)
   try {
     const init = { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify(message) }
-    const response = await fetch(address, { ...init, redirect: 'error', signal: request.signal })
+    const response = await patientFetch(address, { ...init, redirect: 'error', signal: request.signal })
     const reply = await readJson(response)
     if (response.ok && typeof reply === 'object' && reply !== null) return reply
     const error = errorIn(reply)

@@ -38,6 +38,10 @@ export function overBudget({ home, state }: TabContext, { budget }: TabLimits): 
   })
 }
 
+/** Returns whether an error is that of `overBudget`. A full `tab.total` has the same code. */
+export const isOverBudget = (error: unknown): error is MupibError =>
+  error instanceof MupibError && error.code === 'over_budget' && 'spent' in error.fields
+
 export class BuyerCall {
   readonly tab: BuyerTab
   readonly price: TabPrice
@@ -89,6 +93,11 @@ export class BuyerCall {
       return new MupibError('insufficient_funds', 'the stream has used up its tab', { hint: 'raise tab.deposit' })
     const most = formatMicros(limits.maxPrice, currencyOf(this.#context.home))
     return new MupibError('price_too_high', `the stream costs more than ${most}, which is the most allowed`)
+  }
+
+  /** Closes idle tabs if their credit keeps the budget from covering one more unit for this call. Never throws. */
+  async freeBudget(): Promise<void> {
+    if (this.limits.budget) await this.#context.freeBudget(this.limits.budget, this.tab.terms.unit)
   }
 
   /** Signs the voucher for a request. Call it once: with a second voucher, the till would refuse the call as used. */

@@ -169,11 +169,14 @@ export class TabFetch {
     return { response }
   }
 
-  /** Throws `price_too_high` for a download whose length shows that it would be paid up to `maxPrice`, and then cut. */
+  /**
+   * Throws `price_too_high` for a download whose length shows that it would be paid up to `maxPrice`, and then cut. A range
+   * passes, because a player asks for all the rest of a film, and reads only what it plays.
+   */
   async #unlessTooDear({ price, limits, tab, name }: BuyerCall, response: Response): Promise<Response> {
     const bytes = Number(response.headers.get('content-length'))
     const cost = price.kind === 'perMiB' && Number.isSafeInteger(bytes) ? costOfBytes(BigInt(bytes), price.amount) : 0n
-    if (cost <= limits.maxPrice) return response
+    if (cost <= limits.maxPrice || response.status === 206) return response
     await response.body!.cancel()
     const [asked, allowed] = [cost, limits.maxPrice].map(sum => formatMicros(sum, currencyOf(this.#wallet.home)))
     throw new MupibError('price_too_high', `${tab.vendor} asks for ${asked}, and the most allowed is ${allowed}`, {

@@ -20,6 +20,7 @@ import { isOutcomeUnknown, toMupibError } from '../../common/runtime/errors.ts'
 import { Mutex } from '../../common/runtime/mutex.ts'
 import { decodeOwn } from '../channels/draft.ts'
 import type { WalletContext } from '../context.ts'
+import type { Budget } from '../spending.ts'
 import { BuyerBooks } from './rules.ts'
 import { postToSeller } from './seller-link.ts'
 
@@ -28,6 +29,8 @@ export interface TabContext extends WalletContext {
   readonly ledger: ChannelLedger
   /** Called whenever a call has ended, so that others may find room. */
   readonly onCallEnded: () => void
+  /** `WalletTabs.freeBudget`. */
+  readonly freeBudget: (budget: Budget, amount: bigint) => Promise<unknown>
 }
 
 /** The credit of one minute: when that minute began, in milliseconds since 1970, and the sum in minor units. */
@@ -57,8 +60,8 @@ export interface Reservation {
 
 /** For how long a wallet waits for the seller's claim to reach the ledger, in milliseconds. */
 const settleMsMax = 30_000
-/** A tab is replaced when it has so little time left, in milliseconds. */
-export const renewMs = 600_000
+/** A seller that closes a tab with less time left has not closed it early, in milliseconds. */
+const lateMs = 600_000
 
 export class BuyerTab {
   readonly channel: Digest
@@ -118,7 +121,7 @@ export class BuyerTab {
 
   /** Takes no new calls from now on. */
   leave(by: 'buyer' | 'seller'): void {
-    this.endedBy ??= this.terms.expiry - Date.now() < renewMs ? 'buyer' : by
+    this.endedBy ??= this.terms.expiry - Date.now() < lateMs ? 'buyer' : by
   }
 
   /** Opens the tab, or goes on where that was interrupted. Throws the errors of seller and bank. */
@@ -224,7 +227,8 @@ export class BuyerTab {
   end(call: Reservation, charged: bigint, isFinal: boolean): void {
     if (!this.calls.delete(call)) return
     this.books.end(call.max, charged, isFinal)
-    this.#context.onCallEnded()
+    // A call that got no credit frees none. Two such calls would otherwise wake each other without end.
+    if (call.max > 0n) this.#context.onCallEnded()
   }
 
   /** Stores the books. While calls go on without writes, the stored bound has to be the whole credit (TB4). */

@@ -22,12 +22,14 @@ import { atMost } from '../../common/runtime/timers.ts'
 import { withResolvers } from '../../common/runtime/with-resolvers.ts'
 import { draftChannel } from '../channels/draft.ts'
 import type { WalletContext } from '../context.ts'
+import type { Budget } from '../spending.ts'
 import { checkBankServes } from '../state.ts'
+import { isAging, isDraining, isLow, isOver, tabsOfSellerMax, times } from './lifetime.ts'
 import type { TabLimits } from './limits.ts'
 import { greatest, least, sizeOfTab } from './rules.ts'
 import { SellerRecords } from './seller-records.ts'
-import { type BuyerRow, BuyerTab, renewMs, type TabContext } from './tab.ts'
-import { BuyerCall, firstMaxOf, leastMaxOf, overBudget, roomIn } from './tab-call.ts'
+import { type BuyerRow, BuyerTab, type TabContext } from './tab.ts'
+import { BuyerCall, firstMaxOf, isOverBudget, leastMaxOf, overBudget, roomIn } from './tab-call.ts'
 import { type BuyerTabShown, showTabs } from './views.ts'
 
 /** A seller's terms, once its certificate is checked. */
@@ -45,19 +47,6 @@ interface BeginOptions {
   readonly takesTokens?: boolean
 }
 
-/** The tab in use, and the one before or after it. A seller gets no third until it has settled one of them. */
-const tabsOfSellerMax = 2
-/** Times in milliseconds. */
-const times = {
-  /** A tab with less time left gets no new calls. */
-  lastCall: 60_000,
-  /** How long a call waits for other calls to leave room in a tab. */
-  room: 60_000,
-  /** After a failure, how long the wallet does not try to open or close a tab in the background. */
-  rest: 15_000,
-  sweep: 2_000,
-} as const
-
 const sellerKey = ({ origin, fingerprint }: Quote): string => `${origin} ${fingerprint}`
 
 export class WalletTabs {
@@ -74,13 +63,16 @@ export class WalletTabs {
   /** Deposits of the tabs that are being drafted, in minor units. */
   #drafting = 0n
   #callEnded: ReturnType<typeof withResolvers<void>> | undefined
+  /** When a call has last ended, by the monotonic clock. */
+  #lastEndAt = 0
   #timer: ReturnType<typeof setInterval> | undefined
 
   private constructor(wallet: WalletContext, store: ChannelStore) {
     const { home, ending, news } = wallet
     const auditors = home.members.all('auditor').map(({ name }) => name)
     const ledger = new ChannelLedger(home, home.own.bank, auditors, ending, news)
-    this.#context = { ...wallet, store, ledger, onCallEnded: () => this.#wake() }
+    const freeBudget = this.freeBudget.bind(this)
+    this.#context = { ...wallet, store, ledger, onCallEnded: () => this.#wake(), freeBudget }
     this.#records = new SellerRecords(store.database)
   }
 
@@ -136,14 +128,42 @@ export class WalletTabs {
       throw new MupibError('refused', `${quote.vendor} serves none of its tabs`)
     }
     await this.loadBudget(limits)
-    for (let call = this.beginAtOnce(quote, limits); ; await this.#someCallEnded()) {
-      call ??= await this.#sellers.run(sellerKey(quote), attempt, signal)
-      if (call) return call
-      if (performance.now() > begunAt + times.room)
-        throw new MupibError('timeout', `open calls have held all of the tab with ${quote.vendor} for a minute`, {
-          hint: 'read or cancel their responses, or raise tab.deposit',
-        })
+    for (;;) {
+      let shortage: MupibError | undefined
+      try {
+        const call = this.beginAtOnce(quote, limits) ?? (await this.#sellers.run(sellerKey(quote), attempt, signal))
+        if (call) return call
+      } catch (error) {
+        if (!isOverBudget(error)) throw error
+        shortage = error
+        const credit = await this.freeBudget(limits.budget!, unitsFor(leastMaxOf(quote.price), 1n))
+        if (credit === 'spent') throw error
+        if (credit === 'freed') continue
+      }
+      const waitMs = Math.min(Math.max(times.room, 1_000 * quote.timeoutSeconds), times.roomMax)
+      if (performance.now() > Math.max(begunAt, this.#lastEndAt) + waitMs)
+        throw (
+          shortage ??
+          new MupibError('timeout', `open calls hold all of the tab with ${quote.vendor}, and none of them ends`, {
+            hint: 'read or cancel their responses, or raise tab.deposit',
+          })
+        )
+      await this.#someCallEnded()
+      signal?.throwIfAborted()
     }
+  }
+
+  /**
+   * Closes idle tabs, if the budget would cover an amount in minor units without the unused credit of all tabs. Never throws.
+   * @returns `freed` if a tab has closed, `held` if open calls hold the missing credit, and `spent` if waiting cannot help
+   */
+  async freeBudget(budget: Budget, amount: bigint): Promise<'freed' | 'held' | 'spent'> {
+    const holding = this.#counted().filter(tab => tab.books.unused > 0n && !this.#failureOf(tab))
+    const unused = holding.reduce((sum, { books }) => sum + books.unused, 0n)
+    if (budget.amount - this.#context.state.spending.spentIn(budget.per) + unused < amount) return 'spent'
+    const idle = holding.filter(tab => tab.calls.size === 0)
+    if ((await Promise.all(idle.map(tab => this.#tryToClose(tab)))).includes(undefined)) return 'freed'
+    return holding.length > idle.length ? 'held' : 'spent'
   }
 
   /** Reads what the budget has counted so far. */
@@ -162,18 +182,21 @@ export class WalletTabs {
     // A stream cannot move to another tab, so it begins only where it has room to grow.
     const max = firstMaxOf(quote.price, limits)
     const wanted = isMetered(quote.price) ? greatest(max, least(limits.maxPrice, deposit / 2n)) : max
-    const isLow = ({ books, terms }: BuyerTab): boolean =>
-      books.rest < books.deposit / 4n || terms.expiry - Date.now() < renewMs
     const hasFresh = own.some(tab => !tab.endedBy && tab.isReady && !isLow(tab))
+    // If no fresh tab opens, an aging one gives its deposit back for that, or else serves on.
+    const failure = own.some(isAging) ? this.#failureOf(sellerKey(quote)) : undefined
+    const lacksMoney = failure?.code === 'insufficient_funds' || failure?.code === 'over_budget'
     for (const tab of own) {
       const isTooCoarse = tab.terms.unit > greatest(unit, limits.maxPrice / micro)
       const isOtherDraft = tab.isIdleDraft && tab.books.deposit !== deposit
-      if (isTooCoarse || isOtherDraft || this.#isOver(tab) || tab.books.rest < wanted || (hasFresh && isLow(tab)))
-        tab.leave('buyer')
+      const isReplaced = (hasFresh && isLow(tab)) || (lacksMoney && isAging(tab) && tab.calls.size === 0)
+      if (isTooCoarse || isOtherDraft || isOver(tab) || tab.books.rest < wanted || isReplaced) tab.leave('buyer')
     }
     // The seller has ended a tab, and gets no more credit until the wallet has seen what it claims.
     if (own.some(tab => tab.endedBy === 'seller')) return undefined
-    const tab = own.find(({ endedBy, isReady, books }) => !endedBy && isReady && books.bound + max <= books.deposit)
+    const hasRoom = ({ endedBy, isReady, books }: BuyerTab): boolean =>
+      !endedBy && isReady && books.bound + max <= books.deposit
+    const tab = own.find(tab => hasRoom(tab) && (failure || !isAging(tab)))
     if (!tab) return undefined
     const call = new BuyerCall(this.#context, tab, quote.price, limits)
     if (isLow(tab)) this.#renew(quote, limits, tab)
@@ -207,11 +230,6 @@ export class WalletTabs {
     return among.filter(tab => tab.origin === origin && bytesEqual(tab.terms.vendor, publicKey))
   }
 
-  #isOver(tab: BuyerTab): boolean {
-    const { expiry, openBy } = tab.terms
-    return expiry - Date.now() < times.lastCall || (!tab.isReady && Date.now() > openBy && !tab.status)
-  }
-
   /**
    * Takes one step towards a tab with room. Returns false if the caller has to wait for open calls.
    * @param since a step that has failed after this time is not tried again
@@ -227,6 +245,7 @@ export class WalletTabs {
     const isBusy = own.some(tab => tab.calls.size > 0 && (tab.isReady || tab.endedBy))
     const earlier = this.#failureOf(sellerKey(quote), isBusy ? undefined : since)
     const obstacle = earlier ?? (await this.#openNext(quote, limits))
+    if (obstacle && !earlier && own.some(tab => isAging(tab) && !tab.endedBy)) return true
     if (obstacle && !isBusy) throw obstacle
     return !obstacle
   }
@@ -301,7 +320,7 @@ export class WalletTabs {
     const { unit, paymentsMax } = this.#planOf(limits)
     const [room, needed] = [roomIn(this.#context, limits), leastMaxOf(quote.price)]
     if (room !== undefined && room < unitsFor(needed, unit) * unit) throw overBudget(this.#context, limits)
-    if (this.#tabsAt(quote).length >= tabsOfSellerMax)
+    if (this.#tabsAt(quote).filter(tab => !isDraining(tab)).length >= tabsOfSellerMax)
       throw new MupibError('too_many', `${quote.vendor} has not settled its last ${tabsOfSellerMax} tabs`)
     const now = Date.now()
     const bank = home.members.current('bank', home.own.bank, now).fingerprint
@@ -318,6 +337,7 @@ export class WalletTabs {
   }
 
   #wake(): void {
+    this.#lastEndAt = performance.now()
     this.#callEnded?.resolve()
     this.#callEnded = undefined
   }
@@ -329,7 +349,7 @@ export class WalletTabs {
 
   /** Returns whether a tab waits to be closed. One that the buyer has left first finishes its calls. */
   #isDue(tab: BuyerTab): boolean {
-    if (this.#isOver(tab)) tab.leave('buyer')
+    if (isOver(tab)) tab.leave('buyer')
     if (tab.endedBy === 'buyer') return tab.calls.size === 0 || Date.now() > tab.terms.expiry
     return tab.endedBy === 'seller'
   }

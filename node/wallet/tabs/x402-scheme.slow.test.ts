@@ -44,3 +44,13 @@ it('opens no tab for a price that it cannot follow, one above its limit, or a se
     expect(() => x402Fetch(bar, options)).toThrow(expect.objectContaining({ code: 'usage' }))
   expect([bar.payments, await bar.served.tabs.list()]).toEqual([[], []])
 }, 120_000)
+
+it('pays once for a redirect between two priced paths, and does not take the seller for a cheat', async () => {
+  const bar = await Bar.start(world, { '/*': 1 }, { tabs: true })
+  bar.handler = ({ url }, response) => response.writeHead(url === '/a' ? 301 : 200, { location: '/a/' }).end()
+  const pay = x402Fetch(bar)
+  expect([(await pay('/a')).status, bar.runs]).toEqual([402, 1])
+  expect(await (await bar.core.tabs()).list()).toMatchObject([{ spent: 1_000_000n }])
+  expect(await bar.wallet.closeTabs()).toMatchObject([{ paid: 1 }])
+  expect((await pay('/a/')).status).toBe(200)
+}, 120_000)

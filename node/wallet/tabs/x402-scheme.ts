@@ -1,7 +1,14 @@
 // Lets x402's own clients pay fixed prices through a tab. They show a scheme no body, so it cannot follow a stream.
 import { MupibError } from '../../../proto/errors.ts'
 import { formatPrice } from '../../../proto/tabs/price.ts'
-import { isTabIn, readReportHeader, tabScheme as scheme, tabLimits, tabTermsOf } from '../../../proto/tabs/wire.ts'
+import {
+  isTabIn,
+  readReportHeader,
+  tabScheme as scheme,
+  type TabRefusal,
+  tabLimits,
+  tabTermsOf,
+} from '../../../proto/tabs/wire.ts'
 import { encodeHeader, type PaymentResponse } from '../../../proto/x402/headers.ts'
 import { currencyOf } from '../../common/party/currency.ts'
 import { coreOf, readFetchLimits } from '../http/open-wallet.ts'
@@ -10,6 +17,9 @@ import type { BuyerCall } from './tab-call.ts'
 
 /** How long after the seller's own deadline a response may still come, in milliseconds. */
 const lateMs = 10_000
+
+/** A till gives these refusals only for the very request that a voucher was signed for. */
+const ownRefusals: readonly string[] = ['new_run', 'closed', 'wrong_price', 'no_credit'] satisfies TabRefusal[]
 
 /** Throws `usage`. */
 function originsOf(sellers: TabSchemeOptions['sellers'] | undefined): string[] {
@@ -73,6 +83,11 @@ export function tabScheme(wallet: Wallet, options: TabSchemeOptions): TabScheme 
         open.delete(payload.voucher)
         clearTimeout(timer)
         const report = readReportHeader(encodeHeader((settleResponse ?? {}) as PaymentResponse), call.name)
+        if (report?.refusal && !ownRefusals.includes(report.refusal)) {
+          // The client follows a redirect with the same voucher, and shows only the last response. The first may be charged.
+          const { refusal } = (await call.inquire()) ?? {}
+          return refusal === 'unknown_tab' ? { recovered: true } : undefined
+        }
         if (!call.hear(report, settleResponse?.success ? 200 : 400)) return void call.inquire()
         // The handler has not run after a refusal, such as that of a till which has restarted. The client tries once more.
         return report?.refusal ? { recovered: true } : undefined
