@@ -15,6 +15,7 @@ import OpenAI from 'openai'
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest'
 import { Browser, chromium, chromiumNote } from '../cli/testing/browser.ts'
 import { run } from '../cli/testing/in-process.ts'
+import { answers } from '../node/paywall/testing/llm-answers.ts'
 import { openAccount } from '../node/testing/parties/bank.ts'
 import { type PartyWorld, writePartyHome } from '../node/testing/parties/party-world.ts'
 import { eventually } from '../node/testing/waiting.ts'
@@ -130,6 +131,7 @@ it('fetch pays the four kinds of price on one tab, which all commands show and o
   const [{ channel }] = await json('channel', 'show', '--dir', alice)
   expect(await json('channel', 'show', '--dir', alice)).toMatchObject([{ ...open, vendor: 'shop' }])
   expect(await json('channel', 'show', channel.slice(0, 6), '--dir', alice)).toMatchObject(open)
+  expect((await run('channel', 'show', channel, '--dir', alice, '--no-json')).output).toMatch(/reputation: client \d/)
   expect(await json('user', 'history', '--dir', alice)).toMatchObject([open])
   expect(await json('vendor', 'sales', '--dir', shop)).toMatchObject([{ ...open, channel }])
   expect(await json('vendor', 'sales', channel, '--dir', shop)).toMatchObject({ ...open, channel })
@@ -211,6 +213,35 @@ it('user proxy pays for a program that knows its secret, within its limits, and 
   expect(said.match(/.*endless.*/g)).toEqual(['GET /v1/endless/cut: the response was cut before its end [unreachable]'])
   expect(said).toContain('POST /v1/chat/completions: paid 1.5 to shop')
   expect([exitCode, said.split('\n').at(-2)]).toEqual([0, 'shop gets 9'])
+})
+
+it('user proxy says why it has cut a stream that reaches --max-price', { timeout }, async () => {
+  const { url, stop } = await startProxy(await newBuyer('heidi'), '--max-price', '2')
+  await expect((await fetch(`${url}/feed`)).text()).rejects.toThrow()
+  expect((await stop()).said).toMatch(/GET \/v1\/feed: the stream costs more than 2, .*\[price_too_high\]/)
+})
+
+it('vendor paywall --per-token sells an LLM server, and nothing else of it', { timeout }, async () => {
+  const llm = createServer((_, response) => response.end(JSON.stringify(answers.chat.whole))).listen(0, '127.0.0.1')
+  await once(llm, 'listening')
+  onTestFinished(() => void llm.close().closeAllConnections())
+  await openAccount(world.bank, world.net, 'vendor', 'llm', 0)
+  const dir = await writePartyHome(world.net, 'vendor', 'llm', {})
+  const flags = ['--dir', dir, '--upstream', `http://127.0.0.1:${llm.address().port}`, '--port', '0', '--price']
+  for (const [price, perToken, code] of [
+    ['POST /v1/*=upto:5', '1', 'usage'],
+    ['POST /v1/*=upto:5', '1,2,3', 'usage'],
+    ['POST /v1/*=5', '1,2', 'usage'],
+    ['POST /v1/*=upto:5', '1,2USD', 'bad_input'],
+  ])
+    expect(await json('vendor', 'paywall', ...flags, price, '--per-token', perToken)).toMatchObject({ code })
+  const seller = await startPaywall([...flags, 'POST /v1/*=upto:5', '--per-token', '1micro,1000micro'])
+  onTestFinished(() => seller.stop())
+  expect((await fetch(`${seller.url}/chat/completions`, { method: 'POST' })).status).toBe(404)
+  const grace = await newBuyer('grace')
+  const limits = ['--max-price', '5', '--tab', '100', '--quiet', '-o', path.join(world.net.dir, 'answer')]
+  await run('fetch', `${seller.url}/v1/chat/completions`, '-d', '{}', '--dir', grace, ...limits)
+  expect(await json('channel', 'show', '--dir', grace)).toMatchObject([{ spent: '0.034021' }])
 })
 
 it.skipIf(!chromium)(`a page that knows the secret cannot use the proxy${chromiumNote}`, { timeout }, async () => {

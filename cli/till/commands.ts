@@ -56,11 +56,16 @@ function addPaywall(vendor: Command): void {
       .command('paywall')
       .description('run a till with a reverse proxy that charges for the routes of any server, until Ctrl-C')
       .requiredOption('--upstream <url>', 'the server behind the paywall')
-      .requiredOption('--port <n>', 'where the paywall listens; 0 for any free port', wholeNumber(0, 65_535))
+      .option('--port <n>', 'where the paywall listens; 0 for any free port', wholeNumber(0, 65_535), 8402)
       .requiredOption(
         '--price <route=price>',
         "such as 'GET /api/*=2', or with upto:5, 1/MiB or 0.00001EUR/event; repeat it for more routes",
         collect,
+      )
+      .option('--per-token <input,output>', "the prices of an LLM server's tokens, for the routes with upto:")
+      .option(
+        '--refuse-unpriced',
+        'answer 404 where no --price matches, as --per-token does; a price of 0 opens a path',
       )
       .option('--tabs', 'also offer tabs for prices that tokens can pay')
       .option('--host <address>', 'the address to listen at', '127.0.0.1')
@@ -78,6 +83,7 @@ function addPaywall(vendor: Command): void {
       "mupib vendor paywall --vendor shop --upstream http://127.0.0.1:3000 --port 8402 --price 'GET /api/*=2'",
       "mupib vendor paywall --vendor shop --upstream http://127.0.0.1:3000 --port 8402 --price 'POST /ask=0.25EUR' --settle-first 'POST /ask'",
       "mupib vendor paywall --vendor shop --upstream http://127.0.0.1:3000 --port 8402 --price 'POST /chat=upto:5' --price '/files/*=1/MiB'",
+      "mupib vendor paywall --vendor shop --upstream http://127.0.0.1:8080 --price 'POST /v1/*=upto:50' --per-token 0.000001EUR,0.000004EUR --timeout 600",
       "mupib vendor paywall --vendor shop --upstream http://127.0.0.1:3000 --port 8402 --price 'GET /articles/:id/*=2' --pass 'GET /articles/:id/*=86400' --wallet https://wallet.example.com/",
     )
     .does(async (output, options: ProxyOptions) => {

@@ -6,17 +6,20 @@ import { createServer as createTlsServer } from 'node:https'
 import type { AddressInfo } from 'node:net'
 import { warnIfUnencrypted } from '../../node/common/http/listening.ts'
 import { outliveHangUp, readTls, reloadOnHangUp, type ServerLog, type TlsFiles } from '../../node/common/http/tls.ts'
+import { currencyOf } from '../../node/common/party/currency.ts'
 import { connectionsMax } from '../../node/common/runtime/connections-max.ts'
 import { toMupibError } from '../../node/common/runtime/errors.ts'
 import { atMost } from '../../node/common/runtime/timers.ts'
 import { withResolvers } from '../../node/common/runtime/with-resolvers.ts'
+import type { TokenPrices } from '../../node/paywall/llm/per-token.ts'
 import { openTill } from '../../node/paywall/open-till.ts'
 import { paywall } from '../../node/paywall/paywall.ts'
 import { proxyTo, upstreamOf } from '../../node/paywall/proxy.ts'
 import { sellerOf } from '../../node/paywall/seller.ts'
-import type { PricedRoute, Prices, TabRoute } from '../../node/paywall/types.ts'
+import type { PricedRoute, Prices, TabRoute, Till } from '../../node/paywall/types.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { short } from '../../proto/formatting.ts'
+import { parseCharge } from '../../proto/tabs/price.ts'
 import type { Output } from '../terminal/output.ts'
 
 export interface ProxyOptions {
@@ -30,6 +33,9 @@ export interface ProxyOptions {
   readonly settleFirst?: readonly string[]
   /** Each is `ROUTE=SECONDS`, for a route among those of `price`. */
   readonly pass?: readonly string[]
+  /** `INPUT,OUTPUT`. */
+  readonly perToken?: string
+  readonly refuseUnpriced?: boolean
   readonly wallet?: string
   readonly timeout?: number
   readonly maxBody?: number
@@ -86,6 +92,20 @@ function pricesOf({ price, settleFirst = [], pass = [] }: ProxyOptions): Prices 
   )
 }
 
+/** Throws `usage`, `bad_input`. */
+function tokenPricesOf({ perToken }: ProxyOptions, prices: Prices, till: Till): TokenPrices | undefined {
+  if (perToken === undefined) return undefined
+  const [input, output, ...rest] = perToken.split(',').map(price => price.trim())
+  if (!input || !output || rest.length > 0)
+    throw new MupibError('usage', `"${perToken}" is not INPUT,OUTPUT`, { hint: 'such as 0.000001EUR,0.000004EUR' })
+  if (!Object.values(prices).some(price => 'upTo' in (price as object)))
+    throw new MupibError('usage', '--per-token needs a route with upto:', {
+      hint: "such as --price 'POST /v1/*=upto:50'",
+    })
+  for (const price of [input, output]) parseCharge(price, 1, currencyOf(sellerOf(till).home))
+  return { input, output }
+}
+
 function tlsOf({ tlsCert: cert, tlsKey: key }: ProxyOptions): TlsFiles | undefined {
   if (cert !== undefined && key !== undefined) return { cert, key }
   if (cert === key) return undefined
@@ -133,14 +153,20 @@ export async function servePaywall(output: Output, options: ProxyOptions): Promi
   process.once('SIGINT', stop).once('SIGTERM', stop)
   try {
     const { timeout: timeoutSeconds, maxBody: requestBytesMax, trustProxy, cors, wallet, tabs } = options
-    const wall = paywall(till, prices, { timeoutSeconds, requestBytesMax, trustProxy, cors, wallet, tabs })
+    const perToken = tokenPricesOf(options, prices, till)
+    // LLM servers answer under several paths, such as /v1/chat/completions and /chat/completions.
+    const refuseUnpriced = options.refuseUnpriced || perToken !== undefined
+    const wall = paywall(till, prices, {
+      timeoutSeconds,
+      requestBytesMax,
+      trustProxy,
+      cors,
+      wallet,
+      tabs,
+      refuseUnpriced,
+    })
     const log: ServerLog = { info: (_, text) => output.progress(text), warn: (_, text) => warn(text) }
-    const { url, close } = await listen(
-      proxyTo(upstream, wall, warn, { trustProxy, timeoutSeconds }),
-      options,
-      tls,
-      log,
-    )
+    const { url, close } = await listen(proxyTo(upstream, wall, warn, { trustProxy, perToken }), options, tls, log)
     output.progress(`the paywall of ${till.name} answers at ${url} for ${upstream.href}; Ctrl-C stops it`)
     await stopped.finally(close)
   } finally {

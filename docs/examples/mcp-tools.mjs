@@ -13,6 +13,8 @@ const net = await startTestnet({ validators: 1, users: ['alice'], vendors: ['sho
 
 // The seller makes a server for each request, so that its tools charge that request.
 async function serveTools(request, response) {
+  // Without this, a request that calls no tool would look as if its charge was forgotten.
+  request.payment.charge(0)
   const tools = new McpServer({ name: 'shop', version: '1.0.0' })
   tools.registerTool('root', { inputSchema: { of: z.number() } }, ({ of }) => {
     if (of < 0) throw new Error('no real root')

@@ -13,6 +13,8 @@ import type { Seller } from './seller.ts'
 
 /** A request that has a price. */
 export interface Demand extends Ask {
+  /** The route, as the seller has written it. */
+  readonly name: string
   readonly method: string
   readonly url: string
   readonly isBrowser: boolean

@@ -108,6 +108,11 @@ export class HeldResponse {
     return this.#unwanted.signal
   }
 
+  /** Tells the handler that nobody can get the response. */
+  abort(): void {
+    this.#unwanted.abort()
+  }
+
   /** Notes that the handler has failed without a status. A stream that has begun is cut off. */
   break(status: 500 | 502): ServerResponse {
     if (this.#hasEnded || this.#mode === 'dropping') return this.#response

@@ -32,9 +32,11 @@ import { Routes } from './routes.ts'
 import { type Seller, sellerOf } from './seller.ts'
 import { sendAnswer, setHeaders } from './sending.ts'
 import { answerAtTabAddress, isTabAddress, tabOfferOf } from './tabs/address.ts'
+import { refuseCharge } from './tabs/charges.ts'
 import { type Cost, costOf, priceIn, type TabPolicy } from './tabs/prices.ts'
-import { refuseCharge, TabCall } from './tabs/tab-call.ts'
+import { TabCall } from './tabs/tab-call.ts'
 import type { CallInfo, Paywall, PaywallOptions, Price, PricedRoute, PriceFunction, Prices, Till } from './types.ts'
+import { watchUpgrades } from './upgrades.ts'
 
 const MiB = 1024 * 1024
 
@@ -51,6 +53,15 @@ interface Route {
 const tabAddress = Symbol('tab address')
 
 const isFree = ({ cost }: Route): boolean => typeof cost !== 'function' && cost.price === 0n
+
+/** With `refuseUnpriced`, the route of whatever no other route matches. Nothing can pay for it. */
+const unpriced: Route = {
+  name: '/*',
+  cost: { price: 1n, takesTokens: false, onTab: undefined },
+  timeoutSeconds: 1,
+  settlesFirst: false,
+  pass: undefined,
+}
 
 /** A request with a price. It has a page if a pass could open it. */
 interface PricedRequest extends Demand {
@@ -156,7 +167,21 @@ class Wall {
         throw aboutRoute(name, error)
       }
     })
-    this.#routes = new Routes(routes)
+    this.#routes = new Routes(options.refuseUnpriced ? [...routes, [unpriced.name, unpriced]] : routes)
+    watchUpgrades(request => this.#warnOfUpgrade(request), seller.signal)
+  }
+
+  #warnOfUpgrade({ method = 'GET', url = '/' }: IncomingMessage): void {
+    try {
+      const route = this.#routes.find(method, splitTarget(url).path)
+      if (!route || route === unpriced || isFree(route)) return
+      const reason = "a server's event `upgrade` passes no paywall"
+      this.#seller.warnOnce(
+        `${route.name} has a price, but WebSockets there are free: ${reason}. Refuse them in its listener`,
+      )
+    } catch {
+      // The path has no single route, and the application has to decide what it means.
+    }
   }
 
   /** Throws `bad_input`, as does the function that it returns for a computed price. */
@@ -208,6 +233,10 @@ class Wall {
     const { request, response } = exchange
     if (exchange.cors?.methodAskedBy(request)) return exchange.cors.preflightAnswer(request)
     if (route === tabAddress) return answerAtTabAddress(seller, request)
+    if (route === unpriced) {
+      const hint = 'the seller can open it with a price of 0'
+      return errorAnswer(404, new MupibError('not_found', 'this method and path are not for sale', { hint }))
+    }
     const demand = await this.#demandOf(exchange, route)
     if (demand.price === 0n) {
       setHeaders(response, this.#corsHeaders(exchange))

@@ -5,8 +5,9 @@ import { MupibError } from '../../proto/errors.ts'
 import { headerNames } from '../../proto/x402/headers.ts'
 import { type Origin, originOf } from './origin.ts'
 import { hopHeaders } from './sending.ts'
+import { chargesOf } from './tabs/charges.ts'
 import type { CallInfo } from './types.ts'
-import { chargeField, isCharging } from './upstream-charge.ts'
+import { chargeField } from './upstream-charge.ts'
 
 export type ProxiedRequest = IncomingMessage & { readonly payment?: CallInfo }
 type Headers = Record<string, string | string[]>
@@ -37,8 +38,8 @@ const ownHeaders = /^(mupib[^a-z0-9]|x[^a-z0-9]forwarded[^a-z0-9]|forwarded$|hos
 /** Headers with which some frameworks route a request elsewhere than its first line says, and so past its price. */
 const rerouting = /^x[^a-z0-9]((http[^a-z0-9])?method([^a-z0-9]override)?|(original|rewrite)[^a-z0-9]url)$/
 
-/** Returns the headers that the upstream gets. Throws `bad_input`. */
-export function requestHeaders(request: ProxiedRequest, trustsProxy: boolean): Headers {
+/** Returns the headers that the upstream gets. `body` is set if the proxy counts tokens. Throws `bad_input`. */
+export function requestHeaders(request: ProxiedRequest, trustsProxy: boolean, body?: Buffer): Headers {
   const { headers, socket, payment } = request
   const coding = headers['transfer-encoding']?.toLowerCase()
   if (coding && coding !== 'chunked') throw new MupibError('bad_input', 'the only transfer coding here is chunked')
@@ -57,9 +58,9 @@ export function requestHeaders(request: ProxiedRequest, trustsProxy: boolean): H
       'mupib-price': `${payment.price}`,
     }),
     // The paywall asks for this in the client's place where it counts a stream.
-    ...(payment && headers['accept-encoding'] === 'identity' && { 'accept-encoding': 'identity' }),
-    ...(isCharging(payment) && { te: 'trailers', connection: 'keep-alive, te' }),
-    ...(coding ? { 'transfer-encoding': coding } : lengthOf(request)),
+    ...(payment && (body || headers['accept-encoding'] === 'identity') && { 'accept-encoding': 'identity' }),
+    ...(chargesOf(payment) && { te: 'trailers', connection: 'keep-alive, te' }),
+    ...(body ? { 'content-length': `${body.length}` } : coding ? { 'transfer-encoding': coding } : lengthOf(request)),
   }
 }
 

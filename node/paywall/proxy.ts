@@ -2,15 +2,17 @@
 
 import * as http from 'node:http'
 import * as https from 'node:https'
+import type { Readable } from 'node:stream'
 import { MupibError } from '../../proto/errors.ts'
 import { errorAnswer } from './answers.ts'
+import { TokenCharge, type TokenPrices } from './llm/per-token.ts'
 import { originForClient } from './origin.ts'
 import { resolveDots, splitTarget } from './paths.ts'
 import { folderOf, type ProxiedRequest, requestHeaders, responseHeaders } from './proxy-headers.ts'
-import { defaultTimeoutSeconds } from './seller.ts'
 import { endAfterUpload, sendAnswer } from './sending.ts'
+import { type Charges, chargesOf } from './tabs/charges.ts'
 import type { Paywall, PaywallOptions } from './types.ts'
-import { isCharging, UpstreamCharge } from './upstream-charge.ts'
+import { type CostReader, namesCharge, UpstreamCharge } from './upstream-charge.ts'
 
 type Warn = (message: string) => void
 
@@ -18,8 +20,7 @@ interface Upstream {
   readonly url: URL
   readonly agent: http.Agent
   readonly trustsProxy: boolean
-  /** How long the paywall waits for a final charge after the buyer has left, in milliseconds. */
-  readonly readOnMs: number
+  readonly perToken: TokenPrices | undefined
   readonly warn: Warn
 }
 
@@ -32,90 +33,137 @@ export function upstreamOf(text: string): URL {
 
 const protocolOf = (url: URL) => (url.protocol === 'https:' ? https : http)
 
-/** Copies a response. `pipe` would stop when the buyer leaves, but a paid response has to be stored for its repeat. */
-function copyResponse(upstream: Upstream, answer: http.IncomingMessage, response: http.ServerResponse): void {
-  const { statusCode = 0, statusMessage = '' } = answer
-  if (statusCode < 200) throw new Error(`status ${statusCode}`)
-  const headers = responseHeaders(answer, upstream.url, originForClient(response.req, upstream.trustsProxy))
-  // Node reads control characters in a reason phrase, but refuses to write them.
-  response.statusMessage = statusMessage.replace(/[^\t\x20-\x7e\x80-\xff]/g, '')
-  response.writeHead(statusCode, headers)
-  // Sends the head now. `flushHeaders` would encode its bytes beyond ASCII a second time.
-  response.write(Buffer.alloc(0))
-  answer.on('data', chunk => response.write(chunk) || response.destroyed || answer.pause())
-  response.on('drain', () => answer.resume())
-  answer.on('end', () => ('content-length' in headers ? endAfterUpload(response) : response.end()))
-}
+/** One request on its way to the upstream, and its answer on the way back. */
+class Forwarded {
+  readonly #upstream: Upstream
+  readonly #response: http.ServerResponse
+  readonly #outgoing: http.ClientRequest
+  /** These two are set if the price is `upTo`. */
+  readonly #charges: Charges | undefined
+  #cost: CostReader | undefined
+  #answer: http.IncomingMessage | undefined
+  #body: Readable | undefined
+  #hasBuyerLeft = false
+  #isAbandoned = false
 
-/** Reads an answer that nobody gets any more. A buyer could otherwise hang up just before the trailer with its cost. */
-function readOn(answer: http.IncomingMessage, limitMs: number, abandon: () => void): void {
-  const timer = setTimeout(abandon, limitMs).unref()
-  answer.once('close', () => clearTimeout(timer)).resume()
-}
+  constructor(upstream: Upstream, request: ProxiedRequest, response: http.ServerResponse) {
+    const { url, agent, trustsProxy, perToken } = upstream
+    const { method, payment } = request
+    const path = method === 'OPTIONS' && request.url === '*' ? '*' : folderOf(url) + request.url
+    const charges = chargesOf(payment)
+    const log = (text: string): void => upstream.warn(`${method} ${splitTarget(request.url!).path}: ${text}`)
+    const tokens =
+      charges && perToken && method !== 'HEAD' ? new TokenCharge(charges, perToken, request, log) : undefined
+    const headers = requestHeaders(request, trustsProxy, tokens?.body)
+    this.#upstream = upstream
+    this.#response = response
+    this.#charges = charges
+    this.#cost = tokens ?? (charges && new UpstreamCharge(charges, log))
+    const outgoing = protocolOf(url).request(url, { method, path, headers, agent })
+    this.#outgoing = outgoing
+    outgoing.on('error', error => this.#answer?.complete || this.#fail(error))
+    outgoing.on('response', answer => {
+      try {
+        // An upstream may hang up on an upload that it has answered, or send bytes beyond the end of its answer.
+        answer.on('error', error => answer.complete || this.#fail(error))
+        // A redirect or an error has used no tokens, and an upstream that names its charge knows best.
+        if (tokens && (answer.statusCode! >= 300 || namesCharge(answer))) this.#cost = new UpstreamCharge(charges!, log)
+        this.#copy(answer)
+      } catch (error) {
+        this.#fail(error as Error, "has sent a faulty response; the seller's log says why")
+      }
+    })
+    outgoing.on('close', () => {
+      // Node reports no error if the upstream switches protocols unasked.
+      if (!this.#answer) this.#fail(new Error('no response'))
+      // The rest of an upload would otherwise block the client's connection.
+      request.unpipe(outgoing).resume()
+    })
+    if (payment) payment.signal.addEventListener('abort', () => this.#buyerLeft())
+    else response.on('close', () => this.#abandon())
+    if (tokens) outgoing.end(tokens.body)
+    else request.pipe(outgoing)
+  }
 
-function forward(upstream: Upstream, request: ProxiedRequest, response: http.ServerResponse): void {
-  const { url, agent, trustsProxy, warn } = upstream
-  const { method, payment } = request
-  const path = method === 'OPTIONS' && request.url === '*' ? '*' : folderOf(url) + request.url
-  const outgoing = protocolOf(url).request(url, { method, path, headers: requestHeaders(request, trustsProxy), agent })
-  let answer: http.IncomingMessage | undefined
-  let charge: UpstreamCharge | undefined
-  let isAbandoned = false
-  const abandon = (): void => {
-    isAbandoned = true
-    outgoing.destroy()
+  /** `pipe` would stop when the buyer leaves, but a paid response has to be stored for its repeat. */
+  #copy(answer: http.IncomingMessage): void {
+    const response = this.#response
+    const { url, trustsProxy } = this.#upstream
+    const { statusCode = 0, statusMessage = '' } = answer
+    if (statusCode < 200) throw new Error(`status ${statusCode}`)
+    const headers = responseHeaders(answer, url, originForClient(response.req, trustsProxy))
+    const body = statusCode < 400 && this.#cost ? this.#cost.read(answer, headers) : answer
+    if (body !== answer) body.on('error', error => this.#fail(error))
+    // Node reads control characters in a reason phrase, but refuses to write them.
+    response.statusMessage = statusMessage.replace(/[^\t\x20-\x7e\x80-\xff]/g, '')
+    response.writeHead(statusCode, headers)
+    // Sends the head now. `flushHeaders` would encode its bytes beyond ASCII a second time.
+    response.write(Buffer.alloc(0))
+    body.on('data', chunk => response.write(chunk) || response.destroyed || this.#hasBuyerLeft || body.pause())
+    response.on('drain', () => body.resume())
+    body.on('end', () => {
+      if ('content-length' in headers) endAfterUpload(response)
+      else response.end()
+      this.#charges?.complete()
+    })
+    this.#answer = answer
+    this.#body = body
+    if (this.#hasBuyerLeft) this.#buyerLeft()
   }
-  const fail = (error: Error, how = 'does not answer'): void => {
-    // An upstream may hang up on an upload that it has answered, or send bytes beyond the end of its answer.
-    if (isAbandoned || answer?.complete) return
-    abandon()
-    warn(`${url.origin} has failed: ${error.message}`)
-    const failure = new MupibError('unreachable', `the server behind the paywall ${how}`)
-    sendAnswer(response, errorAnswer(502, failure))
-  }
-  outgoing.on('error', fail)
-  outgoing.on('response', incoming => {
-    try {
-      incoming.on('error', fail)
-      // Before the copy, so that the charge is final when the response ends.
-      if (isCharging(payment)) charge = new UpstreamCharge(payment, incoming, text => warn(`${url.origin}: ${text}`))
-      copyResponse(upstream, incoming, response)
-      answer = incoming
-    } catch (error) {
-      fail(error as Error, "has sent a faulty response; the seller's log says why")
+
+  /** Stops the upstream, unless the call's cost is still to come. A buyer could otherwise hang up just before that. */
+  #buyerLeft(): void {
+    const charges = this.#charges
+    this.#hasBuyerLeft = true
+    if (charges && !charges.isFinal && this.#cost!.readsOn) {
+      charges.onFinal = () => this.#abandon()
+      return void this.#body?.resume()
     }
-  })
-  outgoing.on('close', () => {
-    // Node reports no error if the upstream switches protocols unasked.
-    if (!answer) fail(new Error('no response'))
-    // The rest of an upload would otherwise block the client's connection.
-    request.unpipe(outgoing).resume()
-  })
-  const buyerLeft = (): void => {
-    if (answer && charge?.awaitsTrailer) readOn(answer, upstream.readOnMs, abandon)
-    else abandon()
-    // The head has told the cost, which the end makes final.
-    if (charge?.awaitsTrailer === false) response.end()
+    this.#abandon()
+    this.#cost?.stop('buyer')
+    charges?.complete()
   }
-  if (payment) payment.signal.addEventListener('abort', buyerLeft)
-  else response.on('close', abandon)
-  request.pipe(outgoing)
+
+  #abandon(): void {
+    this.#isAbandoned = true
+    this.#outgoing.destroy()
+  }
+
+  #fail(error: Error, how = 'does not answer'): void {
+    if (this.#isAbandoned) return
+    this.#abandon()
+    this.#upstream.warn(`${this.#upstream.url.origin} has failed: ${error.message}`)
+    if (this.#answer) this.#cost?.stop('upstream')
+    const failure = new MupibError('unreachable', `the server behind the paywall ${how}`)
+    sendAnswer(this.#response, errorAnswer(502, failure))
+    this.#charges?.complete()
+  }
 }
 
 /** Shorter than the time for which usual servers keep an idle connection, so that none is used while it is being closed. */
 const idleMs = 1_000
 
-/** Returns the listener of a server that has `wall` in front of an upstream. Give it the options that `wall` has. */
-export function proxyTo(url: URL, wall: Paywall, warn: Warn, options: PaywallOptions = {}): http.RequestListener {
+export interface ProxySettings extends Pick<PaywallOptions, 'trustProxy'> {
+  /** Sells the routes with `upTo` by the tokens that an LLM server reports. */
+  readonly perToken?: TokenPrices | undefined
+}
+
+/** Returns the listener of a server that has `wall` in front of an upstream. Give it the `trustProxy` that `wall` has. */
+export function proxyTo(url: URL, wall: Paywall, warn: Warn, settings: ProxySettings = {}): http.RequestListener {
   const agent = new (protocolOf(url).Agent)({ keepAlive: true, timeout: idleMs })
-  const readOnMs = 1_000 * (options.timeoutSeconds ?? defaultTimeoutSeconds)
-  const upstream: Upstream = { url, agent, warn, readOnMs, trustsProxy: options.trustProxy === true }
+  const upstream: Upstream = {
+    url,
+    agent,
+    warn,
+    perToken: settings.perToken,
+    trustsProxy: settings.trustProxy === true,
+  }
   return (request, response) => {
     try {
       // The upstream gets the very path that has been priced.
       const { path, query } = splitTarget(request.url ?? '/')
       request.url = resolveDots(path) + query
-      wall(request, response, () => forward(upstream, request, response))
+      wall(request, response, () => void new Forwarded(upstream, request, response))
     } catch (error) {
       const failure =
         error instanceof MupibError ? error : new MupibError('bad_input', 'the request cannot be passed on')

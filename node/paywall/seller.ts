@@ -48,13 +48,24 @@ export class Seller {
   readonly tabs: CallSupport['tabs']
   /** The longest life of a payment in this network. */
   readonly timeoutSecondsMax: number
+  /** Aborts when the till stops. */
+  readonly signal: AbortSignal
+  readonly #warned = new Set<string>()
 
   constructor(till: CallSupport, warn: Seller['warn']) {
     this.home = till.home
     this.calls = new Calls(till, warn)
     this.tabs = till.tabs
     this.warn = warn
+    this.signal = till.signal
     this.timeoutSecondsMax = Math.max(1, Math.floor(till.home.genesis.timing.paymentMs / 1_000))
+  }
+
+  /** Warns of a mistake in a route's setup, which every call would repeat. The message must not depend on the call. */
+  warnOnce(message: string): void {
+    if (this.#warned.has(message)) return
+    this.#warned.add(message)
+    this.warn(message)
   }
 
   /** What the terms of all calls share. The certificate changes when the till fetches its renewal. */

@@ -137,7 +137,7 @@ export type TabRoute<Request> = (
   | { readonly perEvent: Price | PriceFunction<Request> }
   | { readonly perMiB: Price | PriceFunction<Request> }
 ) & {
-  /** Replaces the paywall's own. It limits the wait for the response to begin, and for its end after a hang-up. */
+  /** Replaces the paywall's own. It limits the wait for the response to begin, and for the charges after an early end. */
   readonly timeoutSeconds?: number
 }
 
@@ -170,6 +170,8 @@ export interface PaywallOptions {
   readonly wallet?: string | undefined
   /** Also offers tabs for prices that tokens can pay. A till with tabs must not be away for an hour. */
   readonly tabs?: boolean | undefined
+  /** Answers 404 to every request that has no route. A price of 0 then opens a path. */
+  readonly refuseUnpriced?: boolean | undefined
 }
 
 /**
@@ -185,8 +187,9 @@ export interface CallInfo {
   /** In minor units. On a tab, it may have a fraction, and is the maximum or the rate if the route has one. */
   readonly price: number
   /**
-   * Adds `count` times a price to the cost of a call on a route with `upTo`, up to that maximum. Call it before the
-   * response ends. Throws `usage` on any other route.
+   * Adds `count` times a price to the cost of a call on a route with `upTo`, up to that maximum. The product is rounded to
+   * micros. Call it before the response ends, or within `timeoutSeconds` after `signal` has aborted.
+   * Throws `usage` on any other route.
    */
   charge(price: Price, count?: number | bigint): void
   /** Aborts when nobody can get the rest of the response any more, such as after the deadline. */

@@ -57,9 +57,11 @@ it('charges what the header or the trailer says, and shows the buyer neither', {
     [{}, 0],
     [{ status: 404, head: charge('1') }, 0],
     [{ head: charge('6') }, 5_000_000],
-    [{ head: announced }, 5_000_000],
-    [{ head: announced, trailer: charge('-1') }, 5_000_000],
-    [{ head: charge('0.5'), shown: 502 }, 0],
+    [{ head: announced }, 0],
+    [{ head: { ...announced, ...charge('2micro') }, trailer: charge('-1') }, 2],
+    [{ head: charge('0.30000000000000004') }, 300_000],
+    [{ head: announced, trailer: charge('1.26e-05') }, 13],
+    [{ head: charge('NaN'), shown: 502 }, 0],
     [{ path: '/fixed', head: charge('1') }, 7],
     [{ path: '/free', head: charge('1') }, 0],
   ]
@@ -70,7 +72,9 @@ it('charges what the header or the trailer says, and shows the buyer neither', {
     expect([response.status, response.headers.get('mupib-charge')]).toEqual([given.shown ?? given.status ?? 200, null])
     await costs(micros)
   }
-  expect(bar.warnings).toEqual(['is missing', '"-1"', '"0.5"'].map(part => expect.stringContaining(part)))
+  expect(bar.warnings).toEqual(
+    ['nothing was charged', 'is missing', '"-1"', '"NaN"'].map(part => expect.stringContaining(part)),
+  )
 })
 
 it('reads on for the trailer after a hang-up, but not for ever, and not after a final header', {

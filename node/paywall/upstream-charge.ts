@@ -1,53 +1,66 @@
 // Reads what an upstream says that a call with the price `upTo` has cost: `Mupib-Charge`, as a header or a trailer.
 import type { IncomingMessage } from 'node:http'
-import { refuseCharge } from './tabs/tab-call.ts'
-import type { CallInfo } from './types.ts'
+import type { Readable } from 'node:stream'
+import type { Charges } from './tabs/charges.ts'
 
 export const chargeField = 'mupib-charge'
 
-/** Returns whether a call has the price `upTo`. On any other, `Mupib-Charge` has no effect. */
-export const isCharging = (payment: CallInfo | undefined): payment is CallInfo =>
-  payment !== undefined && payment.charge !== refuseCharge
+/** How the proxy learns what a call with the price `upTo` costs. */
+export interface CostReader {
+  /** Whether the proxy has to go on reading after the buyer has left, because the cost is still to come. */
+  readonly readsOn: boolean
+  /** Returns the body for the buyer, and may change its headers. Has charged when that body ends. Throws for a faulty head. */
+  read(answer: IncomingMessage, headers: Record<string, unknown>): Readable
+  /** Charges for an answer that the proxy will not read to its end. */
+  stop(by: 'buyer' | 'upstream'): void
+}
 
-export class UpstreamCharge {
-  /** If false, the charge is final once the head has come. */
-  readonly awaitsTrailer: boolean
-  readonly #payment: CallInfo
-  readonly #answer: IncomingMessage
-  readonly #isAnnounced: boolean
+const announcesTrailer = ({ headers }: IncomingMessage): boolean =>
+  (headers.trailer ?? '')
+    .toLowerCase()
+    .split(/\s*,\s*/)
+    .includes(chargeField)
 
-  /** Charges what the head of the answer says, and at its end what the trailer says. Throws for a header that is no amount. */
-  constructor(payment: CallInfo, answer: IncomingMessage, warn: (message: string) => void) {
-    const { headers, headersDistinct } = answer
-    const isChunked = headers['transfer-encoding'] !== undefined
-    this.#payment = payment
-    this.#answer = answer
-    this.#isAnnounced = (headers.trailer ?? '')
-      .toLowerCase()
-      .split(/\s*,\s*/)
-      .includes(chargeField)
-    this.awaitsTrailer = isChunked && (this.#isAnnounced || headers[chargeField] === undefined)
-    this.#charge(headersDistinct[chargeField])
-    if (this.awaitsTrailer) answer.once('end', () => this.#chargeTrailer(warn))
+export const namesCharge = (answer: IncomingMessage): boolean =>
+  answer.headers[chargeField] !== undefined || announcesTrailer(answer)
+
+export class UpstreamCharge implements CostReader {
+  readsOn = true
+  readonly #charges: Charges
+  readonly #warn: (message: string) => void
+
+  constructor(charges: Charges, warn: (message: string) => void) {
+    this.#charges = charges
+    this.#warn = warn
   }
 
-  /** If the trailer is no amount, or is announced and missing, the buyer has a response of unknown cost: the maximum. */
-  #chargeTrailer(warn: (message: string) => void): void {
-    const amounts = this.#answer.trailersDistinct[chargeField]
+  read(answer: IncomingMessage): Readable {
+    const { headers, headersDistinct } = answer
+    const isAnnounced = announcesTrailer(answer)
+    this.readsOn = headers['transfer-encoding'] !== undefined && (isAnnounced || headers[chargeField] === undefined)
+    this.#charge(headersDistinct[chargeField])
+    this.#charges.isDue = this.readsOn
+    if (this.readsOn) answer.once('end', () => this.#chargeTrailer(answer.trailersDistinct[chargeField], isAnnounced))
+    return answer
+  }
+
+  stop(): void {}
+
+  #chargeTrailer(amounts: readonly string[] | undefined, isAnnounced: boolean): void {
+    if (!amounts && isAnnounced) return void this.#warn('the announced trailer Mupib-Charge is missing')
+    // A buyer who has left owes no more than one who has stayed.
+    this.#charges.isDue = false
     try {
-      if (!amounts && this.#isAnnounced) throw new Error('the announced trailer Mupib-Charge is missing')
       this.#charge(amounts)
     } catch (error) {
-      this.#payment.charge(Math.ceil(this.#payment.price))
-      warn(`${(error as Error).message}, so the call costs its maximum`)
+      this.#warn(`${(error as Error).message}, so that trailer is not charged`)
     }
   }
 
-  /** Silence counts as a charge of 0. Without any charge, a buyer who has left would owe the maximum. */
-  #charge(amounts: readonly string[] = ['0']): void {
+  #charge(amounts: readonly string[] = []): void {
     for (const amount of amounts) {
       try {
-        this.#payment.charge(amount)
+        this.#charges.add(amount)
       } catch (cause) {
         throw new Error(`Mupib-Charge is ${JSON.stringify(amount)}, which is no amount such as 0.0003EUR`, { cause })
       }

@@ -13,9 +13,11 @@ export interface Meter {
   take(chunk: Uint8Array, max: bigint): number
 }
 
+export const isEventStream = (contentType = ''): boolean => /^text\/event-stream/i.test(contentType)
+
 /** Returns the meter for a price `perEvent` or `perMiB`, and a response of this type. */
 export const createMeter = ({ kind, amount }: TabPrice, contentType = ''): Meter =>
-  kind === 'perMiB' ? new ByteMeter(amount) : new EventMeter(amount, /^text\/event-stream/i.test(contentType))
+  kind === 'perMiB' ? new ByteMeter(amount) : new EventMeter(amount, isEventStream(contentType))
 
 /** Returns what so many bytes cost at a rate per MiB, in micros. */
 export const costOfBytes = (bytes: bigint, rate: bigint): bigint => (bytes * rate + MiB - 1n) / MiB

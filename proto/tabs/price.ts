@@ -44,9 +44,22 @@ export function formatPrice({ kind, amount }: TabPrice, currency: Currency | und
   return { fixed: text, upTo: `up to ${text}`, perEvent: `${text} per event`, perMiB: `${text} per MiB` }[kind]
 }
 
-/** Returns the cost of `count` things at a price in micros. Throws `bad_input`. */
-export function timesCount(micros: bigint, count: unknown): bigint {
-  const isWhole = typeof count === 'bigint' || Number.isSafeInteger(count)
-  if (isWhole && (count as number) >= 0) return micros * BigInt(count as number)
-  throw new MupibError('bad_input', `a count is a whole number from 0, not ${String(count)}`)
+/**
+ * Returns the cost of `count` things at a price, rounded to the nearest micro. The price may come from floating point, so
+ * it can have any number of decimals, and an exponent. Throws `bad_input`.
+ */
+export function parseCharge(text: string, count: unknown, currency: Currency | undefined): bigint {
+  if (!(typeof count === 'bigint' || Number.isSafeInteger(count)) || (count as number) < 0)
+    throw new MupibError('bad_input', `a count is a whole number from 0, not ${String(count)}`)
+  const [, whole, fraction = '', exponent = '0', unit] =
+    /^(\d{1,40})(?:\.(\d{1,80}))?(?:e([+-]?\d{1,3}))? ?([a-z]{3,8})?$/i.exec(text) ?? []
+  const isMajor = unit !== undefined && unit.toUpperCase() === currency?.code
+  if (whole === undefined || !(isMajor || unit === undefined || unit === 'micro'))
+    throw new MupibError('bad_input', `"${text}" is no amount in this network`, {
+      hint: `such as 2, 250micro${currency ? ` or 0.0003${currency.code}` : ''}`,
+    })
+  const unitDecimals = unit === 'micro' ? 0 : microDecimals + (isMajor ? currency.decimals : 0)
+  const shift = BigInt(unitDecimals + Number(exponent) - fraction.length)
+  const digits = BigInt(whole + fraction) * BigInt(count as number)
+  return shift >= 0n ? digits * 10n ** shift : (digits + 10n ** -shift / 2n) / 10n ** -shift
 }

@@ -2,7 +2,7 @@ import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { keyOf } from '../testing/fixtures.ts'
 import { createMeter } from './meter.ts'
-import { formatPrice, parseMicros } from './price.ts'
+import { formatPrice, parseCharge, parseMicros } from './price.ts'
 import { readVoucher, signVoucher, verifyVoucher } from './voucher.ts'
 
 const euro = { code: 'EUR', decimals: 2 }
@@ -75,4 +75,27 @@ describe('a voucher', () => {
       expect(holds).toThrow()
     }
   })
+})
+
+describe('a charge', () => {
+  it.for([
+    ['0.00030000000000000003EUR', 1, 30_000n],
+    [`${1.5e-7}EUR`, 1, 15n],
+    ['1.5E-07 eur', 2n, 30n],
+    [String(0.1 + 0.2), 1, 300_000n],
+    ['2', 3, 6_000_000n],
+    ['1e+2micro', 1, 100n],
+    ['0.49micro', 1, 0n],
+    ['0.5micro', 1, 1n],
+    ['0.000000075EUR', 1_000, 7_500n],
+  ])('of %s times %s is rounded to micros once', ([text, count, micros]) => {
+    expect(parseCharge(text, count, euro)).toBe(micros)
+  })
+
+  it.for([['NaN'], ['Infinity'], ['-1'], [''], ['1USD'], ['1e9999'], ['1,5EUR'], ['1', -1], ['1', 0.5], ['1', '2']])(
+    'is not %s times %s',
+    ([text, count = 1]) => {
+      expect(() => parseCharge(text, count, euro)).toThrow(expect.objectContaining({ code: 'bad_input' }))
+    },
+  )
 })

@@ -4,6 +4,7 @@ import * as fs from 'node:fs'
 import * as path from 'node:path'
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest'
 import { camtOf } from '../../cli/bank/wires/testing/statements.ts'
+import { eventually } from '../../node/testing/waiting.ts'
 import { programFile } from '../network/process-table.ts'
 import { openScratch } from '../shared/scratch.ts'
 import { businessFolder, buyQuote, quotePaywall } from './business-history.ts'
@@ -73,7 +74,7 @@ describe.each(releases)('the members, statements and tabs of %s', release => {
       }),
     )
     expect(await run('channel show --dir ann')).toMatchObject([{ spent: '1.2' }, { spent: '2.4', state: 'settled' }])
-    await vi.waitFor(async () => expect(await balances()).toMatchObject({ user: '2295', vendor: '503' }), 30_000)
+    await eventually(async () => expect(await balances()).toMatchObject({ user: '2295', vendor: '503' }), 30_000)
     expect(await run('bank books')).toMatchObject({ check: { holds: true }, own: { escrow: '0', unmatched: '0' } })
   })
 })

@@ -1,7 +1,8 @@
 // Stands between a handler and the connection. It lets the body of a response pass only as far as the buyer has paid, and
 // notices when the handler ends it.
 import type { ServerResponse } from 'node:http'
-import type { Meter } from '../../../proto/tabs/meter.ts'
+import { createMeter, isEventStream, type Meter } from '../../../proto/tabs/meter.ts'
+import type { TabPrice } from '../../../proto/tabs/price.ts'
 import type { AdmittedCall } from '../../till/tabs/tab.ts'
 
 type Method = (...given: unknown[]) => unknown
@@ -13,6 +14,7 @@ interface Piece {
 }
 
 const noBytes = Buffer.alloc(0)
+const byteOrderMark = Buffer.from('\ufeff')
 
 export class Gate {
   readonly #response: ServerResponse
@@ -24,9 +26,13 @@ export class Gate {
   #meter: Meter | undefined
   /** What is left of the length that the head has announced. */
   #bytesLeft = Number.NaN
+  /** What may still come of a byte order mark at the beginning of an event stream. */
+  #markLeft: Buffer = noBytes
   #hasEnded = false
   #isLast = false
   #isShut = false
+  /** Whether any byte of a body that is not metered has passed. */
+  hasSent = false
   /** Called when the handler's `end` has passed, or all bytes of a metered response that states its length. */
   onEnd = (): void => {}
 
@@ -36,7 +42,11 @@ export class Gate {
     this.#call = call
     this.#write = response.write.bind(response) as Method
     this.#end = response.end.bind(response) as Method
-    const write: Method = (...given) => (this.#meter ? this.#offer(given, false) : this.#write(...given))
+    const write: Method = (...given) => {
+      if (this.#meter) return this.#offer(given, false)
+      this.hasSent ||= Boolean((given[0] as Buffer | undefined)?.length)
+      return this.#write(...given)
+    }
     const end: Method = (...given) => {
       if (this.#meter) this.#offer(given, true)
       else this.#finish(given)
@@ -46,8 +56,9 @@ export class Gate {
   }
 
   /** From now on, counts the body and charges for it. */
-  meter(meter: Meter): void {
-    this.#meter = meter
+  meter(price: TabPrice, contentType: string): void {
+    this.#meter = createMeter(price, contentType)
+    if (price.kind === 'perEvent' && isEventStream(contentType)) this.#markLeft = byteOrderMark
     this.#bytesLeft = Number(this.#response.getHeader('content-length'))
   }
 
@@ -75,11 +86,23 @@ export class Gate {
       if (callback) setImmediate(callback)
       return false
     }
-    const chunk = Buffer.isBuffer(data) ? data : Buffer.from((data ?? '') as string, encoding as BufferEncoding)
+    const bytes = Buffer.isBuffer(data) ? data : Buffer.from((data ?? '') as string, encoding as BufferEncoding)
+    const chunk = this.#markLeft.length > 0 ? this.#withoutMark(bytes) : bytes
     this.#hasEnded = isEnd
     // Frameworks read this to see whether the handler has answered.
     if (isEnd) Object.defineProperty(this.#response, 'writableEnded', { configurable: true, value: true })
     return this.#waiting.push({ chunk, callback, isEnd }) === 1 && this.#pass()
+  }
+
+  /**
+   * Turns a byte order mark into empty lines, which keeps the length. Meters do not count an event behind such a mark, and
+   * a wallet would take a seller that counts more than its own meter for a cheat.
+   */
+  #withoutMark(chunk: Buffer): Buffer {
+    const length = Math.min(chunk.length, this.#markLeft.length)
+    const isMark = chunk.subarray(0, length).equals(this.#markLeft.subarray(0, length))
+    this.#markLeft = isMark ? this.#markLeft.subarray(length) : noBytes
+    return isMark ? Buffer.from(chunk).fill('\n', 0, length) : chunk
   }
 
   /** Sends what is paid for. Returns whether the handler may write on. */

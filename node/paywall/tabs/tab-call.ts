@@ -1,27 +1,28 @@
 // Serves one call on a tab: runs the handler once the till has admitted the voucher, and decides what the call costs.
-//   a status from 400 on, or a failure before the response has begun   nothing
-//   a fixed price                                                      the price, once the response begins
-//   perEvent, perMiB                                                   what has passed the gate
-//   upTo                                                               what the handler has charged when it ends the response
-//   upTo, begun and never ended by the handler                         the maximum
-//   still working when the tab closes                                  the price or the maximum
+// TC1 A status from 400 on, and a failure before the response has begun, cost nothing.
+// TC2 A fixed price is due once the response begins, or if the buyer closes the tab while the handler works.
+// TC3 With perEvent and perMiB, a call costs what has passed the gate.
+// TC4 With upTo, a call costs what its handler has charged. After an early end, the handler still has its time to charge.
+// TC5 It costs the maximum only if the buyer has ended it after receiving a part of the body, and a charge is still due
+//     when that time is over. Otherwise a buyer could read an answer, and leave just before its charge.
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { toHex } from '../../../proto/bytes.ts'
 import { MupibError } from '../../../proto/errors.ts'
-import { createMeter } from '../../../proto/tabs/meter.ts'
-import { isMetered, minorText, parseMicros, type TabPrice, timesCount } from '../../../proto/tabs/price.ts'
+import { isMetered, minorText, type TabPrice } from '../../../proto/tabs/price.ts'
 import { callName, reportHeader, type TabPayment, type TabReport } from '../../../proto/tabs/wire.ts'
 import { headerNames } from '../../../proto/x402/headers.ts'
 import { currencyOf } from '../../common/party/currency.ts'
 import { withResolvers } from '../../common/runtime/with-resolvers.ts'
-import type { AdmittedCall, CallListener } from '../../till/tabs/tab.ts'
+import type { AdmittedCall, CallListener, Side } from '../../till/tabs/tab.ts'
 import { type Demand, errorAnswer, privateHeader, termsHeader } from '../answers.ts'
 import type { StoredResponse } from '../call-store.ts'
 import type { Produced } from '../calls.ts'
 import type { HeldResponse } from '../held-response.ts'
 import type { Seller } from '../seller.ts'
-import type { CallInfo, Price } from '../types.ts'
+import type { CallInfo } from '../types.ts'
+import { Charges, chargesKey, refuseCharge } from './charges.ts'
 import { Gate } from './gate.ts'
+import { closeConnection, watchConnection } from './hang-up.ts'
 
 /** What a call needs of the paywall. */
 export interface TabExchange {
@@ -32,25 +33,24 @@ export interface TabExchange {
   corsHeaders(): Record<string, string>
 }
 
-/** What `charge` does for a call whose price is not `upTo`. */
-export function refuseCharge(): never {
-  throw new MupibError('usage', 'only a route with the price { upTo } can charge', { hint: "{ upTo: '0.05EUR' }" })
-}
-
 export class TabCall implements CallListener {
   readonly #seller: Seller
   readonly #exchange: TabExchange
   readonly #demand: Demand
   readonly #payment: TabPayment
   readonly #price: TabPrice
-  /** The handler's response, or the answer that takes its place because it is late or has been cut. */
-  readonly #outcome = withResolvers<Produced | { readonly instead: StoredResponse }>()
+  /** The handler's response, or what takes its place: an answer of the paywall, or nothing if the buyer has left. */
+  readonly #outcome = withResolvers<Produced | { readonly instead: StoredResponse | undefined }>()
   #call: AdmittedCall | undefined
   #gate: Gate | undefined
-  #phase: 'working' | 'streaming' | 'ended' = 'working'
-  /** The sum of the handler's charges, in micros; undefined until the first. */
-  #asked: bigint | undefined
-  #hasLeft = false
+  #held: HeldResponse | undefined
+  /** Only with upTo. */
+  #charges: Charges | undefined
+  /** `interrupted`: a call with upTo has ended early, and waits for its handler's charges. */
+  #phase: 'working' | 'streaming' | 'interrupted' | 'ended' = 'working'
+  #hasHandlerEnded = false
+  /** The first condition of TC5. */
+  #hasBuyerLeftWithBody = false
   #timer: NodeJS.Timeout | undefined
 
   constructor(seller: Seller, exchange: TabExchange, demand: Demand, payment: TabPayment) {
@@ -70,8 +70,9 @@ export class TabCall implements CallListener {
     if (this.#hasEnded() || this.#demand.hasLeft?.()) return this.#fail(503, 'stopped', 'the call has not begun')
     const held = this.#run(call, user)
     const outcome = await this.#outcome.promise
-    clearTimeout(this.#timer)
     if ('instead' in outcome) return outcome.instead
+    if (this.#phase === 'interrupted') return undefined
+    clearTimeout(this.#timer)
     if (this.#hasEnded()) return this.#fail(503, 'stopped', 'the till has stopped')
     if (held.brokenWith)
       return this.#fail(held.brokenWith, 'unreachable', 'the handler has failed before its response was whole')
@@ -94,22 +95,23 @@ export class TabCall implements CallListener {
   #run(call: AdmittedCall, user: string): HeldResponse {
     const { request, response } = this.#exchange
     const { kind, amount } = this.#price
-    if (kind !== 'fixed') this.#gate = new Gate(response, call)
+    if (kind !== 'fixed') {
+      this.#gate = new Gate(response, call)
+      this.#gate.onEnd = () => this.#handlerEnded()
+      watchConnection(response, by => this.#connectionEnded(by))
+    }
+    if (kind === 'upTo') this.#charges = new Charges(currencyOf(this.#seller.home), () => this.#charged())
     // The buyer counts the body after it has decompressed it.
     if (isMetered(this.#price)) request.headers['accept-encoding'] = 'identity'
     const late = (): void =>
       this.#outcome.resolve({ instead: this.#fail(504, 'timeout', 'the response was not ready in time') })
     this.#timer = setTimeout(late, 1_000 * this.#demand.timeoutSeconds)
-    const charge = kind === 'upTo' ? (price: Price, count: unknown = 1) => this.#charge(price, count) : refuseCharge
-    const payment = callName(this.#payment.voucher)
-    const held = this.#exchange.run({ payment, user, price: Number(minorText(amount)), charge })
-    void held.produced.then(this.#outcome.resolve)
-    return held
-  }
-
-  #charge(price: Price, count: unknown): void {
-    this.#asked = (this.#asked ?? 0n) + timesCount(parseMicros(String(price), currencyOf(this.#seller.home)), count)
-    if (this.#phase === 'streaming') this.#call!.chargeUpTo(this.#asked)
+    const charges = this.#charges
+    const info = { payment: callName(this.#payment.voucher), user, price: Number(minorText(amount)) }
+    const charging = charges ? { charge: charges.add.bind(charges), [chargesKey]: charges } : { charge: refuseCharge }
+    this.#held = this.#exchange.run(Object.assign(info, charging))
+    void this.#held.produced.then(this.#outcome.resolve)
+    return this.#held
   }
 
   /** Sends the handler's response. Its header has the final charge, unless that depends on the rest of a stream. */
@@ -122,11 +124,12 @@ export class TabCall implements CallListener {
       this.#seller.warn(`${this.#demand.item}: a response with a price ${price.kind} must not be compressed`)
       return this.#fail(500, 'bad_config', 'the seller has failed; its log says why')
     }
-    if (isCounted) this.#gate!.meter(createMeter(price, String(response.getHeader('content-type'))))
-    if (status < 400) call.chargeUpTo(price.kind === 'fixed' ? price.amount : (this.#asked ?? 0n))
+    if (isCounted) this.#meter(String(response.getHeader('content-type')))
+    if (status < 400) call.chargeUpTo(price.kind === 'fixed' ? price.amount : (this.#charges?.sum ?? 0n))
     const isStream = isCounted || (status < 400 && price.kind === 'upTo' && !whole)
-    if (isStream) this.#stream()
-    else this.#end()
+    if (!isStream) this.#endWhole(status)
+    else if (response.destroyed) this.#end(true)
+    else this.#phase = 'streaming'
     const caching = privateHeader(response.getHeader('cache-control'))['cache-control']!
     held.release({
       ...this.#header(isStream ? {} : { charged: call.charged }, status >= 400),
@@ -138,37 +141,78 @@ export class TabCall implements CallListener {
     return undefined
   }
 
-  #stream(): void {
-    const { response } = this.#exchange
-    this.#phase = 'streaming'
-    const onClose = (): void => this.#connectionClosed()
-    this.#gate!.onEnd = () => {
-      // Node also emits `close` for a whole response, and may do so before the microtask.
-      response.off('close', onClose)
-      // A handler may charge right after it has ended the response.
-      queueMicrotask(() => this.#handlerEnded())
-    }
-    if (response.destroyed) onClose()
-    else response.once('close', onClose)
+  #meter(contentType: string): void {
+    this.#gate!.meter(this.#price, contentType)
+    if (this.#price.kind === 'perEvent' && /^application\/json\s*(;|$)/i.test(contentType))
+      this.#warn('has answered with JSON, not with events, so a whole answer may cost one event; an LLM needs upTo')
   }
 
-  /** A handler that gives up on a buyer who has left may not have come to its charge. */
+  #warn(message: string): void {
+    this.#seller.warnOnce(`${this.#demand.name} ${message}`)
+  }
+
+  /** Ends a call whose response is whole. */
+  #endWhole(status: number): void {
+    const isUncharged = this.#charges && this.#charges.sum === undefined
+    if (isUncharged && status < 300 && this.#demand.method !== 'HEAD')
+      this.#warn(
+        'has served a call for free, because nothing was charged: use payment.charge, Mupib-Charge or --per-token',
+      )
+    this.#end()
+  }
+
   #handlerEnded(): void {
+    this.#hasHandlerEnded = true
+    // A handler may charge right after it has ended the response.
+    queueMicrotask(() => {
+      if (this.#phase === 'streaming') this.#endWhole(this.#exchange.response.statusCode)
+      else this.#charged()
+    })
+  }
+
+  /** Books the handler's charges, and ends an interrupted call once no more of them will come. */
+  #charged(): void {
+    const charges = this.#charges
+    if (!charges || this.#phase === 'working' || this.#hasEnded()) return
+    this.#call!.chargeUpTo(charges.sum ?? 0n)
+    const isComplete = charges.isComplete || (this.#hasHandlerEnded && !charges.isDue)
+    if (this.#phase === 'interrupted' && isComplete) queueMicrotask(() => this.#endInterrupted())
+  }
+
+  #connectionEnded(by: Side): void {
+    // If the seller fails before the response has begun, `serve` hears of it, and the call is free (TC1).
+    const isEarly = this.#phase === 'working' ? by === 'buyer' : !this.#hasHandlerEnded
+    if (isEarly) this.#interrupt(by)
+  }
+
+  /** Notes that a call has ended before its response was whole. Only the first such end counts. */
+  #interrupt(by: Side): void {
+    const phase = this.#phase
+    if (phase === 'interrupted' || phase === 'ended') return
+    if (!this.#charges) {
+      if (phase === 'streaming') this.#end(true)
+      return
+    }
+    this.#phase = 'interrupted'
+    this.#hasBuyerLeftWithBody = by === 'buyer' && this.#gate!.hasSent
+    clearTimeout(this.#timer)
+    this.#timer = setTimeout(() => this.#endInterrupted(), 1_000 * this.#demand.timeoutSeconds)
+    if (phase === 'working') {
+      this.#outcome.resolve({ instead: undefined })
+      // The connection is closed, so nobody gets what the handler writes. But the gate sees its end.
+      this.#held!.release({})
+    }
+    this.#held!.abort()
+    this.#charged()
+  }
+
+  /** TC4, TC5. */
+  #endInterrupted(): void {
     if (this.#hasEnded()) return
-    if (this.#hasLeft && this.#asked === undefined) this.#endUnfinished()
-    else this.#end()
-  }
-
-  #connectionClosed(): void {
-    if (this.#phase !== 'streaming' || this.#hasLeft) return
-    this.#hasLeft = true
-    if (isMetered(this.#price)) this.#endUnfinished()
-    else this.#timer = setTimeout(() => this.#endUnfinished(), 1_000 * this.#demand.timeoutSeconds)
-  }
-
-  /** Ends a stream without the handler's final charge. Otherwise a buyer could read it and hang up just before that. */
-  #endUnfinished(): void {
-    if (this.#phase === 'streaming' && this.#price.kind === 'upTo') this.#call!.chargeUpTo(this.#price.amount)
+    if (this.#hasBuyerLeftWithBody && this.#charges?.isDue) {
+      this.#call!.chargeUpTo(this.#price.amount)
+      this.#warn('has charged its maximum to a buyer who stopped a stream, because no final charge came in time')
+    }
     this.#end(true)
   }
 
@@ -177,10 +221,12 @@ export class TabCall implements CallListener {
   }
 
   #end(isCut = false): void {
+    if (this.#hasEnded()) return
     this.#phase = 'ended'
     clearTimeout(this.#timer)
     if (isCut) this.#gate?.shut()
     this.#call?.end(isCut)
+    this.#charges?.finalize()
   }
 
   raised(isLast: boolean): void {
@@ -189,24 +235,29 @@ export class TabCall implements CallListener {
 
   /** A proxy in between may keep the connection open after the buyer has left. */
   left(): void {
-    this.#exchange.request.socket.destroy()
-    this.#connectionClosed()
+    this.#hangUp('buyer')
   }
 
-  closing(): void {
-    if (this.#phase === 'streaming') this.cut('closed')
+  closing(by: Side): void {
+    if (this.#phase === 'streaming') this.#hangUp(by)
   }
 
-  /**
-   * A close charges in full, or a buyer could have handlers run and then close its tab. A till that stops has itself to
-   * blame, so it keeps only what has been charged so far.
-   */
-  cut(why: 'closed' | 'stopped'): void {
+  #hangUp(by: Side): void {
+    closeConnection(this.#exchange.response, by)
+    this.#interrupt(by)
+  }
+
+  cut(by: Side): void {
     const isWorking = this.#phase === 'working'
-    if (why === 'closed' && !isMetered(this.#price)) this.#call?.chargeUpTo(this.#price.amount)
-    if (why === 'closed' || !isWorking) this.#exchange.request.socket.destroy()
-    this.#end(true)
-    if (isWorking) this.#outcome.resolve({ instead: this.#fail(503, 'stopped', 'the till has stopped') })
+    // A seller that does not give its handler the whole time has itself to blame for a missing charge.
+    if (by === 'seller') this.#hasBuyerLeftWithBody = false
+    // The buyer must not get a status, because it takes any failed call to be free.
+    if (by === 'buyer' || !isWorking) this.#hangUp(by)
+    // TC2. Otherwise a buyer could have handlers run for nothing.
+    if (by === 'buyer' && this.#price.kind === 'fixed') this.#call?.chargeUpTo(this.#price.amount)
+    this.#endInterrupted()
+    if (isWorking)
+      this.#outcome.resolve({ instead: this.#fail(503, 'stopped', 'the till has closed the tab or stopped') })
   }
 
   #header(report: TabReport, hasFailed = false): Record<string, string> {

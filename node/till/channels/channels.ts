@@ -195,7 +195,7 @@ export class VendorChannels {
     // The till may have crashed before it stored or submitted its claim for a tab that has ended.
     for (const [channel, { state, isTab }] of this.#live)
       if (isTab && (state === 'closing' || this.store.tab<SellerRow>(channel)!.isClosed))
-        await this.tabOf(channel)?.close()
+        await this.tabOf(channel)?.close('seller')
     this.#watchEnds()
     for (const { terms } of this.#live.values()) this.#watcher.follow(terms)
   }
@@ -340,7 +340,7 @@ export class VendorChannels {
     await this.#failStop.guard(this.store.putCertified(channel, certified.answer))
     // not awaited, so that a channel busy with payments does not delay the others
     if (!live.isTab) (await this.#listen()).vendor.ledger(channel, status).catch(this.#failStop.stop)
-    else if (state !== 'open') this.tabOf(channel)?.close().catch(this.#failStop.stop)
+    else if (state !== 'open') this.tabOf(channel)?.close('buyer').catch(this.#failStop.stop)
     this.#watcher.follow(live.terms)
     // If the timer is set, it checks this channel within seconds. Scanning all channels here each time would slow down
     // a burst of claims.
@@ -501,8 +501,10 @@ export class VendorChannels {
     if (Number.isFinite(next)) this.#watching = setTimeout(() => this.#watchEnds(), timerMsUntil(next))
   }
 
-  async #endNow(channel: Digest, { isTab }: Live): Promise<void> {
-    await (isTab ? this.tabOf(channel)?.close() : (await this.#listen()).vendor.end(channel))
+  async #endNow(channel: Digest, live: Live): Promise<void> {
+    if (!live.isTab) return (await this.#listen()).vendor.end(channel)
+    const isBuyers = Date.now() >= servedUntil(this.#home, live.terms) || this.#isOfRevokedClient(live)
+    await this.tabOf(channel)?.close(isBuyers ? 'buyer' : 'seller')
   }
 
   /** Stops accepting payments and closes the store. The next start resumes open channels. */

@@ -27,16 +27,19 @@ export interface SellerRow {
 
 export const newSellerRow: SellerRow = { index: 0, spent: '0', isClosed: false }
 
+/** Who has ended a call or a tab. Whatever a buyer can arrange, such as the expiry, counts as the buyer's doing. */
+export type Side = 'buyer' | 'seller'
+
 /** Whoever serves a call hears from its tab through these. */
 export interface CallListener {
   /** The call's maximum has risen, or will never rise again. */
   raised(isLast: boolean): void
   /** The buyer no longer reads the response. */
   left(): void
-  /** The tab will close in a moment. A stream has to end now, but a handler that is still working may finish. */
-  closing(): void
+  /** The tab will close in a moment. A stream has to stop now, but its handler may still charge, and others may finish. */
+  closing(by: Side): void
   /** The tab closes, or the till stops. The listener has to end the call before it returns. */
-  cut(why: 'closed' | 'stopped'): void
+  cut(by: Side): void
 }
 
 /** A call that may run. */
@@ -139,7 +142,7 @@ export class SellerTab {
     const fault = purpose === 'call' ? 'bad_signature' : await this.#take(voucher, '')
     this.#checkRunning()
     if (fault) return this.#refusal(fault)
-    if (purpose === 'close') return this.close(joint).then(() => ({}))
+    if (purpose === 'close') return this.close('buyer', joint).then(() => ({}))
     if (purpose === 'resume') return books.isClosed ? this.#refusal('closed') : this.#resume(call)
     if (voucher.run !== books.run) return this.#refusal('new_run')
     const running = this.#running.get(call)
@@ -157,7 +160,7 @@ export class SellerTab {
     if (!verifyVoucher(voucher, item, this.terms.client)) return 'bad_signature'
     if (voucher.index > books.index && !books.isClosed) {
       // A false word can take thousands of hashes to refute, so the buyer gets no second try.
-      if (!books.takeWord(voucher)) return this.close().then(() => 'bad_word')
+      if (!books.takeWord(voucher)) return this.close('buyer').then(() => 'bad_word')
       this.#wordStored = this.#save().then(() => books.noteStored(voucher.index))
     }
     await this.#wordStored
@@ -209,11 +212,11 @@ export class SellerTab {
   }
 
   /** Ends the open calls, stores the claim, and passes it on. May be called again. */
-  async close(joint?: Uint8Array): Promise<void> {
+  async close(by: Side, joint?: Uint8Array): Promise<void> {
     if (this.#isStopped) return
     this.books.isClosed = true
     const isFirst = !this.#callsEnded
-    this.#callsEnded ??= this.#endCalls()
+    this.#callsEnded ??= this.#endCalls(by)
     await this.#callsEnded
     if (this.#isStopped) return
     const before = this.#claim
@@ -223,10 +226,10 @@ export class SellerTab {
     this.#context.onClosed(this.channel, this.#claim)
   }
 
-  async #endCalls(): Promise<void> {
-    for (const { listener } of this.#running.values()) listener.closing()
+  async #endCalls(by: Side): Promise<void> {
+    for (const { listener } of this.#running.values()) listener.closing(by)
     await atMost(closeWaitMs, Promise.all([...this.#running.values()].map(endOf)))
-    for (const { listener } of this.#running.values()) listener.cut('closed')
+    for (const { listener } of this.#running.values()) listener.cut(by)
   }
 
   /** The ledger takes no vendor's claim at index 0, so an unused tab settles early only with the buyer's signature. */
@@ -256,7 +259,7 @@ export class SellerTab {
 
   /** Cuts the open calls, and stores all charges. An open tab stays open for the till's next start. */
   async stop(): Promise<void> {
-    for (const { listener } of this.#running.values()) listener.cut('stopped')
+    for (const { listener } of this.#running.values()) listener.cut('seller')
     this.#isStopped = true
     if (this.#timer || this.books.isClosed) await this.#save()
   }

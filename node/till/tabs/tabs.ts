@@ -109,7 +109,7 @@ export class TillTabs {
 
   /** Ends a tab without its buyer, and claims what was spent. Throws `not_found`. */
   async end(channel: Digest): Promise<void> {
-    await this.#holding(channel).tabOf(channel)?.close()
+    await this.#holding(channel).tabOf(channel)?.close('seller')
   }
 
   #holding(channel: Digest): VendorChannels {

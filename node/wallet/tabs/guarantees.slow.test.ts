@@ -217,7 +217,7 @@ describe('a crash or a lost store', () => {
     const bar = await Bar.start(world, { '/*': '300000micro' })
     await bar.fetch()('/a')
     const spy = vi.spyOn(ChannelLedger.prototype, 'close').mockRejectedValue(new MupibError('unreachable', 'away'))
-    await (await bar.sellerTab()).close()
+    await (await bar.sellerTab()).close('seller')
     await bar.killSeller()
     spy.mockRestore()
     await bar.startSeller()
@@ -294,7 +294,7 @@ describe('a dishonest seller', () => {
     await pay('/a')
     const tab = await bar.sellerTab()
     tab.books.spent = tab.books.credit
-    await tab.close()
+    await tab.close('seller')
     await expect(pay('/a')).rejects.toMatchObject({ code: 'blocked', hint: expect.stringContaining('forgive') })
     await bar.restartBuyer()
     await expect(bar.fetch()('/a')).rejects.toMatchObject({ code: 'blocked' })
@@ -307,7 +307,7 @@ describe('a dishonest seller', () => {
     const pay = bar.fetch()
     for (let round = 0; round < 3; round++) {
       await pay('/a')
-      await (await bar.sellerTab()).close()
+      await (await bar.sellerTab()).close('seller')
     }
     await expect(pay('/a')).rejects.toThrow('has closed 3 tabs early')
     await eventually(() => expect(bar.money().vendor).toBe(3n), 10_000)
@@ -387,8 +387,9 @@ describe('a dishonest seller', () => {
       ),
     )
     expect(new Set(ends)).toEqual(new Set([200, 'over_budget']))
-    expect((await bar.sellerTab()).books.credit).toBe(9_000_000n)
-    expect(bar.core.state.spending.spentIn('day')).toBe(9n)
+    // Of a closed tab, the seller has what it was paid, and of an open one it could take all credit.
+    const given = (await bar.served.tabs.list()).reduce((sum, { paid, credit }) => sum + (paid ?? credit), 0n)
+    expect([given, bar.core.state.spending.spentIn('day')]).toEqual([9n, 9n])
   })
 
   it('gets no call for the rest of a budget that pays for no byte, where the buyer would wait for ever', async () => {
@@ -428,7 +429,7 @@ describe('a dishonest seller', () => {
     await bar.restartBuyer()
     const tab = await bar.sellerTab()
     tab.books.spent = tab.books.credit
-    await tab.close()
+    await tab.close('seller')
     await eventually(() => expect(bar.money()).toEqual({ vendor: 2n, buyerLacks: 2n }), 10_000)
     skipTime(3 * 3_600_000)
     await expect(bar.fetch()('/a')).rejects.toMatchObject({ code: 'blocked' })

@@ -1,10 +1,14 @@
 // Streams on a tab, and what they cost when either side stops them.
 import { createHash, randomBytes } from 'node:crypto'
 import { once } from 'node:events'
+import { connect } from 'node:net'
 import { Readable } from 'node:stream'
+import { pipeline } from 'node:stream/promises'
+import { setTimeout as pause } from 'node:timers/promises'
 import compression from 'compression'
 import express from 'express'
-import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import Fastify from 'fastify'
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { withResolvers } from '../../common/runtime/with-resolvers.ts'
 import { paywall } from '../../paywall/paywall.ts'
 import type { PartyWorld } from '../../testing/parties/party-world.ts'
@@ -87,7 +91,7 @@ describe('a price perEvent', () => {
       const before = await readEvents(reader, 450)
       const tab = await bar.sellerTab()
       if (how === 'takes all credit') tab.books.due = () => ({ index: tab.books.index, value: tab.books.word })
-      await (how === 'is killed' ? bar.killSeller().then(() => bar.startSeller()) : tab.close())
+      await (how === 'is killed' ? bar.killSeller().then(() => bar.startSeller()) : tab.close('seller'))
       const after = await readEvents(reader)
       expect(after.error).toBeDefined()
       await bar.wallet.closeTabs()
@@ -107,6 +111,30 @@ describe('a price perEvent', () => {
     const reader = (await bar.fetch(options)('/301')).body!.getReader()
     expect(await readEvents(reader)).toMatchObject({ count: 300, error: { code } })
     expect(await bar.wallet.closeTabs()).toMatchObject([{ paid: 3 }])
+  })
+
+  it('counts the event behind a byte order mark on both sides, however the mark is cut', async () => {
+    const bar = await Bar.start(world, { '/*': { perEvent: 1 } })
+    const body = Buffer.from(`\ufeff${event}`)
+    bar.handler = async ({ url }, response) => {
+      const at = Number(url.slice(1))
+      response.writeHead(200, sse).write(body.subarray(0, at))
+      await pause(20)
+      response.end(body.subarray(at))
+    }
+    // No mark arrives, so a wallet of 0.3.0 counts the same.
+    for (const at of [0, 1, 2, 3, 5]) expect(await (await bar.fetch()(`/${at}`)).text()).toBe(`\n\n\n${event}`)
+    expect([await buyerSpent(bar), (await bar.sellerTab()).books.spent]).toEqual([5_000_000n, 5_000_000n])
+  })
+
+  it('warns the seller once of an answer in JSON, which counts as one event', async () => {
+    const bar = await Bar.start(world, { 'POST /*': { perEvent: 1 } })
+    bar.handler = ({ url }, response) => response.setHeader('content-type', `application${url}`).end('{}')
+    const post = async path => (await bar.fetch()(path, { method: 'POST' })).text()
+    await post('/x-ndjson')
+    expect(bar.warnings).toEqual([])
+    for (const path of ['/json', '/json;charset=utf-8']) await post(path)
+    expect(bar.warnings).toEqual([expect.stringMatching(/^POST \/\* has answered with JSON/)])
   })
 
   it('ends well if it costs exactly maxPrice', async () => {
@@ -146,6 +174,17 @@ describe('a price perMiB', () => {
     await expect(pay('/a')).rejects.toMatchObject({ code: 'price_too_high' })
     expect(await bar.wallet.closeTabs()).toMatchObject([{ paid: 1 }])
     expect((await (await pay('/fits')).arrayBuffer()).byteLength).toBe(5 * MiB)
+  })
+
+  it('lets a player read a range whose whole length would exceed maxPrice', async () => {
+    const bar = await Bar.start(world, { '/*': { perMiB: 1 } })
+    bar.handler = (_, response) => response.writeHead(206).end(file)
+    const response = await bar.fetch({ maxPrice: 2 })('/film', { headers: { range: 'bytes=0-' } })
+    expect(response.headers.get('content-length')).toBe(String(file.length))
+    expect(await readEvents(response.body.getReader())).toEqual({
+      count: Math.ceil((2 * MiB) / event.length),
+      error: expect.objectContaining({ code: 'price_too_high' }),
+    })
   })
 
   it('is not compressed on either side of the paywall, and a compressed body is refused free of charge', async () => {
@@ -206,6 +245,78 @@ describe('a stream with a price upTo', () => {
       await costs(5_000_000n)
     },
   )
+
+  it.for(['stops', 'closes its tab'])('gives a handler time to charge after the buyer %s (TC4)', async how => {
+    const { bar, reader, costs } = await chat(async (payment, response) => {
+      response.end()
+      await pause(50)
+      payment.charge('100micro')
+      payment.charge('50micro')
+    })
+    if (how === 'stops') await reader.cancel().then(() => costs(150n))
+    else expect(await bar.wallet.closeTabs()).toMatchObject([{ paid: 1 }])
+  })
+
+  it.for(['pipeline', 'Fastify'])('costs what was charged if the buyer stops a stream of %s (TC4)', async kind => {
+    const bar = await Bar.start(world, { '/*': { upTo: 5, timeoutSeconds: 1 } })
+    const tokens = ({ payment }) => {
+      payment.charge('60micro')
+      return new Readable({ read() {} }).once('resume', function () {
+        this.push(event)
+      })
+    }
+    bar.handler = (request, response) => pipeline(tokens(request), response.writeHead(200, sse)).catch(() => {})
+    if (kind === 'Fastify') {
+      const app = Fastify({ forceCloseConnections: true }).addHook('onRequest', bar.wall)
+      app.get('/chat', (request, reply) => reply.headers(sse).send(tokens(request)))
+      bar.url = await app.listen({ host: '127.0.0.1', port: 0 })
+      onTestFinished(() => app.close())
+    }
+    const reader = (await bar.fetch()('/chat')).body.getReader()
+    await reader.read()
+    await reader.cancel()
+    await eventually(async () => expect(await buyerSpent(bar)).toBe(60n), 10_000)
+  })
+
+  it('is free if Express closes the connection of a handler that has thrown (TC4)', async () => {
+    const { reader, go, costs } = await chat((_, response) => response.socket.destroy())
+    go()
+    expect((await readEvents(reader)).error).toMatchObject({ code: 'unreachable' })
+    await costs(0n)
+  })
+
+  it('is free if the buyer stops after the head, and before any of the body (TC5)', async () => {
+    const bar = await Bar.start(world, { '/*': { upTo: 5, timeoutSeconds: 1 } })
+    bar.handler = (_, response) => response.writeHead(200, sse).flushHeaders()
+    await (await bar.fetch()('/chat')).body.cancel()
+    expect(await bar.wallet.closeTabs()).toMatchObject([{ paid: 0 }])
+  })
+
+  it.for([
+    ['resets the connection', socket => socket.resetAndDestroy()],
+    ['sends what Node closes it for', socket => socket.write('CONNECT a:1 HTTP/1.1\r\nhost: a\r\n\r\n')],
+    ['sends garbage', socket => socket.write('\0\0\0')],
+  ])('costs the maximum if the buyer %s, and its handler never charges (TC5)', async ([, leave]) => {
+    const bar = await Bar.start(world, { '/*': { upTo: 5, timeoutSeconds: 1 } })
+    bar.handler = ({ payment }, response) => {
+      payment.signal.addEventListener('abort', () => response.destroy())
+      response.writeHead(200, sse).write(event)
+    }
+    // The wallet's own request waits for ever, and its voucher goes over a connection of the test.
+    bar.front = ({ headers }, _, pass) => {
+      if (!headers['payment-signature'] || headers.copy) return pass()
+      const socket = connect(new URL(bar.url).port, '127.0.0.1').on('error', () => {})
+      const lines = Object.entries({ ...headers, copy: 1 }).map(([name, value]) => `${name}: ${value}\r\n`)
+      socket.write(`GET /chat HTTP/1.1\r\n${lines.join('')}\r\n`)
+      socket.once('data', () => leave(socket))
+    }
+    bar
+      .fetch()('/chat')
+      .catch(() => {})
+    await until(() => bar.runs === 1)
+    const { books } = await bar.sellerTab()
+    await eventually(() => expect(books).toMatchObject({ spent: 5_000_000n }), 10_000)
+  })
 
   it('costs the maximum if the buyer closes its tab to get around the charge', async () => {
     const { bar, reader } = await chat(() => {})

@@ -241,11 +241,11 @@ describe('the life of a tab', () => {
     expect(await bar.wallet.closeTabs()).toMatchObject([{ paid: 1 }])
   })
 
-  it('lets handlers finish when it closes, and charges those in full that take too long', async () => {
+  it('lets handlers finish when it closes, and charges the others what they have charged by then', async () => {
     const bar = await Bar.start(world, { '/*': { upTo: 5 } })
     const go = withResolvers()
     bar.handler = ({ url, payment }, response) =>
-      url === '/slow' || go.promise.then(() => response.end(payment.charge(2)))
+      url === '/slow' ? payment.charge(1) : go.promise.then(() => response.end(payment.charge(2)))
     const pay = bar.fetch()
     const ends = Promise.allSettled([pay('/quick'), pay('/slow')])
     await until(() => bar.runs === 2)
@@ -253,7 +253,7 @@ describe('the life of a tab', () => {
     const closed = bar.wallet.closeTabs()
     await until(() => books.isClosed)
     go.resolve()
-    expect(await closed).toMatchObject([{ paid: 7 }])
+    expect(await closed).toMatchObject([{ paid: 3 }])
     expect(await ends).toMatchObject([{ value: { status: 200 } }, { reason: { code: 'unreachable' } }])
     expect((await pay('/quick')).status).toBe(200)
   })
@@ -310,7 +310,7 @@ describe('the life of a tab', () => {
     const pay = bar.fetch()
     const states = async () => (await (await bar.core.tabs()).list()).map(({ state }) => state)
     await pay('/a')
-    skipTime(51 * 60_000)
+    skipTime(41 * 60_000)
     await pay('/a')
     await until(async () => (await pay('/a')).ok && (await states())[0] !== 'open')
     await eventually(async () => expect(await states()).toEqual(['settled', 'open']), 10_000, 200)

@@ -48,12 +48,12 @@ export class Bar {
   own: Record<string, unknown> = {}
   served!: ServedTill
   till!: Till
+  wall!: Paywall
   core!: WalletCore
   wallet!: Wallet
   handler: Handler = (_, response) => response.end('served')
   /** Gets every request first, like a proxy or a dishonest seller. */
   front: (request: IncomingMessage, response: ServerResponse, pass: () => void) => unknown = (_, __, pass) => pass()
-  #wall!: Paywall
   #server!: Server
 
   private constructor(world: PartyWorld, prices: Prices, options: PaywallOptions) {
@@ -85,7 +85,7 @@ export class Bar {
       this.runs += 1
       return this.handler(request as Parameters<Handler>[0], response)
     }
-    this.front(request, response, () => this.#wall(request, response, run))
+    this.front(request, response, () => this.wall(request, response, run))
   }
 
   /** Serves on loopback until the test ends, and returns the URL. */
@@ -101,7 +101,7 @@ export class Bar {
     this.served = await this.world.till(this.vendor, this.own)
     const onWarning = (text: string): void => void this.warnings.push(text)
     this.till = await publicTill(this.served.till, { onWarning })
-    this.#wall = paywall(this.till, this.prices, this.options)
+    this.wall = paywall(this.till, this.prices, this.options)
   }
 
   get sellerStore(): string {
