@@ -5,6 +5,7 @@ import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest
 import { headerNames, readPaymentRequired, readPaymentSignature, termsOf } from '../../proto/x402/headers.ts'
 import { isItemFor, passSecondsOf, passText, urlWithPass } from '../../proto/x402/pass.ts'
 import { readPayload } from '../../proto/x402/payload.ts'
+import { pageOf } from './passes.ts'
 import { paywall } from './paywall.ts'
 import { proxyTo } from './proxy.ts'
 import { paymentOf, Shop } from './testing/shop.ts'
@@ -90,6 +91,17 @@ describe('a pass (PW6)', () => {
     for (const path of [...others, '/story', '/api']) expect(await statusOf(path, pass), path).toBe(402)
     expect(await statusOf('/articles/3/..%2f4', pass)).toBe(400)
     expect(await statusOf('/articles/3', { ...pass, secret: new Uint8Array(16) })).toBe(402)
+  })
+
+  it('does not cover a path below its page that some server reads as that of another', async () => {
+    const { pass } = await buy(`${site}/articles/5`)
+    const page = path => pageOf({ origin: site, path, url: site + path, body: new Uint8Array() }, 2).path
+    expect(['/articles/5/a', '/articles/5/a%2fb', '/articles/5/%2561'].map(page)).toEqual([
+      '/articles/5',
+      '/articles/5/a%2fb',
+      '/articles/5/%2561',
+    ])
+    expect(await statusOf('/articles/5/a%2fb', pass)).toBe(402)
   })
 
   it('is not got for a cheaper URL that is cut elsewhere into host and path', async () => {

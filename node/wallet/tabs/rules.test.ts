@@ -78,6 +78,53 @@ describe("a seller's books", () => {
     expect(begin(seller, 1, 3n * micro)).toBe('used')
   })
 
+  it('TS4: begin no call at another price or rate than its buyer expects', () => {
+    const seller = sellerWith(5)
+    const price = { kind: 'perEvent', amount: 2n }
+    const others = [{ ...price, amount: 3n }, { ...price, amount: 1n }, { ...price, kind: 'perMiB' }, undefined]
+    const begun = others.map((asked, at) =>
+      seller.begin({ voucher: { run: 'run', call: at + 1, max: 9n }, price }, asked),
+    )
+    expect(begun).toEqual(Array(4).fill('wrong_price'))
+  })
+
+  it('TS1: take the last word of the chain, and none beyond it', () => {
+    const seller = sellerWith(3_000)
+    const longer = new PaywordChain(nonce, new Uint8Array(32).fill(1), 3_001)
+    const short = new SellerBooks({ ...terms, anchors: longer.anchors() }, 'run', empty)
+    expect([seller.index, short.takeWord({ index: 3_001, word: longer.value(3_001) })]).toEqual([3_000, false])
+  })
+
+  it('TS3: count the number of a resume as used, with all below it, and begin nothing once closed', () => {
+    const seller = sellerWith(5)
+    seller.used.addUpTo(7)
+    expect([6, 7].map(call => begin(seller, call))).toEqual(['used', 'used'])
+    begin(seller, 65_536 + 9)
+    begin(seller, 65_536 + 10)
+    seller.used.addUpTo(8)
+    expect(begin(seller, 10)).toBe('used')
+    seller.isClosed = true
+    expect(begin(seller, 70_000)).toBe('closed')
+  })
+
+  it('TS2, TS4: lower neither a maximum nor a charge for a message that comes late', () => {
+    const seller = sellerWith(5)
+    const call = begin(seller, 1, 9n)
+    seller.chargeUpTo(call, 6n)
+    seller.chargeUpTo(call, 2n)
+    expect([seller.raise(call, 4n), call, seller.spent, seller.reserved]).toEqual([
+      true,
+      { number: 1, max: 9n, charged: 6n },
+      6n,
+      3n,
+    ])
+  })
+
+  it('TS5: say whether an acknowledgement has to be stored', () => {
+    const seller = sellerWith(5)
+    expect([3n, 3n].map(acknowledged => seller.acknowledge({ acknowledged }))).toEqual([true, false])
+  })
+
   it('TS5: book no acknowledgement beyond the credit', () => {
     const seller = sellerWith(1)
     const call = begin(seller, 1, micro)
@@ -101,6 +148,11 @@ describe("a buyer's books", () => {
     buyer.end(7n, 999n, true)
     buyer.adopt({ spent: 999n, reserved: 999n })
     expect([buyer.acknowledged, buyer.bound]).toEqual([7n, 7n])
+  })
+
+  it('TB5: see an overclaim up to their highest word, and an old copy beyond it', () => {
+    const buyer = new BuyerBooks(terms, { index: 5, acknowledged: 3n * micro, bound: 3n * micro })
+    expect([2, 3, 5, 6].map(index => buyer.isOverclaimed(index))).toEqual([false, true, true, false])
   })
 
   it('keep the chain short, and the unit within maxPrice', () => {
