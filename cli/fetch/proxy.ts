@@ -77,7 +77,7 @@ class PayingProxy {
       const failure = inCommandWords(toMupibError(cause))
       if (isOurs || !hangUp.signal.aborted) this.#log(`${name}: ${failure.message} [${failure.code}]`)
       // Many programs hang up once they have what they need, which is no failure.
-      else if (!fetched) this.#log(`${name}: the program has hung up before the response`)
+      else if (!fetched) this.#log(`${name}: the program has hung up before the response; the call may be charged`)
       sendAnswer(response, errorAnswer(statusOf(failure), failure))
       hangUp.abort()
     }
@@ -153,7 +153,7 @@ async function closeTabs(output: Output, wallet: WalletCore, { origin }: URL): P
   const tabs = await wallet.tabs()
   for (const { channel, state } of (await tabs.list()).filter(tab => tab.origin === origin)) {
     if (state === 'settled') continue
-    output.progress(`closing the tab ${short(channel)}; Ctrl-C leaves it open`)
+    output.progress(`closing the tab ${short(channel)}; another Ctrl-C leaves it open`)
     for (const { vendor, paid = 0n } of await tabs.closeAll(channel))
       output.progress(`${vendor} gets ${formatAmount(paid, currencyOf(wallet.home))}`)
   }

@@ -120,7 +120,7 @@ class Forwarded {
       return void this.#body?.resume()
     }
     this.#abandon()
-    this.#cost?.stop('buyer')
+    this.#cost?.stop()
     charges?.complete()
   }
 
@@ -133,7 +133,7 @@ class Forwarded {
     if (this.#isAbandoned) return
     this.#abandon()
     this.#upstream.warn(`${this.#upstream.url.origin} has failed: ${error.message}`)
-    if (this.#answer) this.#cost?.stop('upstream')
+    if (this.#answer) this.#cost?.stop()
     const failure = new MupibError('unreachable', `the server behind the paywall ${how}`)
     sendAnswer(this.#response, errorAnswer(502, failure))
     this.#charges?.complete()
@@ -159,15 +159,20 @@ export function proxyTo(url: URL, wall: Paywall, warn: Warn, settings: ProxySett
     trustsProxy: settings.trustProxy === true,
   }
   return (request, response) => {
-    try {
+    const refusing = (step: () => unknown): void => {
+      try {
+        step()
+      } catch (error) {
+        const failure =
+          error instanceof MupibError ? error : new MupibError('bad_input', 'the request cannot be passed on')
+        sendAnswer(response, errorAnswer(400, failure))
+      }
+    }
+    refusing(() => {
       // The upstream gets the very path that has been priced.
       const { path, query } = splitTarget(request.url ?? '/')
       request.url = resolveDots(path) + query
-      wall(request, response, () => void new Forwarded(upstream, request, response))
-    } catch (error) {
-      const failure =
-        error instanceof MupibError ? error : new MupibError('bad_input', 'the request cannot be passed on')
-      sendAnswer(response, errorAnswer(400, failure))
-    }
+      wall(request, response, () => refusing(() => new Forwarded(upstream, request, response)))
+    })
   }
 }

@@ -125,12 +125,13 @@ const blocks = {
 }
 
 it.skipIf(!hasNginx).for(Object.keys(blocks))('a stream runs through nginx with %s', { timeout }, async name => {
-  const isRead = withResolvers()
+  let isRead
   const event = 'data: 0123456789\n\n'
   const { bar, costs } = await proxied(
     async (_, response) => {
       response.writeHead(200, sse).write(event)
       await isRead.promise
+      response.addTrailers({ 'mupib-charge': '10' })
       response.end(event.repeat(999))
     },
     { trustProxy: true },
@@ -138,12 +139,18 @@ it.skipIf(!hasNginx).for(Object.keys(blocks))('a stream runs through nginx with 
   const nginx = await startNginx(blocks[name].replace('http://127.0.0.1:8402', bar.url))
   onTestFinished(nginx.close)
   bar.url = nginx.url
-  let bytes = 0
-  for await (const chunk of (await bar.fetch()('/feed')).body) {
-    bytes += chunk.length
-    isRead.resolve()
+  for (const [path, micros] of [
+    ['/feed', 1_000 * 10_000],
+    ['/chat', 5_000_000],
+  ]) {
+    isRead = withResolvers()
+    let bytes = 0
+    for await (const chunk of (await bar.fetch()(path)).body) {
+      bytes += chunk.length
+      isRead.resolve()
+    }
+    expect(bytes).toBe(1_000 * event.length)
+    await costs(micros)
   }
-  expect(bytes).toBe(1_000 * event.length)
-  await costs(1_000 * 10_000)
-  expect(await bar.wallet.closeTabs()).toMatchObject([{ paid: 10 }])
+  expect(await bar.wallet.closeTabs()).toMatchObject([{ paid: 15 }])
 })

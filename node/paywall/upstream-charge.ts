@@ -12,7 +12,7 @@ export interface CostReader {
   /** Returns the body for the buyer, and may change its headers. Has charged when that body ends. Throws for a faulty head. */
   read(answer: IncomingMessage, headers: Record<string, unknown>): Readable
   /** Charges for an answer that the proxy will not read to its end. */
-  stop(by: 'buyer' | 'upstream'): void
+  stop(): void
 }
 
 const announcesTrailer = ({ headers }: IncomingMessage): boolean =>

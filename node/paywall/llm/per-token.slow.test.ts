@@ -70,14 +70,37 @@ it('asks for the usage of a streamed chat whatever the buyer says, and withholds
     [chat.path, '{"stream":true,"stream_options":null}', `{"stream":true,${asked}}`],
     [chat.path, `{"stream":true, ${asked}}`],
     [chat.path, '{"stream":false}'],
-    [chat.path, 'no JSON'],
-    [chat.path, 'null'],
+    [chat.path, '{"stream":true,"stream_options":"abc"}', `{"stream":true,${asked}}`],
     ['/v1/responses', '{"stream":true}'],
   ]) {
     expect(await (await post(path, body)).text()).toBe(sent ? without : eventsOf(chat.events))
     expect(llm.bodies.at(-1)).toBe(sent ?? body)
     await costs(chat.tokens)
   }
+})
+
+it('refuses a chat that a server might stream without a usage', async () => {
+  const { llm, post, costs } = await sell()
+  for (const body of [
+    'no JSON',
+    'null',
+    '\ufeff{"stream":true}',
+    '{"stream":1}',
+    '{"stream":"true"}',
+    '{"Stream":true}',
+  ])
+    expect((await (await post(chat.path, body)).json()).error.code, body).toBe('bad_input')
+  expect(llm.bodies).toEqual([])
+  await costs({})
+})
+
+it('charges nothing for a stream that the seller ends before any output', async () => {
+  const { bar, llm, post } = await sell()
+  llm.answer = response => response.writeHead(200, sse).flushHeaders()
+  await post(chat.path)
+  const tab = await bar.sellerTab()
+  await bar.served.tabs.end(tab.channel)
+  expect([tab.books.spent, tab.books.reserved]).toEqual([0n, 0n])
 })
 
 it('stops the upstream when the buyer stops, and charges an estimate', async () => {
@@ -118,6 +141,8 @@ it('charges only the output that has passed if the upstream fails, and nothing w
   await costs({ input: 10, output: 12 })
   for (const [status, answer] of [
     [200, response => response.writeHead(200, sse).end(eventsOf([{ error: { message: 'overloaded' } }]))],
+    [200, response => response.writeHead(200, json).end('{"error":{"message":"overloaded"}}')],
+    [200, response => response.writeHead(200, json).end('{"input_tokens":7}')],
     [400, response => response.writeHead(400, json).end(JSON.stringify(chat.whole))],
     [307, response => response.writeHead(307, { location: '/v1/' }).end()],
     [502, response => response.destroy()],

@@ -2,6 +2,7 @@
 import type { IncomingMessage } from 'node:http'
 import { pipeline, type Readable, Transform } from 'node:stream'
 import { createBrotliDecompress, createUnzip } from 'node:zlib'
+import { MupibError } from '../../../proto/errors.ts'
 import { isEventStream } from '../../../proto/tabs/meter.ts'
 import { readingsOf, splitTarget } from '../paths.ts'
 import type { Charges } from '../tabs/charges.ts'
@@ -15,20 +16,32 @@ export interface TokenPrices {
   readonly output: string
 }
 
-/** Returns a request for a stream of completions that asks for its usage. Undefined for any other, and if it asks already. */
-function askingForUsage(url: string, body: Buffer): Buffer | undefined {
-  if (!readingsOf(splitTarget(url).path).some(path => path.endsWith('/completions'))) return undefined
-  let request: { stream?: unknown; stream_options?: { include_usage?: unknown } }
+const isObject = (value: unknown): value is Record<string, unknown> =>
+  typeof value === 'object' && value !== null && !Array.isArray(value)
+
+/**
+ * Parses a request for completions. Throws `bad_input` if a server might stream where this file sees no stream, as some do
+ * for `"stream": 1` or `"Stream": true`. Such a stream would have no usage.
+ */
+function readCompletion(body: Buffer): Record<string, unknown> {
+  let request: unknown
   try {
     request = JSON.parse(body.toString())
-  } catch {
-    return undefined
-  }
-  if (request?.stream !== true || request.stream_options?.include_usage === true) return undefined
-  if (request.stream_options !== undefined)
-    return Buffer.from(
-      JSON.stringify({ ...request, stream_options: { ...request.stream_options, include_usage: true } }),
-    )
+  } catch {}
+  const isOtherCase = (key: string): boolean => /^stream(_options)?$/iu.test(key) && !/^stream(_options)?$/.test(key)
+  if (isObject(request) && typeof (request.stream ?? false) === 'boolean' && !Object.keys(request).some(isOtherCase))
+    return request
+  throw new MupibError('bad_input', 'the body has to be a JSON object, in which "stream" is true, false or missing')
+}
+
+/** Returns a request's body such that the answer has a usage. Only streamed completions need a change. Throws `bad_input`. */
+function askingForUsage(url: string, body: Buffer): Buffer {
+  if (!readingsOf(splitTarget(url).path).some(path => path.endsWith('/completions'))) return body
+  const request = readCompletion(body)
+  const options = isObject(request.stream_options) ? request.stream_options : {}
+  if (!request.stream || options.include_usage === true) return body
+  if ('stream_options' in request)
+    return Buffer.from(JSON.stringify({ ...request, stream_options: { ...options, include_usage: true } }))
   // The other bytes stay, because JSON.parse would round a large seed, and reorder keys that are numbers.
   return Buffer.concat([
     body.subarray(0, body.lastIndexOf('}')),
@@ -56,10 +69,10 @@ export class TokenCharge implements CostReader {
   readonly #withholdsUsage: boolean
   #isDone = false
 
-  /** The paywall has read the request's whole body, and has put it back. */
+  /** The paywall has read the request's whole body, and has put it back. Throws `bad_input`. */
   constructor(charges: Charges, prices: TokenPrices, request: IncomingMessage, log: (message: string) => void) {
     const own: Buffer = request.read() ?? Buffer.alloc(0)
-    this.body = askingForUsage(request.url!, own) ?? own
+    this.body = askingForUsage(request.url!, own)
     this.#withholdsUsage = this.body !== own
     this.#charges = charges
     this.#prices = prices
@@ -80,7 +93,7 @@ export class TokenCharge implements CostReader {
       },
       flush: done => {
         const rest = isEvents ? events.end() : void this.#usage.add(whole)
-        this.#charge(true, !isEvents)
+        this.#charge(true)
         done(null, rest)
       },
     })
@@ -89,16 +102,16 @@ export class TokenCharge implements CostReader {
     return counted
   }
 
-  stop(by: 'buyer' | 'upstream'): void {
-    this.#charge(false, by === 'buyer')
+  stop(): void {
+    this.#charge(false)
   }
 
-  /** @param owesInput whether an estimate is due even without output. A stream that fails before any output is free. */
-  #charge(isWhole: boolean, owesInput: boolean): void {
+  #charge(isWhole: boolean): void {
     if (this.#isDone || this.#charges.isFinal) return
     this.#isDone = true
     const { input, output, isEstimate } = this.#usage.tokens(this.body, isWhole)
-    if (isEstimate && !owesInput && !this.#usage.hasOutput) {
+    // Without any output, the server has failed or has not run its model, unless the buyer has stopped it.
+    if (isEstimate && !this.#usage.hasOutput && (isWhole || this.#charges.endedBy !== 'buyer')) {
       this.#charges.add(0)
       return void this.#log('the answer has neither a usage nor any output, so the call is free')
     }

@@ -121,9 +121,14 @@ it('counts output that follows a usage, also reasoning and the arguments of tool
 })
 
 it('estimates a picture in a request at 1,000 tokens, and a long text or a list of tokens by its length', () => {
-  const estimate = value => estimateRequest(Buffer.from(JSON.stringify({ input: value, max_tokens: 5 })))
-  const picture = Buffer.alloc(300_000, 'ab\xff').toString('base64')
-  expect([picture, `data:image/png;base64,${picture}`, 'a word, '.repeat(5_000), [1, 2, 3]].map(estimate)).toEqual([
-    1_000, 1_000, 10_000, 3,
-  ])
+  const estimate = value => estimateRequest(Buffer.from(JSON.stringify({ ...value, max_tokens: 5 })))
+  const data = Buffer.alloc(300_000, 'ab\xff').toString('base64')
+  const requests = [
+    { data },
+    { url: `data:image/png;base64,${data}` },
+    { data: 'a word, '.repeat(5_000) },
+    { content: data },
+    { input: [1, 2, 3] },
+  ]
+  expect(requests.map(estimate)).toEqual([1_000, 1_000, 10_000, 100_000, 3])
 })

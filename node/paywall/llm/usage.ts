@@ -18,8 +18,13 @@ const usagePath = /^(|response\.|message\.)usage\.(\w+)$/
 /** The keys under which the APIs have what a model writes. */
 const outputKeys = /^(delta|content|text|arguments|partial_json|thinking|reasoning(_content)?|refusal)$/
 
-const isFile = ({ start, bytes }: Scalar): boolean =>
-  bytes > tokensPerFile * bytesPerToken && /^(data:[^ ,]*,)?[\w+/\\=-]*$/.test(start)
+/** The keys under which requests have a picture, a sound or a file. */
+const fileKeys = /^(url|image_url|data|file_data)$/
+
+const isFile = ({ path, start, bytes }: Scalar): boolean =>
+  bytes > tokensPerFile * bytesPerToken &&
+  fileKeys.test(path.at(-1) ?? '') &&
+  /^(data:[^ ,]*,)?[\w+/\\=-]*$/.test(start)
 
 /** Estimates the tokens of a request from its strings, and from numbers in arrays, which are tokens themselves. */
 export function estimateRequest(body: Uint8Array): number {

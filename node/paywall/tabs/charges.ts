@@ -2,6 +2,7 @@
 import { MupibError } from '../../../proto/errors.ts'
 import type { Currency } from '../../../proto/money.ts'
 import { parseCharge } from '../../../proto/tabs/price.ts'
+import type { Side } from '../../till/tabs/tab.ts'
 import type { CallInfo, Price } from '../types.ts'
 
 /** What `charge` does for a call whose price is not `upTo`. */
@@ -21,6 +22,8 @@ export class Charges {
   sum: bigint | undefined
   /** True until the first charge. The proxy also sets it while it waits for a trailer that the upstream has announced. */
   isDue = true
+  /** Who has ended the call early, if anybody has. */
+  endedBy: Side | undefined
   /** The handler will charge no more, so a call that has ended early need not wait for it. */
   isComplete = false
   /** The call's cost is decided, and further charges change nothing. */

@@ -24,7 +24,11 @@ export function watchConnection(response: ServerResponse, onEnd: (by: Side) => v
     if (!socket.destroyed && !socket.readableEnded) onEnd('seller')
     return destroy(error)
   }
+  // A server with a timeout closes the socket of a buyer who has stopped reading.
+  const onTimeout = (): unknown => socket.writableLength > 0 && closedForBuyer.add(socket)
+  socket.prependListener('timeout', onTimeout)
   response.once('close', () => {
+    socket.off('timeout', onTimeout)
     // Express closes the socket if a handler throws midway, and so does a server that stops. Node also closes it without
     // an error for some bytes that a buyer can send.
     const isSilent = !socket.readableEnded && !socket.errored && socket.bytesRead === bytesRead

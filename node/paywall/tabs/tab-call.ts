@@ -133,8 +133,8 @@ export class TabCall implements CallListener {
     const caching = privateHeader(response.getHeader('cache-control'))['cache-control']!
     held.release({
       ...this.#header(isStream ? {} : { charged: call.charged }, status >= 400),
-      // A proxy that compresses or collects a stream would keep the buyer from reading, and so from paying on.
-      ...(isCounted && { 'x-accel-buffering': 'no' }),
+      // A proxy that compresses or collects a stream would keep the buyer from reading, and so from paying on or stopping.
+      ...(isStream && { 'x-accel-buffering': 'no' }),
       'cache-control': isCounted ? `${caching}, no-transform` : caching,
       ...this.#exchange.corsHeaders(),
     })
@@ -194,6 +194,7 @@ export class TabCall implements CallListener {
       return
     }
     this.#phase = 'interrupted'
+    this.#charges.endedBy = by
     this.#hasBuyerLeftWithBody = by === 'buyer' && this.#gate!.hasSent
     clearTimeout(this.#timer)
     this.#timer = setTimeout(() => this.#endInterrupted(), 1_000 * this.#demand.timeoutSeconds)

@@ -1,4 +1,6 @@
 // The stages of a wallet's tab. A stream cannot move to another tab, so the wallet replaces one long before it ends.
+import type { MupibError } from '../../../proto/errors.ts'
+import { micro } from '../../../proto/tabs/price.ts'
 import type { BuyerTab } from './tab.ts'
 
 /** The tab in use, and the one before or after it. A seller gets no third until it has settled one, or one is draining. */
@@ -31,3 +33,11 @@ export const isOver = (tab: BuyerTab): boolean =>
 
 /** The buyer has left the tab, and keeps it open only for its remaining calls. */
 export const isDraining = (tab: BuyerTab): boolean => tab.endedBy === 'buyer' && tab.calls.size > 0
+
+/** Returns whether closing an idle tab would remove the reason why the next one has not opened. */
+export function isInTheWay({ calls, books }: BuyerTab, { code, fields }: MupibError): boolean {
+  if (calls.size > 0) return false
+  if (code !== 'insufficient_funds') return code === 'over_budget' && !('spent' in fields)
+  // The account gets the deposit back, less what was spent.
+  return /^\d+$/.test(`${fields.balance}`) && BigInt(`${fields.balance}`) * micro >= books.credit
+}

@@ -1,6 +1,7 @@
 // How a wallet makes room for a call: in time, in its tabs, and in its budget.
 import { setTimeout as pause } from 'node:timers/promises'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest'
+import { MupibError } from '../../../proto/errors.ts'
 import { until } from '../../testing/waiting.ts'
 import { Bar, startWorld } from './testing/bar.ts'
 
@@ -40,6 +41,31 @@ it('opens more tabs, within tab.total, while used-up ones still carry quiet feed
   expect(await tabsOf(bar)).toMatchObject(Array(3).fill({ spent: 8_000_000n }))
 })
 
+it('opens no third tab for calls that fill two which are still in use', async () => {
+  const bar = await Bar.start(world, { '/*': { upTo: 10 } })
+  const open = []
+  bar.handler = ({ payment }, response) => open.push(() => response.end(payment.charge(0)))
+  const pay = bar.fetch({ tab: { deposit: 10 } })
+  const calls = Promise.all([pay('/a'), pay('/b'), pay('/c')])
+  await until(() => open.length === 2)
+  await pause(1_000)
+  open[0]()
+  await until(() => open.length === 3)
+  for (const end of open.slice(1)) end()
+  await calls
+  expect(await tabsOf(bar)).toHaveLength(2)
+})
+
+it('opens no third tab with a seller that leaves two used-up ones unsettled', async () => {
+  const bar = await Bar.start(world, { '/*': 8 }, { tabs: true })
+  const pay = bar.fetch({ tab: { deposit: 10 } })
+  for (let round = 0; round < 2; round++) {
+    await pay('/a')
+    vi.spyOn(await bar.sellerTab(), 'close').mockRejectedValue(new MupibError('refused', 'not now'))
+  }
+  await expect(pay('/a')).rejects.toMatchObject({ code: 'too_many' })
+})
+
 describe('a budget', () => {
   async function chatBar() {
     const bar = await Bar.start(world, { '/chat': { upTo: 10 }, '/article': 2, '/feed': { perEvent: 1 } })
@@ -73,6 +99,12 @@ describe('a budget', () => {
     bar.url = await bar.listen((request, response) => bar.wall(request, response, () => bar.handler(request, response)))
     expect(await (await pay(path)).text()).toBe(text)
     expect(await tabsOf(bar)).toMatchObject([{ state: 'settled' }, { state: 'open' }])
+  })
+
+  it('of one caller does not keep another from paying', async () => {
+    const bar = await Bar.start(world, { '/*': 2 }, { tabs: true })
+    await expect(bar.fetch({ budget: { amount: 1, per: 'day' } })('/a')).rejects.toMatchObject({ code: 'over_budget' })
+    expect((await bar.fetch({ topUp: 10 })('/a')).status).toBe(200)
   })
 
   it('fails at once, and closes nothing, if no close could cover the call', async () => {
@@ -118,6 +150,13 @@ describe('a call in minute 57 of a tab', () => {
 
   it('closes the old tab first if there is money for only one', async () => {
     expect((await tabsUsed({ deposit: 500, total: 500 }))[1]).toEqual([0, 1])
+  })
+
+  it.for([
+    [6_000, [0, 1]],
+    [10_000, [0, 0]],
+  ])('closes a tab of %i first only if the account of 10,000 then covers another', async ([deposit, used]) => {
+    expect((await tabsUsed({ deposit }))[1]).toEqual(used)
   })
 
   it('stays on the old tab if that is in use, and no other can open', async () => {

@@ -318,6 +318,18 @@ describe('a stream with a price upTo', () => {
     await eventually(() => expect(books).toMatchObject({ spent: 5_000_000n }), 10_000)
   })
 
+  it('costs the maximum if the server times out because the buyer has stopped reading (TC5)', async () => {
+    const bar = await Bar.start(world, { '/*': { upTo: 5, timeoutSeconds: 1 } })
+    bar.handler = ({ socket }, response) => {
+      socket.setTimeout(300)
+      response.writeHead(200, sse).write(Buffer.alloc(32 * MiB))
+    }
+    const { body } = await bar.fetch()('/chat')
+    const { books } = await bar.sellerTab()
+    await eventually(() => expect(books).toMatchObject({ spent: 5_000_000n }), 10_000)
+    await body.cancel()
+  })
+
   it('costs the maximum if the buyer closes its tab to get around the charge', async () => {
     const { bar, reader } = await chat(() => {})
     expect(await bar.wallet.closeTabs()).toMatchObject([{ paid: 5 }])

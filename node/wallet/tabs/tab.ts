@@ -77,6 +77,8 @@ export class BuyerTab {
   /** False while the bank has not been asked to open the tab, or has refused. */
   mayHoldMoney = true
   isClosing = false
+  /** When a call has last ended, by the monotonic clock. */
+  lastEndAt = 0
   /** Newest first. */
   counted: readonly Counted[]
   readonly #context: TabContext
@@ -228,7 +230,9 @@ export class BuyerTab {
     if (!this.calls.delete(call)) return
     this.books.end(call.max, charged, isFinal)
     // A call that got no credit frees none. Two such calls would otherwise wake each other without end.
-    if (call.max > 0n) this.#context.onCallEnded()
+    if (call.max === 0n) return
+    this.lastEndAt = performance.now()
+    this.#context.onCallEnded()
   }
 
   /** Stores the books. While calls go on without writes, the stored bound has to be the whole credit (TB4). */

@@ -24,7 +24,7 @@ import { draftChannel } from '../channels/draft.ts'
 import type { WalletContext } from '../context.ts'
 import type { Budget } from '../spending.ts'
 import { checkBankServes } from '../state.ts'
-import { isAging, isDraining, isLow, isOver, tabsOfSellerMax, times } from './lifetime.ts'
+import { isAging, isDraining, isInTheWay, isLow, isOver, tabsOfSellerMax, times } from './lifetime.ts'
 import type { TabLimits } from './limits.ts'
 import { greatest, least, sizeOfTab } from './rules.ts'
 import { SellerRecords } from './seller-records.ts'
@@ -63,8 +63,6 @@ export class WalletTabs {
   /** Deposits of the tabs that are being drafted, in minor units. */
   #drafting = 0n
   #callEnded: ReturnType<typeof withResolvers<void>> | undefined
-  /** When a call has last ended, by the monotonic clock. */
-  #lastEndAt = 0
   #timer: ReturnType<typeof setInterval> | undefined
 
   private constructor(wallet: WalletContext, store: ChannelStore) {
@@ -134,14 +132,14 @@ export class WalletTabs {
         const call = this.beginAtOnce(quote, limits) ?? (await this.#sellers.run(sellerKey(quote), attempt, signal))
         if (call) return call
       } catch (error) {
-        if (!isOverBudget(error)) throw error
+        if (!isOverBudget(error) || !limits.budget) throw error
         shortage = error
-        const credit = await this.freeBudget(limits.budget!, unitsFor(leastMaxOf(quote.price), 1n))
+        const credit = await this.freeBudget(limits.budget, unitsFor(leastMaxOf(quote.price), 1n))
         if (credit === 'spent') throw error
         if (credit === 'freed') continue
       }
       const waitMs = Math.min(Math.max(times.room, 1_000 * quote.timeoutSeconds), times.roomMax)
-      if (performance.now() > Math.max(begunAt, this.#lastEndAt) + waitMs)
+      if (performance.now() > Math.max(begunAt, ...this.#tabsAt(quote).map(tab => tab.lastEndAt)) + waitMs)
         throw (
           shortage ??
           new MupibError('timeout', `open calls hold all of the tab with ${quote.vendor}, and none of them ends`, {
@@ -185,11 +183,10 @@ export class WalletTabs {
     const hasFresh = own.some(tab => !tab.endedBy && tab.isReady && !isLow(tab))
     // If no fresh tab opens, an aging one gives its deposit back for that, or else serves on.
     const failure = own.some(isAging) ? this.#failureOf(sellerKey(quote)) : undefined
-    const lacksMoney = failure?.code === 'insufficient_funds' || failure?.code === 'over_budget'
     for (const tab of own) {
       const isTooCoarse = tab.terms.unit > greatest(unit, limits.maxPrice / micro)
       const isOtherDraft = tab.isIdleDraft && tab.books.deposit !== deposit
-      const isReplaced = (hasFresh && isLow(tab)) || (lacksMoney && isAging(tab) && tab.calls.size === 0)
+      const isReplaced = (hasFresh && isLow(tab)) || (failure && isAging(tab) && isInTheWay(tab, failure))
       if (isTooCoarse || isOtherDraft || isOver(tab) || tab.books.rest < wanted || isReplaced) tab.leave('buyer')
     }
     // The seller has ended a tab, and gets no more credit until the wallet has seen what it claims.
@@ -337,7 +334,6 @@ export class WalletTabs {
   }
 
   #wake(): void {
-    this.#lastEndAt = performance.now()
     this.#callEnded?.resolve()
     this.#callEnded = undefined
   }
