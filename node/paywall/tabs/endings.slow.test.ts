@@ -38,7 +38,7 @@ const costOf = (word, { fixed, charged, passed }) =>
 /** `begins`: whether the response has begun, with one event, when `end` happens to the calls of all columns. */
 const endings = {
   'with its whole response': { begins: true, end: ({ calls }) => calls.map(({ response }) => response.end()) },
-  'with a status from 400 on': { end: ({ calls }) => calls.map(({ response }) => response.writeHead(404).end()) },
+  'with a status from 400 on': { end: ({ calls }) => calls.map(({ response }) => response.writeHead(400).end()) },
   'by the timeout, before the response': { timeoutSeconds: 2, end: () => {} },
   'by a failure of handler or upstream, before the response': { end: ({ calls }) => calls.map(({ fail }) => fail()) },
   'by the same, midway': { begins: true, timeoutSeconds: 2, end: ({ calls }) => calls.map(({ fail }) => fail()) },
@@ -51,7 +51,8 @@ const endings = {
     async end({ calls, stop }) {
       stop.abort()
       await Promise.all(calls.map(({ socket }) => socket.destroyed || once(socket, 'close')))
-      for (const { response, head } of calls) response.writeHead(200, { ...head, 'content-type': 'text/plain' }).end()
+      for (const { response, head } of calls)
+        response.writeHead(200, { ...head, 'content-type': 'text/plain' }).end(event)
     },
   },
   "by the buyer's stop, midway": { begins: true, timeoutSeconds: 2, end: ({ stop }) => stop.abort() },

@@ -137,6 +137,17 @@ describe('a price perEvent', () => {
     expect(bar.warnings).toEqual([expect.stringMatching(/^POST \/\* has answered with JSON/)])
   })
 
+  it('fails if the seller breaks it off, although a proxy passes it on as a whole one', async () => {
+    const bar = await Bar.start(world, { '/*': { perEvent: 1 } })
+    bar.handler = (_, response) => {
+      // Like HTTP/1.0, the body ends with the connection.
+      response.removeHeader('transfer-encoding')
+      response.writeHead(200, { ...sse, connection: 'close' }).write(event, () => response.destroy())
+    }
+    const reader = (await bar.fetch()('/feed')).body.getReader()
+    expect(await readEvents(reader)).toMatchObject({ count: 1, error: { code: 'unreachable' } })
+  })
+
   it('ends well if it costs exactly maxPrice', async () => {
     const bar = await feedBar()
     expect(await (await bar.fetch({ maxPrice: 3 })('/300')).text()).toBe(event.repeat(300))
@@ -276,6 +287,58 @@ describe('a stream with a price upTo', () => {
     await reader.read()
     await reader.cancel()
     await eventually(async () => expect(await buyerSpent(bar)).toBe(60n), 10_000)
+  })
+
+  it('tells a handler of a stop before its response, and is over once that has charged and ended (TC4)', async () => {
+    const bar = await Bar.start(world, { '/*': { upTo: 5, timeoutSeconds: 600 } })
+    const stop = new AbortController()
+    bar.handler = ({ payment }, response) => {
+      payment.signal.addEventListener('abort', () => response.end(payment.charge('70micro')))
+      stop.abort()
+    }
+    await expect(bar.fetch()('/chat', { signal: stop.signal })).rejects.toThrow('aborted')
+    await eventually(async () => expect(await buyerSpent(bar)).toBe(70n), 10_000)
+  })
+
+  it('warns the seller only of a call for which nothing was charged', async () => {
+    const bar = await Bar.start(world, { '/*': { upTo: 5 } })
+    bar.handler = ({ url, payment }, response) => response.end(url === '/charged' ? payment.charge(0) : undefined)
+    await bar.fetch()('/charged')
+    expect(bar.warnings).toEqual([])
+    await bar.fetch()('/forgotten')
+    expect(bar.warnings).toEqual([expect.stringContaining('nothing was charged')])
+  })
+
+  it('tells x402 clients that a call which has timed out was not charged (TC1)', async () => {
+    const bar = await Bar.start(world, { '/*': { upTo: 5, timeoutSeconds: 1 } })
+    bar.handler = () => {}
+    const { status, headers } = await bar.fetch()('/chat')
+    expect([status, JSON.parse(atob(headers.get('payment-response')))]).toMatchObject([504, { success: false }])
+  })
+
+  it('runs no handler for a buyer who has left while its voucher was checked', async () => {
+    const bar = await Bar.start(world, { '/*': { upTo: 5, timeoutSeconds: 600 } })
+    const pay = bar.fetch()
+    await pay('/first')
+    bar.front = ({ headers, socket }, _, pass) => [pass(), headers['payment-signature'] && socket.destroy()]
+    await expect(pay('/second')).rejects.toMatchObject({ code: 'unreachable' })
+    await bar.wallet.closeTabs()
+    expect(bar.runs).toBe(1)
+  })
+
+  it('charges no maximum if the till stops before the handler has had its time (TC5)', async () => {
+    const bar = await Bar.start(world, { '/*': { upTo: 5, timeoutSeconds: 600 } })
+    const left = withResolvers()
+    bar.handler = ({ payment }, response) => {
+      payment.signal.addEventListener('abort', left.resolve)
+      response.writeHead(200, sse).write(event)
+    }
+    const reader = (await bar.fetch()('/chat')).body.getReader()
+    await reader.read()
+    await Promise.all([reader.cancel(), left.promise])
+    const { books } = await bar.sellerTab()
+    await bar.served.stop()
+    expect(books).toMatchObject({ spent: 0n, reserved: 0n })
   })
 
   it('is free if Express closes the connection of a handler that has thrown (TC4)', async () => {
