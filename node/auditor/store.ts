@@ -9,8 +9,9 @@ import type { SequenceHead } from '../../proto/records.ts'
 import { decodeRecord, type SignedRecord, type TokenBlock, type TrustTerms } from '../../proto/records.ts'
 import { decodeTransactionVerdict, type TransactionVerdict } from '../../proto/verdict.ts'
 import { decodeRecordAnswer, encodeRecordAnswer, type RecordAnswer } from '../../proto/wire/client-messages.ts'
-import { type Codec, codec, column, table } from '../common/party/table.ts'
+import { type Codec, codec, column, packed, table } from '../common/party/table.ts'
 import type { Database, WriteOp } from '../common/storage/database.ts'
+import { withNeededFormat } from '../common/storage/format.ts'
 import { PaymentStore } from './authorization/payment-store.ts'
 import type { OpenPayment } from './authorization/rules.ts'
 import { readTerms, writeTerms } from './trust/trust-store.ts'
@@ -151,9 +152,9 @@ const users = table(0x20, [userKey], userCodec)
 /** user, sequence → a payment that no block has decided. */
 const openPayments = table(0x21, [userKey, column.number], openPaymentCodec)
 /** user, block number → a token block and the sequences of its payments. */
-const blocks = table(0x23, [userKey, column.number], blockCodec)
+const blocks = table(0x23, [userKey, column.number], packed(blockCodec))
 /** user, block number → the ledger's answer to the block. */
-const blockAnswers = table(0x24, [userKey, column.number], blockAnswerCodec)
+const blockAnswers = table(0x24, [userKey, column.number], packed(blockAnswerCodec))
 /** bank certificate, publication, user, block number: the block has tokens of the publication. */
 const blocksByPublication = table(0x25, [column.hex(32), column.number, userKey, column.number], codec.flag)
 /** user, block number → the digest of a block of this auditor that the ledger holds and this store lacks. */
@@ -180,7 +181,7 @@ export class AuditorStore {
 
   /** Survives a power loss once it resolves. Concurrent writes share a sync. */
   write(operations: readonly WriteOp[]): Promise<void> {
-    return this.database.write(operations, { sync: true })
+    return this.database.write(withNeededFormat(this.database, operations), { sync: true })
   }
 
   close(): Promise<void> {

@@ -15,7 +15,8 @@ import {
   type StatementKind,
 } from '../../../proto/statements.ts'
 import { readGroup, type TokenGroup, writeGroup } from '../../../proto/token.ts'
-import { type Codec, codec, column, table } from '../../common/party/table.ts'
+import { certificateIn, referTo } from '../../common/party/certificate-rows.ts'
+import { type Codec, codec, column, packed, table } from '../../common/party/table.ts'
 import type { Database, WriteOp } from '../../common/storage/database.ts'
 
 /** A payment as a vendor sends it. */
@@ -128,8 +129,8 @@ const paymentCodec: Codec<StoredPayment> = {
 
 /** payment digest → the auditor's last signed authorization. */
 const authorizations = table(0x22, [column.hex(32)], authorizationCodec)
-/** payment digest → the payment as it was presented, with the vendor's presentation and both certificates. */
-const payments = table(0x26, [column.hex(32)], paymentCodec)
+/** payment digest → the payment as it was presented, with the vendor's presentation and references to both certificates. */
+const payments = table(0x26, [column.hex(32)], packed(paymentCodec))
 /** user, time of signing, payment digest → the user's signature. */
 const marks = table(0x43, [column.bytes(32), column.number, column.hex(32)], codec.bytes)
 
@@ -157,7 +158,10 @@ export class PaymentStore {
   }
 
   presented(payment: Digest): StoredPayment | undefined {
-    return payments.get(this.#database, [payment])
+    const row = payments.get(this.#database, [payment])
+    if (!row) return undefined
+    const certificate = certificateIn(this.#database, row.certificate)
+    return { ...row, certificate, vendorCertificate: certificateIn(this.#database, row.vendorCertificate) }
   }
 
   /** Yields a user's payments, the most recently signed first. */
@@ -178,7 +182,10 @@ export class PaymentStore {
   putPresented(digest: Digest, stored: StoredPayment, auditor: string): WriteOp[] {
     const { holder, time, signature } = stored.payment
     const mark = stored.payment.auditor === auditor ? [this.putMark(holder, { digest, time, signature })] : []
-    return [payments.put([digest], stored), ...mark]
+    const user = referTo(this.#database, stored.certificate)
+    const vendor = referTo(this.#database, stored.vendorCertificate)
+    const row = { ...stored, certificate: user.reference, vendorCertificate: vendor.reference }
+    return [...user.operations, ...vendor.operations, payments.put([digest], row), ...mark]
   }
 
   putMark(holder: Uint8Array, { digest, time, signature }: PaymentMark): WriteOp {

@@ -6,7 +6,7 @@ import { limits } from '../../../proto/limits.ts'
 import { statementFromJson } from '../../../proto/payment/authorization.ts'
 import type { SignedStatement, StatementJson, Transfer } from '../../../proto/statements.ts'
 import { statementToJson } from '../../../proto/statements.ts'
-import { type Codec, type Column, codec, column, table } from '../../common/party/table.ts'
+import { type Codec, type Column, codec, column, packed, table } from '../../common/party/table.ts'
 import type { VendorTotals } from './rules.ts'
 
 /** One of a user's blocks. */
@@ -192,7 +192,7 @@ const paymentKey = column.hex(32)
 const userKey = column.hex(32)
 
 /** payment digest → what the vendor is paid for it. */
-export const settlements = table(0x29, [paymentKey], settlementCodec)
+export const settlements = table(0x29, [paymentKey], packed(settlementCodec))
 /** vendor's public key → what the vendor is due, and what it was paid. */
 export const vendorTotals = table(0x2a, [column.hex(32)], totalsCodec)
 /** order number → the payment of a transfer that its bank has yet to confirm, and whether the bank had done so before. */
@@ -202,7 +202,7 @@ export const openRedemptions = table(0x2c, [column.number], openRedemptionCodec)
 /** user, block number, bank name → what the bank paid for the block's tokens. */
 export const redeemed = table(0x2d, [userKey, column.number, column.text], redeemedCodec)
 /** user, block number → the books and the risk of a decided block. */
-export const blockBooks = table(0x2e, [userKey, column.number], booksCodec)
+export const blockBooks = table(0x2e, [userKey, column.number], packed(booksCodec))
 /** bank name → when the bank last started, in milliseconds since 1970. */
 export const bankStarts = table(0x46, [column.text], codec.number)
 /** user, block number, bank name → the value of delivered tokens that the bank had signed but not published. */

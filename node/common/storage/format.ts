@@ -6,12 +6,14 @@
 // 5 brought tabs, and is only for a channel store that has one. Earlier programs would find no payments in a tab, so a
 //   till would claim nothing, and a wallet would close it at 0.
 // 6 brought, in the same way, a bank's rows for bank transfers and for the credit of expired tokens.
+// 8 brought packed rows, and certificates that are stored once. A wallet, a till or an auditor gets it with its first
+//   packed row.
 import type { Database, WriteOp } from './database.ts'
 import { metaKey } from './keys.ts'
 
 /** The format that a store gets with its first write. */
 export const usualFormat = 3
-export const newestFormat = 6
+export const newestFormat = 8
 
 // The rows that a store keeps about itself.
 export const formatKey = metaKey('format')
@@ -33,6 +35,15 @@ export const tabFormatOperation = formatOperation(5)
 
 /** Belongs in every batch that writes a bank's row of format 6. */
 export const bankFormatOperation = formatOperation(6)
+
+/** The format of a store that has packed rows. */
+export const packedFormat = 8
+
+/** Returns a batch that also raises the store's format, if one of its rows needs a later one than the store has. */
+export function withNeededFormat(database: Pick<Database, 'get'>, batch: readonly WriteOp[]): readonly WriteOp[] {
+  const needed = batch.reduce((most, op) => Math.max(most, (op.type === 'put' && op.format) || 0), 0)
+  return needed > 0 && needed > (database.get(formatKey)?.[0] ?? 0) ? [...batch, formatOperation(needed)] : batch
+}
 
 /** Returns a filter for the operations of one batch, which drops each `formatOperation` that would lower the format. */
 export function keepingFormat(database: Pick<Database, 'get'>): (op: WriteOp) => boolean {

@@ -5,7 +5,7 @@ import { describe, expect, it } from 'vitest'
 import { backUp, restoreWallet } from '../../../cli/wallet/operations.ts'
 import { encodeHeader, headerNames } from '../../../proto/x402/headers.ts'
 import type { Database } from '../../common/storage/database.ts'
-import { formatKey } from '../../common/storage/format.ts'
+import { formatKey, packedFormat } from '../../common/storage/format.ts'
 import { createMemoryDatabase } from '../../common/storage/memory-database.ts'
 import { dyingAt, kept } from '../../testing/parties/stores.ts'
 import { eventually, until } from '../../testing/waiting.ts'
@@ -210,13 +210,14 @@ describe('no charge on failure (U10)', () => {
     expect(market.charged).toEqual([])
   })
 
-  it('the first paid call gives the store a format that the last release refuses', async () => {
+  it('the first tokens give the store a format that the last release refuses', async () => {
     const market = await Market.start()
     const database = createMemoryDatabase()
     const { pay, wallet } = await open(market, kept(database))
+    expect(database.get(formatKey)?.[0]).not.toBe(packedFormat)
     await wallet.withdraw(2)
-    expect(database.get(formatKey)?.[0]).not.toBe(4)
+    expect(database.get(formatKey)?.[0]).toBe(packedFormat)
     await bodyOf(pay(market.url))
-    expect(database.get(formatKey)?.[0]).toBe(4)
+    expect(database.get(formatKey)?.[0]).toBe(packedFormat)
   })
 })
