@@ -65,7 +65,7 @@ export function toStoreError(
   if (/LEVEL_LOCKED/.test(text)) return storeLocked(location)
   if (/No space left|ENOSPC|quota exceeded|EDQUOT|File too large|EFBIG/i.test(text)) {
     return new MupibError('disk_full', `disk full: store ${location} could not be written`, {
-      hint: 'Free some space; everything that was acknowledged is stored. A service must be started again',
+      hint: 'Free some space; everything that was acknowledged is stored. A service must be started again. See "A disk fills up" in docs/operators.md',
       ...fields,
     })
   }

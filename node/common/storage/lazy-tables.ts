@@ -65,16 +65,34 @@ export class LazyTables {
   verify(first: Uint8Array, last: Uint8Array): void {
     if (this.#tables.length === 0) return
     const wanted = { first: toLatin1(first), last: toLatin1(last) }
-    for (const table of this.#tables.filter(each => overlap(each, wanted))) {
-      table.blocks ??= blocksOf(table)
-      const due = table.blocks.filter(block => overlap(block, wanted))
-      if (due.length === 0) continue
-      for (const block of due) verifyBlock(table.bytes, block)
-      table.blocks = table.blocks.filter(block => !overlap(block, wanted))
-      if (table.blocks.length > 0) continue
-      closeSync(table.descriptor)
-      this.#tables = this.#tables.filter(other => other !== table)
-    }
+    for (const table of this.#tables.filter(each => overlap(each, wanted)))
+      this.#verifyBlocks(table, block => overlap(block, wanted))
+  }
+
+  /** Called after each read of LevelDB, before its rows are used. Throws CorruptionError. */
+  afterRead(): void {}
+
+  /** Verifies about so many bytes. Returns false if there was nothing left to verify. Throws CorruptionError. */
+  protected verifyNext(bytes: number): boolean {
+    const [table] = this.#tables
+    if (table) this.#verifyBlocks(table, (_, at) => at * storeLimits.tableBlockBytes < bytes)
+    return table !== undefined
+  }
+
+  /** Verifies all of each table that is none of these files. Throws CorruptionError. */
+  protected verifyFilesBut(files: ReadonlySet<string>): void {
+    for (const table of this.#tables.filter(({ bytes }) => !files.has(bytes.file)))
+      this.#verifyBlocks(table, () => true)
+  }
+
+  #verifyBlocks(table: Table, isDue: (block: Span, at: number) => boolean): void {
+    table.blocks ??= blocksOf(table)
+    const due = table.blocks.filter(isDue)
+    for (const block of due) verifyBlock(table.bytes, block)
+    if (due.length > 0) table.blocks = table.blocks.filter((block, at) => !isDue(block, at))
+    if (table.blocks.length > 0) return
+    closeSync(table.descriptor)
+    this.#tables = this.#tables.filter(other => other !== table)
   }
 
   close(): void {

@@ -2,6 +2,7 @@
 // db/version_edit.cc, table/format.cc). LevelDB verifies only part of this when it opens a store, and nothing when it
 // reads.
 
+import { readFileSync, statSync } from 'node:fs'
 import { readdir, readFile, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { corruptFile } from './errors.ts'
@@ -99,6 +100,26 @@ async function readManifest(location: string): Promise<Manifest> {
     if (error.code === 'ENOENT') throw corruptFile(name, 0, 'the file is missing, or CURRENT names a wrong one')
     throw error
   })
+  return parseManifest(name, bytes)
+}
+
+/**
+ * For a store that this process has open: returns a function that names the files of its tables if they may have
+ * changed since the last call. LevelDB appends to one MANIFEST for as long as it is open.
+ */
+export function watchTables(location: string): () => Set<string> | undefined {
+  const name = readFileSync(join(location, 'CURRENT'), 'latin1').trim()
+  const file = join(location, name)
+  let known = 0
+  return () => {
+    if (statSync(file).size === known) return undefined
+    const bytes = readFileSync(file)
+    known = bytes.length
+    return new Set([...parseManifest(name, bytes).tables.keys()].map(number => fileName(number, 'ldb')))
+  }
+}
+
+function parseManifest(name: string, bytes: Uint8Array): Manifest {
   const tables = new Map<number, TableFacts>()
   let logNumber: number | undefined
   scanLog(name, bytes, record => {

@@ -14,6 +14,9 @@ export const storeLimits = {
    * make LevelDB abort the process.
    */
   tableBytesVerifiedAtOpen: 2048 * MiB,
+  /** A service verifies so much of that before it serves, and the rest in slices of the second size (background-check.ts). */
+  bytesVerifiedBeforeServing: 64 * MiB,
+  bytesVerifiedAtOnce: MiB,
   /** Bytes in LevelDB's two upper levels from which a store with a history is verified whole and compacted as it opens. */
   backlogBytes: 2 * MiB,
   /** LevelDB's log and memory table. A larger one means fewer rewrites of hot pages, and more to replay at a start. */

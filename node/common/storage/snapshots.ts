@@ -51,9 +51,11 @@ export class Snapshots {
 
   get(key: Uint8Array): Uint8Array | undefined {
     this.#unverified.verify(key, key)
-    return this.#beforeBatch
+    const stored = this.#beforeBatch
       ? this.#level.getSync<Uint8Array, Uint8Array>(key, this.#beforeBatch)
       : this.#level.getSync(key)
+    this.#unverified.afterRead()
+    return stored
   }
 
   /** Reads one page as it is now. Its iterator is closed before the caller gets the rows, so no caller can keep it open. */
@@ -70,6 +72,7 @@ export class Snapshots {
     const end = page.isLast ? undefined : page.rows.at(-1)?.[0]
     if (reverse) this.#unverified.verify(end ?? gte, lt)
     else this.#unverified.verify(gte, end ?? lt)
+    this.#unverified.afterRead()
     return page
   }
 

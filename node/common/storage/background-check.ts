@@ -1,0 +1,124 @@
+// Lets a service use its store while the older files are still being verified. Three things keep damage from hiding:
+//
+// - A read verifies the blocks that may hold its rows (lazy-tables.ts).
+// - A compaction gives damaged rows new checksums, and a key out of order can then hide other rows too. So once LevelDB
+//   has compacted a table, no read returns until all of that table is verified.
+// - The folder `unverified` has a hard link to each table until the check has passed. After a crash, or after damage
+//   was found, the next opening verifies these links first, even if LevelDB has deleted the tables since.
+import { existsSync, linkSync, readdirSync, readFileSync, rmSync } from 'node:fs'
+import { join } from 'node:path'
+import { makeFolder, syncPath } from '../runtime/folders.ts'
+import { LazyTables } from './lazy-tables.ts'
+import { type TableFile, watchTables } from './leveldb-files.ts'
+import { verifyTable } from './leveldb-table.ts'
+import { storeLimits } from './limits.ts'
+import type { ValueLog } from './value-log.ts'
+
+const linksName = 'unverified'
+
+/** Verifies the tables that an earlier check has not passed. Returns whether there was such a check. Throws CorruptionError. */
+export function resumeCheck(location: string): boolean {
+  const links = join(location, linksName)
+  if (!existsSync(links)) return false
+  for (const file of readdirSync(links)) {
+    verifyTable(join(linksName, file), readFileSync(join(links, file)))
+    rmSync(join(links, file))
+  }
+  return true
+}
+
+/** Notes that a store has nothing left to verify. Only the process that has it open, or creates it, may do so. */
+export const endCheck = (location: string): void => rmSync(join(location, linksName), { recursive: true, force: true })
+
+export class BackgroundCheck extends LazyTables {
+  readonly #location: string
+  readonly #onDamage: (error: unknown) => void
+  /** Returns LevelDB's tables if they have changed. Set from when LevelDB is open until the check has passed. */
+  #changedTables: ReturnType<typeof watchTables> | undefined
+  #timer: NodeJS.Timeout | undefined
+  #damage: unknown
+
+  constructor(location: string, onDamage: (error: unknown) => void) {
+    super()
+    this.#location = location
+    this.#onDamage = onDamage
+  }
+
+  /**
+   * Takes on these tables and the value log's older part. Call it before LevelDB opens the store. Returns false if the
+   * disk is full or has no hard links; the caller must then verify everything now.
+   */
+  takeOn(tables: readonly TableFile[]): boolean {
+    const links = join(this.#location, linksName)
+    try {
+      makeFolder(links)
+      for (const { file } of tables) linkSync(join(this.#location, file), join(links, file))
+      syncPath(links)
+    } catch {
+      return false
+    }
+    for (const table of tables) this.add(this.#location, table)
+    return true
+  }
+
+  /** Call it as soon as LevelDB has opened the store, before the first read. */
+  watchCompactions(): void {
+    this.#changedTables = watchTables(this.#location)
+  }
+
+  /** Verifies the rest in short slices, between which the service does its work. */
+  begin(values: ValueLog): void {
+    const slice = (): void => {
+      try {
+        const bytes = storeLimits.bytesVerifiedAtOnce
+        if (this.#noting(() => this.verifyNext(bytes) || values.verifyNext(bytes))) this.#timer?.refresh()
+        else this.#end()
+      } catch {
+        // `onDamage` has been told.
+      }
+    }
+    this.#timer = setTimeout(slice, 1).unref()
+  }
+
+  override verify(first: Uint8Array, last: Uint8Array): void {
+    this.#noting(() => super.verify(first, last))
+  }
+
+  /** LevelDB lists a compaction's tables in its MANIFEST before any read can use them, so this misses none. */
+  override afterRead(): void {
+    this.#noting(() => {
+      const live = this.#changedTables?.()
+      if (live) this.verifyFilesBut(live)
+    })
+  }
+
+  /** After the first damage, no read returns anything. */
+  #noting<T>(verify: () => T): T {
+    if (this.#damage) throw this.#damage
+    try {
+      return verify()
+    } catch (error) {
+      this.#damage = error
+      this.#onDamage(error)
+      throw error
+    }
+  }
+
+  #end(): void {
+    this.#changedTables = undefined
+    endCheck(this.#location)
+  }
+
+  /** Call it once LevelDB has closed. The next opening takes on the tables that are still there, so it need not wait. */
+  override close(): void {
+    clearTimeout(this.#timer)
+    try {
+      this.afterRead()
+      // An opening that has failed may have found damage in the value log.
+      if (this.#timer && this.#changedTables) this.#end()
+    } catch {
+      // The links stay, and the next opening reports the damage.
+    }
+    super.close()
+  }
+}
