@@ -26,6 +26,21 @@ export interface AddressBook {
 const settleMs = 20
 /** Pause before reading the file again if the process had run out of file descriptors, in milliseconds. */
 const rereadMs = 1_000
+/**
+ * No event of its folder names a file that is replaced behind a link, as a ConfigMap is, or that is mounted by itself.
+ * So the file is also looked at this often, in milliseconds.
+ */
+const lookEveryMs = 2_000
+
+/** Returns what tells one state of a file from another, behind any links. */
+function stampOf(file: string): string {
+  try {
+    const { ino, size, mtimeMs } = fs.statSync(file)
+    return `${ino} ${size} ${mtimeMs}`
+  } catch {
+    return 'missing'
+  }
+}
 
 /**
  * Opens the file and calls `onChange` with each later content that is valid. Throws `bad_config`, `permission`,
@@ -36,6 +51,7 @@ export function openAddressBook(
   onChange: (book: AddressBook) => void,
   onError: (error: unknown) => void,
 ): AddressBook {
+  let stamp = stampOf(file)
   let peers = readPeers(file)
   let timer: NodeJS.Timeout | undefined
   const book: AddressBook = {
@@ -47,10 +63,12 @@ export function openAddressBook(
       }),
     close() {
       clearTimeout(timer)
+      clearInterval(looking)
       watcher.close()
     },
   }
   const read = (): void => {
+    stamp = stampOf(file)
     try {
       peers = readPeers(file)
     } catch (error) {
@@ -68,6 +86,7 @@ export function openAddressBook(
     timer = setTimeout(read, settleMs)
   })
   watcher.on('error', onError)
+  const looking = setInterval(() => stampOf(file) === stamp || read(), lookEveryMs).unref()
   try {
     // no event tells of a change since the first reading
     peers = readPeers(file)

@@ -1,4 +1,5 @@
 // Reads the files that every participant of a network has: genesis, its own key, and the address book.
+import type { Stats } from 'node:fs'
 import { type SigningKey, seedBytes, signingKeyFromSeed } from '../../../proto/crypto/keys.ts'
 import { type ErrorCode, MupibError } from '../../../proto/errors.ts'
 import { type Genesis, parseGenesis } from '../../../proto/genesis.ts'
@@ -66,14 +67,25 @@ export interface Identity {
 }
 
 /**
+ * Throws `permission` unless only its owner has access to a key file. Root may also let a group of this process read it,
+ * which is how Kubernetes mounts a Secret.
+ */
+function checkPrivate(file: string, { mode, uid, gid }: Stats): void {
+  const isLent = uid === 0 && (mode & 0o077) === 0o040 && process.getgroups?.().includes(gid)
+  if ((mode & 0o077) === 0 || isLent) return
+  throw new MupibError('permission', `${file} can be read by others`, {
+    hint: `chmod 600 ${file}; or mount it with owner root, mode 0440 and a group of this process`,
+  })
+}
+
+/**
  * Reads a key file {"algorithm": "ed25519", "seed": hex, "publicKey": hex}. Whoever reads it can act as its owner, so
  * it is refused if other users may read it. Throws `permission`, `bad_config` if it is missing, and `bad_key` if it
  * is damaged.
  */
 export function readIdentity(file: string): Identity {
   const text = readTextFile(file, 'the key file', 'bad_key')
-  if (process.platform !== 'win32' && (statPath(file).mode & 0o077) !== 0)
-    throw new MupibError('permission', `${file} can be read by others`, { hint: `chmod 600 ${file}` })
+  if (process.platform !== 'win32') checkPrivate(file, statPath(file))
   const fail = (wanted: string): never => {
     throw new MupibError('bad_key', `${file}: ${wanted}`)
   }
