@@ -3,7 +3,7 @@
 import { inspect } from 'node:util'
 import { CommanderError, type Option } from 'commander'
 import { errorText, exitCodeOf, exitCodes } from '../node/common/runtime/errors.ts'
-import { outliveOutput } from '../node/common/runtime/interrupt.ts'
+import { obeySignalsAsInit, outliveOutput } from '../node/common/runtime/interrupt.ts'
 import { version } from '../node/common/runtime/version.ts'
 import { MupibError } from '../proto/errors.ts'
 import { printable } from '../proto/formatting.ts'
@@ -288,6 +288,7 @@ function fail(error: unknown, args: readonly string[]): void {
 export async function main(argv: readonly string[]): Promise<void> {
   const args = argv.slice(2)
   outliveOutput()
+  obeySignalsAsInit()
   process.on('uncaughtException', error => {
     fail(error, args)
     process.exit()

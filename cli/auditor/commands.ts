@@ -1,6 +1,7 @@
 // The commands `auditor …`. They call the running service, or do the work here if none is running.
 import { exitCodes } from '../../node/common/runtime/errors.ts'
 import { type Json, short } from '../../proto/formatting.ts'
+import { linksText } from '../terminal/links-text.ts'
 import { type Output, pairs, table } from '../terminal/output.ts'
 import type { Command } from '../terminal/program.ts'
 import { addBooks, addFrozen, addWindUp } from './books-commands.ts'
@@ -164,12 +165,11 @@ function addLists(auditor: Command): void {
 }
 
 function statusText(status: Json): string {
-  const peers = status.peers as { connected: boolean }[]
   return pairs([
     ['auditor', status.name],
     ['terms', `W0 ${status.w0}, ${status.model}, rounding ${status.rounding}`],
     ['withholding', `${Number(status.withholding) / 100} %`],
-    ['validators', `${peers.filter(peer => peer.connected).length} of ${peers.length} connected`],
+    ['validators', linksText(status.peers, ' connected')],
     ['store', status.isStoreChecked ? undefined : 'may be an old copy: the bank has not answered since the start'],
     ['users', status.users],
     ['payments since the start', status.payments],

@@ -43,6 +43,7 @@ export async function serveAuditor(
       measure: registry => measureAuditor(registry, auditor),
       peerId: peerIdOf(home.key.publicKey),
       client: auditor.client,
+      afterRenewal: () => auditor.flush(),
       failed: auditor.failed,
       close: () =>
         shutDown(

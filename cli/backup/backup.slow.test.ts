@@ -87,7 +87,6 @@ it('copies a bank that is busy, and the copy starts as it is', async () => {
     running: true,
     leftOut: [],
   })
-  expect(fs.readdirSync(folder).filter(name => name.includes('copy'))).toEqual([operators])
   expect(fs.readdirSync(path.dirname(place))).toEqual(['monday'])
   // a request that is repeated after the backup has ended
   const { pid: ended } = spawnSync(process.execPath, ['--version'])
@@ -96,6 +95,8 @@ it('copies a bank that is busy, and the copy starts as it is', async () => {
   // a request that is repeated on the network finds the copy that is being read
   await bank.call('POST', '/copies', { process: process.pid })
   await expect(bank.call('POST', '/copies', { process: process.pid })).rejects.toMatchObject({ code: 'conflict' })
+  const copies = fs.readdirSync(folder).filter(name => name.includes('copy'))
+  expect(copies).toEqual([operators, `store.mupib-copy-${process.pid}`])
   await end(bank.child)
 
   const copy = await serveBank(path.join(place, 'bank'))
@@ -140,16 +141,43 @@ it('makes a copy that opens if the config names its own files by way of the fold
   expect(openBankHome(made.folder).name).toBe('bank')
 })
 
-it('makes no copy below a file, and none that would share a file or a store with the original', async () => {
+it('makes no copy below a file, and none that would share a file with the original', async () => {
   const refused = (code: string, text: string) => ({ code, message: expect.stringContaining(text) })
   const below = backUpParty(writeHome(net, 'bank'), path.join(net.genesisFile, 'friday'))
   await expect(below).rejects.toMatchObject(refused('usage', 'is no folder'))
   const place = path.join(net.dir, 'friday')
-  for (const config of [{ genesis: net.genesisFile }, { store: '../store' }]) {
-    const shared = backUpParty(writeHome(net, 'bank', config), place)
-    await expect(shared).rejects.toMatchObject(refused('bad_config', 'a copy would share'))
-  }
+  const shared = backUpParty(writeHome(net, 'bank', { genesis: net.genesisFile }), place)
+  await expect(shared).rejects.toMatchObject(refused('bad_config', 'a copy would share'))
   expect(fs.existsSync(place)).toBe(false)
+})
+
+it('copies a running service whose store lies elsewhere, and writes nothing on the disk of that store', async () => {
+  const volume = path.join(net.dir, 'volume')
+  const rows = Array.from({ length: 40 }, (_, at) => [Uint8Array.of(0xf0, at), new Uint8Array(50_000).fill(at)])
+  const genesisHash = bytesOfHex(net.ledger.network)
+  const filled = await openLevelDatabase(path.join(volume, 'bank'), { genesisHash })
+  await filled.write(
+    rows.map(([key, value]) => ({ type: 'put', key, value })),
+    { sync: true },
+  )
+  await filled.close()
+  const folder = writeHome(net, 'bank', { store: filled.location })
+  const bank = await serveBank(folder)
+  const changedAt = fs.statSync(volume).mtimeMs
+  const made = await backUpParty(folder, path.join(net.dir, 'backups', 'of-a-volume'))
+  expect([made.running, fs.statSync(volume).mtimeMs]).toEqual([true, changedAt])
+  const { store } = openBankHome(made.folder)
+  expect(store).toBe(path.join(made.folder, 'store'))
+  const copy = await openLevelDatabase(store, { genesisHash })
+  const copied = rows.map(([key]) => [key, copy.get(key)])
+  await copy.close()
+  expect(copied).toEqual(rows)
+
+  // A request that arrives twice gets the same page, and none can be skipped.
+  const page = (page: number) => bank.call('POST', '/copies/pages', { copy: 'ab'.repeat(16), store: 'store', page })
+  await expect(page(1)).rejects.toMatchObject({ code: 'conflict' })
+  expect(await page(0)).toEqual(await page(0))
+  await expect(page(2)).rejects.toMatchObject({ code: 'conflict' })
 })
 
 it('copies the files for TLS, PostgreSQL and metrics, and last statements, but no file with an absolute path', async () => {

@@ -1,10 +1,12 @@
 // `backup`: copies a party's folder with its stores as they are at one moment, and the files that its config names,
 // so that the copy can start unchanged.
-import { copyFileSync, cpSync, mkdirSync, readdirSync, rmSync } from 'node:fs'
-import { dirname, isAbsolute, join, normalize, relative, resolve, sep } from 'node:path'
+import { randomBytes } from 'node:crypto'
+import { chmodSync, copyFileSync, cpSync, mkdirSync, readdirSync, rmSync } from 'node:fs'
+import { basename, dirname, isAbsolute, join, normalize, relative, resolve, sep } from 'node:path'
 import { readFormerKeys } from '../../node/bank/home.ts'
 import { ownService, wholeStoreMs } from '../../node/common/http/client.ts'
 import {
+  fetchedCertificateFile,
   identityOf,
   openPartyHome,
   type PartyHome,
@@ -12,12 +14,15 @@ import {
   readCertificateFile,
   runningService,
 } from '../../node/common/party/party-home.ts'
-import { copyFolder, copyStores } from '../../node/common/party/store-copies.ts'
+import { decodeRows, type PageReply, type PageRequest } from '../../node/common/party/service/copy-pages.ts'
+import { copyFolder, copyStores, storesOf } from '../../node/common/party/store-copies.ts'
 import { readPostgresFiles } from '../../node/common/postgres/setting.ts'
 import { toMupibError } from '../../node/common/runtime/errors.ts'
-import { besideFile, readConfig, statOf } from '../../node/common/runtime/files.ts'
+import { besideFile, readConfig, readJson, statOf, writeAtomic } from '../../node/common/runtime/files.ts'
 import { interruptible } from '../../node/common/runtime/interrupt.ts'
 import { makeWhole } from '../../node/common/runtime/own-folders.ts'
+import { openLevelDatabase } from '../../node/common/storage/level-database.ts'
+import { bytesOfHex } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { FieldReader } from '../../proto/field-reader.ts'
 import { outputFolder } from '../terminal/output-paths.ts'
@@ -54,13 +59,26 @@ export async function backUpParty(dir: string, to: string): Promise<BackupMade> 
         const copy = join(draft, relative(top, source))
         mkdirSync(dirname(copy), { recursive: true, mode: 0o700 })
         copyFileSync(source, copy)
+        // The copy of a key that root has lent to a group belongs to this user, and would be refused with that mode.
+        chmodSync(copy, 0o600)
       }
+      moveStateInto(join(draft, place), home)
       return isRunning
     })
     return { name: home.name, role: home.role, folder: join(target, place), running, leftOut }
   } catch (error) {
     throw toMupibError(error)
   }
+}
+
+/** Lets a copy use the state in its own folder, where the original's config names other places. */
+function moveStateInto(folder: string, { store }: PartyHome): void {
+  const file = join(folder, 'config.json')
+  const { runFile = 'run.json', ...config } = readJson(file, 'bad_config') as Record<string, unknown>
+  if (config.store !== 'store' || runFile !== basename(String(runFile)))
+    writeAtomic(file, `${JSON.stringify({ ...config, store: 'store' }, undefined, 2)}\n`, 0o600)
+  const fetched = fetchedCertificateFile(store)
+  if (statOf(fetched)) copyFileSync(fetched, fetchedCertificateFile(join(folder, 'store')))
 }
 
 /**
@@ -103,10 +121,10 @@ function openAnyHome(file: string): { home: PartyHome; named: readonly string[];
   named.push(...readFormerKeys(config, dirname(file)).map(former => former.file))
   const channels = config.object('channels')
   if (channels.has('file')) named.push(channels.text('file'))
-  const absolute = [...named, services, config.text('store')].find(isAbsolute)
-  if (absolute !== undefined || config.text('store') !== 'store')
-    throw new MupibError('bad_config', `${file} names ${absolute ?? config.text('store')}, which a copy would share`, {
-      hint: 'name files relative to the config, and the store "store"',
+  const absolute = [...named, services].find(isAbsolute)
+  if (absolute !== undefined)
+    throw new MupibError('bad_config', `${file} names ${absolute}, which a copy would share`, {
+      hint: 'name every file but the store relative to the config',
     })
   const home = openPartyHome(file, role, own => {
     // what only this role has is copied unchanged
@@ -133,21 +151,55 @@ async function takeStores(home: PartyHome, to: string): Promise<boolean> {
 
 /** Returns false if nothing answers: after a power loss, run.json may name some other process. The store's lock decides then. */
 async function takeFromService(home: PartyHome, http: string, to: string): Promise<boolean> {
+  try {
+    // or Ctrl-C would leave the draft behind
+    await interruptible(async signal => {
+      const call = ownService(identityOf(home), http, { limitMs: wholeStoreMs, signal })
+      try {
+        for (const [name] of await storesOf(home)) await takePages(home, call, name, join(to, name))
+      } catch (error) {
+        if (toMupibError(error).code !== 'not_found') throw error
+        await takeWholeCopy(home, call, emptied(to))
+      }
+    })
+    return true
+  } catch (error) {
+    if (toMupibError(error).code !== 'unreachable') throw error
+    // The service may have stopped after some pages.
+    emptied(to)
+    return false
+  }
+}
+
+function emptied(folder: string): string {
+  for (const name of readdirSync(folder)) rmSync(join(folder, name), { recursive: true })
+  return folder
+}
+
+type Call = ReturnType<typeof ownService>
+
+async function takePages({ network }: PartyHome, call: Call, store: PageRequest['store'], to: string): Promise<void> {
+  const copy = randomBytes(16).toString('hex')
+  const database = await openLevelDatabase(to, { genesisHash: bytesOfHex(network) })
+  try {
+    for (let page = 0; ; page++) {
+      const { rows } = await call<PageReply>('POST', '/copies/pages', { copy, store, page } satisfies PageRequest)
+      if (rows === undefined) return
+      await database.write(decodeRows(rows), { sync: true })
+    }
+  } finally {
+    await database.close()
+  }
+}
+
+/** For a service of a release up to 0.3.0, which has no pages, and needs room for a copy beside its store. */
+async function takeWholeCopy(home: PartyHome, call: Call, to: string): Promise<void> {
   const made = copyFolder(home, process.pid)
   // a killed backup may have had the same process id
   rmSync(made, { recursive: true, force: true })
   try {
-    // or Ctrl-C would leave the draft behind
-    await interruptible(signal =>
-      ownService(identityOf(home), http, { limitMs: wholeStoreMs, signal })('POST', '/copies', {
-        process: process.pid,
-      }),
-    )
+    await call('POST', '/copies', { process: process.pid })
     cpSync(made, to, { recursive: true })
-    return true
-  } catch (error) {
-    if (toMupibError(error).code === 'unreachable') return false
-    throw error
   } finally {
     rmSync(made, { recursive: true, force: true })
   }

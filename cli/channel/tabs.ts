@@ -1,8 +1,7 @@
 // Tabs as the commands `channel …`, `vendor sales` and `user history` show and close them.
-import { join } from 'node:path'
 import type { ChannelStore } from '../../node/common/channel/store.ts'
 import { ownService, wholeStoreMs } from '../../node/common/http/client.ts'
-import { identityOf, type PartyHome, runningService } from '../../node/common/party/party-home.ts'
+import { channelsFolder, identityOf, type PartyHome, runningService } from '../../node/common/party/party-home.ts'
 import { statOf } from '../../node/common/runtime/files.ts'
 import { openVendorHome, vendorFolder } from '../../node/till/home.ts'
 import type { VendorTabShown } from '../../node/till/tabs/tabs.ts'
@@ -78,7 +77,7 @@ export const isAskedFor =
 
 /** Reads a party's tabs from its channel store, without making one. Throws `store_locked`. */
 async function storedTabs(home: PartyHome, show: (store: ChannelStore) => Promise<(BuyerTabShown | VendorTabShown)[]>) {
-  if (!statOf(join(home.dir, 'channels'))) return []
+  if (!statOf(channelsFolder(home))) return []
   const store = await (await import('../../node/common/channel/store.ts')).openChannelStore(home)
   return (await show(store).finally(() => store.close())).map(tabJson)
 }

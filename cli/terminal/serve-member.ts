@@ -3,15 +3,14 @@
 import type { Registry } from 'prom-client'
 import { addTimeRoute } from '../../node/common/http/time-route.ts'
 import type { LedgerClient } from '../../node/common/ledger-client/types.ts'
+import { FailStop } from '../../node/common/party/fail-stop.ts'
 import { untilDismissed } from '../../node/common/party/members/dismissal.ts'
-import {
-  addHealthRoute,
-  answerOnlyAsOwner,
-  measureOwnership,
-  stateWithoutLease,
-} from '../../node/common/party/ownership-routes.ts'
+import { answerOnlyAsOwner, measureOwnership, stateWithoutLease } from '../../node/common/party/ownership-routes.ts'
 import type { ActorHome } from '../../node/common/party/party-home.ts'
 import type { PartyLog } from '../../node/common/party/party-log.ts'
+import { openPartyStore } from '../../node/common/party/party-store.ts'
+import type { WatchOptions } from '../../node/common/party/service/certificate-watch.ts'
+import { whileStarting } from '../../node/common/party/service/waiting-server.ts'
 import { measureLinks } from '../../node/common/party/service-metrics.ts'
 import { lastTerm } from '../../node/common/postgres/history.ts'
 import type { OwnedStore } from '../../node/common/postgres/owned-store.ts'
@@ -32,39 +31,81 @@ export interface MemberOptions {
 export interface MemberStart {
   readonly log: PartyLog
   readonly signal: AbortSignal
-  readonly database?: Database
-  readonly mayDial?: () => boolean
+  readonly database: Database
+  readonly mayDial: () => boolean
 }
 
 type Progress = Pick<Output, 'progress'>
+
+/** A bank or an auditor that is open. */
+export interface OpenMember extends OpenParty {
+  readonly client: LedgerClient
+  /** Called when it has taken a new certificate, to go on with what the ledger has refused under the old one. */
+  afterRenewal?(): Promise<unknown>
+}
+
+type Open = (start: MemberStart) => Promise<OpenMember>
+
+/** Reports damage that a store finds after it has opened. */
+type Damage = Pick<FailStop, 'failed' | 'stop'>
 
 /** Does what `serveParty` does. Also throws like `untilDismissed` and `ownStore`, and `not_owner` after a takeover. */
 export async function serveMember(
   home: ActorHome,
   output: Progress,
   options: MemberOptions,
-  open: (start: MemberStart) => Promise<OpenParty & { readonly client: LedgerClient }>,
+  open: Open,
 ): Promise<void> {
   checkOptions(home, options)
-  await serveParty(home, output, async (log, processLog) => {
-    const store = await becomeOwner(home, output, options, processLog)
-    if (home.postgres && !store) return undefined
-    const party = await untilDismissed(home, signal => {
-      if (!store) return open({ log, signal })
-      const lost = new AbortController()
-      store.failed.catch(error => lost.abort(error))
-      // A validator keeps one connection for each key, so a former owner that dialled would cut the new one off.
-      const mayDial = (): boolean => store.holdsLease
-      return open({ log, signal: AbortSignal.any([signal, lost.signal]), database: store, mayDial })
-    }).catch(error => abandon(store?.failure ?? error, store))
-    addHealthRoute(party.server)
-    addTimeRoute(party.server, home)
-    const measure = (registry: Registry): void => {
-      party.measure?.(registry)
-      measureLinks(registry, party.client)
-    }
-    return store ? asOwner({ ...party, measure }, home, store) : { ...party, measure }
-  })
+  let isStandby = options.standby
+  let member: OpenMember | undefined
+  const renewals: WatchOptions = {
+    // A standby does not follow the ledger. When it takes over, it waits until the ledger has its certificate.
+    mayUse: ({ facts }) => isStandby || home.members.certificate(facts.fingerprint) !== undefined,
+    // A failure that matters stops the party.
+    onRenewal: () => void member?.afterRenewal?.().catch(() => {}),
+  }
+  const damage = new FailStop()
+  damage.failed.catch(() => {})
+  const start = async (log: PartyLog, processLog: Log): Promise<OpenParty | undefined> => {
+    const own = () => becomeOwner(home, output, options, processLog, damage)
+    const takenOver = isStandby ? await own() : undefined
+    if (isStandby && !takenOver) return undefined
+    isStandby = false
+    member = await whileStarting(home, async () =>
+      openMember(home, takenOver ?? (await own()), damage, log, open),
+    ).catch(error => abandon(error, takenOver))
+    return member
+  }
+  await serveParty(home, output, start, renewals)
+}
+
+/** Opens a party on the store that it owns in PostgreSQL, or else on the one in its folder. */
+async function openMember(
+  home: ActorHome,
+  store: OwnedStore | undefined,
+  damage: Damage,
+  log: PartyLog,
+  open: Open,
+): Promise<OpenMember> {
+  const database = store ?? (await openPartyStore(home, { onDamage: damage.stop }))
+  const storeFailed = Promise.race([damage.failed, ...(store ? [store.failed] : [])])
+  const lost = new AbortController()
+  storeFailed.catch(error => lost.abort(error))
+  // A validator keeps one connection for each key, so a former owner that dialled would cut the new one off.
+  const mayDial = (): boolean => store?.holdsLease ?? true
+  const party = await untilDismissed(home, signal =>
+    open({ log, signal: AbortSignal.any([signal, lost.signal]), database, mayDial }),
+  ).catch(error => abandon(store?.failure ?? lost.signal.reason ?? error, database))
+  addTimeRoute(party.server, home)
+  const failed = Promise.race([storeFailed, party.failed])
+  // nobody waits for it until the service listens
+  failed.catch(() => {})
+  const measure = (registry: Registry): void => {
+    party.measure?.(registry)
+    measureLinks(registry, party.client)
+  }
+  return store ? asOwner({ ...party, failed, measure }, home, store) : { ...party, failed, measure }
 }
 
 function checkOptions({ postgres }: ActorHome, { standby, recover }: MemberOptions): void {
@@ -81,6 +122,7 @@ async function becomeOwner(
   output: Progress,
   { standby, recover }: MemberOptions,
   log: Log,
+  damage: Damage,
 ): Promise<OwnedStore | undefined> {
   const { postgres } = home
   if (!postgres) return undefined
@@ -93,21 +135,18 @@ async function becomeOwner(
     log.info({ event: 'standby', http }, 'standby')
     output.progress(`the standby of ${home.name} answers at ${http}; Ctrl-C stops it`)
   }
-  const stored = { ...home, postgres }
-  const store = await (standby ? standBy(stored, log, onReady) : ownStore(stored, { recover }))
+  // No copy, because a renewal changes the home.
+  const stored = Object.assign(home, { postgres, onDamage: damage.stop })
+  const store = await (standby ? standBy(stored, log, onReady, damage.failed) : ownStore(stored, { recover }))
   if (store) log.info({ event: 'owner', epoch: lastTerm(store.head).epoch, batch: store.head.batch }, 'owner')
   return store
 }
 
 /** Ties a party's service to the lease of its store. */
-function asOwner(party: OpenParty, { name }: ActorHome, store: OwnedStore): OpenParty {
+function asOwner(party: OpenMember, { name }: ActorHome, store: OwnedStore): OpenMember {
   answerOnlyAsOwner(party.server, name, store)
-  const failed = Promise.race([store.failed, party.failed])
-  // nobody waits for it until the service listens
-  failed.catch(() => {})
   return {
     ...party,
-    failed,
     state: () => stateWithoutLease(store) ?? party.state?.() ?? 'running',
     measure(registry) {
       party.measure?.(registry)

@@ -10,6 +10,8 @@ import { operatorCheck } from '../../node/common/party/metrics-access.ts'
 import { checkUnexpired } from '../../node/common/party/own-certificate.ts'
 import type { ServiceHome } from '../../node/common/party/party-home.ts'
 import type { PartyLog } from '../../node/common/party/party-log.ts'
+import { type WatchOptions, watchCertificate } from '../../node/common/party/service/certificate-watch.ts'
+import { addHealthRoutes } from '../../node/common/party/service/health.ts'
 import { addMetrics } from '../../node/common/party/service-metrics.ts'
 import { addCopyRoute } from '../../node/common/party/store-copies.ts'
 import { runOnce } from '../../node/common/runtime/run-file.ts'
@@ -28,32 +30,36 @@ export interface OpenParty extends Service {
 }
 
 /**
- * Opens a party and runs it as `runService` does, with its log, metrics and copies of its store.
+ * Opens a party and runs it as `runService` does, with its log, metrics, probes and copies of its store.
  * `open` returns undefined if the process was stopped meanwhile. Throws like `runOnce`.
  */
 export async function serveParty(
   home: ServiceHome,
   output: Pick<Output, 'progress'>,
   open: (log: PartyLog, processLog: Log) => Promise<OpenParty | undefined>,
+  renewals: WatchOptions = {},
 ): Promise<void> {
   outliveHangUp(home.http.tls)
+  let stopWatching = (): void => {}
   await runOnce(home.runFile, async () => {
     await checkPort(home)
     checkUnexpired(home)
     checkServerFiles(home)
     const log = createLog('info', home.name)
+    stopWatching = watchCertificate(home, log, renewals)
     const party = await open(({ kind, ...fields }) => log.info({ event: kind, ...fields }, kind), log)
     if (!party) return
     logBugs(party.server, log)
     const registry = addMetrics(party.server, home, party.state)
     party.measure?.(registry)
+    addHealthRoutes(party.server, home)
     addCopyRoute(party.server, home)
     const onReady = (http: string): void => {
       log.info({ event: 'ready', http }, 'ready')
       output.progress(`${party.title} answers at ${http}; Ctrl-C stops it`)
     }
     await runService(party, home, onReady, log)
-  })
+  }).finally(() => stopWatching())
 }
 
 /** Longer than a start takes in a healthy network, in milliseconds. */

@@ -17,11 +17,15 @@ export async function serveVendor(
 ): Promise<void> {
   const home = openVendorHome(output.dir, name)
   const { serveParty } = await import('../terminal/serve.ts')
+  const { whileStarting } = await import('../../node/common/party/service/waiting-server.ts')
   await renewIfDue(home)
   const stopRenewing = keepRenewing(home)
   await serveParty(home, output, async log => {
     const warning = unlistedWarning(home)
     if (warning) output.progress(`warning: ${warning}`)
-    return { title: `the vendor ${home.name}`, ...(await openVendorService(home, { log, step })) }
+    return {
+      title: `the vendor ${home.name}`,
+      ...(await whileStarting(home, () => openVendorService(home, { log, step }))),
+    }
   }).finally(stopRenewing)
 }

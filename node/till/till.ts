@@ -10,6 +10,7 @@ import { FailStop } from '../common/party/fail-stop.ts'
 import { MemberNews } from '../common/party/members/member-news.ts'
 import type { PartyLog } from '../common/party/party-log.ts'
 import { abandon, shutDown } from '../common/runtime/shut-down.ts'
+import { withResolvers } from '../common/runtime/with-resolvers.ts'
 import type { Database } from '../common/storage/database.ts'
 import { openLevelDatabase } from '../common/storage/level-database.ts'
 import { Auditors } from './auditors.ts'
@@ -79,8 +80,9 @@ export class TillCore {
   /** Opens the store and resumes every open sale. Throws what opening a store throws, and `not_admitted`. */
   static async open(options: TillOptions): Promise<TillCore> {
     const { home } = options
-    const database =
-      options.database ?? (await openLevelDatabase(home.store, { genesisHash: bytesOfHex(home.network) }))
+    const damage = withResolvers<unknown>()
+    const opening = { genesisHash: bytesOfHex(home.network), onDamage: damage.resolve }
+    const database = options.database ?? (await openLevelDatabase(home.store, opening))
     const store = new VendorStore(database, home.network)
     let news: MemberNews | undefined
     let till: TillCore | undefined
@@ -97,6 +99,7 @@ export class TillCore {
       }
       news = await MemberNews.open({ home, database, bank, auditors, losses, stopOn, ...log })
       till = new TillCore(options, store, news, await store.lastNumber())
+      void damage.promise.then(stopOn)
       await options.first?.()
       await till.#sales.resume()
       news.follow()

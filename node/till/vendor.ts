@@ -1,11 +1,10 @@
 // Opens all that a vendor runs: its till, its channels and their routes. The heavy modules load only when they are needed.
 
-import { join } from 'node:path'
 import { bytesEqual } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { CertificateChecks } from '../common/http/identity.ts'
 import type { Service } from '../common/http/server.ts'
-import { identityOf } from '../common/party/party-home.ts'
+import { channelsFolder, identityOf } from '../common/party/party-home.ts'
 import { statOf } from '../common/runtime/files.ts'
 import { abandon, shutDown } from '../common/runtime/shut-down.ts'
 import type { VendorChannels, VendorChannelsOptions } from './channels/channels.ts'
@@ -72,8 +71,9 @@ async function openChannels(home: VendorHome, options: Options): Promise<VendorC
  * has money to claim in other channels.
  */
 async function hasOnlyTabs(home: VendorHome): Promise<boolean> {
-  if (!statOf(join(home.dir, 'channels'))) return false
-  const store = await (await import('../common/channel/store.ts')).openChannelStore(home)
+  if (!statOf(channelsFolder(home))) return false
+  // If this short use finds damage, its read throws.
+  const store = await (await import('../common/channel/store.ts')).openChannelStore(home, () => {})
   try {
     const open = (await store.unsettled()).find(channel => {
       const status = store.certified(channel)?.status

@@ -15,6 +15,7 @@ import {
   readIdentity,
   readTextFile,
 } from '../common/runtime/network-files.ts'
+import { runFileOf } from '../common/runtime/run-file.ts'
 import type { OwnKeys } from './roster.ts'
 
 const logLevels = ['debug', 'info', 'warn', 'error', 'silent'] as const
@@ -82,7 +83,11 @@ export function readValidatorConfig(file: string): ValidatorConfig {
     peers: at('peers'),
     listen: listen as string[],
     http: { host, port, ...readTlsSetting(new FieldReader(http, `${file}: http`, 'bad_config'), file) },
-    runFile: config.runFile === undefined ? path.join(folder, 'run.json') : at('runFile'),
+    runFile: runFileOf(
+      path.resolve(file),
+      config.runFile === undefined ? undefined : text(file, config, 'runFile'),
+      at('store'),
+    ),
     logLevel,
   }
 }

@@ -11,7 +11,7 @@ import { type Genesis, genesisHash } from '../../proto/genesis.ts'
 import { abandon } from '../common/runtime/shut-down.ts'
 import type { Database } from '../common/storage/database.ts'
 import { ofStore } from '../common/storage/errors.ts'
-import { openLevelDatabase } from '../common/storage/level-database.ts'
+import { type OpenOptions, openLevelDatabase } from '../common/storage/level-database.ts'
 import { finishReplacement } from '../common/storage/replacement.ts'
 import { ChainStore, finalBlockOperations, type StoredBlock } from './replica/chain-store.ts'
 import { EvidenceKeeper } from './replica/evidence.ts'
@@ -37,10 +37,10 @@ export interface Home {
  * Opens or creates the store, and checks that a quorum finalized its tip. Throws `store_corrupt`, `store_foreign`,
  * `store_newer`, `store_locked`, `permission`, `disk_full`.
  */
-export async function openHome(location: string, genesis: Genesis): Promise<Home> {
+export async function openHome(location: string, genesis: Genesis, onDamage?: OpenOptions['onDamage']): Promise<Home> {
   const network = genesisHash(genesis)
   await finishReplacement(location, Buffer.from(network, 'hex'))
-  const database = await openLevelDatabase(location, { genesisHash: Buffer.from(network, 'hex') })
+  const database = await openLevelDatabase(location, { genesisHash: Buffer.from(network, 'hex'), onDamage })
   try {
     return await readHome(database, genesis, network)
   } catch (error) {

@@ -186,7 +186,7 @@ export class Issuer {
     const record = signRecord(content, home.key)
     await this.#context.write([
       store.putPublication({ record, shares, signatures }),
-      store.putTokenUse(number, createTokenUse(tokens, { bank: home.fingerprint, value, ...times })),
+      store.putTokenUse(number, createTokenUse(tokens, { bank: terms.signer, value, ...times })),
       store.putExpiring(times.expiry, number),
       ...shares.flatMap(share => store.putOrder({ ...share, publication: number })),
     ])

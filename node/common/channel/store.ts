@@ -1,5 +1,4 @@
 // Stored channels of a client or a vendor: terms, progress, every payment, and what ends the channel.
-import { join } from 'node:path'
 import { bytesOfHex, Reader, toHex, Writer } from '../../../proto/bytes.ts'
 import { type ChannelClaim, decodeClaim, encodeClaim } from '../../../proto/channel/claims.ts'
 import { decodeMisconduct, encodeMisconduct, type Misconduct } from '../../../proto/channel/misconduct.ts'
@@ -17,11 +16,11 @@ import { limits } from '../../../proto/limits.ts'
 import type { CertificateFacts } from '../../../proto/records.ts'
 import { type ChannelStatus, decodeRecordVerdict } from '../../../proto/verdict.ts'
 import { decodeRecordAnswer, encodeRecordAnswer, type RecordAnswer } from '../../../proto/wire/client-messages.ts'
-import type { PartyHome } from '../party/party-home.ts'
+import { channelsFolder, type PartyHome } from '../party/party-home.ts'
 import { type Codec, codec, column, type Table, table } from '../party/table.ts'
 import type { Database, WriteOp } from '../storage/database.ts'
 import { tabFormatOperation } from '../storage/format.ts'
-import { openLevelDatabase } from '../storage/level-database.ts'
+import { type OpenOptions, openLevelDatabase } from '../storage/level-database.ts'
 
 /** Phases of either side; their order gives the stored numbers. */
 const phases = ['open', 'closing', 'closed', 'stopped'] as const
@@ -267,6 +266,11 @@ export class ChannelStore {
  * Opens the channel store of a wallet or a till, which is separate from its main store. Throws what opening a store
  * throws.
  */
-export async function openChannelStore({ dir, network }: Pick<PartyHome, 'dir' | 'network'>): Promise<ChannelStore> {
-  return new ChannelStore(await openLevelDatabase(join(dir, 'channels'), { genesisHash: bytesOfHex(network) }))
+export async function openChannelStore(
+  home: Pick<PartyHome, 'dir' | 'store' | 'network'>,
+  onDamage?: OpenOptions['onDamage'],
+): Promise<ChannelStore> {
+  return new ChannelStore(
+    await openLevelDatabase(channelsFolder(home), { genesisHash: bytesOfHex(home.network), onDamage }),
+  )
 }

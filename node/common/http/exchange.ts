@@ -5,6 +5,7 @@ import * as http from 'node:http'
 import * as https from 'node:https'
 import { isIP, type Socket } from 'node:net'
 import { MupibError } from '../../../proto/errors.ts'
+import { notRunningHint } from '../runtime/errors.ts'
 
 export interface HttpRequest {
   readonly method: string
@@ -76,7 +77,7 @@ function unreachable({ url, party }: HttpRequest, cause: NodeJS.ErrnoException):
   const message = /CERT|UNABLE_TO_VERIFY/.test(String(cause.code))
     ? `the TLS certificate of ${url.origin} is refused: ${cause.message}`
     : `${party ? `${party} does not answer` : 'nothing answers'} at ${url.origin}${guess}`
-  return new MupibError('unreachable', message, { hint: hint ?? 'is it running?', cause })
+  return new MupibError('unreachable', message, { hint: hint ?? notRunningHint, cause })
 }
 
 /** Throws `unreachable`, `timeout`, `too_large` (the reply), and `stopped` if the signal aborts. */

@@ -130,3 +130,5 @@ export const exchangeWithOwner = (request: HttpRequest): Promise<HttpReply> =>
 
 /** A standby sets this header on every reply, none of which it signs. */
 export const standbyHeader = 'mupib-standby'
+/** A service that is starting sets it too, to this value. */
+export const startingMark = 'starting'

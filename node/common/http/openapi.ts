@@ -1,7 +1,7 @@
 // `GET /openapi.json`: a service's routes as an OpenAPI 3.0 document, made at the first request for it.
 import Fastify, { type FastifyInstance, type FastifySchema, type RouteOptions } from 'fastify'
 import type { Access } from './rate-limit.ts'
-import { number, object, route, text } from './schemas.ts'
+import { hex, number, object, route, text } from './schemas.ts'
 
 declare module 'fastify' {
   interface FastifyContextConfig {
@@ -17,8 +17,16 @@ const processRoutes: Readonly<Record<string, object>> = {
     response: { 200: { content: { 'text/plain': { schema: text } } } },
   },
   'GET /health': route(
-    'answers 200 only at the process that serves, and 503 at a standby',
+    'answers 200 only at a process that serves; 503 while it starts, stands by, or has no valid certificate',
     object({ isOwner: { type: 'boolean' } }),
+  ),
+  'GET /alive': route('answers 200 whenever the process runs', object({ isAlive: { type: 'boolean' } })),
+  'POST /copies/pages': route(
+    'gives mupib backup the next rows of a store, until there are none',
+    object({}, { rows: text }),
+    {
+      body: object({ copy: hex(16), store: text, page: number }),
+    },
   ),
   'POST /copies': route('copies its store for the process of mupib backup on the same machine', object({}), {
     body: object({ process: number }),

@@ -37,7 +37,7 @@ export interface ConnectOptions {
   readonly seed: Uint8Array
   /** JSON file with the validators' addresses; watched. */
   readonly peersFile: string
-  /** Fingerprint of the client's certificate, for its sequences; looked up in genesis if omitted. */
+  /** Fingerprint of the client's certificate, for its sequences; looked up in genesis if omitted. Read at each use. */
   readonly fingerprint?: Digest
   /** Returns whether another certificate is the client's too. Its sequences go on across renewals and new keys. */
   readonly isOwn?: (fingerprint: Digest) => boolean
@@ -56,7 +56,7 @@ class Client implements LedgerClient, RequestContext {
   readonly epochs: Epochs
   readonly roster: Roster
   readonly #check: SignatureCheck = createSignatureCheck()
-  readonly fingerprint: Digest | undefined
+  readonly #certificate: () => Digest | undefined
   readonly #isOwn: (fingerprint: Digest) => boolean
   readonly #key: SigningKey
   readonly #host: Host
@@ -78,7 +78,7 @@ class Client implements LedgerClient, RequestContext {
     this.epochs = epochs
     this.#key = key
     this.#log = options.log ?? (() => {})
-    this.fingerprint = options.fingerprint ?? fingerprintOf(options.genesis, host.peerId)
+    this.#certificate = () => options.fingerprint ?? fingerprintOf(options.genesis, host.peerId)
     this.#isOwn = signer => signer === this.fingerprint || options.isOwn?.(signer) === true
     this.roster = new Roster({
       host,
@@ -230,6 +230,10 @@ class Client implements LedgerClient, RequestContext {
     // The caller would take an error for a refusal of its record, so a submission waits for an archive.
     const onPruned = ({ message, hint }: MupibError): void => this.#log({ kind: 'archive_needed', message, hint })
     return answered.then(answer => this.#withPayments(answer, { onPruned }))
+  }
+
+  get fingerprint(): Digest | undefined {
+    return this.#certificate()
   }
 
   #addSubmission(record: SignedRecord): Submission {

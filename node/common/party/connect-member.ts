@@ -17,9 +17,20 @@ export async function connectMember(
   signal?: AbortSignal,
   mayDial?: () => boolean,
 ): Promise<LedgerClient> {
-  const { genesis, epochs, seed, peersFile, fingerprint, members, name } = home
+  const { genesis, epochs, seed, peersFile, members, name } = home
   const isOwn = (signer: Digest): boolean => members.ofCertificate(signer)?.name === name
-  const client = await connectLedger({ genesis, epochs, seed, peersFile, fingerprint, isOwn, log, mayDial })
+  const client = await connectLedger({
+    genesis,
+    epochs,
+    seed,
+    peersFile,
+    isOwn,
+    log,
+    mayDial,
+    get fingerprint() {
+      return home.fingerprint
+    },
+  })
   if (signal?.aborted) return abandon(signal.reason, client)
   signal?.addEventListener('abort', () => void client.close().catch(() => {}))
   return client

@@ -3,20 +3,27 @@ import { dirname, join } from 'node:path'
 import { genesisHash } from '../../../proto/genesis.ts'
 import { type Currency, currencyText, parseCurrency } from '../../../proto/money.ts'
 import { Members } from '../../../proto/payment/members.ts'
-import { genesisFileOf, readConfig, statOf, writeAtomic } from '../runtime/files.ts'
+import { besideFile, genesisFileOf, readConfig, statOf, writeAtomic } from '../runtime/files.ts'
+import { writablePlace } from '../runtime/folders.ts'
 import { readGenesis } from '../runtime/network-files.ts'
 import { currencyOf, type Knowledge } from './currency.ts'
 
 const noteBeside = (genesisFile: string): string => join(dirname(genesisFile), 'currency.json')
 
+/** Returns the note of a network's directory, or of a party's folder, whose genesis file may be on a read-only mount. */
+function noteOf(dir: string): string {
+  const [usual, config] = [noteBeside(genesisFileOf(dir)), join(dir, 'config.json')]
+  return statOf(config) ? writablePlace(usual, besideFile(config, readConfig(config).text('store', 'store'))) : usual
+}
+
 /** Returns the currency for a command that opens no store; undefined if there is none, or the folder has no genesis. */
-export const currencyIn = (dir: string): Currency | undefined => currencyByGenesis(genesisFileOf(dir))
+export const currencyIn = (dir: string): Currency | undefined => currencyByGenesis(genesisFileOf(dir), noteOf(dir))
 
 /** Does the same for a genesis file. */
-export function currencyByGenesis(file: string): Currency | undefined {
+export function currencyByGenesis(file: string, noteFile = noteBeside(file)): Currency | undefined {
   if (!statOf(file)) return undefined
   const genesis = readGenesis(file)
-  const note = statOf(noteBeside(file)) && readConfig(noteBeside(file))
+  const note = statOf(noteFile) && readConfig(noteFile)
   if (note?.text('network') !== genesisHash(genesis)) return currencyOf({ genesis, members: new Members(genesis) })
   return note.has('currency') ? parseCurrency(note.text('currency')) : undefined
 }
@@ -28,7 +35,7 @@ export function currencyByGenesis(file: string): Currency | undefined {
 export function noteCurrency(home: Knowledge & { readonly dir: string }, membership: number): void {
   const [now, noted] = [currencyOf(home), currencyIn(home.dir)].map(currency => currency && currencyText(currency))
   if (now === noted) return
-  const [file, network] = [noteBeside(genesisFileOf(home.dir)), genesisHash(home.genesis)]
+  const [file, network] = [noteOf(home.dir), genesisHash(home.genesis)]
   const earlier = statOf(file) && readConfig(file)
   if (earlier?.text('network') === network && earlier.integer('membership', 1, Number.MAX_SAFE_INTEGER) > membership)
     return

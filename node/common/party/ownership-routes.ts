@@ -6,7 +6,7 @@ import { lastTerm } from '../postgres/history.ts'
 import type { OwnedStore } from '../postgres/owned-store.ts'
 
 /** These say nothing on which another party acts. */
-const alwaysAnswered: readonly unknown[] = ['/status', '/metrics']
+const alwaysAnswered: readonly unknown[] = ['/status', '/metrics', '/alive']
 
 /** Returns the state for status and metrics of an owner that must not answer; undefined while it may. */
 export const stateWithoutLease = (store: OwnedStore | undefined): string | undefined =>
@@ -33,11 +33,6 @@ export function answerOnlyAsOwner(server: FastifyInstance, name: string, store: 
     const postgres = { isOwner: holdsLease, epoch: lastTerm(head).epoch, batch: head.batch, reason }
     return { ...payload, state: stateWithoutLease(store) ?? payload.state, postgres }
   })
-}
-
-/** Adds `GET /health`, by which callers and load balancers find the owner. */
-export function addHealthRoute(server: FastifyInstance): void {
-  server.get('/health', { config: { access: 'anyone' } }, () => ({ isOwner: true }))
 }
 
 /** What is read at each scrape. */

@@ -24,7 +24,9 @@ it('reads packed rows and those of earlier releases from one table', async () =>
 it('reads a row that format 8 has packed, whose dictionary must never change', () => {
   const { key } = small.put([first], row)
   expect(small.decodeRow(key, fromHex('ff239ca2e1898a52ab9470f8ba6214100d946a6b01')).value).toEqual(row)
-  expect(() => small.decodeRow(key, Uint8Array.of(0xff, 0xff))).toThrow(expect.objectContaining({ code: 'store_corrupt' }))
+  expect(() => small.decodeRow(key, Uint8Array.of(0xff, 0xff))).toThrow(
+    expect.objectContaining({ code: 'store_corrupt' }),
+  )
 })
 
 it('raises the format with the first packed row, and with no other', async () => {

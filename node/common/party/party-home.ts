@@ -1,7 +1,7 @@
 // The folder of a bank, auditor, vendor or user: config, key, certificate, store, and run.json of the running
 // process.
 import { readdirSync } from 'node:fs'
-import { basename, join } from 'node:path'
+import { basename, dirname, join } from 'node:path'
 import { bytesEqual } from '../../../proto/bytes.ts'
 import { type Certificate, checkIssuer, parseCertificate } from '../../../proto/certificates.ts'
 import { Epochs } from '../../../proto/charter/epochs.ts'
@@ -15,8 +15,9 @@ import type { Identity } from '../http/identity.ts'
 import { type HttpAddress, readTlsSetting } from '../http/listening.ts'
 import { type PostgresSetting, readPostgresSetting } from '../postgres/setting.ts'
 import { besideFile, readConfig, readText, statOf } from '../runtime/files.ts'
+import { besideStore, isWritable } from '../runtime/folders.ts'
 import { readGenesis, readIdentity } from '../runtime/network-files.ts'
-import { type RunInfo, readRunFile } from '../runtime/run-file.ts'
+import { type RunInfo, readRunFile, runFileOf } from '../runtime/run-file.ts'
 import { someOf } from './services.ts'
 
 export type MemberRole = 'bank' | 'auditor'
@@ -33,7 +34,7 @@ export interface PartyHome {
   readonly network: Digest
   readonly seed: Uint8Array
   readonly key: SigningKey
-  /** A wallet or a till replaces this and `fingerprint` while it runs, so keep no copy of them (renewal.ts). */
+  /** A renewal replaces this and `fingerprint` while the party runs, so keep no copy of them. */
   readonly certificate: Certificate
   /** Fingerprint of its own certificate. */
   readonly fingerprint: Digest
@@ -117,8 +118,44 @@ function nameIn(file: string): string | undefined {
 /** Returns a party's service if it is running. Reads only the files that this needs. */
 export function runningService(dir: string, role: PartyRole, folder?: string): RunInfo | undefined {
   const file = partyConfigFile(dir, role, folder)
-  const runFile = readConfig(file).text('runFile', 'run.json')
-  return readRunFile(besideFile(file, runFile))
+  const config = readConfig(file)
+  return readRunFile(
+    runFileOf(file, config.text('runFile', 'run.json'), besideFile(file, config.text('store', 'store'))),
+  )
+}
+
+/**
+ * Returns the channel store of a wallet or a till, which lies beside its main store. It lies beside the config if an
+ * earlier release has made it there, or if the main store is a mount point in a folder that the party cannot write.
+ */
+export function channelsFolder({ dir, store }: Pick<PartyHome, 'dir' | 'store'>): string {
+  const [byConfig, byStore] = [join(dir, 'channels'), besideStore(store, 'channels')]
+  return [byConfig, byStore].find(statOf) ?? (isWritable(dirname(store)) ? byStore : byConfig)
+}
+
+/** Returns where a wallet or a till keeps the certificate that it has fetched, if it cannot replace its own file. */
+export const fetchedCertificateFile = (store: string): string => besideStore(store, 'renewed-certificate.pem')
+
+/** Throws `bad_certificate` unless the network's authority has issued a certificate for the party's name, role and key. */
+export function checkRenewal(
+  { certificate: own, roots }: Pick<PartyHome, 'certificate' | 'roots'>,
+  other: Certificate,
+): void {
+  checkIssuer(other, roots)
+  if (other.name !== own.name || other.role !== own.role || !bytesEqual(other.facts.publicKey, own.facts.publicKey))
+    throw new MupibError('bad_certificate', `it is not for this key of the ${own.role} ${own.name}`)
+}
+
+/** Returns the certificate in `fetchedCertificateFile` if that renews the given one; otherwise the given one. */
+function newestCertificate(certificate: Certificate, roots: readonly Certificate[], store: string): Certificate {
+  try {
+    const fetched = readCertificateFile(fetchedCertificateFile(store))
+    checkRenewal({ certificate, roots }, fetched)
+    return fetched.facts.notAfter > certificate.facts.notAfter ? fetched : certificate
+  } catch {
+    // There is none, or it is for a former key. The party fetches another when that is due.
+    return certificate
+  }
 }
 
 /** For a folder that `join` has made. */
@@ -140,16 +177,16 @@ function readParty(file: string, config: FieldReader, role: PartyRole): PartyHom
   const { seed } = readIdentity(keyFile)
   const key = signingKeyFromSeed(seed)
   if (!statOf(certificateFile) && statOf(join(dir, 'application.json'))) throw notAdmittedYet(dir, role)
-  const certificate = readCertificateFile(certificateFile)
-  const { name, facts } = certificate
-  if (certificate.role !== role)
-    throw new MupibError('bad_config', `${file}: ${name} is ${certificate.role}, not ${role}`)
+  const given = readCertificateFile(certificateFile)
+  const { name, facts } = given
+  if (given.role !== role) throw new MupibError('bad_config', `${file}: ${name} is ${given.role}, not ${role}`)
   if (!bytesEqual(facts.publicKey, key.publicKey))
     throw new MupibError('bad_key', `${keyFile} is not the key of the certificate ${certificateFile}`)
   const roots = genesis.roots.map(({ der }) => parseCertificate(der))
-  checkIssuer(certificate, roots)
+  checkIssuer(given, roots)
+  const certificate = newestCertificate(given, roots, store)
   const network = genesisHash(genesis)
-  const { fingerprint } = facts
+  const { fingerprint } = certificate.facts
   const members = new Members(genesis)
   const epochs = new Epochs(genesis)
   return {
@@ -180,7 +217,7 @@ function readService(file: string, config: FieldReader, role: PartyRole): Servic
     ...readTlsSetting(fields, file),
   }
   fields.end()
-  return { ...party, http, runFile: besideFile(file, config.text('runFile', 'run.json')) }
+  return { ...party, http, runFile: runFileOf(file, config.text('runFile', 'run.json'), party.store) }
 }
 
 /** Reads a role's own settings. */

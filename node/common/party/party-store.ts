@@ -5,7 +5,7 @@ import { isCache } from '../postgres/cache.ts'
 import { postgresVariable } from '../postgres/setting.ts'
 import { abandon } from '../runtime/shut-down.ts'
 import type { Database } from '../storage/database.ts'
-import { openLevelDatabase } from '../storage/level-database.ts'
+import { type OpenOptions, openLevelDatabase } from '../storage/level-database.ts'
 import type { ActorHome } from './party-home.ts'
 
 /**
@@ -14,13 +14,13 @@ import type { ActorHome } from './party-home.ts'
  */
 export async function openPartyStore(
   { name, network, store, postgres }: Pick<ActorHome, 'name' | 'network' | 'store' | 'postgres'>,
-  { createIfMissing = true } = {},
+  { createIfMissing = true, onDamage }: Pick<OpenOptions, 'createIfMissing' | 'onDamage'> = {},
 ): Promise<Database> {
   if (postgres) {
     const { ownStore } = await import('../postgres/ownership.ts')
     return ownStore({ name, network, store, postgres }, { isCommand: true, createIfMissing })
   }
-  const database = await openLevelDatabase(store, { genesisHash: bytesOfHex(network), createIfMissing })
+  const database = await openLevelDatabase(store, { genesisHash: bytesOfHex(network), createIfMissing, onDamage })
   if (!isCache(database)) return database
   // Running on a cache would make a second owner that nothing fences.
   const error = new MupibError('bad_config', `${store} is only a cache of a store in PostgreSQL`, {

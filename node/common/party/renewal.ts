@@ -7,7 +7,7 @@ import { limits } from '../../../proto/limits.ts'
 import { exchangeWithOwner } from '../http/failover.ts'
 import { parseBounded } from '../runtime/bounded-json.ts'
 import { writeAtomic } from '../runtime/files.ts'
-import type { PartyHome } from './party-home.ts'
+import { fetchedCertificateFile, type PartyHome } from './party-home.ts'
 import { serviceNamed } from './services.ts'
 
 /** Returns how an applicant reaches the bank at an address. Throws like `exchange`, and `rate_limited`. */
@@ -49,9 +49,13 @@ export async function renewIfDue(home: CustomerHome): Promise<void> {
     const ask = askingAt(serviceNamed(home.servicesFile, bank, 'bank').base, limitMs)
     const certificate = await fetchRenewal(ask, { ...home, bank })
     if (!certificate) return
-    // The bank has stored it, so a party whose folder is read-only can fetch it again at its next start.
     Object.assign(home, { certificate, fingerprint: certificate.facts.fingerprint })
-    writeAtomic(home.certificateFile, certificateToPem(certificate))
+    try {
+      writeAtomic(home.certificateFile, certificateToPem(certificate))
+    } catch {
+      // The file lies on a read-only mount, and the operator's commands need the new certificate too.
+      writeAtomic(fetchedCertificateFile(home.store), certificateToPem(certificate))
+    }
   } catch {
     // The next command asks again, and so does a running party.
   }

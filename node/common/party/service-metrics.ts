@@ -8,6 +8,7 @@ import { systemCodeOf } from '../runtime/errors.ts'
 import { folderBytes } from '../runtime/files.ts'
 import { visibleMetrics } from './metrics-access.ts'
 import type { ServiceHome } from './party-home.ts'
+import { stateWithoutCertificate } from './service/health.ts'
 
 /** Adds `GET /metrics` to a service before it listens. `state` returns the state as in its status. Returns their registry. */
 export function addMetrics(
@@ -15,19 +16,29 @@ export function addMetrics(
   home: ServiceHome,
   state: () => string = () => 'running',
 ): Registry {
-  const { name, role, certificate, store } = home
+  const { name, role, store } = home
   const registry = new Registry()
   const visible = visibleMetrics(registry, home)
   const registers = [registry]
   // A cache of PostgreSQL may be deleted at any time.
   const storeBytes = (): Promise<number> =>
     folderBytes(store).catch(error => (systemCodeOf(error) === 'ENOENT' ? 0 : Promise.reject(error)))
-  measureProgram(registry, { name, role, tls: home.http.tls, state, storeBytes })
+  measureProgram(registry, {
+    name,
+    role,
+    tls: home.http.tls,
+    state: () => stateWithoutCertificate(home) ?? state(),
+    store,
+    storeBytes,
+  })
   new Gauge({
     name: 'mupib_certificate_expiry_timestamp_seconds',
     help: 'When the own certificate runs out, in seconds since 1970',
     registers,
-  }).set(certificate.facts.notAfter / 1_000)
+    collect() {
+      this.set(home.certificate.facts.notAfter / 1_000)
+    },
+  })
   const requests = new Histogram({
     name: 'mupib_http_request_seconds',
     help: 'Time from a request to its answer, long polls included',

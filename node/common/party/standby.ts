@@ -1,11 +1,7 @@
 // A standby: follows a bank's or an auditor's store in PostgreSQL, and takes over when the owner's lease runs out.
-// It signs nothing, so no caller can take one of its replies for the party's word.
 
-import Fastify, { type FastifyInstance } from 'fastify'
+import type { FastifyInstance } from 'fastify'
 import { MupibError } from '../../../proto/errors.ts'
-import { allowWalletPagesAtStandby } from '../http/cors.ts'
-import { standbyHeader } from '../http/failover.ts'
-import { boundConnections, httpServerOptions } from '../http/http-server.ts'
 import { runService } from '../http/server.ts'
 import type { ServerLog } from '../http/tls.ts'
 import { Follower, followEveryMs, type StoreHome } from '../postgres/follower.ts'
@@ -15,7 +11,7 @@ import { retryUntil } from '../runtime/retry.ts'
 import { abandon } from '../runtime/shut-down.ts'
 import { measureOwnership } from './ownership-routes.ts'
 import type { ActorHome } from './party-home.ts'
-import { addMetrics } from './service-metrics.ts'
+import { createWaitingServer } from './service/waiting-server.ts'
 
 export class Standby {
   readonly #follower: Follower
@@ -70,17 +66,8 @@ export class Standby {
   }
 
   createServer(home: ActorHome): FastifyInstance {
-    const server = Fastify(httpServerOptions)
-    boundConnections(server.server)
-    const error = new MupibError('unreachable', `this is a standby of ${home.name}`).toJSON()
-    allowWalletPagesAtStandby(server)
-    server.addHook('onRequest', async (request, reply) => {
-      reply.header(standbyHeader, 'yes')
-      if (request.is404) return reply.status(503).send({ error })
-      return undefined
-    })
+    const { server, registry } = createWaitingServer(home, 'standby')
     server.get('/status', () => this.#status(home))
-    const registry = addMetrics(server, home, () => 'standby')
     measureOwnership(registry, () => ({ isOwner: false, isPostgresUp: !this.#outage, lagBatches: this.#lagBatches }))
     return server
   }
@@ -88,12 +75,13 @@ export class Standby {
 
 /**
  * Runs a standby at the party's address. Returns the store after the takeover, or undefined after SIGINT or SIGTERM.
- * Throws like `runService` and `Follower.follow`.
+ * Throws like `runService` and `Follower.follow`, and what `damaged` rejects with.
  */
 export async function standBy(
   home: ActorHome & StoreHome,
   log: ServerLog,
   onReady: (url: string) => void,
+  damaged: Promise<never>,
 ): Promise<OwnedStore | undefined> {
   const follower = await Follower.open(home)
   const standby = new Standby(follower, log)
@@ -102,7 +90,7 @@ export async function standBy(
   // It begins only once it listens, so that a process that could not serve never fences the owner.
   const work = (): Promise<unknown> => {
     takenOver = standby.takeOver(stopping.signal)
-    return takenOver
+    return Promise.race([takenOver, damaged])
   }
   const service = { server: standby.createServer(home), peerId: '', work, close: async () => stopping.abort() }
   try {

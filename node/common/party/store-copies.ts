@@ -9,7 +9,8 @@ import { removeAbandoned } from '../runtime/own-folders.ts'
 import { isAlive } from '../runtime/run-file.ts'
 import { copyStore } from '../storage/level-database.ts'
 import { storeFolderState } from '../storage/leveldb-files.ts'
-import type { PartyHome, ServiceHome } from './party-home.ts'
+import { channelsFolder, type PartyHome, type ServiceHome } from './party-home.ts'
+import { addPagesRoute } from './service/copy-pages.ts'
 
 type Stores = Pick<PartyHome, 'dir' | 'role' | 'store' | 'network'>
 
@@ -23,17 +24,30 @@ const copiesOf = (store: string): string => `${store}.mupib-copy-`
 export const copyFolder = ({ store }: Pick<PartyHome, 'store'>, process: number): string =>
   `${copiesOf(store)}${process}`
 
-/** Copies a party's stores into a folder: `store`, and `channels` if there is one. Throws like `copyStore`. */
-export async function copyStores({ dir, role, store, network }: Stores, to: string): Promise<void> {
-  await copyStore(store, join(to, 'store'), bytesOfHex(network))
-  if (role !== 'vendor') return
-  const channels = join(dir, 'channels')
-  if ((await storeFolderState(channels)) === 'store')
-    await copyStore(channels, join(to, 'channels'), bytesOfHex(network))
+/** Returns a party's stores by their names in a copy: `store`, and `channels` if there is one. */
+export async function storesOf(home: Stores): Promise<[name: 'store' | 'channels', location: string][]> {
+  const channels = channelsFolder(home)
+  const hasChannels = home.role === 'vendor' && (await storeFolderState(channels)) === 'store'
+  return hasChannels
+    ? [
+        ['store', home.store],
+        ['channels', channels],
+      ]
+    : [['store', home.store]]
 }
 
-/** Adds `POST /copies`, with which the operator has the service copy its stores. The caller removes the copy. */
+/** Copies a party's stores into a folder. Throws like `copyStore`. */
+export async function copyStores(home: Stores, to: string): Promise<void> {
+  for (const [name, location] of await storesOf(home))
+    await copyStore(location, join(to, name), bytesOfHex(home.network))
+}
+
+/**
+ * Adds the routes for backups. With `POST /copies`, which releases up to 0.3.0 call, the service makes a whole copy
+ * beside its store. The caller removes that.
+ */
 export function addCopyRoute(server: FastifyInstance, home: ServiceHome): void {
+  addPagesRoute(server, home)
   const removeLeft = (): void => removeAbandoned(copiesOf(home.store))
   removeLeft()
   server.post('/copies', async request => {

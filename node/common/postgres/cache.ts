@@ -9,7 +9,7 @@ import { type Database, type WriteOp, wholeRange } from '../storage/database.ts'
 import { toStoreError } from '../storage/errors.ts'
 import { formatKey, formatOperation, newestFormat } from '../storage/format.ts'
 import { metaKey, prefixes } from '../storage/keys.ts'
-import { openLevelDatabase } from '../storage/level-database.ts'
+import { type OpenOptions, openLevelDatabase } from '../storage/level-database.ts'
 import { emptyStore, finishReplacement } from '../storage/replacement.ts'
 import { lastTerm, type Position, type Term } from './history.ts'
 import type { Row } from './tables.ts'
@@ -82,9 +82,9 @@ export class Cache {
   }
 
   /** Throws like `openLevelDatabase`. */
-  static async open(location: string, genesisHash: Uint8Array): Promise<Cache> {
+  static async open(location: string, genesisHash: Uint8Array, onDamage?: OpenOptions['onDamage']): Promise<Cache> {
     await finishReplacement(location, genesisHash)
-    return new Cache(location, genesisHash, await openLevelDatabase(location, { genesisHash, isCache: true }))
+    return new Cache(location, genesisHash, await openLevelDatabase(location, { genesisHash, isCache: true, onDamage }))
   }
 
   /** Removes a closed or damaged cache's files, and opens a new one. The folder stays, as it may be a link or a mount point. */

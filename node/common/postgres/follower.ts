@@ -8,6 +8,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { bytesOfHex } from '../../../proto/bytes.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import { abandon } from '../runtime/shut-down.ts'
+import type { OpenOptions } from '../storage/level-database.ts'
 import { Cache } from './cache.ts'
 import { hasTimedOut } from './connection.ts'
 import { beginTerm, lastTerm, type Position, standingOf } from './history.ts'
@@ -22,6 +23,8 @@ export interface StoreHome {
   /** The folder of the cache. */
   readonly store: string
   readonly postgres: PostgresSetting
+  /** For a service, which must stop then: see `OpenOptions`. Its next start loads the cache anew. */
+  readonly onDamage?: OpenOptions['onDamage']
 }
 
 export const followEveryMs = 250
@@ -47,7 +50,7 @@ export class Follower {
   /** Opens the cache, and replaces a damaged one if PostgreSQL has the store. Throws like `openLevelDatabase`. */
   static async open(home: StoreHome): Promise<Follower> {
     const tables = new Tables(home.postgres, home.network, home.name)
-    const openCache = (): Promise<Cache> => Cache.open(home.store, bytesOfHex(home.network))
+    const openCache = (): Promise<Cache> => Cache.open(home.store, bytesOfHex(home.network), home.onDamage)
     try {
       const cache = await openCache().catch(async (error: MupibError) => {
         if (error.code !== 'store_corrupt' || (await tables.head())?.state !== 'open') throw error

@@ -110,3 +110,6 @@ export const naming =
       hint: `mupib bank open ${name} (or the file of that party's certificate)`,
     })
   }
+
+/** The hint for an address at which nothing answers. */
+export const notRunningHint = 'is it running?'

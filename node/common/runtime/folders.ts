@@ -1,7 +1,7 @@
 // Folders that survive a power loss. Syncing a file is not enough: its name, and that of a new folder, are part of the
-// folder above.
-import { closeSync, existsSync, fsyncSync, mkdirSync, openSync } from 'node:fs'
-import { dirname } from 'node:path'
+// folder above. Also says where a party keeps its state if its config lies on a read-only mount.
+import { accessSync, closeSync, constants, existsSync, fsyncSync, mkdirSync, openSync } from 'node:fs'
+import { basename, dirname, join } from 'node:path'
 
 /** Puts a file's content, or the names in a folder, on disk. */
 export function syncPath(path: string): void {
@@ -33,4 +33,24 @@ export function makeFolder(folder: string): boolean {
     if ((error as NodeJS.ErrnoException).code !== 'EACCES') throw error
   }
   return true
+}
+
+/** Returns the path of a file or folder that belongs with a store. Stores that share their parent folder get different ones. */
+export const besideStore = (store: string, name: string): string =>
+  join(dirname(store), basename(store) === 'store' ? name : `${basename(store)}.${name}`)
+
+/** Returns whether this process may create files in a folder. One that is missing counts as writable. */
+export function isWritable(folder: string): boolean {
+  try {
+    accessSync(folder, constants.W_OK)
+    return true
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code === 'ENOENT'
+  }
+}
+
+/** Returns where a file is that a party writes among its settings: there, or beside its store if they are read-only. */
+export function writablePlace(usual: string, store: string): string {
+  const beside = besideStore(store, basename(usual))
+  return !existsSync(beside) && (existsSync(usual) || isWritable(dirname(usual))) ? usual : beside
 }

@@ -28,6 +28,19 @@ const unprinted = (cause: Error): MupibError =>
   })
 
 /**
+ * Lets SIGINT and SIGTERM end process 1 of a container as they end any other: the kernel drops the signals for which
+ * that process has no handler. Call it before anything else listens to them.
+ */
+export function obeySignalsAsInit(): void {
+  if (process.pid !== 1) return
+  for (const [name, number] of [
+    ['SIGINT', 2],
+    ['SIGTERM', 15],
+  ] as const)
+    process.on(name, () => process.listenerCount(name) === 1 && process.exit(128 + number))
+}
+
+/**
  * Keeps lost output (`| head`, a closed terminal) from killing the process in the middle of its work. Interruptible
  * work gets it like Ctrl-C and cleans up; other work runs to its end, so that the exit code is its own.
  */

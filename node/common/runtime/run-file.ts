@@ -1,7 +1,8 @@
 // run.json: information about a running process. It exists from readiness until the graceful stop.
 import { readFileSync } from 'node:fs'
 import { MupibError } from '../../../proto/errors.ts'
-import { readJson, removeFile, unlessMissing, writeAtomic } from './files.ts'
+import { besideFile, readJson, removeFile, unlessMissing, writeAtomic } from './files.ts'
+import { writablePlace } from './folders.ts'
 
 export interface RunInfo {
   readonly pid: number
@@ -9,6 +10,12 @@ export interface RunInfo {
   readonly peerId: string
   readonly multiaddrs: readonly string[]
   readonly http: string
+}
+
+/** Returns the run.json of a config's process, from its setting `runFile` and the path of its store. */
+export function runFileOf(configFile: string, setting: string | undefined, store: string): string {
+  const file = besideFile(configFile, setting ?? 'run.json')
+  return (setting ?? 'run.json') === 'run.json' ? writablePlace(file, store) : file
 }
 
 /** Returns whether a process with this id exists. */

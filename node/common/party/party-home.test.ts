@@ -1,0 +1,28 @@
+import { mkdirSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { expect, it } from 'vitest'
+import { withTempFolder } from '../../testing/storage/temp-folder.ts'
+import { runFileOf } from '../runtime/run-file.ts'
+import { channelsFolder } from './party-home.ts'
+
+it('keeps channels beside the store, unless an earlier release has made them beside the config', () =>
+  withTempFolder(async top => {
+    const [dir, volume] = [join(top, 'config'), join(top, 'volume')]
+    for (const folder of [dir, volume]) mkdirSync(folder)
+    const channels = (store: string): string => channelsFolder({ dir, store })
+    expect(channels(join(dir, 'store'))).toBe(join(dir, 'channels'))
+    expect(channels(join(volume, 'store'))).toBe(join(volume, 'channels'))
+    expect(channels(join(volume, 'shop'))).toBe(join(volume, 'shop.channels'))
+    mkdirSync(join(dir, 'channels'))
+    expect(channels(join(volume, 'store'))).toBe(join(dir, 'channels'))
+  }))
+
+it('finds the run.json of a service that could not write beside its config', () =>
+  withTempFolder(async top => {
+    const [config, store] = [join(top, 'config/config.json'), join(top, 'store')]
+    mkdirSync(join(top, 'config'))
+    expect(runFileOf(config, undefined, store)).toBe(join(top, 'config/run.json'))
+    writeFileSync(join(top, 'run.json'), '{}')
+    expect(runFileOf(config, 'run.json', store)).toBe(join(top, 'run.json'))
+    expect(runFileOf(config, '/run/shop.json', store)).toBe('/run/shop.json')
+  }))
