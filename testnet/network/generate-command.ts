@@ -15,6 +15,8 @@ interface GenerateOptions extends PassphraseOptions {
   readonly members?: string[]
   readonly out: string
   readonly clientGb?: number
+  readonly compose?: boolean
+  readonly kubernetes?: boolean
 }
 
 const gigabyte = 1_000_000_000
@@ -37,13 +39,16 @@ export function addGenerate(testnet: Command): void {
     .option('--currency <code>', 'currency of the banks, such as EUR, or EUR:4 with other decimals', parseCurrency)
     .option('--encrypt', "protect the authority's key, and governors' keys that are made here, with a passphrase")
     .option('--passphrase-file <file>', 'the same, with the passphrase from this file')
+    .option('--compose', 'also write compose.yaml, with a container for each member')
+    .option('--kubernetes', 'also write kubernetes.yaml, with a StatefulSet for each member')
     .requiredOption('--out <dir>', 'new directory for the folders', outputFolder)
     .examples(
       'mupib testnet generate --hosts a.example.org,b.example.org,10.0.0.3,[fd00::4]:4005 --out ./net',
       'mupib testnet generate --members members/*.json --out ./net',
+      'mupib testnet generate --hosts v1,v2,v3,v4 --compose --out ./net',
     )
     .does(async (output, options: GenerateOptions) => {
-      const { hosts, members, out, clientGb, threshold, currency } = options
+      const { hosts, members, out, clientGb, threshold, currency, compose, kubernetes } = options
       if ((hosts === undefined) === (members === undefined))
         throw new MupibError('usage', 'either --hosts or --members', { hint: 'mupib testnet generate --help' })
       const { foundersOn, generateNetwork } = await import('./generate.ts')
@@ -55,6 +60,8 @@ export function addGenerate(testnet: Command): void {
         governors: given?.filter(each => each.role === 'governor'),
         threshold,
         currency,
+        compose,
+        kubernetes,
         passphrase: options.encrypt || options.passphraseFile !== undefined ? await newPassphrase(options) : undefined,
       })
       output.result(made, ({ members: all, authority, governors, bytesPerDay }) =>
@@ -66,6 +73,7 @@ export function addGenerate(testnet: Command): void {
             { head: 'key', cell: row => (row.key ? 'in the folder' : 'the member adds its key.json') },
           ]),
           'the .service file in each folder says how to install it',
+          ...[made.compose, made.kubernetes].flatMap(file => (file ? `the head of ${file} says how to start it` : [])),
           `keep ${authority} offline, except while it admits, renews, ends or revokes`,
           `${made.threshold} of ${governors.map(({ name }) => name).join(', ')} can change the validators and the rules`,
           ...governors.map(({ name, folder }) =>

@@ -13,10 +13,15 @@ import { checkFree } from '../../cli/terminal/output-paths.ts'
 import { toMupibError } from '../../node/common/runtime/errors.ts'
 import { writeAtomic } from '../../node/common/runtime/files.ts'
 import { makeWhole } from '../../node/common/runtime/own-folders.ts'
+import { certificateToPem } from '../../proto/certificates.ts'
 import { type Governance, newestRules } from '../../proto/charter/charter.ts'
 import { MupibError } from '../../proto/errors.ts'
+import { toJson } from '../../proto/formatting.ts'
 import { defaultLimits, type Genesis, genesisToJson } from '../../proto/genesis.ts'
 import type { Currency } from '../../proto/money.ts'
+import { configsFolder, writeCompose } from './containers/compose.ts'
+import { writeKubernetes } from './containers/kubernetes.ts'
+import { type Container, containerPaths } from './containers/layout.ts'
 import { actorConfig, createAuthority, genesisOf, localTiming, type Party, writeParty } from './create.ts'
 import { checkNames, validatorNames, writeJson } from './folders.ts'
 import { governanceOf, newGovernors, writeGovernors } from './governors.ts'
@@ -106,8 +111,11 @@ const installSteps = (name: string): string => `# Install as root, with Node in 
 #      install -m 0644 mupib-${name}.service /etc/systemd/system/
 #      systemctl enable --now mupib-${name}`
 
-function systemdUnit({ name, role }: Founder): string {
-  const command = role === 'validator' ? 'node start --config config.json' : `${role} serve --dir .`
+const commandOf = ({ role }: Founder): string =>
+  role === 'validator' ? 'node start --config config.json' : `${role} serve --dir .`
+
+function systemdUnit(founder: Founder): string {
+  const { name, role } = founder
   return `${installSteps(name)}
 [Unit]
 Description=mupib ${role} ${name}
@@ -126,7 +134,7 @@ Environment=ARGUMENTS=
 # for PGPASSWORD, NODE_EXTRA_CA_CERTS, and further options in ARGUMENTS, such as --standby
 EnvironmentFile=-/etc/mupib/${name}.env
 # Node takes these heap flags only on its command line
-ExecStart=/usr/bin/env node ${heapFlags.join(' ')} /usr/local/bin/mupib ${command} $ARGUMENTS
+ExecStart=/usr/bin/env node ${heapFlags.join(' ')} /usr/local/bin/mupib ${commandOf(founder)} $ARGUMENTS
 # 2: wrong configuration, which a restart does not mend
 Restart=on-failure
 RestartSec=2
@@ -157,6 +165,9 @@ export interface GeneratedNetwork {
   readonly threshold: number
   /** The most by which banks and auditors together can make each validator's store grow in a day. */
   readonly bytesPerDay: number
+  /** The files for containers, if they were asked for. */
+  readonly compose?: string
+  readonly kubernetes?: string
 }
 
 export interface GenerateOptions {
@@ -168,6 +179,9 @@ export interface GenerateOptions {
   /** Encrypts the keys that are made here for the authority and the governors. */
   readonly passphrase?: string | undefined
   readonly currency?: Currency | undefined
+  /** Also write compose.yaml, or kubernetes.yaml. */
+  readonly compose?: boolean | undefined
+  readonly kubernetes?: boolean | undefined
 }
 
 /** Writes the folders of a network with these members into a new directory, whole or not at all. Throws `usage`, `name_taken`. */
@@ -180,6 +194,7 @@ export async function generateNetwork(
   const own = given.length === 0 ? newGovernors() : []
   const governance = governanceOf([...given, ...own], newestRules, options.threshold)
   checkFounders(founders, governance.governors)
+  if (options.compose || options.kubernetes) checkContainerNames(founders)
   const dir = path.resolve(out)
   try {
     checkFree(dir)
@@ -201,14 +216,24 @@ export async function generateNetwork(
   )
   const { threshold } = governance
   const authority = path.join(dir, authorityFolder)
-  return { dir, members, authority, governors, threshold, bytesPerDay: clients * clientBytesPerDay }
+  const forContainers = {
+    ...(options.compose && { compose: path.join(dir, 'compose.yaml') }),
+    ...(options.kubernetes && { kubernetes: path.join(dir, 'kubernetes.yaml') }),
+  }
+  return { dir, members, authority, governors, threshold, bytesPerDay: clients * clientBytesPerDay, ...forContainers }
 }
 
 async function writeFolders(
   founders: readonly Founder[],
   dir: string,
   governance: Governance,
-  { clientBytesPerDay, passphrase, currency }: GenerateOptions & { readonly clientBytesPerDay: number },
+  {
+    clientBytesPerDay,
+    passphrase,
+    currency,
+    compose,
+    kubernetes,
+  }: GenerateOptions & { readonly clientBytesPerDay: number },
 ): Promise<Genesis> {
   const limits = { ...defaultLimits, clientBytesPerDay }
   const time = Date.now()
@@ -224,27 +249,66 @@ async function writeFolders(
     { name: 'mupib', time, timing: localTiming(validators.length), limits, governance },
   )
   const writeShared = (folder: string): void => {
-    writeAtomic(path.join(folder, 'genesis.json'), genesisToJson(genesis))
-    writeJson(
-      path.join(folder, 'peers.json'),
-      Object.fromEntries(
-        validators.map(({ name, host }, i) => [name, [nodeAddress(host, genesis.validators[i]!.publicKey)]]),
-      ),
-    )
-    writeJson(
-      path.join(folder, 'services.json'),
-      Object.fromEntries(services.map(({ name, host }) => [name, `http://${hostText(host)}`])),
-    )
+    for (const [name, text] of Object.entries(sharedFiles(founders, genesis)))
+      writeAtomic(path.join(folder, name), text)
   }
-  const bank = services.find(({ role }) => role === 'bank')!.name
   for (const [founder, party] of parties) {
     const folder = path.join(dir, founder.name)
     writeParty(folder, party)
-    writeJson(path.join(folder, 'config.json'), actorConfig(founder.role, '.', listeningOf(founder), { banks: [bank] }))
+    writeJson(path.join(folder, 'config.json'), configOf(founder, founders))
     writeShared(folder)
     writeAtomic(path.join(folder, `mupib-${founder.name}.service`), systemdUnit(founder))
   }
+  const containers = containersOf(parties, genesis)
+  if (compose) writeCompose(dir, containers)
+  if (kubernetes) writeKubernetes(dir, containers)
   writeParty(path.join(dir, authorityFolder), authority, passphrase)
   writeShared(path.join(dir, authorityFolder))
   return genesis
+}
+
+const jsonText = (content: unknown): string => `${toJson(content, 2)}\n`
+
+/** Returns the files that every member has, by name. */
+function sharedFiles(founders: readonly Founder[], genesis: Genesis): Record<string, string> {
+  const validators = founders.filter(({ role }) => role === 'validator')
+  const services = founders.filter(({ role }) => role !== 'validator')
+  const peers = validators.map(({ name, host }, i) => [name, [nodeAddress(host, genesis.validators[i]!.publicKey)]])
+  return {
+    'genesis.json': genesisToJson(genesis),
+    'peers.json': jsonText(Object.fromEntries(peers)),
+    'services.json': jsonText(Object.fromEntries(services.map(({ name, host }) => [name, `http://${hostText(host)}`]))),
+  }
+}
+
+function configOf(founder: Founder, founders: readonly Founder[]): object {
+  const bank = founders.find(({ role }) => role === 'bank')!.name
+  return actorConfig(founder.role, '.', listeningOf(founder), { banks: [bank] }) as object
+}
+
+/** A container has its member's name as its host's, since several members may have been founded on one host. */
+function containersOf(parties: ReadonlyMap<Founder, Party>, genesis: Genesis): Container[] {
+  const founders = [...parties.keys()].map(founder => ({ ...founder, host: { ...founder.host, name: founder.name } }))
+  return [...parties.values()].map(({ certificate }, at) => {
+    const founder = founders[at]!
+    const { name, role, host } = founder
+    const files = {
+      'config.json': jsonText({ ...configOf(founder, founders), ...containerPaths }),
+      'certificate.pem': certificateToPem(certificate),
+      ...sharedFiles(founders, genesis),
+    }
+    const command = commandOf(founder).split(' ')
+    return { name, role, command, port: host.port, httpPort: listeningOf(founder).http.port, files }
+  })
+}
+
+/** Throws `usage` or `name_taken` unless each member's name can be that of a container, and of its Service. */
+function checkContainerNames(founders: readonly Founder[]): void {
+  const names = founders.map(({ name }) => name)
+  checkNames(names, name => name === configsFolder || name === 'localhost')
+  const unfit = names.find(name => !/^[a-z]([a-z\d-]*[a-z\d])?$/.test(name))
+  if (unfit)
+    throw new MupibError('usage', `a container cannot be called ${unfit}`, {
+      hint: 'a name begins with a letter, has no dot, and does not end with a dash',
+    })
 }

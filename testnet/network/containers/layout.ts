@@ -1,0 +1,49 @@
+// What a party's container looks like, under Compose and under Kubernetes alike. The Containerfile has the same user and folders.
+import { stringify } from 'yaml'
+import type { MemberKind } from '../../../cli/key/member-file.ts'
+import { version } from '../../../node/common/runtime/version.ts'
+
+/** One party. Other containers reach it by its name. */
+export interface Container {
+  readonly name: string
+  readonly role: MemberKind
+  /** What follows `mupib`. */
+  readonly command: readonly string[]
+  /** For other parties. */
+  readonly port: number
+  /** Where its probes ask. A validator answers there only on loopback. */
+  readonly httpPort: number
+  /** The files of its config folder, by name. None is secret. */
+  readonly files: Readonly<Record<string, string>>
+}
+
+export const image = `mupib:${version}`
+
+/** Also its group. */
+export const user = 10_001
+
+export const folders = { config: '/mupib/config', secret: '/mupib/secret', data: '/mupib/data' } as const
+
+/** The settings in which a container's config differs. `mupib backup` copies only a key that is named by a relative path. */
+export const containerPaths = { key: '../secret/key.json', store: `${folders.data}/store` } as const
+
+export const memoryMiB = 2_048
+
+/** A stop flushes for two seconds, and then closes the store. */
+export const stopSeconds = 30
+
+export const keyName = ({ name }: Container): string => `${name}-key`
+
+/**
+ * Returns a command that asks a route from inside the container, where it also reaches a validator's pages. Status 429
+ * passes, or strangers who use up the share for unsigned requests could have the service restarted.
+ */
+export const probe = ({ httpPort }: Container, route: '/alive' | '/health'): string[] => [
+  'node',
+  '-e',
+  `fetch('http://127.0.0.1:${httpPort}${route}').then(r => process.exit(r.ok || r.status === 429 ? 0 : 1))`,
+]
+
+/** Kubernetes reads YAML 1.1, in which a party called `no` or `on` needs quotes. */
+export const toYaml = (document: object): string =>
+  stringify(document, { version: '1.1', aliasDuplicateObjects: false, lineWidth: 0 })
