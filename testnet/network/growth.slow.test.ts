@@ -6,6 +6,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import { mupib } from '../../cli/testing/programs.ts'
 import { openTill, openWallet, paywall, startTestnet } from '../../index.ts'
 import { readGenesis } from '../../node/common/runtime/network-files.ts'
+import { readRunFile } from '../../node/common/runtime/run-file.ts'
 import { checksumBytes, wholeRange } from '../../node/common/storage/database.ts'
 import { formatKey } from '../../node/common/storage/format.ts'
 import { openLevelDatabase } from '../../node/common/storage/level-database.ts'
@@ -27,6 +28,8 @@ async function buy(net): Promise<void> {
   const base = `http://127.0.0.1:${server.address().port}`
   // The probes are the operator's: on the public port, these paths belong to the application.
   for (const route of ['/health', '/alive']) expect(await (await fetch(base + route)).text()).toBe('ok')
+  const own = readRunFile(path.join(net.vendorDir('shop'), 'run.json'))!.http
+  expect(await (await fetch(`${own}/health`)).json()).toEqual({ isOwner: true })
   const buyer = async (user: string): Promise<void> => {
     const wallet = await openWallet(net.userDir(user))
     const pay = wallet.fetch({ maxPrice: 2, topUp: calls })

@@ -84,7 +84,7 @@ describe('files', () => {
     writeKeyFile(file, new Uint8Array(32).fill(7))
     expect(fs.statSync(file).mode & 0o777).toBe(0o600)
     expect(readIdentity(file).seed).toEqual(new Uint8Array(32).fill(7))
-    fs.chmodSync(file, 0o640)
+    fs.chmodSync(file, 0o604)
     expect(() => readIdentity(file)).toThrow(withCode('permission'))
     const content = JSON.parse(fs.readFileSync(file, 'utf8')) as Record<string, string>
     for (const change of [{ algorithm: 'rsa' }, { seed: 'abc' }, { publicKey: '00' }]) {

@@ -15,7 +15,7 @@ const hidden = blockKey(30)
 
 // The background check waits for the fake clock, and has every table to verify.
 beforeEach(() => {
-  Object.assign(storeLimits, { bytesVerifiedBeforeServing: 0, bytesVerifiedAtOnce: 1 })
+  Object.assign(storeLimits, { bytesVerifiedBeforeServing: 0, bytesVerifiedAtOnce: 1, checkDelayMs: 1 })
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] })
 })
 afterEach(() => {
@@ -164,4 +164,12 @@ test('a new store in the place of a damaged one opens, even if the links were le
     for (const name of fs.readdirSync(folder)) if (name !== 'unverified') fs.rmSync(join(folder, name))
     for (const _ of [1, 2]) await (await serve(folder)).database.close()
     expect(isChecking(folder)).toBe(false)
+  }))
+
+test('a store in which no link can be made is verified before it opens', () =>
+  withTempFolder(async folder => {
+    await fill(folder)
+    hideRow(folder)
+    fs.symlinkSync('nowhere/at-all', join(folder, 'unverified'))
+    await expect(serve(folder)).rejects.toThrow(corrupt)
   }))

@@ -7,12 +7,13 @@
 //   was found, the next opening verifies these links first, even if LevelDB has deleted the tables since.
 import { existsSync, linkSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
+import { statOf } from '../runtime/files.ts'
 import { makeFolder, syncPath } from '../runtime/folders.ts'
 import { LazyTables } from './lazy-tables.ts'
-import { type TableFile, watchTables } from './leveldb-files.ts'
+import { type FilesReport, type TableFile, verifyStoreFiles, watchTables } from './leveldb-files.ts'
 import { verifyTable } from './leveldb-table.ts'
 import { storeLimits } from './limits.ts'
-import type { ValueLog } from './value-log.ts'
+import { type ValueLog, valueLogName } from './value-log.ts'
 
 const linksName = 'unverified'
 
@@ -30,6 +31,37 @@ export function resumeCheck(location: string): boolean {
 /** Notes that a store has nothing left to verify. Only the process that has it open, or creates it, may do so. */
 export const endCheck = (location: string): void => rmSync(join(location, linksName), { recursive: true, force: true })
 
+/** Returns whether it could put the links on disk. */
+function link(location: string, tables: readonly TableFile[]): boolean {
+  const links = join(location, linksName)
+  try {
+    makeFolder(links)
+    for (const { file } of tables) linkSync(join(location, file), join(links, file))
+    syncPath(links)
+    return true
+  } catch {
+    return false
+  }
+}
+
+/** Returns the first tables that have at least so many bytes together. */
+function upTo(bytes: number, tables: readonly TableFile[]): TableFile[] {
+  let before = 0
+  return tables.filter(({ size }) => {
+    before += size
+    return before - size < bytes
+  })
+}
+
+/** What an opening has verified before LevelDB opens the store, and what remains. */
+export interface Verified {
+  readonly report: FilesReport
+  /** Bytes of the value log to verify before the store is used; by default, as many as of the tables. */
+  readonly valueBytesNow?: number
+  /** Set if the rest is verified in the background. */
+  readonly check?: BackgroundCheck
+}
+
 export class BackgroundCheck extends LazyTables {
   readonly #location: string
   readonly #onDamage: (error: unknown) => void
@@ -45,20 +77,20 @@ export class BackgroundCheck extends LazyTables {
   }
 
   /**
-   * Takes on these tables and the value log's older part. Call it before LevelDB opens the store. Returns false if the
-   * disk is full or has no hard links; the caller must then verify everything now.
+   * Verifies the newest files, and takes on the others up to `bytesMax`. Call it before LevelDB opens the store. Returns
+   * undefined if the disk is full or has no hard links; the caller must then verify everything. Throws CorruptionError.
    */
-  takeOn(tables: readonly TableFile[]): boolean {
-    const links = join(this.#location, linksName)
-    try {
-      makeFolder(links)
-      for (const { file } of tables) linkSync(join(this.#location, file), join(links, file))
-      syncPath(links)
-    } catch {
-      return false
-    }
-    for (const table of tables) this.add(this.#location, table)
-    return true
+  async verifyNewest(bytesMax: number, wasUnfinished: boolean): Promise<Verified | undefined> {
+    const location = this.#location
+    const bytesNow = Math.min(bytesMax, storeLimits.bytesVerifiedBeforeServing)
+    const skipped: TableFile[] = []
+    const report = await verifyStoreFiles(location, bytesNow, table => skipped.push(table))
+    const later = upTo(bytesMax - report.tableBytesVerified, skipped)
+    if (later.length === 0 && (statOf(join(location, valueLogName))?.size ?? 0) <= bytesNow) return { report }
+    if (!link(location, later)) return undefined
+    for (const table of later) this.add(location, table)
+    // The value log has no links, so after a check that has not passed, all of it is verified now.
+    return { report, valueBytesNow: wasUnfinished ? bytesMax : bytesNow, check: this }
   }
 
   /** Call it as soon as LevelDB has opened the store, before the first read. */
@@ -68,16 +100,19 @@ export class BackgroundCheck extends LazyTables {
 
   /** Verifies the rest in short slices, between which the service does its work. */
   begin(values: ValueLog): void {
+    const after = (ms: number): void => {
+      this.#timer = setTimeout(slice, ms).unref()
+    }
     const slice = (): void => {
       try {
         const bytes = storeLimits.bytesVerifiedAtOnce
-        if (this.#noting(() => this.verifyNext(bytes) || values.verifyNext(bytes))) this.#timer?.refresh()
+        if (this.#noting(() => this.verifyNext(bytes) || values.verifyNext(bytes))) after(1)
         else this.#end()
       } catch {
         // `onDamage` has been told.
       }
     }
-    this.#timer = setTimeout(slice, 1).unref()
+    after(storeLimits.checkDelayMs)
   }
 
   override verify(first: Uint8Array, last: Uint8Array): void {

@@ -17,6 +17,8 @@ export const storeLimits = {
   /** A service verifies so much of that before it serves, and the rest in slices of the second size (background-check.ts). */
   bytesVerifiedBeforeServing: 64 * MiB,
   bytesVerifiedAtOnce: MiB,
+  /** The slices begin after so many milliseconds, in which the service has its thread for the rest of its start. */
+  checkDelayMs: 2_000,
   /** Bytes in LevelDB's two upper levels from which a store with a history is verified whole and compacted as it opens. */
   backlogBytes: 2 * MiB,
   /** LevelDB's log and memory table. A larger one means fewer rewrites of hot pages, and more to replay at a start. */

@@ -242,6 +242,23 @@ describe.skipIf(!canRunContainers)('in namespaces', () => {
       const ofCopy = await engine.exec('shop', ['mupib', 'vendor', 'sales', '--dir', folder])
       expect(JSON.parse(ofCopy.output || ofCopy.errors)).toMatchObject([{ item: 'tea' }])
 
+      if (kind === 'compose') {
+        const mounts = [
+          { source: `${net}/authority`, target: '/mnt' },
+          { source: `${net}/containers/bank`, target: '/srv' },
+        ]
+        const args = 'authority renew bank --out /srv/certificate.pem --peers peers.json --dir /mnt'.split(' ')
+        const renewal = await engine.run({
+          ...bank,
+          name: 'alice',
+          user: '0:0',
+          args,
+          mounts: [...bank.mounts, ...mounts],
+        })
+        expect(renewal.exitCode, renewal.errors).toBe(0)
+        await eventually(() => expect(engine.logOf('bank')).toContain('certificate_renewed'), failureLimitMs)
+      }
+
       // Every process 1 has the same id, and the run.json of a killed one must not keep the next from starting.
       await engine.stop('bank', 'SIGKILL')
       engine.start(bank)

@@ -44,7 +44,8 @@ export function watchCertificate(home: PartyHome, log: ServerLog, options: Watch
       Object.assign(home, { certificate, fingerprint })
       log.info({ event: 'certificate_renewed' }, `the new certificate is valid until ${isoTime(notAfter)}`)
       onRenewal?.()
-    }
+    } else if (settled !== undefined && fingerprint !== home.fingerprint)
+      throw new Error('it ends no later; restart the service to use it all the same')
     settled = stamp
   }
 

@@ -1,6 +1,7 @@
 // The two routes for probes. `/alive` answers whenever the process does, so a supervisor restarts only one that hangs.
 // `/health` answers 200 only where requests are served, so callers and load balancers go there.
 import type { FastifyInstance } from 'fastify'
+import { MupibError } from '../../../../proto/errors.ts'
 import { expiryOf } from '../own-certificate.ts'
 import type { PartyHome } from '../party-home.ts'
 
@@ -15,12 +16,19 @@ export function addAliveRoute(server: FastifyInstance): void {
 /** Returns the state for status and metrics of a service whose certificate has expired; undefined while it is valid. */
 export const stateWithoutCertificate = (home: Home): string | undefined => expiryOf(home) && 'certificate_expired'
 
-/** Adds both routes to a service that has started, and lets its status show an expired certificate. */
-export function addHealthRoutes(server: FastifyInstance, home: Home): void {
+/**
+ * Adds both routes to a service that has started, and lets its status show an expired certificate. `failed` is for a till
+ * inside an application, which may outlive its failure.
+ */
+export function addHealthRoutes(server: FastifyInstance, home: Home, failed?: Promise<never>): void {
+  let failure: MupibError | undefined
+  failed?.catch(() => {
+    failure = new MupibError('stopped', 'it has stopped after a failure')
+  })
   addAliveRoute(server)
   server.get('/health', open, (_, reply) => {
-    const expired = expiryOf(home)
-    return expired ? reply.status(503).send({ error: expired.toJSON() }) : { isOwner: true }
+    const sickness = failure ?? expiryOf(home)
+    return sickness ? reply.status(503).send({ error: sickness.toJSON() }) : { isOwner: true }
   })
   server.addHook('preSerialization', async ({ routeOptions }, { statusCode }, payload: object) => {
     const expired = routeOptions.url === '/status' && statusCode === 200 && expiryOf(home)
