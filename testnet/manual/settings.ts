@@ -24,7 +24,11 @@ const dayMs = 86_400_000
 
 const genesis: Setting = ['genesis', 'path of the genesis file', 'required']
 const key: Setting = ['key', 'path of the [key file](#key-file)', 'required']
-const store: Setting = ['store', "path of the store's folder", 'required']
+const store: Setting = [
+  'store',
+  "path of the store's folder; [other state](../operating/disks.md#where-a-party-writes) goes beside it",
+  'required',
+]
 const peers: Setting = ['peers', "path of the validators' [addresses](#addresses)", 'required']
 const runFile: Setting = ['runFile', 'path of the file by which commands find the running process', is('run.json')]
 const tls: readonly Setting[] = [
@@ -256,7 +260,7 @@ const addresses: Section = {
 const keyFile: Section = {
   title: 'Key file',
   intro:
-    '`key.json` is refused if other users can read it. `mupib key encrypt` protects the seed of the authority or a governor with a passphrase.',
+    '`key.json` is refused if other users can read it, unless root owns it and only lets a group of the process read it (mode 0440). `mupib key encrypt` protects the seed of the authority or a governor with a passphrase.',
   files: ['key.json'],
   settings: [
     ['algorithm', 'always `ed25519`', 'required'],

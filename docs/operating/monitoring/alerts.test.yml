@@ -93,6 +93,97 @@ tests:
 
   - interval: 1m
     input_series:
+      - { series: 'mupib_state{job="mupib", instance="bad", state="starting"}', values: 1x60 }
+      - { series: 'mupib_state{job="mupib", instance="good", state="running"}', values: 1x60 }
+    alert_rule_test:
+      - { alertname: MupibStillStarting, eval_time: 0m, exp_alerts: [] }
+      - alertname: MupibStillStarting
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: { severity: critical, job: mupib, instance: bad, state: starting }
+            exp_annotations:
+              summary: bad has been starting for minutes, and serves nobody.
+              runbook_url: docs/operating/monitoring.md#a-service-does-not-finish-starting
+
+  - interval: 1m
+    input_series:
+      - { series: 'mupib_state{job="mupib", instance="bad", state="certificate_expired"}', values: 1x60 }
+      - { series: 'mupib_state{job="mupib", instance="good", state="running"}', values: 1x60 }
+    alert_rule_test:
+      - alertname: MupibCertificateExpired
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: { severity: critical, job: mupib, instance: bad, state: certificate_expired }
+            exp_annotations:
+              summary: The certificate of bad has expired, so its payments fail.
+              runbook_url: docs/operating/members.md#a-certificate-expires
+
+  - interval: 1m
+    input_series:
+      - { series: 'mupib_validator_link{job="mupib", instance="bad", validator="v3"}', values: 0x60 }
+      - { series: 'mupib_validator_link{job="mupib", instance="good", validator="v3"}', values: 1x60 }
+    alert_rule_test:
+      - { alertname: MupibLinkLost, eval_time: 0m, exp_alerts: [] }
+      - alertname: MupibLinkLost
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: mupib, instance: bad, validator: v3 }
+            exp_annotations:
+              summary: bad does not reach the validator v3.
+              runbook_url: docs/operating/addresses.md#a-validator-moves
+
+  - interval: 1m
+    input_series:
+      - { series: 'mupib_disk_free_bytes{job="mupib", instance="bad"}', values: 9000-1x300 }
+      - { series: 'mupib_disk_free_bytes{job="mupib", instance="good"}', values: 11000-1x300 }
+    alert_rule_test:
+      - { alertname: MupibDiskFillsUp, eval_time: 0m, exp_alerts: [] }
+      - alertname: MupibDiskFillsUp
+        eval_time: 4h
+        exp_alerts:
+          - exp_labels: { severity: warning, job: mupib, instance: bad }
+            exp_annotations:
+              summary: The disk of bad will be full within a week.
+              runbook_url: docs/operating/disks.md#a-disk-fills-up
+
+  - interval: 1m
+    input_series:
+      - { series: 'mupib_disk_free_bytes{job="mupib", instance="bad"}', values: 9x60 }
+      - { series: 'mupib_disk_size_bytes{job="mupib", instance="bad"}', values: 100x60 }
+      - { series: 'mupib_disk_free_bytes{job="mupib", instance="good"}', values: 11x60 }
+      - { series: 'mupib_disk_size_bytes{job="mupib", instance="good"}', values: 100x60 }
+    alert_rule_test:
+      - { alertname: MupibDiskLow, eval_time: 0m, exp_alerts: [] }
+      - alertname: MupibDiskLow
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: { severity: critical, job: mupib, instance: bad }
+            exp_annotations:
+              summary: Less than a tenth of the disk of bad is free.
+              runbook_url: docs/operating/disks.md#a-disk-fills-up
+
+  - interval: 1m
+    input_series:
+      - { series: 'mupib_disk_free_bytes{job="mupib", instance="bad"}', values: 14x60 }
+      - { series: 'mupib_store_bytes{job="mupib", instance="bad"}', values: 10x60 }
+      - { series: 'mupib_height{job="mupib", instance="bad"}', values: 0+1x60 }
+      - { series: 'mupib_disk_free_bytes{job="mupib", instance="good"}', values: 16x60 }
+      - { series: 'mupib_store_bytes{job="mupib", instance="good"}', values: 10x60 }
+      - { series: 'mupib_height{job="mupib", instance="good"}', values: 0+1x60 }
+      - { series: 'mupib_disk_free_bytes{job="mupib", instance="bank"}', values: 14x60 }
+      - { series: 'mupib_store_bytes{job="mupib", instance="bank"}', values: 10x60 }
+    alert_rule_test:
+      - { alertname: MupibNoRoomToPrune, eval_time: 0m, exp_alerts: [] }
+      - alertname: MupibNoRoomToPrune
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: mupib, instance: bad }
+            exp_annotations:
+              summary: bad will soon lack the room that pruning needs.
+              runbook_url: docs/operating/disks.md#a-disk-fills-up
+
+  - interval: 1m
+    input_series:
       - { series: 'mupib_height{job="mupib", instance="v1"}', values: 5x60 }
       - { series: 'mupib_height{job="mupib", instance="v2"}', values: 4x60 }
       - { series: 'mupib_height{job="other", instance="v1"}', values: 0+6x60 }

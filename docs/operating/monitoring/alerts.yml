@@ -49,6 +49,53 @@ groups:
           summary: "{{ $labels.instance }} shows Prometheus no amounts, so the alerts on money cannot fire."
           runbook_url: docs/operating/monitoring.md#amounts-need-a-token
 
+      - alert: MupibStillStarting
+        expr: mupib_state{state="starting"} == 1
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} has been starting for minutes, and serves nobody."
+          runbook_url: docs/operating/monitoring.md#a-service-does-not-finish-starting
+
+      - alert: MupibCertificateExpired
+        expr: mupib_state{state="certificate_expired"} == 1
+        labels: { severity: critical }
+        annotations:
+          summary: The certificate of {{ $labels.instance }} has expired, so its payments fail.
+          runbook_url: docs/operating/members.md#a-certificate-expires
+
+      - alert: MupibLinkLost
+        expr: mupib_validator_link == 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} does not reach the validator {{ $labels.validator }}."
+          runbook_url: docs/operating/addresses.md#a-validator-moves
+
+      - alert: MupibDiskFillsUp
+        expr: predict_linear(mupib_disk_free_bytes[1d], 7 * 86400) < 0
+        for: 3h
+        labels: { severity: warning }
+        annotations:
+          summary: The disk of {{ $labels.instance }} will be full within a week.
+          runbook_url: docs/operating/disks.md#a-disk-fills-up
+
+      - alert: MupibDiskLow
+        expr: mupib_disk_free_bytes < 0.1 * mupib_disk_size_bytes
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: Less than a tenth of the disk of {{ $labels.instance }} is free.
+          runbook_url: docs/operating/disks.md#a-disk-fills-up
+
+      - alert: MupibNoRoomToPrune
+        expr: (mupib_disk_free_bytes < 1.5 * mupib_store_bytes) and on (job, instance) mupib_height
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} will soon lack the room that pruning needs."
+          runbook_url: docs/operating/disks.md#a-disk-fills-up
+
   - name: mupib-validators
     rules:
       - alert: MupibLedgerStalled
