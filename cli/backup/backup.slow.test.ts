@@ -2,10 +2,11 @@
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import * as fs from 'node:fs'
+import * as http from 'node:http'
 import * as path from 'node:path'
 import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
-import { afterAll, afterEach, beforeAll, expect, it } from 'vitest'
+import { afterAll, afterEach, beforeAll, expect, it, onTestFinished } from 'vitest'
 import { openBankHome } from '../../node/bank/home.ts'
 import { ownService } from '../../node/common/http/client.ts'
 import { identityOf } from '../../node/common/party/party-home.ts'
@@ -178,6 +179,23 @@ it('copies a running service whose store lies elsewhere, and writes nothing on t
   await expect(page(1)).rejects.toMatchObject({ code: 'conflict' })
   expect(await page(0)).toEqual(await page(0))
   await expect(page(2)).rejects.toMatchObject({ code: 'conflict' })
+})
+
+it('copies a running service of a release that has no pages', async () => {
+  const folder = writeHome(net, 'bank')
+  await serveBank(folder)
+  const runFile = path.join(folder, 'run.json')
+  const run = readRunFile(runFile)!
+  const earlier = http.createServer((request, response) => {
+    const { method, headers, url } = request
+    const passed = http.request(run.http + url!.replace('/pages', '/unknown'), { method, headers, agent: false })
+    request.pipe(passed).on('response', reply => reply.pipe(response.writeHead(reply.statusCode!, reply.headers)))
+  })
+  await once(earlier.listen(0, '127.0.0.1'), 'listening')
+  onTestFinished(() => earlier.close().closeAllConnections())
+  fs.writeFileSync(runFile, JSON.stringify({ ...run, http: `http://127.0.0.1:${earlier.address().port}` }))
+  const made = await backUpParty(folder, path.join(net.dir, 'backups', 'before-the-upgrade'))
+  expect([made.running, fs.existsSync(path.join(made.folder, 'store/CURRENT'))]).toEqual([true, true])
 })
 
 it('copies the files for TLS, PostgreSQL and metrics, and last statements, but no file with an absolute path', async () => {

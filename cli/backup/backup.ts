@@ -158,7 +158,8 @@ async function takeFromService(home: PartyHome, http: string, to: string): Promi
       try {
         for (const [name] of await storesOf(home)) await takePages(home, call, name, join(to, name))
       } catch (error) {
-        if (toMupibError(error).code !== 'not_found') throw error
+        // A service refuses a route that it lacks without a signature.
+        if (toMupibError(error).fields.status !== 404) throw error
         await takeWholeCopy(home, call, emptied(to))
       }
     })
