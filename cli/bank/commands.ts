@@ -5,6 +5,7 @@ import { exitCodes, naming } from '../../node/common/runtime/errors.ts'
 import { underWay } from '../../node/common/runtime/interrupt.ts'
 import { short } from '../../proto/formatting.ts'
 import { limits } from '../../proto/limits.ts'
+import { linksText } from '../terminal/links-text.ts'
 import { pairs, table } from '../terminal/output.ts'
 import { type Command, wholeNumber } from '../terminal/program.ts'
 import { addAccountCommands } from './account-commands.ts'
@@ -233,7 +234,6 @@ function addReading(bank: Command): void {
 function statusText(status: Record<string, unknown>, publications: readonly PublicationJson[], money: Money): string {
   // A bank of an earlier version may still be running. It names no values but its base value.
   const { tokenValue, tokenValueMax = tokenValue } = status
-  const peers = status.peers as { connected: boolean }[]
   const rows = table(
     publications,
     [
@@ -251,7 +251,7 @@ function statusText(status: Record<string, unknown>, publications: readonly Publ
     ['network', status.network],
     ['token value', money(tokenValue)],
     ['largest token', tokenValueMax === tokenValue ? undefined : money(tokenValueMax)],
-    ['validators', `${peers.filter(peer => peer.connected).length} of ${peers.length} connected`],
+    ['validators', linksText(status.peers, ' connected')],
     ['final', status.publications],
     ['undecided', status.undecided],
     ['unpublished', status.unpublished],

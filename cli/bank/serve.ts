@@ -45,6 +45,7 @@ export async function serveBank(
       measure: registry => measureBank(registry, bank),
       peerId: peerIdOf(home.key.publicKey),
       client: bank.client,
+      afterRenewal: () => bank.afterRenewal(),
       failed: bank.failed,
       close: () => bank.close(),
     }

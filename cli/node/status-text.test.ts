@@ -25,3 +25,11 @@ it('names who has not voted only in a view in which somebody has', () => {
   expect(statusText([idle])).not.toContain('v3 v4')
   expect(statusText([{ ...idle, nullified: ['v1', 'v2'] }])).toContain('v3 v4')
 })
+
+it('names lost links, and shows that a validator with all its peers has no clients', () => {
+  const peers = [
+    { name: 'v2', connected: true },
+    { name: 'v3', connected: false },
+  ]
+  expect(statusText([{ name: 'v1', peers, sessions: 0 }])).toMatch(/peers +clients.*\n.*1 of 2, not v3 +0/)
+})

@@ -2,16 +2,12 @@
 
 import { type Json, printableLine, short, toJson } from '../../proto/formatting.ts'
 import { epochOfView, firstViewOf } from '../../proto/views.ts'
+import { linksText } from '../terminal/links-text.ts'
 import { type Column, table } from '../terminal/output.ts'
 
 /** Returns the text of any value of JSON. */
 export const shown = (value: unknown): string =>
   value === undefined || value === null ? '-' : typeof value === 'object' ? toJson(value) : String(value)
-
-function peersText(peers: unknown): string {
-  if (!Array.isArray(peers)) return '-'
-  return `${peers.filter(peer => peer?.connected === true).length} of ${peers.length}`
-}
 
 /** Shows a view of a later epoch than the first as EPOCH:VIEW, counted from that epoch's beginning. */
 function viewText(view: unknown): string {
@@ -25,7 +21,7 @@ export const progressColumns: readonly Column<Json>[] = [
   { head: 'height', cell: row => shown(row.height), right: true },
   { head: 'view', cell: row => viewText(row.view), right: true },
   { head: 'state root', cell: row => short(shown(row.stateRoot)) },
-  { head: 'peers', cell: row => peersText(row.peers) },
+  { head: 'peers', cell: row => linksText(row.peers) },
 ]
 
 const listOf = (value: unknown): unknown[] => (Array.isArray(value) ? value : [])
@@ -44,6 +40,8 @@ export function statusText(rows: readonly Json[]): string {
     { head: 'epoch', cell: row => shown(row.epoch), right: true },
     { head: 'rules', cell: row => shown(row.rules), right: true },
     ...progressColumns,
+    // A validator that banks and auditors cannot reach still links to the others, since it dials them itself.
+    { head: 'clients', cell: row => shown(row.sessions), right: true },
     { head: 'not voted', cell: notVotedText },
   ])
   const reasons = rows.filter(row => row.reason !== undefined).map(row => `${shown(row.name)}: ${shown(row.reason)}`)

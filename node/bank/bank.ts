@@ -253,6 +253,11 @@ export class Bank extends Books {
     this.#collectFromRefunds(shares.map(({ holder }) => holder))
   }
 
+  /** Has the ledger refuse what the bank has signed under an expired certificate, so that new orders do not follow it. */
+  afterRenewal(): Promise<void> {
+    return this.#publisher.voidDead()
+  }
+
   /** Rejects if the bank cannot continue because a write failed. */
   get failed(): Promise<never> {
     return this.#context.failed

@@ -5,10 +5,13 @@ import { parseAmount } from '../../proto/money.ts'
 import { checkDigest } from '../../proto/payment/payment.ts'
 import { networkId } from '../../proto/x402/headers.ts'
 import { listenAsService } from '../common/http/listening.ts'
+import type { ServerLog } from '../common/http/tls.ts'
 import { currencyOf } from '../common/party/currency.ts'
 import { checkUnexpired } from '../common/party/own-certificate.ts'
 import type { PartyLog } from '../common/party/party-log.ts'
 import { keepRenewing, renewIfDue } from '../common/party/renewal.ts'
+import { watchCertificate } from '../common/party/service/certificate-watch.ts'
+import { addHealthRoutes } from '../common/party/service/health.ts'
 import { addMetrics } from '../common/party/service-metrics.ts'
 import { addCopyRoute } from '../common/party/store-copies.ts'
 import { toMupibError } from '../common/runtime/errors.ts'
@@ -49,18 +52,22 @@ export async function openTill(dir: string, { vendor, onWarning = warnOnConsole 
   }
   await runOnce(home.runFile, async () => {
     const { till, server, failed, close: closeVendor } = await openVendorService(home, { log })
+    const warnings: ServerLog = { info() {}, warn: (_, text) => onWarning(text) }
     const stopRenewing = keepRenewing(home)
+    const stopWatching = watchCertificate(home, warnings)
     const close = (): Promise<void> =>
       shutDown(
         stopRenewing,
+        stopWatching,
         () => removeRunFile(home.runFile),
         () => server.close(),
         closeVendor,
       )
     try {
       addMetrics(server, home)
+      addHealthRoutes(server, home, failed)
       addCopyRoute(server, home)
-      const { http } = await listenAsService(server, home.http, { info() {}, warn: (_, text) => onWarning(text) })
+      const { http } = await listenAsService(server, home.http, warnings)
       const startedAt = new Date().toISOString()
       writeRunFile(home.runFile, { pid: process.pid, startedAt, peerId: '', multiaddrs: [], http })
       opened = await publicTill(till, { onWarning, close, delivered })

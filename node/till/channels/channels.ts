@@ -25,6 +25,7 @@ import { onceAMinute, type PartyLog } from '../../common/party/party-log.ts'
 import { KeyedMutex } from '../../common/runtime/mutex.ts'
 import { abandon, shutDown } from '../../common/runtime/shut-down.ts'
 import { timerMsUntil } from '../../common/runtime/timers.ts'
+import { withResolvers } from '../../common/runtime/with-resolvers.ts'
 import type { VendorHome } from '../home.ts'
 import { newSellerRow, type SellerRow, SellerTab } from '../tabs/tab.ts'
 import {
@@ -157,7 +158,9 @@ export class VendorChannels {
   static async open(options: VendorChannelsOptions): Promise<VendorChannels> {
     const { home, settings = onlyTabs } = options
     const goods = await Goods.open(home.dir, settings)
-    const channels = new VendorChannels(options, await openChannelStore(home), goods)
+    const damage = withResolvers<unknown>()
+    const channels = new VendorChannels(options, await openChannelStore(home, damage.resolve), goods)
+    void damage.promise.then(channels.#failStop.stop)
     try {
       await channels.#resume()
       return channels

@@ -109,3 +109,15 @@ it('gives the place of the oldest reader of events to one too many', async () =>
   await ended
   await until(() => listeners.size === 32)
 })
+
+it.for([
+  ['voting', 200],
+  ['standby', 200],
+  ['stalled', 503],
+  ['suspended', 503],
+  ['halted', 503],
+] as const)('is alive while it is %s, and answers /health with %i', async ([state, health]) => {
+  const { url, stop } = await startHttp({ ...reader, status: () => ({ state }) }, { host: '127.0.0.1', port: 0 })
+  stopAfter(stop)
+  expect([(await fetch(`${url}/alive`)).status, (await fetch(`${url}/health`)).status]).toEqual([200, health])
+})

@@ -94,6 +94,7 @@ export async function startHttp(
   })
   const pages = new Pages()
   addPages(server, reader, pages)
+  addProbes(server, reader, pages)
   addEvents(server, reader, pages)
   const { http } = await listenAsService(server, address, log)
   return { url: http, stop: () => server.close() }
@@ -135,6 +136,20 @@ class Pages {
       return text
     })
   }
+}
+
+/** Adds the probes of every service. A validator serves its clients while it follows a ledger that advances. */
+function addProbes(server: FastifyInstance, reader: NodeReader, pages: Pages): void {
+  server.get('/alive', (_, reply) => pages.json(reply, () => ({ isAlive: true }), 'status'))
+  server.get('/health', (_, reply) => {
+    const health = (): object => {
+      const { state, reason } = reader.status()
+      const isServing = state === 'voting' || state === 'leaving' || (state === 'standby' && reason === undefined)
+      void reply.status(isServing ? 200 : 503)
+      return { state, reason }
+    }
+    return pages.json(reply, health, 'status')
+  })
 }
 
 function addPages(server: FastifyInstance, reader: NodeReader, pages: Pages): void {
