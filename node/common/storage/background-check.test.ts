@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { withTempFolder } from '../../testing/storage/temp-folder.ts'
 import { until } from '../../testing/waiting.ts'
+import { formatKey } from './format.ts'
 import { blockKey } from './keys.ts'
 import { openLevelDatabase } from './level-database.ts'
 import { storeLimits } from './limits.ts'
@@ -33,10 +34,10 @@ async function fill(folder: string, isLasting = false): Promise<void> {
 }
 
 /** Turns a row into a deletion, which no checksum of a row can show. */
-function hideRow(folder: string): void {
+function hideRow(folder: string, key = hidden): void {
   const file = join(folder, fs.readdirSync(folder).find(name => name.endsWith('.ldb'))!)
   const bytes = fs.readFileSync(file)
-  bytes[bytes.indexOf(hidden) + hidden.length] = 0
+  bytes[bytes.indexOf(key) + key.length] = 0
   fs.writeFileSync(file, bytes)
 }
 
@@ -94,6 +95,16 @@ test('a read that comes before the check finds the damage itself', () =>
     expect(() => database.get(hidden)).toThrow(corrupt)
     expect(onDamage).toHaveBeenCalledOnce()
     await database.close()
+    await expectBlocked(folder)
+  }))
+
+test('damage that fails an opening is not also reported later, so a cache that is then loaded anew can serve', () =>
+  withTempFolder(async folder => {
+    await fill(folder)
+    hideRow(folder, formatKey)
+    const onDamage = vi.fn()
+    await expect(openLevelDatabase(folder, { genesisHash, onDamage })).rejects.toThrow(corrupt)
+    expect(onDamage).not.toHaveBeenCalled()
     await expectBlocked(folder)
   }))
 

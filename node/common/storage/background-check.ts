@@ -67,6 +67,7 @@ export class BackgroundCheck extends LazyTables {
   readonly #onDamage: (error: unknown) => void
   /** Returns LevelDB's tables if they have changed. Set from when LevelDB is open until the check has passed. */
   #changedTables: ReturnType<typeof watchTables> | undefined
+  /** Set from when the opening has succeeded. */
   #timer: NodeJS.Timeout | undefined
   #damage: unknown
 
@@ -134,7 +135,8 @@ export class BackgroundCheck extends LazyTables {
       return verify()
     } catch (error) {
       this.#damage = error
-      this.#onDamage(error)
+      // An opening throws it instead, and its caller may go on with a new cache.
+      if (this.#timer) this.#onDamage(error)
       throw error
     }
   }
