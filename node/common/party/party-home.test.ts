@@ -17,6 +17,12 @@ it('keeps channels beside the store, unless an earlier release has made them bes
     expect(channels(join(volume, 'store'))).toBe(join(dir, 'channels'))
   }))
 
+// Only root may write the folder above this mount point. The test creates nothing there.
+it.skipIf(process.platform !== 'linux' || process.getuid!() !== 0)(
+  'keeps channels beside the config if the store is a mount point, whose parent a container may discard',
+  () => withTempFolder(async dir => expect(channelsFolder({ dir, store: '/dev/shm' })).toBe(join(dir, 'channels'))),
+)
+
 it('finds the run.json of a service that could not write beside its config', () =>
   withTempFolder(async top => {
     const [config, store] = [join(top, 'config/config.json'), join(top, 'store')]

@@ -15,7 +15,7 @@ import type { Identity } from '../http/identity.ts'
 import { type HttpAddress, readTlsSetting } from '../http/listening.ts'
 import { type PostgresSetting, readPostgresSetting } from '../postgres/setting.ts'
 import { besideFile, readConfig, readText, statOf } from '../runtime/files.ts'
-import { besideStore, isWritable } from '../runtime/folders.ts'
+import { besideStore, isMountPoint, isWritable } from '../runtime/folders.ts'
 import { readGenesis, readIdentity } from '../runtime/network-files.ts'
 import { type RunInfo, readRunFile, runFileOf } from '../runtime/run-file.ts'
 import { someOf } from './services.ts'
@@ -126,11 +126,12 @@ export function runningService(dir: string, role: PartyRole, folder?: string): R
 
 /**
  * Returns the channel store of a wallet or a till, which lies beside its main store. It lies beside the config if an
- * earlier release has made it there, or if the main store is a mount point in a folder that the party cannot write.
+ * earlier release has made it there, if the party cannot write beside the main store, or if that is a mount point:
+ * the folder above it may belong to a container, and be discarded with it.
  */
 export function channelsFolder({ dir, store }: Pick<PartyHome, 'dir' | 'store'>): string {
   const [byConfig, byStore] = [join(dir, 'channels'), besideStore(store, 'channels')]
-  return [byConfig, byStore].find(statOf) ?? (isWritable(dirname(store)) ? byStore : byConfig)
+  return [byConfig, byStore].find(statOf) ?? (isWritable(dirname(store)) && !isMountPoint(store) ? byStore : byConfig)
 }
 
 /** Returns where a wallet or a till keeps the certificate that it has fetched, if it cannot replace its own file. */

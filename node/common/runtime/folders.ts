@@ -1,6 +1,16 @@
 // Folders that survive a power loss. Syncing a file is not enough: its name, and that of a new folder, are part of the
 // folder above. Also says where a party keeps its state if its config lies on a read-only mount.
-import { accessSync, closeSync, constants, existsSync, fsyncSync, mkdirSync, openSync } from 'node:fs'
+import {
+  accessSync,
+  closeSync,
+  constants,
+  existsSync,
+  fsyncSync,
+  lstatSync,
+  mkdirSync,
+  openSync,
+  statSync,
+} from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 
 /** Puts a file's content, or the names in a folder, on disk. */
@@ -46,6 +56,16 @@ export function isWritable(folder: string): boolean {
     return true
   } catch (error) {
     return (error as NodeJS.ErrnoException).code === 'ENOENT'
+  }
+}
+
+/** Returns whether a folder is on another file system than the one above it. A link to a folder is not. */
+export function isMountPoint(folder: string): boolean {
+  try {
+    return lstatSync(folder).dev !== statSync(dirname(folder)).dev
+  } catch {
+    // It is missing, or whoever opens it reports why it cannot.
+    return false
   }
 }
 
