@@ -179,8 +179,16 @@ const statementText = ({ account, opening, closing, rows }: PeriodStatement, mon
   ].join('\n')
 
 function realAccountText(real: NonNullable<BooksJson['realAccount']>, money: Money): string {
-  const { steps, iban, date, closingBalance, surplus, arrears } = real
+  const { steps, iban, date, closingBalance, surplus, arrears, gaps = [], corrections = [] } = real
   const owing = Object.values(arrears).map(({ name, amount }) => `${name} owes ${money(amount)}`)
+  const missing = Object.values(gaps).map(
+    ({ id, from, to, amount }) => `${id}: statements from ${from} to ${to} are missing, over ${money(amount)}`,
+  )
+  const corrected = Object.values(corrections)
+    .slice(-20)
+    .map(({ number, subject, action, target }) =>
+      `decision ${number} has corrected ${subject}: ${action} ${action === 'assign' && !target.startsWith('RF') ? short(target) : target}`.trim(),
+    )
   const rows = [
     ['money in the books (cash)', steps.cash],
     ['difference at the first statement', steps.openingDifference],
@@ -189,6 +197,7 @@ function realAccountText(real: NonNullable<BooksJson['realAccount']>, money: Mon
     ['pending payouts', steps.pendingPayouts],
     ['your own entries, such as fees', steps.ownEntries],
     ['debits that wait', steps.waitingDebits],
+    ['missing statements', steps.gaps ?? '0'],
     ['your loss, until accounts cover it', steps.losses],
     [`closing balance of ${date}`, closingBalance],
     [BigInt(surplus) < 0n ? 'missing for all that the bank owes' : 'beyond all that the bank owes', surplus],
@@ -197,7 +206,7 @@ function realAccountText(real: NonNullable<BooksJson['realAccount']>, money: Mon
     { head: `real account ${iban}`, cell: ([name]) => name },
     { head: '', cell: ([, amount]) => money(amount), right: true },
   ])
-  return [listed, ...owing].join('\n')
+  return [listed, ...owing, ...missing, ...corrected].join('\n')
 }
 
 function doubtedText(rows: BooksJson['doubtedChannels'], money: Money): string {

@@ -226,7 +226,14 @@ function addReading(bank: Command): void {
       const money = await moneyIn(output.dir)
       await withBank(output, async operations => {
         const [status, publications] = await Promise.all([operations.status(), operations.publications(before)])
-        output.result({ ...status, list: publications }, () => statusText(status, publications, money))
+        const [{ openBankHome }, { accountWarnings }] = await Promise.all([
+          import('../../node/bank/home.ts'),
+          import('../../node/bank/wires/warnings.ts'),
+        ])
+        const warnings = accountWarnings(openBankHome(output.dir))
+        output.result({ ...status, list: publications, warnings }, () =>
+          [statusText(status, publications, money), ...warnings.map(warning => `warning: ${warning}`)].join('\n\n'),
+        )
       })
     })
 }

@@ -2,6 +2,7 @@
 
 import { openBankHome } from '../../node/bank/home.ts'
 import { issuePolicyOf } from '../../node/bank/tokens/policy.ts'
+import { accountWarnings } from '../../node/bank/wires/warnings.ts'
 import { CertificateChecks } from '../../node/common/http/identity.ts'
 import { identityOf } from '../../node/common/party/party-home.ts'
 import { peerIdOf } from '../../proto/crypto/peer-id.ts'
@@ -30,6 +31,7 @@ export async function serveBank(
       import('../../node/bank/metrics.ts'),
     ])
   await serveMember(home, output, { recover, standby }, async ({ log, ...start }) => {
+    for (const message of accountWarnings(home)) log({ kind: 'config_warning', message })
     const checks = new CertificateChecks(home.roots, home.members)
     const policy = issuePolicyOf(home, checks)
     const { idleMs } = home.genesis.timing

@@ -1,10 +1,17 @@
 // A bank's config.json, in addition to what all parties have: {"lifetime": {"payByMs", "settlementMs"},
 // "redemptionMs", "formerKeys": [{"key", "upTo"}], "policy": {"auditor", "minimumBlockSize"}, "denominations",
-// "iban", "accountHolder", "bic", "namesPerIban", "creditExpired"}.
+// "iban", "accountHolder", "bic", "address", "namesPerIban", "creditExpired"}.
 import { resolve } from 'node:path'
 import type { SigningKey } from '../../proto/crypto/keys.ts'
 import { FieldReader } from '../../proto/field-reader.ts'
-import { ibanOf, isBic, isHolder, type RealAccount } from '../../proto/joining/iban.ts'
+import {
+  checkAddress,
+  ibanOf,
+  isBic,
+  isHolder,
+  type PostalAddress,
+  type RealAccount,
+} from '../../proto/joining/iban.ts'
 import { limits } from '../../proto/limits.ts'
 import { type ActorHome, openActorHome } from '../common/party/party-home.ts'
 import { readIdentity } from '../common/runtime/network-files.ts'
@@ -32,6 +39,10 @@ export interface BankSettings {
   readonly policy: { readonly auditor: string; readonly minimumBlockSize: number } | undefined
   /** The bank's account at a real bank. Without one, it takes no applications. */
   readonly realAccount: RealAccount | undefined
+  /** False if the holder of that account is only the bank's name. */
+  readonly hasHolder: boolean
+  /** The holder's postal address, for transfers beyond the EEA. */
+  readonly address: PostalAddress | undefined
   /** How many new users the transfers from one IBAN admit. Each gets credit at the auditor. */
   readonly namesPerIban: number
 }
@@ -56,6 +67,18 @@ function readRealAccount(config: FieldReader, bank: string): RealAccount | undef
   const bic = config.has('bic') ? config.text('bic') : undefined
   if (bic !== undefined && !isBic(bic)) config.fail('bic', 'a BIC of 8 or 11 capitals and digits')
   return { iban, holder, bic }
+}
+
+function readAddress(config: FieldReader): PostalAddress | undefined {
+  if (!config.has('address')) return undefined
+  const fields = config.object('address')
+  const [street, building, postcode] = ['street', 'building', 'postcode'].map(name =>
+    fields.has(name) ? fields.text(name) : undefined,
+  )
+  const address = { street, building, postcode, town: fields.text('town'), country: fields.text('country') }
+  fields.end()
+  checkAddress(address, 'bad_config')
+  return address
 }
 
 /** Reads `formerKeys` of the config in a folder. Throws `bad_config`, `bad_key`. */
@@ -92,6 +115,8 @@ export function openBankHome(dir: string): BankHome {
       creditsExpired: config.boolean('creditExpired', false),
       policy: readPolicy(config),
       realAccount: readRealAccount(config, name),
+      hasHolder: config.has('accountHolder'),
+      address: readAddress(config),
       namesPerIban: config.integer('namesPerIban', 1, 1_000_000, 5),
     }
   })

@@ -1,6 +1,6 @@
 // Accounts at real banks: IBANs (ISO 13616), and the names of their holders.
-import { isSEPACountry, isValidIBAN } from 'ibantools'
-import { MupibError } from '../errors.ts'
+import { isQRIBAN, isSEPACountry, isValidIBAN } from 'ibantools'
+import { type ErrorCode, MupibError } from '../errors.ts'
 
 /** An account at a real bank. */
 export interface RealAccount {
@@ -8,6 +8,29 @@ export interface RealAccount {
   readonly iban: string
   readonly holder: string
   readonly bic?: string | undefined
+}
+
+/** A structured postal address. The country is a code of ISO 3166. */
+export interface PostalAddress {
+  readonly street?: string | undefined
+  readonly building?: string | undefined
+  readonly postcode?: string | undefined
+  readonly town: string
+  readonly country: string
+}
+
+/** The most characters that ISO 20022 allows. */
+const addressChars = { street: 70, building: 16, postcode: 16, town: 35 } as const
+
+/** Throws `code` unless a file of transfers can carry an address. */
+export function checkAddress(address: PostalAddress, code: ErrorCode): void {
+  for (const [field, most] of Object.entries(addressChars)) {
+    const text = address[field as keyof PostalAddress]
+    if (text !== undefined && (!isHolder(text) || text.length > most))
+      throw new MupibError(code, `the ${field} of an address is one line of at most ${most} characters`, { field })
+  }
+  if (!/^[A-Z]{2}$/.test(address.country))
+    throw new MupibError(code, 'the country of an address is two capitals, such as CH', { field: 'country' })
 }
 
 /** Returns an IBAN in capitals and without spaces; undefined if its form or its check digits are wrong. */
@@ -28,10 +51,27 @@ export function parseIban(text: string): string {
 /** Returns whether a SEPA transfer can carry this name: 1 to 70 characters, all of them visible or spaces. */
 export const isHolder = (text: string): boolean => /^[^\p{C}\p{Zl}\p{Zp}]{1,70}$/u.test(text) && text.trim() === text
 
-/** Returns whether a SEPA transfer can reach an IBAN. */
-export const isInSepa = (iban: string): boolean => isSEPACountry(iban.slice(0, 2))
+/** Members of SEPA that `ibantools` does not list. */
+const newInSepa = /^(AL|MD|ME|MK|RS)/
+const inSepaBeyondEea = /^(AD|CH|GB|GI|MC|SM|VA)/
 
-const spellings: Readonly<Record<string, string>> = { '&': '+', ß: 'ss', Ł: 'L', ł: 'l', Ø: 'O', ø: 'o', ı: 'i' }
+/** Returns whether a SEPA transfer can reach an IBAN. */
+export const isInSepa = (iban: string): boolean => isSEPACountry(iban.slice(0, 2)) || newInSepa.test(iban)
+
+export const isInEea = (iban: string): boolean => isInSepa(iban) && !newInSepa.test(iban) && !inSepaBeyondEea.test(iban)
+
+/** Liechtenstein's banks follow the Swiss standards. */
+export const isSwiss = (iban: string): boolean => /^(CH|LI)/.test(iban)
+
+/** Returns whether an IBAN takes only payments of Swiss QR-bills. */
+export const isQrIban = (iban: string): boolean => isQRIBAN(iban)
+
+/** For the letters that Unicode does not take apart into a Latin one and an accent. */
+const spellings: Readonly<Record<string, string>> = Object.fromEntries(
+  "&+ ßss ẞSS ŁL łl ØO øo ıi ĐD đd ÐD ðd ÞTh þth ÆAE æae ŒOE œoe ĦH ħh ŦT ŧt ŊN ŋn ƏE əe ’'"
+    .split(' ')
+    .map(pair => [pair[0], pair.slice(1)]),
+)
 
 /** Spells a name in at most 70 of the characters that every SEPA bank takes. It is empty if none of it has such a spelling. */
 export function sepaName(name: string): string {

@@ -1,12 +1,24 @@
-// Reads the statements in a camt.053 file, versions 02, 04 and 08, and checks that each adds up.
+// Reads statements (camt.053), reports (camt.052) and notifications (camt.054), and checks that each adds up.
 import { createHash } from 'node:crypto'
 import { type StatementHead, type Wire, wireLimits } from '../../../node/bank/wires/wire.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import { limits } from '../../../proto/limits.ts'
 import { type Currency, formatAmount, parseCurrency, parseMajor } from '../../../proto/money.ts'
-import { all, type Element, elementsOf, first, messageKindOf, textAt } from './xml.ts'
+import {
+  all,
+  archiveIn,
+  type Element,
+  elementsOf,
+  first,
+  messageKindOf,
+  nameOf,
+  type Source,
+  startOf,
+  textAt,
+} from './xml.ts'
 
-const versions = ['camt.053.001.02', 'camt.053.001.04', 'camt.053.001.08']
+const readKinds = /^camt\.05[234]\.001\.(0[2-9]|1[0-3])$/
+const containers = ['Stmt', 'Rpt', 'Ntfctn']
 
 /** A command holds all wires in memory, because it books nothing before it has checked everything. */
 const wiresMax = 250_000
@@ -16,6 +28,9 @@ const returnCodes = ['RRTN', 'ARET', 'RPCR', 'UPDD']
 const feeCodes = ['CHRG', 'FEES', 'COMM', 'COME', 'COMI', 'COMT']
 
 export interface Statement {
+  readonly file: string
+  /** It has no balances, and only gives the details of entries that a statement books. */
+  readonly isNotification: boolean
   readonly head: StatementHead
   readonly wires: readonly Wire[]
   /** Sums of the booked entries, in minor units. */
@@ -25,6 +40,11 @@ export interface Statement {
   readonly notBooked: number
   /** Why the statement cannot be booked. A fault does not concern the file's other accounts. */
   readonly fault: string | undefined
+}
+
+interface Balance {
+  readonly amount: bigint
+  readonly date: string
 }
 
 /** What one `TxDtls` says. The parties are of both sides, because only its entry tells the direction. */
@@ -73,7 +93,7 @@ function detailOf(element: Element | undefined): Detail {
 
 const noDetail = detailOf(undefined)
 
-/** Collects the entries of one `Stmt`. */
+/** Collects the entries of one statement, report or notification. */
 class StatementReader {
   readonly wires: Wire[] = []
   readonly #element: Element
@@ -85,9 +105,11 @@ class StatementReader {
   #fault: string | undefined
 
   /** `element` has its account and balances by now, because they precede the entries. */
-  constructor(element: Element, own: Currency | undefined) {
+  constructor(element: Element, own: Currency | undefined, entry?: Element) {
     this.#element = element
-    const named = textAt(element, 'Acct/Ccy') || (first(element, 'Bal/Amt')?.attributes.Ccy ?? '')
+    const named =
+      textAt(element, 'Acct/Ccy') ||
+      ((first(element, 'Bal/Amt') ?? first(entry, 'Amt'))?.attributes.Ccy ?? own?.code ?? '')
     const isCode = /^[A-Z]{3}$/.test(named)
     if (!isCode) this.#fault = 'it names no currency'
     this.#currency =
@@ -141,39 +163,83 @@ class StatementReader {
     }
     const isReturn = isTrue(textAt(entry, 'RvslInd')) || hasCode(entry, returnCodes)
     const isFee = hasCode(entry, feeCodes)
-    const add = (position: string, amount: bigint, detail: Detail, isSum = false): void => {
+    const add = (position: string, amount: bigint, detail: Detail, parts?: Wire['parts']): void => {
       const { reference, text, note, endToEndId } = detail
       const { name, iban } = amount > 0n ? detail.debtor : detail.creditor
       const texts = { name, iban, reference, text, note, endToEndId, batchId: batchId || detail.batchId }
-      const marks = { isReturn: isReturn || detail.isReturn, isSum, isFee: isFee || detail.isFee }
-      if (amount !== 0n) this.wires.push({ position, amount: String(amount), ...shared, ...texts, ...marks })
+      const marks = { isReturn: isReturn || detail.isReturn, isSum: parts !== undefined, isFee: isFee || detail.isFee }
+      if (amount !== 0n)
+        this.wires.push({
+          position,
+          amount: String(amount),
+          ...shared,
+          ...texts,
+          ...marks,
+          ...(parts?.length && { parts }),
+        })
     }
     const note = joined(entry, 'AddtlNtryInf')
     const [detail = noDetail] = details
     // The amount of a single detail may be the one before fees or exchange. The entry says what has moved.
     if (details.length <= 1 && Number(textAt(entry, 'NtryDtls/Btch/NbOfTxs')) <= 1) {
-      add(position, amount, { ...detail, note: detail.note || note })
+      add(position, amount, {
+        ...detail,
+        note:
+          detail.note && note && detail.note !== note
+            ? kept(`${detail.note} / ${note}`, wireLimits.textChars)
+            : detail.note || note,
+      })
       return
     }
     const parts = details.map(of => this.#amountOf(of.amount, of.direction || textAt(entry, 'CdtDbtInd')))
     const known = parts.filter(part => typeof part === 'bigint')
     if (known.length === parts.length && known.reduce((sum, part) => sum + part, 0n) === amount)
       for (const [at, part] of known.entries()) add(`${position}.${at + 1}`, part, details[at]!)
-    else add(position, amount, { ...noDetail, note, endToEndId: detail.endToEndId, batchId: detail.batchId }, true)
+    else {
+      const shown = details.map(({ debtor, creditor, reference, text }, at) => ({
+        amount: typeof parts[at] === 'bigint' ? String(parts[at]) : '',
+        text: kept(`${reference || text} ${(amount > 0n ? debtor : creditor).name}`),
+      }))
+      add(position, amount, { ...noDetail, note, endToEndId: detail.endToEndId, batchId: detail.batchId }, shown)
+    }
   }
 
-  #balance(what: string, ...codes: readonly string[]): { amount: bigint; date: string } {
-    const balances = all(this.#element, 'Bal')
-    const [found] = codes.flatMap(code => balances.filter(of => textAt(of, 'Tp/CdOrPrtry/Cd') === code))
-    const date = dayOf(first(found, 'Dt'))
-    if (!/^\d{4}-\d\d-\d\d$/.test(date)) this.#fault ??= `it has no ${what} with a date (${codes.join(' or ')})`
-    return { amount: found ? this.#requiredAmount(found, `its ${what}`) : 0n, date }
+  /** Returns the opening and the closing balance. Pages and reports have interim ones, alone or beside those of the day. */
+  #balances(): [Balance, Balance] {
+    const coded = (...codes: string[]): Element[] =>
+      codes.flatMap(code => all(this.#element, 'Bal').filter(of => textAt(of, 'Tp/CdOrPrtry/Cd') === code))
+    const read = (found: Element | undefined, what: string): Balance => {
+      const date = dayOf(first(found, 'Dt'))
+      if (!/^\d{4}-\d\d-\d\d$/.test(date)) this.#fault ??= `it has no ${what} with a date`
+      return { amount: found ? this.#requiredAmount(found, `its ${what}`) : 0n, date }
+    }
+    const [openings, closings] = [coded('OPBD', 'PRCD', 'ITBD'), coded('CLBD', 'ITBD')]
+    const pairs = openings
+      .slice(0, 8)
+      .flatMap(one => closings.slice(0, 8).flatMap(other => (one === other ? [] : [[one, other]])))
+    const amountOf = (balance: Element | undefined): bigint | string =>
+      this.#amountOf(
+        { text: textAt(balance, 'Amt'), currency: first(balance, 'Amt')?.attributes.Ccy },
+        textAt(balance, 'CdtDbtInd'),
+      )
+    const addsUp = ([opening, closing]: Element[]): boolean => {
+      const amount = amountOf(opening)
+      return typeof amount === 'bigint' && amount + this.#credits - this.#debits === amountOf(closing)
+    }
+    const [opening, closing] = pairs.find(addsUp) ?? pairs[0] ?? [openings[0], closings.find(of => of !== openings[0])]
+    return [read(opening, 'opening balance (OPBD, PRCD or ITBD)'), read(closing, 'closing balance (CLBD or ITBD)')]
   }
 
-  finish(): Statement {
+  finish(file: string): Statement {
     const [element, credits, debits, wires] = [this.#element, this.#credits, this.#debits, this.wires]
-    const opening = this.#balance('opening balance', 'OPBD', 'PRCD')
-    const closing = this.#balance('closing balance', 'CLBD')
+    const isNotification = element.name === 'Ntfctn'
+    const date = wires[0]?.date ?? ''
+    const [opening, closing] = isNotification
+      ? [
+          { amount: 0n, date },
+          { amount: credits - debits, date },
+        ]
+      : this.#balances()
     const money = (amount: bigint): string => formatAmount(amount, this.#currency)
     const sum = opening.amount + credits - debits
     if (sum !== closing.amount)
@@ -195,49 +261,74 @@ class StatementReader {
       closingDate: closing.date,
       wires: wires.length,
       digest: hash.digest('hex'),
+      ...(element.name === 'Rpt' && { isReport: true }),
     }
-    return { head, wires, credits, debits, notBooked: this.#notBooked, fault: this.#fault }
+    return { file, isNotification, head, wires, credits, debits, notBooked: this.#notBooked, fault: this.#fault }
   }
 }
 
-function checkKind(file: string): void {
-  const kind = messageKindOf(file)
-  if (versions.includes(kind)) return
-  const isRepeated = /^camt\.05[24]/.test(kind)
+/** Formats that real banks also offer, by how their files begin. */
+const otherFormats = [
+  ['MT940', /^(\{1:|:20:)|\n:20:/],
+  ['PDF', /^%PDF/],
+  ['OFX', /^OFXHEADER/],
+  ['CSV', /^[^<].*[;,\t]/s],
+] as const
+
+/** Throws `bad_input` unless a file is a camt message that can be read. */
+function checkKind(source: Source): void {
+  const [file, start] = [nameOf(source), startOf(source)]
+  const format = start.startsWith('<') ? undefined : otherFormats.find(([, pattern]) => pattern.test(start))?.[0]
+  const kind = format ?? messageKindOf(source)
+  if (readKinds.test(kind)) return
   throw new MupibError('bad_input', `${file} is ${kind || 'no ISO 20022 document'}, and not a statement in camt.053`, {
-    hint: `${isRepeated ? 'its payments come again in the statement; ' : ''}ask your real bank for ${versions.join(' or ')}`,
-    reason: 'other_document',
+    hint: 'ask your real bank for camt.053 (ISO 20022 XML) in a version from 02 to 13, or for camt.052 with balances',
+    reason: format ? 'unreadable' : 'other_document',
     file,
   })
 }
 
+/** Yields a file, or the camt messages in it if it is an archive, which may also have the statements as PDF. */
+function* sourcesIn(file: string): Generator<Source> {
+  const members = archiveIn(file)
+  if (!members) {
+    checkKind(file)
+    yield file
+  }
+  for (const member of members ?? [])
+    if (startOf(member).startsWith('<') && /^camt\.05[234]/.test(messageKindOf(member))) {
+      checkKind(member)
+      yield member
+    }
+}
+
 /**
- * Reads all statements of a file. Amounts in the currency `own` get its decimals, and others those of ISO 4217. Throws
- * `bad_input`, `too_large`, and like `elementsOf`.
+ * Reads all statements of a file or an archive. Amounts in the currency `own` get its decimals, and others those of
+ * ISO 4217. Throws `bad_input`, `too_large`, and like `elementsOf`.
  */
 export function readStatements(file: string, own?: Currency): Statement[] {
-  checkKind(file)
   const statements: Statement[] = []
   let reader: StatementReader | undefined
   let details: Detail[] = []
   let count = 0
-  for (const element of elementsOf(file, ['Stmt', 'Ntry', 'TxDtls'])) {
-    const { name, parent } = element
-    if (name === 'TxDtls' && parent?.name === 'NtryDtls') details.push(detailOf(element))
-    else if (name === 'Ntry' && parent?.name === 'Stmt') {
-      reader ??= new StatementReader(parent, own)
-      reader.addEntry(element, details)
-      count += details.length || 1
-      details = []
-    } else if (name === 'Stmt') {
-      statements.push((reader ?? new StatementReader(element, own)).finish())
-      reader = undefined
+  for (const source of sourcesIn(file))
+    for (const element of elementsOf(source, [...containers, 'Ntry', 'TxDtls'])) {
+      const { name, parent } = element
+      if (name === 'TxDtls' && parent?.name === 'NtryDtls') details.push(detailOf(element))
+      else if (name === 'Ntry' && parent && containers.includes(parent.name)) {
+        reader ??= new StatementReader(parent, own, element)
+        reader.addEntry(element, details)
+        count += details.length || 1
+        details = []
+      } else if (containers.includes(name)) {
+        statements.push((reader ?? new StatementReader(element, own)).finish(nameOf(source)))
+        reader = undefined
+      }
+      if (count + details.length + statements.length > wiresMax)
+        throw new MupibError('too_large', `${file} has more than ${wiresMax} entries and details`, {
+          hint: 'ask your real bank for statements of shorter periods',
+        })
     }
-    if (count + details.length + statements.length > wiresMax)
-      throw new MupibError('too_large', `${file} has more than ${wiresMax} entries and details`, {
-        hint: 'ask your real bank for statements of shorter periods',
-      })
-  }
   if (statements.length === 0)
     throw new MupibError('bad_input', `${file} holds no statement`, { reason: 'other_document', file })
   return statements
@@ -247,8 +338,8 @@ export function readStatements(file: string, own?: Currency): Statement[] {
 export function checkFaultless(file: string, statements: readonly Statement[]): void {
   const faulty = statements.find(({ fault }) => fault !== undefined)
   if (faulty)
-    throw new MupibError('bad_input', `${file}: statement ${faulty.head.id} cannot be booked: ${faulty.fault}`, {
-      hint: 'fetch it again from your real bank',
+    throw new MupibError('bad_input', `${faulty.file}: statement ${faulty.head.id} cannot be booked: ${faulty.fault}`, {
+      hint: 'fetch it again from your real bank. If it stays so, leave it out: the next statement then shows a gap, which you can accept',
       reason: 'faulty_statement',
       file,
     })

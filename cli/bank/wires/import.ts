@@ -1,31 +1,28 @@
 // `bank import`: reads and checks all its files first, and only then has the bank book them.
-import { openBankHome } from '../../../node/bank/home.ts'
+import { type BankHome, openBankHome } from '../../../node/bank/home.ts'
 import type { WireOperations } from '../../../node/bank/wires/operations.ts'
-import {
-  type Batch,
-  byAge,
-  checkContinues,
-  type Decision,
-  realAccountOf,
-  statementName,
-  wireLimits,
-} from '../../../node/bank/wires/wire.ts'
+import { type Batch, type Gap, realAccountOf } from '../../../node/bank/wires/wire.ts'
 import { currencyIn } from '../../../node/common/party/currency-note.ts'
 import { underWay } from '../../../node/common/runtime/interrupt.ts'
 import { MupibError } from '../../../proto/errors.ts'
-import { shortened } from '../../../proto/formatting.ts'
+import { printableLine, shortened } from '../../../proto/formatting.ts'
 import { type Currency, formatAmount, parseCurrency } from '../../../proto/money.ts'
 import { type Output, pairs, table } from '../../terminal/output.ts'
 import { withBooks } from '../lazy.ts'
+import { Booker, pagesOf } from './booker.ts'
 import { checkFaultless, readStatements, type Statement } from './camt.ts'
-import { readDecisions } from './decisions.ts'
+import { type KeptDecisions, readDecisions, record } from './decisions.ts'
 import { painKind, readPain } from './pain.ts'
-import { messageKindOf, piecesOf } from './xml.ts'
+import { restore } from './restore.ts'
+import { partsText } from './unmatched.ts'
+import { startOf } from './xml.ts'
 
 export interface ImportOptions {
   readonly dryRun?: boolean
   readonly ignoreNumbers?: boolean
   readonly skipMissing?: boolean
+  readonly acceptGap?: boolean
+  readonly decisions?: string
   readonly offline?: boolean
 }
 
@@ -34,15 +31,15 @@ const sumsOf = (statements: readonly Statement[]) => ({
   debits: statements.reduce((sum, { debits }) => sum + debits, 0n),
 })
 
-function statementText({ head, wires, credits, debits, notBooked }: Statement): string {
+function statementText({ isNotification, head, wires, credits, debits, notBooked }: Statement): string {
   const currency = /^[A-Z]{3}$/.test(head.currency) ? parseCurrency(head.currency) : undefined
   const money = (amount: bigint | string): string => formatAmount(amount, currency)
   const sums = pairs([
-    ['statement', `${head.id} of ${head.account}`],
-    ['opening balance', `${money(head.opening)} on ${head.openingDate}`],
+    [isNotification ? 'notification' : 'statement', `${head.id} of ${head.account}`],
+    ['opening balance', isNotification ? undefined : `${money(head.opening)} on ${head.openingDate}`],
     ['credits', money(credits)],
     ['debits', money(debits)],
-    ['closing balance', `${money(head.closing)} on ${head.closingDate}`],
+    ['closing balance', isNotification ? undefined : `${money(head.closing)} on ${head.closingDate}`],
     ['not booked yet', notBooked > 0 ? `${notBooked} entries, which are left out` : undefined],
   ])
   const entries = table(
@@ -57,7 +54,7 @@ function statementText({ head, wires, credits, debits, notBooked }: Statement): 
     ],
     'no entries',
   )
-  return `${sums}\n\n${entries}`
+  return [sums, entries, ...wires.flatMap(wire => partsText(`entry ${wire.position}`, wire, money))].join('\n\n')
 }
 
 /** Prints what the files say. Afterwards throws `bad_input` if one of their statements could not be booked. */
@@ -70,14 +67,20 @@ export function showStatements(output: Output, files: readonly string[]): void {
     entries: wires,
   }))
   const isOneCurrency = new Set(all.map(({ head }) => head.currency)).size === 1
-  output.result({ ...(isOneCurrency && sumsOf(all)), statements }, () => all.map(statementText).join('\n\n'))
+  output.result(
+    {
+      ...(isOneCurrency && sumsOf(all.some(of => !of.isNotification) ? all.filter(of => !of.isNotification) : all)),
+      statements,
+    },
+    () => all.map(statementText).join('\n\n'),
+  )
   for (const { file, statements } of read) checkFaultless(file, statements)
 }
 
 function kindOf(file: string): 'statements' | 'batch' | 'decisions' {
-  const [start = ''] = piecesOf(file)
-  if (start.trimStart().startsWith('{')) return 'decisions'
-  return messageKindOf(file) === painKind ? 'batch' : 'statements'
+  const start = startOf(file)
+  if (/^\{(?!\d:)/.test(start)) return 'decisions'
+  return start.startsWith('<') && start.includes(`xsd:${painKind}`) ? 'batch' : 'statements'
 }
 
 /** Returns a file's statements of one account. Throws `bad_input` if it has none, or one has a fault. */
@@ -100,107 +103,119 @@ function ownStatements(output: Output, file: string, iban: string, currency: Cur
   return own
 }
 
-/** Sorts statements by age, and drops copies. */
-function chainOf(statements: readonly Statement[]): Statement[] {
-  const different = new Map(statements.map(of => [`${statementName(of.head)} ${of.head.digest}`, of]))
-  return [...different.values()].sort((a, b) => byAge(a.head, b.head))
+interface Files extends KeptDecisions {
+  readonly read: readonly Statement[]
+  readonly batches: readonly Batch[]
+  readonly isRestore: boolean
+  /** Why a restore does without some files. */
+  readonly leftOut: string[]
 }
 
-async function bookStatement(
-  output: Output,
-  bank: WireOperations,
-  { head, wires }: Statement,
-  ignoresSequence: boolean,
-) {
-  const result = {
-    id: head.id,
-    date: head.closingDate,
-    closingBalance: head.closing,
-    booked: 0,
-    waiting: 0,
-    repeated: false,
-  }
-  let from = 0
-  do {
-    const part = await bank.importPart({
-      head,
-      from,
-      wires: wires.slice(from, from + wireLimits.partWires),
-      ignoresSequence,
-    })
-    result.booked += part.booked
-    result.waiting += part.waiting
-    result.repeated = part.isRepeat
-    from = part.upTo
-    if (from > 0 && from % 10_000 === 0) output.progress(`${from} of ${wires.length} entries are booked`)
-  } while (from < wires.length)
-  return result
-}
-
-/** Books batches and decisions in the order in which they were made, since each may depend on the other kind. */
-async function restore(bank: WireOperations, batches: Batch[], decisions: Decision[], skipsMissing = false) {
-  for (const list of [batches, decisions]) list.sort((a, b) => b.number - a.number)
-  const restored = { batches: 0, decisions: 0, skipped: [] as string[] }
-  while (batches.length + decisions.length > 0) {
-    const isBatch =
-      (batches.at(-1)?.time ?? Number.POSITIVE_INFINITY) <= (decisions.at(-1)?.time ?? Number.POSITIVE_INFINITY)
-    const next = (isBatch ? batches : decisions).pop()!
-    const book = (skips: boolean) =>
-      'action' in next
-        ? bank.decide({ decision: next, isRestored: true, skips })
-        : bank.bookBatch({ batch: next, skips })
-    const { isNew } = await book(false).catch(error => {
-      const isMissing = error?.code === 'no_account' || (!isBatch && ['not_found', 'conflict'].includes(error?.code))
-      if (!isMissing) throw error
-      const cause = `${'action' in next ? `decision ${next.number} about ${next.subject}` : `batch ${next.id}`}: ${error.message}`
-      restored.skipped.push(cause)
-      if (skipsMissing) return book(true)
-      throw new MupibError(error.code, `the statements are booked, but the restore has stopped at ${cause}`, {
-        ...error.fields,
-        hint: `${error.hint}; then repeat this command. If that cannot be done, add --skip-missing`,
-      })
-    })
-    if (isNew) restored[isBatch ? 'batches' : 'decisions'] += 1
-  }
-  return restored
-}
-
-export async function importFiles(output: Output, files: readonly string[], options: ImportOptions): Promise<void> {
-  const { ignoreNumbers = false } = options
+function readFiles(output: Output, files: readonly string[], home: BankHome, skipsMissing = false): Files {
+  const { iban, currency } = realAccountOf(home, currencyIn(output.dir))
   const kinds = files.map(kindOf)
   const ofKind = (kind: (typeof kinds)[number]): string[] => files.filter((_, at) => kinds[at] === kind)
+  const isRestore = kinds.some(kind => kind !== 'statements')
+  const leftOut: string[] = []
+  const read = ofKind('statements').flatMap(file => {
+    try {
+      return ownStatements(output, file, iban, currency)
+    } catch (error) {
+      // The lost store has refused such a download too. But it may have booked another account, under an earlier IBAN.
+      const isRefused = error instanceof MupibError && error.code === 'bad_input'
+      if (!isRestore || !isRefused || (error.fields.reason === 'other_account' && !skipsMissing)) throw error
+      leftOut.push(error.message)
+      return []
+    }
+  })
+  const all = ofKind('decisions').map(file => readDecisions(file, home))
+  const [kept = { decisions: [] }] = all.sort((a, b) => b.decisions.length - a.decisions.length)
+  return { ...kept, read, batches: ofKind('batch').map(file => readPain(file, currency)), isRestore, leftOut }
+}
+
+/** Returns a function that accepts the gaps that were decided, and with --accept-gap records one more. */
+function gapJudge(output: Output, bank: WireOperations, options: ImportOptions, gaps: Gap[]) {
+  let mayRecord = options.acceptGap === true
+  return async (gap: Gap): Promise<boolean> => {
+    const isDecided = (await bank.decisions()).decisions.some(
+      ({ action, subject }) => action === 'gap' && subject === gap.id,
+    )
+    if (!isDecided && !mayRecord && !options.skipMissing) return false
+    if (!isDecided && mayRecord)
+      await record(output, bank, options.decisions!, {
+        action: 'gap',
+        subject: gap.id,
+        target: `${gap.from}/${gap.to}`,
+      })
+    mayRecord = false
+    gaps.push(gap)
+    return true
+  }
+}
+
+async function bookFiles(
+  output: Output,
+  bank: WireOperations,
+  files: Files,
+  currency: Currency,
+  options: ImportOptions,
+) {
+  const { read, isRestore, leftOut } = files
+  const statements = pagesOf(read.filter(({ isNotification }) => !isNotification))
+  const notifications = read.filter(({ isNotification }) => isNotification)
+  const booker = new Booker(output, bank, currency)
+  const gaps: Gap[] = []
+  const skipMissing = isRestore && options.skipMissing === true
+  const leniency = {
+    ignoresNumbers: options.ignoreNumbers === true,
+    acceptsGap: gapJudge(output, bank, { ...options, skipMissing }, gaps),
+  }
+  await booker.addNotifications(notifications)
+  const { restored, misfits } = isRestore
+    ? await restore(bank, booker, { ...files, statements }, leniency, skipMissing)
+    : { restored: undefined, misfits: await booker.bookAll(statements, leniency) }
+  for (const { code, message, fields, hint } of misfits.values()) {
+    const others = booker.results.some(({ repeated }) => !repeated) ? '; the statements that fit are booked' : ''
+    if (!isRestore || fields.reason !== 'older') throw new MupibError(code, message + others, { ...fields, hint: hint! })
+    leftOut.push(message)
+  }
+  return {
+    ...sumsOf(statements.flat()),
+    statements: booker.results,
+    ...((notifications.length > 0 || booker.split > 0) && {
+      details: { notifications: notifications.length, split: booker.split },
+    }),
+    ...(gaps.length > 0 && { gaps }),
+    ...(restored && { restored: { ...restored, leftOut } }),
+  }
+}
+
+export async function importFiles(output: Output, names: readonly string[], options: ImportOptions): Promise<void> {
+  if (options.acceptGap && options.decisions === undefined)
+    throw new MupibError('usage', '--accept-gap is a decision, so it needs --decisions FILE')
   const home = openBankHome(output.dir)
-  const { iban, currency } = realAccountOf(home, currencyIn(output.dir))
-  const read = ofKind('statements').flatMap(file => ownStatements(output, file, iban, currency))
-  const chain = chainOf(read)
-  const batches = ofKind('batch').map(file => readPain(file, currency))
-  const decisions = ofKind('decisions').flatMap(file => readDecisions(file, home))
-  const isRestore = batches.length + decisions.length > 0
+  const { currency } = realAccountOf(home, currencyIn(output.dir))
+  const files = readFiles(output, names, home, options.skipMissing)
   const hint = (): string => 'repeat the command; it books nothing twice'
   const result = await withBooks(output, options, ({ wires: bank }) =>
-    underWay(output, hint, async () => {
-      // Before it books a new statement, the bank itself checks those that are older than its last one.
-      const { lastStatement: last } = await bank.realAccount()
-      const newer = chain.filter(({ head }) => last?.account !== iban || byAge(head, last) >= 0)
-      for (const [at, { head }] of newer.slice(1).entries())
-        checkContinues(newer[at]!.head, head, currency, ignoreNumbers)
-      const statements = []
-      for (const statement of chain) statements.push(await bookStatement(output, bank, statement, ignoreNumbers))
-      const restored = isRestore && (await restore(bank, batches, decisions, options.skipMissing))
-      return { ...sumsOf(chain), statements, ...(restored && { restored }) }
-    }),
+    underWay(output, hint, () => bookFiles(output, bank, files, currency, options)),
   )
-  output.result(result, ({ statements, restored }) => {
+  output.result(result, ({ statements, details, gaps = [], restored }) => {
     const lines = statements.map(({ id, date, closingBalance, booked, waiting, repeated }) => {
-      const what = repeated
-        ? 'has nothing new, so nothing has moved'
-        : `has ${booked} entries booked, of which ${waiting} wait`
+      const what = repeated ? 'has nothing new' : `has ${booked} entries booked, of which ${waiting} wait`
       return `statement ${id} ${what}; closing balance ${formatAmount(closingBalance, currency)} on ${date}`
     })
+    if (details)
+      lines.push(`${details.split} waiting entries have got their details; other details are kept for later statements`)
+    for (const { id, from, to, amount } of gaps)
+      lines.push(
+        `recorded ${id} from ${from} to ${to}, over ${formatAmount(amount, currency)}; import its statements whenever you get them`,
+      )
     if (restored)
       lines.push(`booked ${restored.batches} batches and ${restored.decisions} decisions that the store lacked`)
     for (const cause of restored?.skipped ?? []) lines.push(`skipped what is missing in ${cause}`)
-    if (statements.some(({ waiting }) => waiting > 0)) lines.push('see what waits: mupib bank unmatched')
-    return lines.join('\n')
+    for (const cause of restored?.leftOut ?? []) lines.push(`left out ${cause}`)
+    if (details || statements.some(({ waiting }) => waiting > 0)) lines.push('see what waits: mupib bank unmatched')
+    return lines.map(printableLine).join('\n')
   })
 }

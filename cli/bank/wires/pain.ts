@@ -2,6 +2,7 @@
 // PmtInfId ends with the batch's number, and each InstrId says whose money is paid.
 import type { Batch, PayoutOrder } from '../../../node/bank/wires/wire.ts'
 import { MupibError } from '../../../proto/errors.ts'
+import type { PostalAddress } from '../../../proto/joining/iban.ts'
 import { type Currency, formatAmount, parseCurrency, parseMajor } from '../../../proto/money.ts'
 import { isoTime } from '../../../proto/time.ts'
 import { type Element, elementsOf, first, messageKindOf, type Tag, textAt, xmlOf } from './xml.ts'
@@ -14,6 +15,23 @@ function at(path: string, content: Tag[1]): Tag {
   return [head!, rest.length === 0 ? content : [at(rest.join('/'), content)]]
 }
 
+/** The elements of a `PstlAdr`, in the order of the schema. */
+const addressTags = { street: 'StrtNm', building: 'BldgNb', postcode: 'PstCd', town: 'TwnNm', country: 'Ctry' } as const
+
+function partyOf(role: 'Dbtr' | 'Cdtr', holder: string, address: PostalAddress | undefined): Tag {
+  const lines = Object.entries(addressTags).flatMap(([field, tag]) => {
+    const text = address?.[field as keyof PostalAddress]
+    return text ? [at(tag, text)] : []
+  })
+  return at(role, [at('Nm', holder), ...(address ? [at('PstlAdr', lines)] : [])])
+}
+
+const addressIn = (element: Element | undefined): PostalAddress | undefined =>
+  element &&
+  (Object.fromEntries(
+    Object.entries(addressTags).map(([field, tag]) => [field, textAt(element, tag) || undefined]),
+  ) as unknown as PostalAddress)
+
 /** Formats an amount with the decimals of ISO 4217. A bank with other decimals pays only what these can express. */
 function majorOf(amount: bigint, { code, decimals }: Currency): string {
   const usual = parseCurrency(code)
@@ -21,7 +39,10 @@ function majorOf(amount: bigint, { code, decimals }: Currency): string {
 }
 
 /** Returns the file of a batch. The same batch always gives the same text. */
-export function painOf({ id, number, time, iban, holder, bic, payouts }: Batch, currency: Currency): string {
+export function painOf(
+  { id, number, time, iban, holder, bic, address, date, payouts }: Batch,
+  currency: Currency,
+): string {
   const total = payouts.reduce((sum, { amount }) => sum + BigInt(amount), 0n)
   const totals = [at('NbOfTxs', String(payouts.length)), at('CtrlSum', majorOf(total, currency))]
   const isSepa = currency.code === 'EUR'
@@ -29,7 +50,8 @@ export function painOf({ id, number, time, iban, holder, bic, payouts }: Batch, 
     at('CdtTrfTxInf', [
       at('PmtId', [at('InstrId', payout.source), at('EndToEndId', payout.id)]),
       at(`Amt/InstdAmt Ccy="${currency.code}"`, majorOf(BigInt(payout.amount), currency)),
-      at('Cdtr/Nm', payout.holder),
+      ...(payout.bic ? [at('CdtrAgt/FinInstnId/BICFI', payout.bic)] : []),
+      partyOf('Cdtr', payout.holder, payout.address),
       at('CdtrAcct/Id/IBAN', payout.iban),
       // Some statements show a transfer's text, but not its EndToEndId.
       at('RmtInf/Ustrd', `Payout ${payout.id}`),
@@ -42,8 +64,8 @@ export function painOf({ id, number, time, iban, holder, bic, payouts }: Batch, 
       at('BtchBookg', 'false'),
       ...totals,
       ...(isSepa ? [at('PmtTpInf/SvcLvl/Cd', 'SEPA')] : []),
-      at('ReqdExctnDt/Dt', isoTime(time).slice(0, 10)),
-      at('Dbtr/Nm', holder),
+      at('ReqdExctnDt/Dt', date ?? isoTime(time).slice(0, 10)),
+      partyOf('Dbtr', holder, address),
       at('DbtrAcct/Id/IBAN', iban),
       bic ? at('DbtrAgt/FinInstnId/BICFI', bic) : at('DbtrAgt/FinInstnId/Othr/Id', 'NOTPROVIDED'),
       at('ChrgBr', isSepa ? 'SLEV' : 'SHAR'),
@@ -70,12 +92,26 @@ export function readPain(file: string, currency: Currency): Batch {
       amount: String(parseMajor(textAt(element, 'Amt/InstdAmt'), currency.decimals)),
       iban: textAt(element, 'CdtrAcct/Id/IBAN'),
       holder: textAt(element, 'Cdtr/Nm'),
+      address: addressIn(first(element, 'Cdtr/PstlAdr')),
+      bic: textAt(element, 'CdtrAgt/FinInstnId/BICFI') || undefined,
     })
   }
   const text = (path: string): string => textAt(root, `CstmrCdtTrfInitn/${path}`)
   const [number, time] = [Number(/-(\d{1,6})$/.exec(text('PmtInf/PmtInfId'))?.[1]), Date.parse(text('GrpHdr/CreDtTm'))]
   const total = payouts.reduce((sum, { amount }) => sum + BigInt(amount), 0n)
   if (!(number > 0 && time > 0) || text('GrpHdr/CtrlSum') !== majorOf(total, currency)) throw refusal
-  const debtor = { iban: text('PmtInf/DbtrAcct/Id/IBAN'), holder: text('PmtInf/Dbtr/Nm') }
-  return { id: text('GrpHdr/MsgId'), number, time, ...debtor, bic: text('PmtInf/DbtrAgt/FinInstnId/BICFI'), payouts }
+  const debtor = {
+    iban: text('PmtInf/DbtrAcct/Id/IBAN'),
+    holder: text('PmtInf/Dbtr/Nm'),
+    address: addressIn(first(root, 'CstmrCdtTrfInitn/PmtInf/Dbtr/PstlAdr')),
+  }
+  return {
+    id: text('GrpHdr/MsgId'),
+    number,
+    time,
+    date: text('PmtInf/ReqdExctnDt/Dt') || undefined,
+    ...debtor,
+    bic: text('PmtInf/DbtrAgt/FinInstnId/BICFI'),
+    payouts,
+  }
 }

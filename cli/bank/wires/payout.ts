@@ -1,13 +1,14 @@
 // `bank iban|payout|payouts`.
 import type { WireOperations } from '../../../node/bank/wires/operations.ts'
 import type { Plan } from '../../../node/bank/wires/plan.ts'
+import { payeeWarnings } from '../../../node/bank/wires/warnings.ts'
 import { batchDigest } from '../../../node/bank/wires/wire.ts'
 import { naming } from '../../../node/common/runtime/errors.ts'
 import { statOf, writeOnce } from '../../../node/common/runtime/files.ts'
 import { underWay } from '../../../node/common/runtime/interrupt.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import { printable, printableLine } from '../../../proto/formatting.ts'
-import { isInSepa, parseIban, sepaName } from '../../../proto/joining/iban.ts'
+import { type PostalAddress, parseIban, sepaName } from '../../../proto/joining/iban.ts'
 import { isoTime } from '../../../proto/time.ts'
 import { confirm } from '../../node/confirm.ts'
 import { type Output, table } from '../../terminal/output.ts'
@@ -17,7 +18,8 @@ import { amountIn, type Money, moneyIn } from '../money.ts'
 import { painOf, readPain } from './pain.ts'
 import { piecesOf } from './xml.ts'
 
-export interface IbanOptions {
+export interface IbanOptions extends Partial<PostalAddress> {
+  readonly bic?: string
   readonly holder?: string
   readonly reserve?: string
   readonly remove?: boolean
@@ -28,10 +30,18 @@ export interface PayoutOptions {
   readonly batch: string
   readonly out: string
   readonly previous?: string
+  readonly date?: string
   readonly offline?: boolean
 }
 
 type PayoutRow = Awaited<ReturnType<WireOperations['payouts']>>['payouts'][number]
+
+function addressOf({ street, building, postcode, town, country }: IbanOptions): PostalAddress | undefined {
+  if (town !== undefined && country !== undefined)
+    return { street, building, postcode, town, country: country.toUpperCase() }
+  if ([street, building, postcode, town, country].every(part => part === undefined)) return undefined
+  throw new MupibError('usage', 'an address needs --town and --country')
+}
 
 export async function setIban(
   output: Output,
@@ -42,28 +52,31 @@ export async function setIban(
   if (options.remove ? given !== undefined : given === undefined || options.holder === undefined)
     throw new MupibError('usage', 'name an IBAN and its --holder, or else --remove')
   const [iban, holder] = given === undefined ? ['', ''] : [parseIban(given), options.holder!.trim()]
+  const [address, bic] = [addressOf(options), options.bic?.toUpperCase()]
   const reserve = options.reserve === undefined ? undefined : await amountIn(output.dir, options.reserve)
   const money = await moneyIn(output.dir)
   await withBooks(output, options, async bank => {
     const account = await accountOf(bank, output.dir, user)
     const payee = await bank.wires
-      .setPayee({ account, iban, holder, reserve, time: Date.now() })
+      .setPayee({ account, iban, holder, address, bic, reserve, time: Date.now() })
       .catch(naming(account, user))
     const { role, name } = payee
-    const isSepa = iban !== '' && (await bank.wires.realAccount()).currency.code === 'EUR'
-    const warnings: string[] = []
-    if (isSepa && !isInSepa(iban)) warnings.push('this IBAN is outside SEPA, so your real bank may refuse the batch')
-    if (isSepa && sepaName(holder) !== holder)
+    const own = await bank.wires.realAccount()
+    const warnings = iban ? payeeWarnings(own.iban, own.currency, payee).map(warning => `this IBAN ${warning}`) : []
+    if (own.currency.code === 'EUR' && sepaName(holder) !== holder)
       warnings.push(`if your real bank takes only SEPA's characters, name the holder "${sepaName(holder)}"`)
-    output.result({ role, name, iban, holder, reserve: payee.reserve, warnings }, () => {
-      if (!iban) return `${role} ${name} is paid out no more`
-      const advice =
-        role === 'vendor' && payee.reserve === '0'
-          ? '\nits refunds will fail after a payout, unless you set --reserve'
-          : ''
-      const pays = `each batch pays ${role} ${name} to ${iban} (${holder}), and leaves ${money(payee.reserve)}`
-      return [pays + advice, ...warnings].join('\n')
-    })
+    output.result(
+      { role, name, iban, holder, address: payee.address, bic: payee.bic, reserve: payee.reserve, warnings },
+      () => {
+        if (!iban) return `${role} ${name} is paid out no more`
+        const advice =
+          role === 'vendor' && payee.reserve === '0'
+            ? '\nits refunds will fail after a payout, unless you set --reserve'
+            : ''
+        const pays = `each batch pays ${role} ${name} to ${iban} (${holder}), and leaves ${money(payee.reserve)}`
+        return [pays + advice, ...warnings].join('\n')
+      },
+    )
   })
 }
 
@@ -77,6 +90,7 @@ const payoutsText = (rows: readonly PayoutRow[], money: Money): string =>
       { head: 'IBAN', cell: row => row.iban },
       { head: 'holder', cell: row => row.holder },
       { head: 'state', cell: row => row.state },
+      { head: 'batch', cell: row => row.batch },
     ],
     'no payouts are pending',
   )
@@ -113,17 +127,34 @@ const takenError = (file: string): MupibError =>
     hint: 'name another file. If the store is an old copy, first book that file again with "mupib bank import FILE"',
   })
 
+/** Throws `usage` unless a text is a day that has not passed on this machine. */
+function checkDate(date: string): void {
+  const today = isoTime(Date.now() - new Date().getTimezoneOffset() * 60_000).slice(0, 10)
+  const time = /^\d{4}-\d\d-\d\d$/.test(date) ? Date.parse(date) : Number.NaN
+  if (Number.isNaN(time) || !isoTime(time).startsWith(date) || date < today)
+    throw new MupibError('usage', `--date is a day from ${today} on, as YYYY-MM-DD`)
+}
+
 export async function payOut(output: Output, options: PayoutOptions): Promise<void> {
-  const { batch: name, out: file } = options
+  const { batch: name, out: file, date } = options
   if (!/^[\p{L}\p{N}][\p{L}\p{N}._-]{0,63}$/u.test(name))
     throw new MupibError('usage', "a batch's name has up to 64 letters, digits, points, dashes and underscores")
   const money = await moneyIn(output.dir)
   await withBooks(output, options, async ({ wires: bank }) => {
     const { currency } = await bank.realAccount()
     const before = options.previous === undefined ? undefined : readPain(options.previous, currency)
-    const plan = await bank.planBatch({ name, previous: before && { id: before.id, digest: batchDigest(before) } })
+    const plan = await bank.planBatch({
+      name,
+      date: date && /^\d{4}-\d\d-\d\d$/.test(date) ? date : undefined,
+      previous: before && { id: before.id, digest: batchDigest(before) },
+    })
     const { batch, reviewed, notices } = plan
     const total = batch.payouts.reduce((sum, { amount }) => sum + BigInt(amount), 0n)
+    if (reviewed && date !== undefined) checkDate(date)
+    else if (date !== undefined && date !== batch.date)
+      throw new MupibError('usage', `the batch ${name} is booked, and its date cannot change`, {
+        hint: 'if the real bank has refused its file, cancel the batch and make another',
+      })
     if (reviewed && statOf(file)) throw takenError(file)
     if (batch.payouts.length === 0)
       return output.result({ payouts: [], total, notices }, () =>
@@ -146,8 +177,9 @@ export async function payOut(output: Output, options: PayoutOptions): Promise<vo
       ? 'upload it once, and keep it'
       : `the batch was booked at ${isoTime(batch.time)}, so nothing has moved; ${again}`
     output.result(
-      { batch: name, id: batch.id, file, total, repeated: !reviewed, payouts, notices },
-      () => `${payoutsText(payouts, money)}\n\n${file} pays ${money(total)}: ${next}`,
+      { batch: name, id: batch.id, file, date: batch.date, total, repeated: !reviewed, payouts, notices },
+      () =>
+        `${payoutsText(payouts, money)}\n\n${file} pays ${money(total)}${batch.date ? ` on ${batch.date}` : ''}: ${next}`,
     )
   })
 }

@@ -5,6 +5,7 @@ import { offline } from '../lazy.ts'
 import type { AssignOptions, DecisionOptions } from './decisions.ts'
 import type { ImportOptions } from './import.ts'
 import type { IbanOptions, PayoutOptions } from './payout.ts'
+import type { UnmatchedOptions } from './unmatched.ts'
 
 // loaded only when a command runs, so that `mupib --help` is quick
 const decisionsModule = () => import('./decisions.ts')
@@ -14,6 +15,8 @@ const deciding = (command: Command): Command =>
   command
     .requiredOption('--decisions <file>', 'the file of all your decisions, which a restore needs; always the same one')
     .option(...offline)
+
+const correct = ['--correct', 'the wire is booked already: undo that first'] as const
 
 /** Adds the commands about the real account to `bank`. */
 export function addWireCommands(bank: Command): void {
@@ -25,18 +28,21 @@ function addMoneyIn(bank: Command): void {
   bank
     .command('import <files...>')
     .description(
-      'book statements of the real account (camt.053), each once; after a restore, also batches and decisions',
+      'book statements of the real account (camt.052, 053 and 054, also in a ZIP), each entry once; after a restore, also batches and decisions',
     )
     .option('--dry-run', 'only print the entries and their sums, of any account and without a bank')
     .option('--ignore-numbers', 'accept a statement although its sequence number skips some')
+    .option('--accept-gap', 'go on although a statement is missing, and record the gap; needs --decisions')
+    .option('--decisions <file>', 'the file of all your decisions, for --accept-gap')
     .option(
       '--skip-missing',
-      'in a restore, go on past decisions and payouts whose account or subject is gone for good',
+      'in a restore, go on past statements, accounts and subjects of decisions that are gone for good',
     )
     .option(...offline)
     .examples(
       'mupib bank import monday.xml',
       'mupib bank import monday.xml --dry-run',
+      'mupib bank import friday.xml --accept-gap --decisions kept/decisions.json',
       'mupib bank import kept/*.xml kept/decisions.json',
     )
     .does(async (output, files: string[], options: ImportOptions) => {
@@ -46,24 +52,40 @@ function addMoneyIn(bank: Command): void {
   bank
     .command('unmatched')
     .description('the credits and debits of the real account that wait for an account or for your decision')
+    .option('--all', 'also those that are booked, with how and why')
     .option(...offline)
-    .examples('mupib bank unmatched')
-    .does(async (output, options: { offline?: boolean }) => (await decisionsModule()).listUnmatched(output, options))
+    .examples('mupib bank unmatched', 'mupib bank unmatched --all')
+    .does(async (output, options: UnmatchedOptions) => (await import('./unmatched.ts')).listUnmatched(output, options))
   deciding(
     bank
       .command('assign <id> [user]')
-      .description('give a waiting credit to an account, or charge a waiting debit to it')
+      .description(
+        'give a credit to an account or an applicant, by name or payment reference, or charge a debit to an account',
+      )
       .option('--own', 'it is your own money, or you have booked it by hand already')
-      .option('--against <id>', 'the debit has undone this credit, or has paid this payout or batch'),
+      .option('--against <id>', 'the debit has undone this credit, or has paid this payout or batch')
+      .option(
+        '--except <payout>',
+        'a payout of that batch which it has not paid; repeat it for more',
+        (id: string, before: readonly string[] = []) => [...before, id],
+      )
+      .option(...correct),
   )
     .examples(
       'mupib bank assign 5d1e0c4b7a92f3e8-4 alice --decisions kept/decisions.json',
       'mupib bank assign 5d1e0c4b7a92f3e8-7 --own --decisions kept/decisions.json',
+      'mupib bank assign 5d1e0c4b7a92f3e8-9 --against monday --decisions kept/decisions.json',
+      'mupib bank assign 5d1e0c4b7a92f3e8-4 bob --correct --decisions kept/decisions.json',
     )
     .does(async (output, id: string, user: string | undefined, options: AssignOptions) =>
       (await decisionsModule()).assign(output, id, user, options),
     )
-  deciding(bank.command('send-back <id>').description('have the next batch pay a waiting credit back to its sender'))
+  deciding(
+    bank
+      .command('send-back <id>')
+      .description('have the next batch pay a waiting credit back to its sender')
+      .option(...correct),
+  )
     .examples('mupib bank send-back 5d1e0c4b7a92f3e8-4 --decisions kept/decisions.json')
     .does(async (output, id: string, options: DecisionOptions) =>
       (await decisionsModule()).decideOn(output, 'send_back', id, options),
@@ -76,10 +98,17 @@ function addMoneyOut(bank: Command): void {
     .description("name the IBAN to which every batch pays an account's balance")
     .option('--holder <text>', "the name of the IBAN's holder")
     .option('--reserve <amount>', 'what a payout leaves in the account, for refunds (default: as before, or nothing)')
+    .option('--street <text>', "the holder's postal address, which transfers beyond the EEA need")
+    .option('--building <number>', 'its house number')
+    .option('--postcode <text>', 'its postcode')
+    .option('--town <text>', 'its town; every address needs it')
+    .option('--country <code>', 'its country, such as CH; every address needs it')
+    .option('--bic <code>', "the BIC of the holder's bank, if your real bank asks for it")
     .option('--remove', 'pay this account out no more')
     .option(...offline)
     .examples(
       'mupib bank iban kiosk DE02120300000000202051 --holder "Kiosk GmbH" --reserve 20EUR',
+      'mupib bank iban kiosk CH9300762011623852957 --holder "Kiosk AG" --postcode 8001 --town Zurich --country CH',
       'mupib bank iban kiosk --remove',
     )
     .does(async (output, user: string, iban: string | undefined, options: IbanOptions) =>
@@ -91,6 +120,7 @@ function addMoneyOut(bank: Command): void {
     .requiredOption('--batch <name>', 'names the batch; a repeat writes the same file and debits nothing')
     .requiredOption('--out <file>', 'where to write it; keep it', outputFile)
     .option('--previous <file>', "the file of the batch before; every batch but the bank's first needs it")
+    .option('--date <day>', 'when the real bank is to pay, as YYYY-MM-DD (default: the next weekday)')
     .option(...offline)
     .examples('mupib bank payout --batch tuesday --out kept/tuesday.xml --previous kept/monday.xml')
     .does(async (output, options: PayoutOptions) => (await payoutModule()).payOut(output, options))
@@ -103,7 +133,9 @@ function addMoneyOut(bank: Command): void {
       (await payoutModule()).listPayouts(output, batch, options),
     )
   deciding(
-    bank.command('cancel-payout <id>').description('credit back a payout or a batch that the real bank has rejected'),
+    bank
+      .command('cancel-payout <id>')
+      .description('credit back a payout, or a batch by its name or id, that the real bank has rejected'),
   )
     .examples('mupib bank cancel-payout MUPIB3FA2C1P5D1E0C4B7A92F3E80B17 --decisions kept/decisions.json')
     .does(async (output, id: string, options: DecisionOptions) =>

@@ -1,5 +1,5 @@
 // Reads large XML files piece by piece, and writes XML. The reader takes no document type, and so expands no entities.
-import { closeSync, openSync, readSync } from 'node:fs'
+import { closeSync, openSync, readFileSync, readSync } from 'node:fs'
 import { join } from 'node:path'
 import { SaxesParser } from 'saxes'
 import { toMupibError } from '../../../node/common/runtime/errors.ts'
@@ -7,6 +7,7 @@ import { statOf } from '../../../node/common/runtime/files.ts'
 import { toLatin1 } from '../../../proto/bytes.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import { textPieces } from '../../../proto/text.ts'
+import { type Member, membersOf } from './zip.ts'
 
 const xmlLimits = {
   /** Enough for 100,000 entries with indentation. */
@@ -49,13 +50,20 @@ export function textAt(element: Element | undefined, ...paths: readonly string[]
   return ''
 }
 
-/** Yields the text of a file in pieces. Throws `bad_input`, `too_large`, `permission`. */
-export function* piecesOf(file: string): Generator<string> {
+/** A file, or one from an archive. */
+export type Source = string | Member
+
+export const nameOf = (source: Source): string => (typeof source === 'string' ? source : source.name)
+
+const unreadable = (file: string, message: string, hint?: string): MupibError =>
+  new MupibError('bad_input', message, { ...(hint && { hint }), reason: 'unreadable', file })
+
+/** Throws `bad_input`, `too_large`. */
+export function checkFile(file: string): void {
   const stats = statOf(file)
-  const refusal = (message: string, hint?: string): MupibError =>
-    new MupibError('bad_input', message, { ...(hint && { hint }), reason: 'unreadable', file })
-  if (stats?.isDirectory()) throw refusal(`${file} is a folder`, `name its files, such as ${join(file, '*.xml')}`)
-  if (!stats?.isFile()) throw refusal(`no file at ${file}`)
+  if (stats?.isDirectory())
+    throw unreadable(file, `${file} is a folder`, `name its files, such as ${join(file, '*.xml')}`)
+  if (!stats?.isFile()) throw unreadable(file, `no file at ${file}`)
   if (stats.size > xmlLimits.fileBytes)
     throw new MupibError(
       'too_large',
@@ -64,25 +72,60 @@ export function* piecesOf(file: string): Generator<string> {
         hint: 'ask your real bank for statements of shorter periods',
       },
     )
+}
+
+/** Returns up to `length` bytes from a position. Throws `permission`. */
+function bytesAt(source: Source, position: number, length: number): Buffer {
+  if (typeof source !== 'string') return source.bytes.subarray(position, position + length)
+  const buffer = Buffer.allocUnsafe(length)
   let handle: number | undefined
-  const read = (position: number, length: number): Uint8Array => {
-    const buffer = Buffer.allocUnsafe(length)
-    handle ??= openSync(file, 'r')
-    return buffer.subarray(0, readSync(handle, buffer, 0, length, position))
-  }
   try {
-    const start = toLatin1(read(0, 200))
-    if (start.startsWith('PK')) throw refusal(`${file} is a ZIP archive`, 'unpack it, and name the files in it')
-    const codePage = /^<\?xml[^>]*encoding\s*=\s*["'](iso-8859-15?|windows-1252)["']/i.exec(start)?.[1]
-    if (!codePage) return yield* textPieces(read, file, 'bad_input')
-    for (let at = 0; at < stats.size; at += 65_536) yield new TextDecoder(codePage).decode(read(at, 65_536))
+    handle = openSync(source, 'r')
+    return buffer.subarray(0, readSync(handle, buffer, 0, length, position))
   } catch (error) {
-    // The decoder's hint is for spreadsheets.
-    if (error instanceof MupibError && error.fields.line)
-      throw refusal(error.message, 'get the file again, as XML in UTF-8')
     throw toMupibError(error)
   } finally {
     if (handle !== undefined) closeSync(handle)
+  }
+}
+
+/** Returns the first characters, well enough to tell the kind of a file in any encoding. Throws like `checkFile`. */
+export function startOf(source: Source): string {
+  if (typeof source === 'string') checkFile(source)
+  return toLatin1(bytesAt(source, 0, 2_000))
+    .replaceAll('\0', '')
+    .replace(/^(\s|\xef\xbb\xbf|\xff\xfe|\xfe\xff)+/, '')
+}
+
+/** Returns the files in an archive; undefined if the file is none. Throws like `checkFile` and `membersOf`. */
+export const archiveIn = (file: string): Iterable<Member> | undefined =>
+  startOf(file).startsWith('PK') ? membersOf(file, readFileSync(file), xmlLimits.fileBytes) : undefined
+
+/** Windows-1252 from 0x80 to 0x9f. Some versions of Node decode these bytes as control characters, and others do not. */
+const windowsSigns = '€\x81‚ƒ„…†‡ˆ‰Š‹Œ\x8dŽ\x8f\x90‘’“”•–—˜™š›œ\x9džŸ'
+
+const decoded = (bytes: Buffer, codePage: string): string =>
+  codePage.endsWith('-15')
+    ? new TextDecoder(codePage).decode(bytes)
+    : bytes.toString('latin1').replace(/[\x80-\x9f]/g, sign => windowsSigns[sign.charCodeAt(0) - 0x80]!)
+
+/** Yields the text of a file in pieces. Throws `bad_input`, `too_large`, `permission`. */
+export function* piecesOf(source: Source): Generator<string> {
+  const file = nameOf(source)
+  if (typeof source === 'string') checkFile(source)
+  const read = (position: number, length: number): Buffer => bytesAt(source, position, length)
+  const codePage = /^<\?xml[^>]*encoding\s*=\s*["'](iso-8859-15?|windows-1252)["']/i.exec(toLatin1(read(0, 200)))?.[1]
+  try {
+    if (!codePage) return yield* textPieces(read, file, 'bad_input')
+    for (let at = 0, bytes = read(0, 65_536); bytes.length > 0; bytes = read(at, 65_536)) {
+      at += bytes.length
+      yield decoded(bytes, codePage)
+    }
+  } catch (error) {
+    // The decoder's hint is for spreadsheets.
+    if (error instanceof MupibError && error.fields.line)
+      throw unreadable(file, error.message, 'get the file again, as XML in UTF-8')
+    throw error
   }
 }
 
@@ -92,7 +135,8 @@ const sizeOf = ({ children }: Element): number => children.reduce((sum, child) =
  * Yields the root element as soon as it begins, with its namespace as the attribute `xmlns`. Then yields each element with
  * one of these names once it is complete, and removes it from its parent. Throws `bad_input`, and like `piecesOf`.
  */
-export function* elementsOf(file: string, names: readonly string[]): Generator<Element> {
+export function* elementsOf(source: Source, names: readonly string[]): Generator<Element> {
+  const file = nameOf(source)
   const parser = new SaxesParser()
   const refuse = (cause: string): never => {
     throw new MupibError('bad_input', `${file}: line ${parser.line}: ${cause}`, {
@@ -129,7 +173,7 @@ export function* elementsOf(file: string, names: readonly string[]): Generator<E
     held -= sizeOf(element)
     ready.push(current.children.pop()!)
   })
-  for (const piece of piecesOf(file)) {
+  for (const piece of piecesOf(source)) {
     charsSinceTag += piece.length
     if (charsSinceTag > xmlLimits.textChars) refuse('too much text without a tag')
     parser.write(piece)
@@ -139,9 +183,10 @@ export function* elementsOf(file: string, names: readonly string[]): Generator<E
 }
 
 /** Returns the kind of ISO 20022 message in a file, such as `camt.053.001.08`; '' for other XML. Throws like `elementsOf`. */
-export function messageKindOf(file: string): string {
-  const [root] = elementsOf(file, [])
-  return /^urn:iso:std:iso:20022:tech:xsd:([a-z]{4}[\d.]{11})$/.exec(root?.attributes.xmlns ?? '')?.[1] ?? ''
+export function messageKindOf(source: Source): string {
+  const [root] = elementsOf(source, [])
+  // Austrian and Swiss banks have namespaces of their own for the same messages.
+  return /(?:^|[:/])([a-z]{4}\.\d{3}\.\d{3}\.\d\d)(?:$|[:.])/.exec(root?.attributes.xmlns ?? '')?.[1] ?? ''
 }
 
 /** An element to write: its name with any attributes, and its text or its children. */

@@ -175,7 +175,10 @@ describe('who may ask what', () => {
         "/wires/account",
         "/wires/decide",
         "/wires/decisions",
+        "/wires/details",
+        "/wires/history",
         "/wires/import",
+        "/wires/list",
         "/wires/waiting",
         "/withdrawals",
       ]

@@ -3,6 +3,9 @@ import type { WireOperations } from '../wires/operations.ts'
 
 export const wirePaths: Readonly<Record<keyof WireOperations, string>> = {
   realAccount: '/wires/account',
+  history: '/wires/history',
+  list: '/wires/list',
+  addDetails: '/wires/details',
   importPart: '/wires/import',
   waiting: '/wires/waiting',
   decisions: '/wires/decisions',

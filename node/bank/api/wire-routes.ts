@@ -13,71 +13,121 @@ const longText = { type: 'string', maxLength: wireLimits.textChars } as const
 const flag = { type: 'boolean' } as const
 const notZero = { ...signedAmount, not: { enum: ['0'] } }
 
-const wire = object({
-  position: { type: 'string', pattern: '^[0-9]{1,7}(\\.[0-9]{1,7})?$' },
-  amount: notZero,
-  date: field,
-  name: field,
-  iban: field,
-  reference: field,
-  text: longText,
-  note: longText,
-  endToEndId: field,
-  batchId: field,
-  bankReference: field,
-  isReturn: flag,
-  isSum: flag,
-  isFee: flag,
-})
-const head = object({
-  id: field,
-  page: number,
-  sequence: count,
-  account: field,
-  currency: field,
-  opening: signedAmount,
-  closing: signedAmount,
-  openingDate: field,
-  closingDate: field,
-  wires: count,
-  digest: hex(32),
-})
-const payout = object({ id: field, source: field, amount: { ...amount, not: notZero.not }, iban: field, holder: field })
+const wire = object(
+  {
+    position: { type: 'string', pattern: '^[0-9]{1,7}(\\.[0-9]{1,7})?$' },
+    amount: notZero,
+    date: field,
+    name: field,
+    iban: field,
+    reference: field,
+    text: longText,
+    note: longText,
+    endToEndId: field,
+    batchId: field,
+    bankReference: field,
+    isReturn: flag,
+    isSum: flag,
+    isFee: flag,
+  },
+  { parts: list(object({ amount: field, text: field }), wireLimits.shownParts) },
+)
+const head = object(
+  {
+    id: field,
+    page: number,
+    sequence: count,
+    account: field,
+    currency: field,
+    opening: signedAmount,
+    closing: signedAmount,
+    openingDate: field,
+    closingDate: field,
+    wires: count,
+    digest: hex(32),
+  },
+  { isReport: flag },
+)
+const gap = object({ id: field, from: field, to: field, amount: signedAmount })
+const placement = object(
+  { version: count, start: signedAmount, from: field, to: field },
+  { day: field, closes: flag, gap },
+)
+const mark = object(
+  {},
+  { repeats: field, doubt: { type: 'string', enum: ['late', 'maybe_repeat'] }, rivals: longText, gap: field },
+)
+const address = object({ town: field, country: field }, { street: field, building: field, postcode: field })
+const day = { type: 'string', pattern: '^[0-9]{4}-[0-9]{2}-[0-9]{2}$' } as const
+const payout = object(
+  { id: field, source: field, amount: { ...amount, not: notZero.not }, iban: field, holder: field },
+  { address, bic: field },
+)
 const payouts = list(payout, wireLimits.batchPayouts, 1)
-const batch = object({ id: field, number, time: count, iban: field, holder: field, bic: field, payouts })
+const batch = object(
+  { id: field, number, time: count, iban: field, holder: field, bic: field, payouts },
+  { address, date: day },
+)
 const planned = object({ name: field, reviewed: object({ entry: count, decision: count }) })
-const decision = object({
-  number,
-  time: count,
-  action: { type: 'string', enum: decisionActions },
-  subject: field,
-  target: field,
-})
+const decision = object(
+  {
+    number,
+    time: count,
+    action: { type: 'string', enum: decisionActions },
+    subject: field,
+    target: field,
+  },
+  { except: list(field, wireLimits.batchPayouts), corrects: flag, subjectPrint: field, targetPrint: field },
+)
 
 /** For each operation: whether it books, what it does, and its body. */
 const routes: Record<keyof WireOperations, readonly ['books' | 'reads', string, object]> = {
   realAccount: ['reads', "the bank's real account, its currency, and its last statement", object({})],
+  history: [
+    'reads',
+    'the booked statements that a new one may overlap',
+    object({ heads: list(head, 10_000, 1), from: field, to: field }),
+  ],
+  list: [
+    'reads',
+    `up to ${wireLimits.pageWires} credits and debits after an id, and how each was booked`,
+    object({}, { statement: field, after: field }),
+  ],
+  addDetails: [
+    'books',
+    'books sums as their details, now or once a statement has them',
+    object({
+      entries: list(object({ wires: list(wire, wireLimits.detailWires, 1) }, { of: field }), wireLimits.detailWires),
+    }),
+  ],
   importPart: [
     'books',
     'books a part of a statement of the real account, once',
-    object({ head, from: count, wires: list(wire, wireLimits.partWires), ignoresSequence: flag }),
+    object(
+      { head, from: count, wires: list(wire, wireLimits.partWires), ignoresSequence: flag },
+      { placement, marks: list(mark, wireLimits.partWires) },
+    ),
   ],
   waiting: [
     'reads',
     `up to ${wireLimits.pageWires} waiting credits and debits, after a number`,
     object({ after: count }),
   ],
-  decisions: ['reads', "the operator's decisions about waiting entries and pending payouts", object({})],
-  decide: ['books', 'books the next such decision, once', object({ decision, isRestored: flag }, { skips: flag })],
+  decisions: ['reads', "the operator's decisions about entries, payouts and gaps", object({})],
+  decide: [
+    'books',
+    'books the next such decision, once',
+    object({ decision, isRestored: flag }, { skips: flag, knowsGap: flag }),
+  ],
   setPayee: [
     'books',
     "sets where an account's payouts go; an empty IBAN ends them",
-    object({ account: hex(32), iban: field, holder: field, time: count }, { reserve: amount }),
+    object({ account: hex(32), iban: field, holder: field, time: count }, { reserve: amount, address, bic: field }),
   ],
   planBatch: [
     'reads',
     'the batch of payouts with a name, or a plan for it',
-    object({ name: field }, { previous: object({ id: field, digest: hex(32) }) }),
+    object({ name: field }, { previous: object({ id: field, digest: hex(32) }), date: day }),
   ],
   bookBatch: [
     'books',
@@ -92,7 +142,8 @@ export function addWireRoutes(server: FastifyInstance, bank: Bank): void {
     const operation = bank.wires[name as keyof WireOperations] as (body: unknown) => Promise<object>
     const options = {
       schema: route(about, report, { body }),
-      ...(effect === 'reads' ? operatorScan : { bodyLimit: bodyLimits.batch }),
+      ...(effect === 'reads' && operatorScan),
+      bodyLimit: bodyLimits.batch,
     }
     server.post(wirePaths[name as keyof WireOperations], options, (request, reply) => {
       if (effect === 'reads') return operation(request.body)

@@ -86,6 +86,11 @@ export class ApplicationStore {
     for await (const { key, value } of applications.scan(this.#database)) yield [key[0], value]
   }
 
+  /** Yields the payment references of all applicants and accounts. */
+  async *references(): AsyncIterable<string> {
+    for (const rows of [applications, keys]) for await (const { key } of rows.scan(this.#database)) yield key[0]
+  }
+
   /** Returns whether a key's reference leads to an account. */
   isOpened(key: AccountId): boolean {
     return keys.has(this.#database, [this.referenceOf(key)])
@@ -107,6 +112,9 @@ export class ApplicationStore {
   async isAmongFirst(reference: string, count: number): Promise<boolean> {
     const first = this.firstTransfer(reference)
     if (!first) return false
+    // If the real bank never names a sender, all users would count as those of one IBAN.
+    if (first.iban === '' && (await usersByIban.list(this.#database, { after: [''], limit: 1 })).length === 0)
+      return true
     const before = [first.iban, first.time, reference] as const
     return (await usersByIban.list(this.#database, { under: [first.iban], before, limit: count })).length < count
   }

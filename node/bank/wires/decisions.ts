@@ -1,14 +1,41 @@
-// Carries out what the operator decides about waiting wires and pending payouts. Decisions are numbered, so that a file
+// Carries out what the operator decides about wires, pending payouts and gaps. Decisions are numbered, so that a file
 // of them can be booked again on an old copy of the store, and a replayed request changes nothing.
+// BW16 A payout is not cancelled while a debit may have paid it, and a debit pays no more than its amount.
 import { MupibError } from '../../../proto/errors.ts'
 import { ibanOf } from '../../../proto/joining/iban.ts'
+import { amountText } from '../../common/party/currency.ts'
 import type { Context } from '../context.ts'
 import { noAccountError } from '../errors.ts'
-import { WireDraft } from './draft.ts'
-import { deliver, endWait, markPaid, retrieve, retryPayoutWires, reverse } from './matching.ts'
+import { bookingOf, isDependent, isTakenForOwn, makeWait, ownDebitsLike } from './corrections.ts'
+import { collectArrears, WireDraft } from './draft.ts'
+import { gapAcross, gapOf, payInGap, restoreGap, unpayInGap } from './gaps.ts'
+import { checkImportFinished } from './imports.ts'
+import {
+  bookReferenced,
+  bookWire,
+  deliver,
+  endWait,
+  markPaid,
+  mayPay,
+  namedIn,
+  occasionOf,
+  retryPayoutWires,
+  reverse,
+} from './matching.ts'
 import { payableOf } from './payouts.ts'
+import { citedWire } from './replay.ts'
 import { isPending, type StoredPayout, type StoredWire } from './store.ts'
-import { type Decision, isSameChoice, realAccountOf } from './wire.ts'
+import { type Decision, fingerprintOf, isSameChoice, realAccountOf, sumOf } from './wire.ts'
+
+export interface DecisionRequest {
+  readonly decision: Decision
+  /** It comes from the kept file, and is stored even if the statements have settled its subject meanwhile. */
+  readonly isRestored: boolean
+  /** It is only stored. */
+  readonly skips?: boolean
+  /** The operator knows that a gap may hide the debit of the payouts to cancel. */
+  readonly knowsGap?: boolean
+}
 
 const refusal = (message: string, hint = 'mupib bank unmatched'): MupibError =>
   new MupibError('conflict', message, { hint })
@@ -19,18 +46,13 @@ const notFound = (id: string): MupibError =>
   })
 
 /**
- * Books the next decision, and returns false if the bank has it already. A restored one is stored even if the statements
- * have settled its subject meanwhile, and with `skips` it is only stored. The caller holds the `books` mutex. Throws
- * `not_found`, `no_account`, `conflict`.
+ * Books the next decision, and returns false if the bank has it already. The caller holds the `books` mutex. Throws
+ * `not_found`, `no_account`, `conflict`, `refused`.
  */
-export async function decide(
-  context: Context,
-  decision: Decision,
-  isRestored: boolean,
-  skips = false,
-): Promise<boolean> {
+export async function decide(context: Context, request: DecisionRequest): Promise<boolean> {
   const draft = new WireDraft(context)
-  const { number, action } = decision
+  const { decision, isRestored, skips } = request
+  const { number, action, subject, target } = decision
   const known = draft.store.decision(number)
   if (known && isSameChoice(known, decision)) return false
   if (number !== draft.position.decisions + 1)
@@ -38,71 +60,173 @@ export async function decide(
       known ? `the bank has another decision ${number}` : `the bank lacks decision ${number - 1}`,
       isRestored ? 'restore the store again, and import all files before you decide anything' : 'repeat the command',
     )
-  const isApplied =
-    !skips && (action === 'cancel' ? await cancel(draft, decision) : decideWire(draft, decision, isRestored))
+  const [subjectPrint, targetPrint] = [subject, target]
+    .map(id => context.wires.wire(id))
+    .map(wire => wire && fingerprintOf(wire))
+  await draft.loadPending()
+  const isApplied = !skips && (await apply(draft, request))
   if (!isApplied && !isRestored) {
     if (isRepeat(draft, decision)) return false
+    if (action === 'cancel') throw refusal(`${subject} is not pending`, 'nothing was changed')
     throw refusal(
-      `${decision.subject} ${action === 'cancel' ? 'is not pending' : 'does not wait'}`,
-      'nothing was changed',
+      `${subject} does not wait`,
+      'nothing was changed; see "mupib bank unmatched --all", and add --correct to book it anew',
     )
   }
-  draft.add(draft.store.putDecision(decision))
+  draft.add(draft.store.putDecision(isRestored ? decision : { ...decision, subjectPrint, targetPrint }))
   draft.update({ decisions: number })
+  if (isRestored) await dropSuspicions(draft)
   await draft.write()
+  if (decision.corrects) await collectArrears(context)
   return true
 }
 
+/** Returns false if there is nothing to decide. */
+async function apply(draft: WireDraft, request: DecisionRequest): Promise<boolean> {
+  const { decision, isRestored } = request
+  if (decision.action === 'cancel') return cancel(draft, request)
+  if (decision.action !== 'gap')
+    return decision.subject.startsWith('gap-') ? decideGap(draft, request) : decideWire(draft, request)
+  // The import records the gap itself, once it finds this decision.
+  if (isRestored) await restoreGap(draft, decision)
+  return true
+}
+
+/** A restore books batches before their decisions, so debits look like payouts that a later decision settles. */
+async function dropSuspicions(draft: WireDraft): Promise<void> {
+  const suspects = (await draft.store.urgent()).filter(({ reason }) => reason === 'maybe_payout')
+  if (suspects.length > 0) await draft.loadPending()
+  for (const wire of suspects) bookWire(draft, wire)
+}
+
 function isRepeat({ store }: WireDraft, decision: Decision): boolean {
-  if (decision.action === 'cancel') return store.payoutsOf(decision.subject)!.every(({ isCancelled }) => isCancelled)
-  const last = store.decision(store.wire(decision.subject)!.decision ?? 0)
+  if (decision.action === 'cancel') return payoutsNamed(store, decision.subject).every(({ isCancelled }) => isCancelled)
+  const last = store.decision(store.wire(decision.subject)?.decision ?? 0)
   return last !== undefined && isSameChoice(last, decision)
 }
 
-/** Gives back the money of pending payouts. Returns false if there are none. */
-async function cancel(draft: WireDraft, { subject }: Decision): Promise<boolean> {
-  const named = draft.store.payoutsOf(subject)
-  if (!named) throw notFound(subject)
+function payoutsNamed(store: WireDraft['store'], id: string): StoredPayout[] {
+  const named = store.payoutsOf(id)
+  if (!named) throw notFound(id)
+  return named
+}
+
+/** Gives back the money of pending payouts. */
+async function cancel(draft: WireDraft, { decision, isRestored, knowsGap }: DecisionRequest): Promise<boolean> {
   // A payout that has come back is credited already, even if no statement has shown its debit.
-  const payouts = named.filter(payout => isPending(payout) && !payout.isReturned)
+  const payouts = payoutsNamed(draft.store, decision.subject).filter(payout => isPending(payout) && !payout.isReturned)
   for (const payout of payouts) {
     const { id, amount, account, source } = payout
     draft.putPayout({ ...payout, isCancelled: true })
-    const credit = draft.store.wire(source)
+    const credit = draft.store.wire(payout.credit ?? source)
     const to = account ? draft.context.accounts.heirOf(account) : credit && 'unmatched'
     // A restore has booked the payout as the operator's own if it could not open the payee's account.
     if (to) draft.move('payout_return', id, BigInt(amount), 'cash', to)
     else draft.addOwn(BigInt(amount))
-    if (credit) draft.putWire({ ...credit, reason: 'returned' })
+    if (credit) draft.putWire({ ...credit, reason: 'returned', booking: undefined })
   }
   await retryPayoutWires(draft)
+  if (!isRestored && payouts.length > 0) await checkUnpaid(draft, payouts, knowsGap)
   return payouts.length > 0
 }
 
-/** Returns false if there is nothing to decide. */
-function decideWire(draft: WireDraft, decision: Decision, isRestored: boolean): boolean {
-  const { number, action, subject } = decision
-  const { accounts } = draft.context
-  // After a restore, a key that was replaced since the copy has no account of its own.
-  const target = action === 'assign' ? accounts.heirOf(decision.target) : decision.target
-  let wire = draft.store.wire(subject)
-  if (!wire) throw notFound(subject)
-  if (isRestored && wire.account && wire.decision === undefined) wire = retrieve(draft, wire, `decision ${number}`)
-  if (!wire.reason || (wire.reason === 'sending_back' && action === 'send_back')) return false
-  if (action === 'assign' && !accounts.account(target)) throw noAccountError(target)
-  draft.noteWithdrawn(wire)
-  const decided = { ...wire, decision: number }
-  const amount = BigInt(wire.amount)
-  if (action === 'send_back') sendBack(draft, decided)
-  else if (action === 'against') setAgainst(draft, decided, target)
-  else if (action === 'assign' && amount > 0n) deliver(draft, decided, target)
-  else {
-    if (action === 'assign') draft.charge('chargeback', subject, -amount, target)
-    else draft.addOwn(amount)
-    if (amount > 0n) draft.move('chargeback', `${subject}, decision ${number}`, amount, 'unmatched', 'cash')
-    endWait(draft, decided)
-  }
+/** BW13, BW16. */
+async function checkUnpaid(draft: WireDraft, payouts: readonly StoredPayout[], knowsGap = false): Promise<void> {
+  checkImportFinished(draft.context)
+  const { batch } = payouts[0]!
+  const waiting = (await draft.store.urgent()).filter(wire => {
+    const named = namedIn(draft.ids, wire)
+    const isFor = ({ id }: StoredPayout): boolean => !named || wire.isSum || named === id || named === batch
+    return wire.reason && !wire.isReturn && payouts.some(payout => isFor(payout) && mayPay(draft, wire, payout))
+  })
+  const [debit] = waiting.length > 0 ? waiting : await ownDebitsLike(draft, payouts)
+  if (debit)
+    throw new MupibError(
+      'conflict',
+      `the debit ${debit.id} of ${amountText(draft.context.home, -BigInt(debit.amount))} may have paid this`,
+      {
+        hint: `ask your real bank what it was for, and decide that first: "mupib bank assign ${debit.id}" with --own, or with --against ${batch} and --except for each rejected payout`,
+        reason: 'maybe_paid',
+        debit: debit.id,
+      },
+    )
+  const gap = gapAcross(draft, payouts)
+  if (gap && !knowsGap)
+    throw new MupibError(
+      'refused',
+      `statements from ${gap.from} to ${gap.to} are missing, and may show that this was paid`,
+      {
+        hint: `ask your real bank. If it was paid: mupib bank assign ${gap.id} --against ID. If not, repeat the command with --yes`,
+        reason: 'gap',
+      },
+    )
+}
+
+/** Says which payouts were paid within a gap. `own` takes that back. */
+function decideGap(draft: WireDraft, { decision, isRestored }: DecisionRequest): boolean {
+  const gap = gapOf(draft, decision.subject)
+  if (!gap && isRestored) return false
+  if (!gap) throw notFound(decision.subject)
+  if (decision.action === 'against') payInGap(draft, gap, pendingOf(draft, decision))
+  else if (decision.action === 'own' && decision.corrects) unpayInGap(draft, gap.id)
+  else throw refusal('a gap can only be set --against payouts', 'book its credits with "mupib bank deposit"')
   return true
+}
+
+async function decideWire(draft: WireDraft, { decision, isRestored }: DecisionRequest): Promise<boolean> {
+  const { number, action, subject, target, corrects, subjectPrint } = decision
+  const found = isRestored ? await citedWire(draft.store, subject, subjectPrint, corrects) : draft.store.wire(subject)
+  if (!found) throw notFound(subject)
+  const booking = bookingOf(draft, found)
+  if (booking) {
+    // A restore opens accounts and reads notifications first, so it books wires that the lost store had kept waiting.
+    const isEarly = found.decision === undefined && (found.account || booking.as === 'split')
+    const mayUndo = isRestored
+      ? (subjectPrint || isEarly) && !isDependent(booking)
+      : (corrects || isTakenForOwn(draft, found)) && !isRepeat(draft, decision)
+    if (!mayUndo) return false
+  } else if (found.reason === 'sending_back' && action === 'send_back') return false
+  else if (found.reason === 'applicant' && !isRestored && isRepeat(draft, decision)) return false
+  draft.noteWithdrawn(found)
+  const wire = { ...(await makeWait(draft, found)), decision: number }
+  const amount = BigInt(wire.amount)
+  if (action === 'send_back') sendBack(draft, wire)
+  else if (action === 'against') await setAgainst(draft, wire, decision, isRestored)
+  else if (action === 'assign') assign(draft, wire, target, isRestored)
+  else {
+    draft.addOwn(amount)
+    if (amount > 0n) draft.move('chargeback', occasionOf(wire), amount, 'unmatched', 'cash')
+    endWait(draft, wire, { as: 'own' })
+  }
+  // Another debit may have waited because this one had taken its payout.
+  if (booking?.as === 'paid') await retryPayoutWires(draft)
+  return true
+}
+
+function assign(draft: WireDraft, wire: StoredWire, target: string, isRestored: boolean): void {
+  const { accounts, applications } = draft.context
+  const amount = BigInt(wire.amount)
+  const addressee = target.startsWith('RF') ? applications.addressee(target) : undefined
+  // The credit counts as if it had had this reference, so it pays for an application. An applicant may apply again after a restore.
+  if (amount > 0n && target.startsWith('RF') && (addressee || isRestored)) {
+    const referenced = { ...wire, paymentReference: target }
+    const reason = bookReferenced(draft, referenced)
+    if (reason) draft.putWire({ ...referenced, reason })
+    return
+  }
+  // After a restore, a key that was replaced since the copy has no account of its own.
+  const account =
+    addressee && 'account' in addressee
+      ? addressee.account
+      : target.startsWith('RF')
+        ? undefined
+        : accounts.heirOf(target)
+  if (!account || !accounts.account(account)) throw noAccountError(target)
+  if (amount > 0n) deliver(draft, wire, account)
+  else {
+    draft.charge('chargeback', occasionOf(wire), -amount, account)
+    endWait(draft, wire, { as: 'charged', account })
+  }
 }
 
 /** Marks a credit for the next batch, which pays it to its sender and to nobody else. */
@@ -117,18 +241,40 @@ function sendBack(draft: WireDraft, wire: StoredWire): void {
   draft.putWire({ ...wire, reason: 'sending_back' })
 }
 
+/** Returns the pending payouts that a decision names. Throws `not_found`, `conflict`. */
+function pendingOf({ store }: WireDraft, { target, except = [] }: Decision): StoredPayout[] {
+  const named = payoutsNamed(store, target)
+  const stranger = except.find(id => !named.some(payout => payout.id === id))
+  if (stranger) throw refusal(`${stranger} is no payout of ${target}`, `mupib bank payouts ${target}`)
+  const payouts = named.filter(payout => isPending(payout) && !except.includes(payout.id))
+  if (payouts.length === 0) throw refusal(`${target} is not pending`, 'mupib bank payouts')
+  return payouts
+}
+
 /** Says what a debit was for: it has undone a credit, or paid a payout or a batch. */
-function setAgainst(draft: WireDraft, debit: StoredWire, target: string): void {
+async function setAgainst(draft: WireDraft, debit: StoredWire, decision: Decision, isRestored: boolean): Promise<void> {
+  const { target, targetPrint } = decision
   if (BigInt(debit.amount) > 0n) throw refusal(`${debit.id} is a credit, and only a debit can be set against something`)
-  const credit = draft.store.wire(target)
+  const credit = isRestored ? await citedWire(draft.store, target, targetPrint, true) : draft.store.wire(target)
   if (credit) {
     if (BigInt(credit.amount) !== -BigInt(debit.amount) || !(credit.reason || credit.account))
       throw refusal(`${target} is no credit of the same amount that waits or has gone to an account`)
     reverse(draft, debit, credit)
     return
   }
-  const payouts: StoredPayout[] | undefined = draft.store.payoutsOf(target)?.filter(isPending)
-  if (!payouts) throw notFound(target)
-  if (payouts.length === 0) throw refusal(`${target} is not pending`, 'mupib bank payouts')
+  const payouts = pendingOf(draft, decision)
+  const lacking = sumOf(payouts) + BigInt(debit.amount)
+  if (lacking > 0n && !isRestored) {
+    const equal = payouts.filter(({ amount }) => BigInt(amount) === lacking).map(({ id }) => id)
+    const likely = equal.length > 0 ? `, which is the amount of ${equal.slice(0, 10).join(' and of ')}` : ''
+    throw new MupibError(
+      'conflict',
+      `the debit is less than the pending payouts by ${amountText(draft.context.home, lacking)}${likely}`,
+      {
+        hint: 'ask your real bank which payouts it has rejected, leave each out with --except PAYOUT, and then cancel those',
+        reason: 'debit_too_small',
+      },
+    )
+  }
   markPaid(draft, debit, payouts)
 }

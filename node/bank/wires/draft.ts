@@ -8,7 +8,15 @@ import { type AccountId, type WireKind, wireEvent } from '../accounts/accounts.t
 import type { BooksDraft } from '../accounts/books-draft.ts'
 import { depositsMax } from '../accounts/cash.ts'
 import type { Context } from '../context.ts'
-import { type Position, type StoredPayout, type StoredWire, type WireStore, waitsForAccount } from './store.ts'
+import {
+  isPending,
+  type Position,
+  type StoredPayout,
+  type StoredWire,
+  type WaitReason,
+  type WireStore,
+  waitsForAccount,
+} from './store.ts'
 import { PayoutIds } from './wire.ts'
 
 export class WireDraft {
@@ -23,7 +31,9 @@ export class WireDraft {
   readonly #transfers = new Map<string, WriteOp[]>()
   readonly #withdrawn = new Set<string>()
   readonly #wires = new Map<string, StoredWire>()
+  readonly #payouts = new Map<string, StoredPayout>()
   readonly #time = Date.now()
+  #pending: readonly StoredPayout[] = []
   #position: Position
 
   constructor(context: Context) {
@@ -53,10 +63,25 @@ export class WireDraft {
 
   /** Returns whether a wire that this draft has stored waits. */
   isWaiting(id: string): boolean {
-    return this.#wires.get(id)?.reason !== undefined
+    return this.reasonOf(id) !== undefined
+  }
+
+  reasonOf(id: string): WaitReason | undefined {
+    return this.#wires.get(id)?.reason
+  }
+
+  /** The payouts that were pending at the last `loadPending`. Whoever books a debit calls that first. */
+  get pending(): readonly StoredPayout[] {
+    return this.#pending
+  }
+
+  async loadPending(): Promise<void> {
+    const stored = (await this.context.wires.pendingPayouts()).filter(({ id }) => !this.#payouts.has(id))
+    this.#pending = [...stored, ...this.#payouts.values()].filter(isPending)
   }
 
   putPayout(payout: StoredPayout): void {
+    this.#payouts.set(payout.id, payout)
     this.add(...this.store.putPayout(payout))
   }
 
@@ -121,9 +146,8 @@ export class WireDraft {
 
   /** Returns whether a credit will wait for the account of a reference once this draft is written. */
   async #isWaitedFor(reference: string): Promise<boolean> {
-    const stored = await this.store.waitingUnder(reference)
-    const drafted = [...this.#wires.values()].filter(wire => wire.paymentReference === reference)
-    return [...stored, ...drafted].some(waitsForAccount)
+    const wires = [...(await this.store.waitingUnder(reference)), ...this.#wires.values()]
+    return wires.some(wire => wire.paymentReference === reference && waitsForAccount(wire))
   }
 }
 

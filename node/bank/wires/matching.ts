@@ -5,13 +5,13 @@
 //    by a debit to its IBAN or for several payouts. What the real bank marks as a fee never pays, returns or undoes anything.
 // BW3 A returned payout credits its payee once, with what has come back.
 // BW4 A reversed credit is taken from whoever has got it. What the account lacks is the operator's loss, until it has money.
-// BW5 Any other debit is the operator's own. It waits instead if it may be a customer's.
+// BW5 Any other debit is the operator's own. It waits instead if it may be a customer's, or may be pending payouts.
 // Senders choose a credit's texts and its EndToEndId, and a reversal repeats them. So these alone never charge anybody.
 import { paymentReferencesIn } from '../../../proto/joining/payment-reference.ts'
 import type { AccountId } from '../accounts/accounts.ts'
 import type { WireDraft } from './draft.ts'
-import { isPending, type StoredPayout, type StoredWire, type WaitReason } from './store.ts'
-import type { Wire } from './wire.ts'
+import { type Booking, isPending, type StoredPayout, type StoredWire, type WaitReason } from './store.ts'
+import { type PayoutIds, sumOf, type Wire } from './wire.ts'
 
 /** Returns the payment reference in the most reliable field that has one; '' if that field has several. */
 export function paymentReferenceOf({ reference, text, note, endToEndId, isSum }: Wire): string {
@@ -23,9 +23,6 @@ export function paymentReferenceOf({ reference, text, note, endToEndId, isSum }:
   return ''
 }
 
-export const sumOf = (rows: readonly { readonly amount: string | bigint }[]): bigint =>
-  rows.reduce((sum, { amount }) => sum + BigInt(amount), 0n)
-
 /** Why a wire has to wait; undefined if it is booked. */
 type Outcome = WaitReason | undefined
 
@@ -33,32 +30,50 @@ type Outcome = WaitReason | undefined
 export function bookWire(draft: WireDraft, wire: StoredWire): void {
   const amount = BigInt(wire.amount)
   const book = amount > 0n ? bookCredit : wire.isReturn ? bookReversal : bookDebit
-  const reason = book(draft, wire)
+  // A late debit that names its payout is as sure as any other.
+  const isSure =
+    !wire.doubt || (wire.doubt === 'late' && book === bookDebit && (wire.isFee || namedIn(draft.ids, wire)))
+  const reason = isSure ? book(draft, wire) : wire.doubt
   if (!reason) return
   if (amount > 0n && !wire.reason) draft.move('wire', wire.id, amount, 'cash', 'unmatched')
   draft.putWire({ ...wire, reason })
 }
 
-export const endWait = (draft: WireDraft, wire: StoredWire): void => draft.putWire({ ...wire, reason: undefined })
+export const endWait = (draft: WireDraft, wire: StoredWire, booking: Booking): void =>
+  draft.putWire({ ...wire, reason: undefined, booking })
+
+/** The journal takes each reference once, so that of a wire changes whenever it is booked anew. */
+export const occasionOf = ({ id, decision, undone }: StoredWire): string =>
+  `${id}${decision === undefined ? '' : `, decision ${decision}`}${undone ? `, correction ${undone}` : ''}`
 
 /** Gives a new or a waiting credit to an account. */
-export function deliver(
-  draft: WireDraft,
-  wire: StoredWire,
-  account: AccountId,
-  kind: 'wire' | 'payout_return' = 'wire',
-): void {
-  const reference = wire.decision === undefined ? wire.id : `${wire.id}, decision ${wire.decision}`
-  draft.move(kind, reference, BigInt(wire.amount), wire.reason ? 'unmatched' : 'cash', account)
-  draft.putWire({ ...wire, reason: undefined, account })
+export function deliver(draft: WireDraft, wire: StoredWire, account: AccountId, returned?: StoredPayout): void {
+  const from = wire.reason ? 'unmatched' : 'cash'
+  draft.move(returned ? 'payout_return' : 'wire', occasionOf(wire), BigInt(wire.amount), from, account)
+  draft.putWire({
+    ...wire,
+    reason: undefined,
+    account,
+    booking: returned && { as: 'payout_return', of: [returned.id] },
+  })
 }
 
-const payoutIdOf = ({ ids }: WireDraft, { endToEndId, reference, text, note }: Wire): string | undefined =>
+export const payoutIdOf = (ids: PayoutIds, { endToEndId, reference, text, note }: Wire): string | undefined =>
   ids.payoutIn([endToEndId, reference, text, note].join('/'))
+
+/** Returns the payout that a debit names, or else the batch. */
+export const namedIn = (ids: PayoutIds, wire: Wire): string | undefined =>
+  payoutIdOf(ids, wire) ?? ids.batchIn([wire.batchId, wire.note, wire.text, wire.reference, wire.endToEndId].join('/'))
+
+/** Returns whether a debit without ids may have paid a payout: alone, with others, or with a fee. */
+export function mayPay({ context }: Pick<WireDraft, 'context'>, debit: Wire, { amount, iban }: StoredPayout): boolean {
+  const isToOther = !debit.isSum && ![iban, '', context.home.own.realAccount?.iban].includes(debit.iban)
+  return !debit.isFee && !isToOther && -BigInt(debit.amount) >= BigInt(amount)
+}
 
 function bookCredit(draft: WireDraft, wire: StoredWire): Outcome {
   if (wire.paymentReference && !wire.isReturn) return bookReferenced(draft, wire)
-  const id = wire.isSum ? undefined : payoutIdOf(draft, wire)
+  const id = wire.isSum ? undefined : payoutIdOf(draft.ids, wire)
   if (!id) return wire.isReturn ? 'returned' : wire.isSum ? 'sum' : 'no_reference'
   const payout = draft.store.payout(id)
   if (!payout) return 'unknown_payout'
@@ -71,14 +86,14 @@ function bookCredit(draft: WireDraft, wire: StoredWire): Outcome {
   draft.putPayout({ ...payout, isReturned: true })
   if (!payout.account) return 'returned'
   const { accounts } = draft.context
-  deliver(draft, wire, accounts.heirOf(payout.account), 'payout_return')
+  deliver(draft, wire, accounts.heirOf(payout.account), payout)
   const payee = draft.store.payee(accounts.account(payout.account)!)
   if (payee?.iban === payout.iban) draft.add(draft.store.putPayee({ ...payee, news: payee.news ?? 'came_back' }))
   return undefined
 }
 
 /** BW1. */
-function bookReferenced(draft: WireDraft, wire: StoredWire): Outcome {
+export function bookReferenced(draft: WireDraft, wire: StoredWire): Outcome {
   const addressee = draft.context.applications.addressee(wire.paymentReference)
   draft.add(draft.store.putReversible(wire, true))
   if (!addressee) return 'unknown_reference'
@@ -102,31 +117,40 @@ function bookReversal(draft: WireDraft, wire: StoredWire): Outcome {
 /** Sets a debit against a credit of the same amount, which waits or has gone to an account. */
 export function reverse(draft: WireDraft, debit: StoredWire, credit: StoredWire): void {
   const amount = BigInt(credit.amount)
-  if (credit.account) draft.charge('chargeback', debit.id, amount, credit.account)
-  else draft.move('chargeback', debit.id, amount, 'unmatched', 'cash')
+  if (credit.account) draft.charge('chargeback', occasionOf(debit), amount, credit.account)
+  else draft.move('chargeback', occasionOf(debit), amount, 'unmatched', 'cash')
   draft.add(draft.store.putReversible(credit, false))
   draft.noteWithdrawn(credit)
-  endWait(draft, { ...credit, account: undefined })
-  endWait(draft, debit)
+  endWait(draft, { ...credit, account: undefined }, { as: 'reversed', of: [debit.id] })
+  endWait(draft, debit, { as: 'reversal', of: [credit.id], account: credit.account })
 }
 
-/** Marks payouts as paid by a debit. A difference is the operator's own, such as a fee. */
+/**
+ * Marks payouts as paid by a debit, and charges the payees of those that were cancelled or paid before. A difference is
+ * the operator's own, such as a fee.
+ */
 export function markPaid(draft: WireDraft, debit: StoredWire, payouts: readonly StoredPayout[]): void {
-  for (const payout of payouts) draft.putPayout({ ...payout, isDebited: true })
+  for (const payout of payouts) {
+    const debits = payout.isDebited ? (payout.debits ?? 1) + 1 : undefined
+    // A payout that has left again can come back again.
+    draft.putPayout({ ...payout, isDebited: true, debits, ...(!isPending(payout) && { isReturned: false }) })
+    if (!isPending(payout)) draft.charge('chargeback', occasionOf(debit), BigInt(payout.amount), payout.account!)
+  }
   draft.addOwn(BigInt(debit.amount) + sumOf(payouts))
-  endWait(draft, debit)
+  endWait(draft, debit, { as: 'paid', of: payouts.map(({ id }) => id) })
 }
 
 /** BW2, BW5. */
 function bookDebit(draft: WireDraft, wire: StoredWire): Outcome {
   const { store, ids } = draft
   const amount = -BigInt(wire.amount)
-  const payoutId = payoutIdOf(draft, wire)
-  const id = payoutId ?? ids.batchIn(`${wire.batchId}/${wire.note}`)
+  const payoutId = payoutIdOf(ids, wire)
+  const id = namedIn(ids, wire)
   if (!id) {
     if (store.reversible(wire.paymentReference, amount)) return 'returned'
+    if (draft.pending.some(payout => mayPay(draft, wire, payout))) return 'maybe_payout'
     draft.addOwn(-amount)
-    endWait(draft, wire)
+    endWait(draft, wire, { as: 'own' })
     return undefined
   }
   const named = store.payoutsOf(id)
@@ -141,10 +165,7 @@ function bookDebit(draft: WireDraft, wire: StoredWire): Outcome {
   // A credit that was sent back twice has no account to charge, and an unmarked fee may equal a small payout.
   const mayCharge = (of: StoredPayout) => of.account && (paid.length > 1 || wire.iban === of.iban)
   if (!paid.every(of => isPending(of) || mayCharge(of))) return 'payout_differs'
-  for (const of of paid) if (!isPending(of)) draft.charge('chargeback', wire.id, BigInt(of.amount), of.account!)
-  // A payout that has left again can come back again.
-  const debited = paid.map(of => (isPending(of) ? of : { ...of, isReturned: false }))
-  markPaid(draft, wire, debited)
+  markPaid(draft, wire, paid)
   return undefined
 }
 
@@ -158,16 +179,4 @@ const payoutsSummingTo = (amount: bigint, batch: readonly StoredPayout[]): reado
 export async function retryPayoutWires(draft: WireDraft): Promise<void> {
   for (const wire of await draft.store.urgent())
     if (wire.reason === 'unknown_payout' || wire.reason === 'payout_differs') bookWire(draft, wire)
-}
-
-/**
- * Makes a credit wait again, because a kept file says that it has gone elsewhere. A restore opens accounts first, so it
- * delivers credits that the lost store had kept waiting.
- */
-export function retrieve(draft: WireDraft, credit: StoredWire, occasion: string): StoredWire {
-  const [amount, reference] = [BigInt(credit.amount), `${credit.id}, for ${occasion}`]
-  if (credit.account) draft.charge('chargeback', reference, amount, credit.account)
-  else draft.addOwn(-amount)
-  draft.move('wire', reference, amount, 'cash', 'unmatched')
-  return { ...credit, account: undefined, reason: 'no_reference' }
 }

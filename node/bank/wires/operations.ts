@@ -1,13 +1,25 @@
 // What the operator can do about the real account. Each operation takes and returns JSON, and needs no ledger.
 import { MupibError } from '../../../proto/errors.ts'
 import type { Context } from '../context.ts'
-import { decide } from './decisions.ts'
+import { type DecisionRequest, decide } from './decisions.ts'
+import { addDetails } from './details.ts'
 import { collectArrears } from './draft.ts'
-import { importPart } from './imports.ts'
+import { explain, explainWaiting } from './explanations.ts'
+import { chainOf, importPart, unfinishedOf } from './imports.ts'
 import { bookBatch, type PayeeOrder, setPayee } from './payouts.ts'
 import { type PlanRequest, planBatch } from './plan.ts'
-import type { StoredBatch, StoredPayout } from './store.ts'
-import { type Batch, type Decision, PayoutIds, realAccountOf, type StatementPart, wireLimits } from './wire.ts'
+import type { StoredBatch, StoredPayout, StoredWire } from './store.ts'
+import {
+  type Batch,
+  byAge,
+  copyName,
+  type Details,
+  PayoutIds,
+  realAccountOf,
+  type StatementHead,
+  type StatementPart,
+  wireLimits,
+} from './wire.ts'
 
 export type WireOperations = ReturnType<typeof wireOperations>
 type Planned = Pick<StoredBatch, 'name' | 'reviewed'>
@@ -15,6 +27,44 @@ type Planned = Pick<StoredBatch, 'name' | 'reviewed'>
 function stateOf({ isReturned, isDebited, isCancelled }: StoredPayout) {
   if (isReturned) return 'returned'
   return isDebited ? 'paid' : isCancelled ? 'cancelled' : 'pending'
+}
+
+interface HistoryRequest {
+  /** The pages of the statement that is to be placed, and the days of its wires. */
+  readonly heads: readonly StatementHead[]
+  readonly from: string
+  readonly to: string
+}
+
+/** Returns what `place` needs, except the wires. For an interrupted import, that is the history from before it began. */
+async function historyOf(context: Context, { heads, from, to }: HistoryRequest) {
+  const { wires } = context
+  const position = wires.position()
+  const names = heads.map(head => wires.nameOf(head))
+  const resumed = position.open && names.includes(position.open.name) ? position.open : undefined
+  const chain = resumed?.before ?? chainOf(position)
+  const isBooked = names.every(name => wires.statement(name) && name !== resumed?.name)
+  const { account } = heads[0]!
+  const all = isBooked
+    ? []
+    : (await wires.statements()).filter(of => of.account === account && of.name !== resumed?.name)
+  // Wires of the last booked day may come again under a later one, so a statement that does not simply continue is compared with them.
+  const since = heads[0]!.opening === chain.balance || from < chain.day ? from : chain.day
+  return {
+    ...chain,
+    head: chain.head?.account === account ? chain.head : undefined,
+    isBooked,
+    unfinished: resumed ? undefined : unfinishedOf(context),
+    version: position.version ?? 0,
+    firstDay: all.map(of => of.from || of.openingDate).sort()[0] ?? '',
+    statements: all.filter(of => (of.to ?? of.closingDate) >= since && (of.from ?? '') <= to),
+  }
+}
+
+/** Returns the statements in the order of their import, each with the number of decisions that were made before it. */
+async function importsOf({ wires }: Context) {
+  const all = (await wires.statements()).sort((a, b) => (a.version ?? -1) - (b.version ?? -1) || byAge(a, b))
+  return all.map(of => ({ copy: copyName(of), from: of.openingDate, to: of.closingDate, decisions: of.decisions ?? 0 }))
 }
 
 /** `checkStore` throws if the store must not be changed. */
@@ -27,13 +77,23 @@ export function wireOperations(context: Context, checkStore: () => void) {
     })
   return {
     realAccount: async () => ({ ...realAccountOf(home), lastStatement: wires.position().last?.head }),
+    history: (request: HistoryRequest) => context.books.run(() => historyOf(context, request)),
+    /** Returns a page of the wires of the statement with a name, or of all. */
+    async list({ statement, after }: { statement?: string | undefined; after?: string | undefined }) {
+      const page: StoredWire[] = []
+      for await (const wire of wires.wiresOf(statement, after)) if (page.push(wire) === wireLimits.pageWires) break
+      return { wires: explain(context, page) }
+    },
+    addDetails: async ({ entries }: { entries: readonly Details[] }) => ({
+      split: await change(() => addDetails(context, entries)),
+    }),
     importPart: (part: StatementPart) => change(() => importPart(context, part)),
     /** Returns a page of the waiting wires. */
-    waiting: async ({ after }: { after: number }) => ({ wires: await wires.waiting(after, wireLimits.pageWires) }),
-    decisions: async () => ({ decisions: await wires.decisionsAfter(0) }),
-    decide: async ({ decision, isRestored, skips }: { decision: Decision; isRestored: boolean; skips?: boolean }) => ({
-      isNew: await change(() => decide(context, decision, isRestored, skips)),
+    waiting: async ({ after }: { after: number }) => ({
+      wires: await explainWaiting(context, await wires.waiting(after, wireLimits.pageWires)),
     }),
+    decisions: async () => ({ decisions: await wires.decisionsAfter(0), imports: await importsOf(context) }),
+    decide: async (request: DecisionRequest) => ({ isNew: await change(() => decide(context, request)) }),
     setPayee: (order: PayeeOrder) => change(() => setPayee(context, order)),
     async planBatch(request: PlanRequest) {
       await change(() => collectArrears(context))

@@ -4,15 +4,17 @@
 // BW10 Payouts are on no ledger, so an old copy of the store shows paid balances again. The bank therefore makes no batch
 //    unless it has the previous one, nor while a statement shows a payout that it does not know.
 import { MupibError } from '../../../proto/errors.ts'
-import { isHolder, parseIban } from '../../../proto/joining/iban.ts'
+import { checkAddress, isBic, isHolder, parseIban } from '../../../proto/joining/iban.ts'
 import { type Currency, parseCurrency } from '../../../proto/money.ts'
 import type { AccountId } from '../accounts/accounts.ts'
 import type { Context } from '../context.ts'
 import { noAccountError } from '../errors.ts'
+import { asWaiting, bookingOf, isDependent, makeWait, ownDebitsLike } from './corrections.ts'
 import { collectArrears, WireDraft } from './draft.ts'
 import { checkImportFinished, releaseWaiting } from './imports.ts'
-import { endWait, retrieve, retryPayoutWires } from './matching.ts'
-import type { Payee, StoredBatch } from './store.ts'
+import { endWait, retryPayoutWires } from './matching.ts'
+import { sentBackBy } from './replay.ts'
+import { isPending, type Payee, type StoredBatch, type StoredWire } from './store.ts'
 import { type Batch, batchDigest, type PayoutOrder, realAccountOf } from './wire.ts'
 
 /** The largest SEPA transfer, in cents. */
@@ -25,7 +27,7 @@ export function payableOf(amount: bigint, { code, decimals }: Currency): bigint 
   return (steps < transferMax ? steps : transferMax) * step
 }
 
-export interface PayeeOrder extends Pick<Payee, 'iban' | 'holder' | 'time'> {
+export interface PayeeOrder extends Pick<Payee, 'iban' | 'holder' | 'time' | 'address' | 'bic'> {
   readonly account: AccountId
   /** By default the one that was set before, or none. */
   readonly reserve?: string | undefined
@@ -42,7 +44,11 @@ export async function setPayee(context: Context, order: PayeeOrder): Promise<Pay
   if (iban === own.iban) throw new MupibError('bad_input', "this is the bank's own IBAN", { field: 'iban' })
   if (iban && !isHolder(holder))
     throw new MupibError('bad_input', "the holder's name is one line of at most 70 characters", { field: 'holder' })
+  if (order.address) checkAddress(order.address, 'bad_input')
+  if (order.bic !== undefined && !isBic(order.bic))
+    throw new MupibError('bad_input', 'a BIC has 8 or 11 capitals and digits', { field: 'bic' })
   const before = context.wires.payee(account)
+  const kept = before?.iban === iban ? before : undefined
   // A replayed request must not bring back the IBAN that the operator has just corrected.
   if (before && time < before.time && before.time <= Date.now())
     throw new MupibError('conflict', 'a later order has set this IBAN', { hint: 'repeat the command' })
@@ -54,6 +60,8 @@ export async function setPayee(context: Context, order: PayeeOrder): Promise<Pay
     name: account.name,
     iban,
     holder,
+    address: order.address ?? kept?.address,
+    bic: order.bic ?? kept?.bic,
     reserve: order.reserve ?? before?.reserve ?? '0',
     time,
     news,
@@ -70,7 +78,7 @@ export async function checkMayPay(context: Context): Promise<void> {
     throw new MupibError('stopped', 'the bank pays nothing out while its books are put right', {
       hint: 'finish the restore, and start the bank without --no-spending',
     })
-  checkImportFinished(context.wires.position())
+  checkImportFinished(context)
   // Anybody can send a credit with such an id, so only debits count.
   const unknown = (await context.wires.urgent()).find(
     ({ reason, amount }) => reason === 'unknown_payout' && BigInt(amount) < 0n,
@@ -121,29 +129,52 @@ async function debitPayee(
 /** The money has left, so the account is charged even if the old copy lacks it. The file also has the newer IBAN. */
 function restorePayee(
   draft: WireDraft,
-  { id, amount, iban, holder }: PayoutOrder,
+  { id, amount, iban, holder, address, bic }: PayoutOrder,
   account: AccountId,
   time: number,
 ): void {
   draft.charge('payout', id, BigInt(amount), account)
   const { role, name } = draft.context.accounts.account(account)!
   const payee = draft.store.payee({ role, name })
-  if (payee && (payee.time > time || (payee.iban === iban && payee.holder === holder))) return
-  draft.add(draft.store.putPayee({ role, name, iban, holder, reserve: payee?.reserve ?? '0', time, news: 'changed' }))
+  if (payee && (payee.time > time || (payee.iban === iban && payee.holder === holder && (payee.address || !address))))
+    return
+  draft.add(
+    draft.store.putPayee({
+      role,
+      name,
+      iban,
+      holder,
+      address,
+      bic,
+      reserve: payee?.reserve ?? '0',
+      time,
+      news: 'changed',
+    }),
+  )
   draft.add(...draft.context.applications.putOpened(account))
 }
 
-function debitSendBack(draft: WireDraft, { id, source, amount, iban }: PayoutOrder, isRestored: boolean): void {
-  let credit = draft.store.wire(source)
+/** Returns the id of the credit. */
+async function debitSendBack(
+  draft: WireDraft,
+  { id, source, amount, iban }: PayoutOrder,
+  credit: StoredWire | undefined,
+  isRestored: boolean,
+): Promise<string> {
   if (credit?.amount !== amount || credit.iban !== iban)
     throw new MupibError('not_found', `the bank knows no credit ${source} of this amount and sender`, {
       hint: 'import its statement first',
     })
   if (!isRestored && credit.reason !== 'sending_back') throw changedError(`the credit ${source}`)
-  if (!credit.reason) credit = retrieve(draft, credit, id)
   draft.noteWithdrawn(credit)
-  draft.move('payout', id, BigInt(amount), 'unmatched', 'cash')
-  endWait(draft, credit)
+  const booking = bookingOf(draft, credit)
+  // A reversal has taken the credit's money too, so the operator has paid it a second time.
+  const isGone = booking && isDependent(booking)
+  const waiting = isGone ? asWaiting(credit) : await makeWait(draft, credit)
+  if (isGone) draft.addOwn(-BigInt(amount))
+  else draft.move('payout', id, BigInt(amount), 'unmatched', 'cash')
+  endWait(draft, waiting, { as: 'sent_back', of: [id] })
+  return credit.id
 }
 
 /**
@@ -176,16 +207,18 @@ export async function bookBatch(
   if (planned) await checkMayPay(context)
   const accountOf = accountFinder(context, skips && !planned)
   const toNewIbans: string[] = []
+  const urgent = planned ? [] : await store.urgent()
   for (const payout of payouts) {
     const isSendBack = !payout.source.startsWith('RF')
     const account = isSendBack ? undefined : await accountOf(payout.source)
     if (account && (!planned || store.payee(context.accounts.account(account)!)?.news === 'changed'))
       toNewIbans.push(payout.id)
-    if (isSendBack) debitSendBack(draft, payout, !planned)
+    let credit: string | undefined
+    if (isSendBack) credit = await debitSendBack(draft, payout, sentBackBy(store, payout, urgent), !planned)
     else if (!account) draft.addOwn(-BigInt(payout.amount))
     else if (planned) await debitPayee(draft, payout, account)
     else restorePayee(draft, payout, account, batch.time)
-    draft.putPayout({ ...payout, batch: id, account })
+    draft.putPayout({ ...payout, batch: id, account, credit })
   }
   const since = store.batch(position.lastBatch ?? '')?.reviewed ?? { entry: 0, decision: 0 }
   const { name, reviewed } = planned ?? { name: '', reviewed: since }
@@ -193,7 +226,12 @@ export async function bookBatch(
     throw changedError('the store')
   draft.add(store.putBatch({ ...batch, name, reviewed, since, toNewIbans }))
   draft.update({ batches: number, lastBatch: id })
-  if (!planned) await retryPayoutWires(draft)
+  if (!planned) {
+    await retryPayoutWires(draft)
+    // The statements were booked without this batch, so its debit may have passed for the operator's own.
+    for (const debit of await ownDebitsLike(draft, store.payoutsOf(id)!.filter(isPending)))
+      draft.putWire({ ...(await makeWait(draft, debit)), reason: 'maybe_payout' })
+  }
   await draft.write()
   if (!planned) await collectArrears(context)
   return true

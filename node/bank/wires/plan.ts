@@ -1,7 +1,7 @@
 // Plans a batch of payouts, and lists what the operator has to see before it is booked. A plan changes nothing, and
 // `bookBatch` checks it again, so planning holds no mutex.
 import { MupibError } from '../../../proto/errors.ts'
-import { isInSepa, sepaName } from '../../../proto/joining/iban.ts'
+import { sepaName } from '../../../proto/joining/iban.ts'
 import type { Currency } from '../../../proto/money.ts'
 import { isoTime } from '../../../proto/time.ts'
 import { amountText } from '../../common/party/currency.ts'
@@ -10,12 +10,15 @@ import type { Context } from '../context.ts'
 import { checkMayPay, payableOf } from './payouts.ts'
 import { surplusOf } from './reconciliation.ts'
 import type { StoredBatch } from './store.ts'
+import { payeeWarnings, payerWarnings } from './warnings.ts'
 import { type Batch, batchDigest, PayoutIds, type PayoutOrder, realAccountOf, wireLimits } from './wire.ts'
 
 export interface PlanRequest {
   readonly name: string
   /** The batch in the file that the operator gives as the previous one. */
   readonly previous?: { readonly id: string; readonly digest: string } | undefined
+  /** The day on which the real bank is to pay. */
+  readonly date?: string | undefined
 }
 
 export interface Plan {
@@ -53,7 +56,7 @@ const mayDebit = ({ recovery }: Context, account: AccountId, amount: bigint): Pr
 async function payeeOrders(context: Context, currency: Currency, notices: string[]): Promise<Order[]> {
   const { accounts, applications, wires } = context
   const orders: Order[] = []
-  for (const { role, name, iban, holder, reserve, news, time } of await wires.payees()) {
+  for (const { role, name, iban, holder, address, bic, reserve, news, time } of await wires.payees()) {
     if (!iban) continue
     if (news === 'changed')
       notices.push(`the IBAN of ${role} ${name} was set to ${iban} (${holder}) at ${isoTime(time)}`)
@@ -64,7 +67,7 @@ async function payeeOrders(context: Context, currency: Currency, notices: string
     const amount = payableOf(balance - BigInt(reserve), currency)
     if (amount <= 0n) continue
     if (await mayDebit(context, account, amount))
-      orders.push({ source: applications.referenceOf(account), amount: String(amount), iban, holder })
+      orders.push({ source: applications.referenceOf(account), amount: String(amount), iban, holder, address, bic })
     else notices.push(`${role} ${name} is left out, because it has a debt: mupib bank books`)
   }
   return orders
@@ -89,7 +92,8 @@ async function sendBackOrders(context: Context, notices: string[]): Promise<Orde
 /** Lists the money that has reached accounts on the operator's word since the last batch. */
 async function creditsByHand(context: Context, since: StoredBatch['reviewed']): Promise<string[]> {
   const { accounts, wires, home } = context
-  const nameOf = (key: AccountId): string => accounts.account(accounts.heirOf(key))?.name ?? key
+  const nameOf = (key: AccountId): string =>
+    key.startsWith('RF') ? key : (accounts.account(accounts.heirOf(key))?.name ?? key)
   const notices: string[] = []
   for await (const { kind, postings, reference, time } of accounts.journal(since.entry)) {
     const gain = kind === 'deposit' && postings.find(({ account }) => account !== 'cash')
@@ -98,10 +102,12 @@ async function creditsByHand(context: Context, since: StoredBatch['reviewed']): 
         `${nameOf(gain.account)} got ${amountText(home, gain.amount)} by hand at ${isoTime(time)}: "${reference}"`,
       )
   }
-  for (const { action, subject, target, time } of await wires.decisionsAfter(since.decision)) {
+  for (const { action, subject, target, time, corrects } of await wires.decisionsAfter(since.decision)) {
     const amount = BigInt(wires.wire(subject)?.amount ?? 0)
     if (action === 'assign' && amount > 0n)
       notices.push(`${nameOf(target)} was assigned ${amountText(home, amount)} at ${isoTime(time)}: ${subject}`)
+    if (corrects) notices.push(`the booking of ${subject} was corrected at ${isoTime(time)}`)
+    if (action === 'gap') notices.push(`a gap in the statements was accepted at ${isoTime(time)}: mupib bank books`)
     if (action === 'cancel') notices.push(`${subject} was cancelled at ${isoTime(time)}, so its money is paid again`)
   }
   return notices
@@ -114,6 +120,13 @@ async function noticesOfBooked(context: Context, { toNewIbans, since }: StoredBa
     return `${context.accounts.account(account!)!.name} is paid to a new IBAN, ${iban} (${holder})`
   })
   return ibans.concat(await creditsByHand(context, since))
+}
+
+/** Real banks refuse a day that has passed. This one is still to come everywhere in SEPA, which ends at UTC+4. */
+function nextWeekday(time: number): string {
+  const day = new Date(time + (24 + 4) * 3_600_000)
+  while (day.getUTCDay() % 6 === 0) day.setUTCDate(day.getUTCDate() + 1)
+  return day.toISOString().slice(0, 10)
 }
 
 /** Returns the batch of this name, or plans it. It may have no payouts. Throws `bad_config`, and like `lastBatchOf` and `checkMayPay`. */
@@ -129,8 +142,10 @@ export async function planBatch(context: Context, request: PlanRequest): Promise
   const reviewed = { entry: accounts.lastEntry(), decision: wires.position().decisions }
   const notices: string[] = []
   const orders = [...(await payeeOrders(context, currency, notices)), ...(await sendBackOrders(context, notices))]
-  for (const { iban, holder } of currency.code === 'EUR' ? orders : [])
-    if (!isInSepa(iban)) notices.push(`${iban} (${holder}) is outside SEPA, so the real bank may refuse the file`)
+  for (const order of orders)
+    for (const warning of payeeWarnings(iban, currency, order))
+      notices.push(`${order.iban} (${order.holder}) ${warning}`)
+  notices.push(...payerWarnings(home, orders))
   const surplus = await surplusOf(context)
   if (surplus !== undefined && surplus < 0n)
     notices.push(`the real account holds ${amountText(home, -surplus)} less than the bank owes: mupib bank books`)
@@ -139,7 +154,19 @@ export async function planBatch(context: Context, request: PlanRequest): Promise
   const payouts = orders
     .slice(0, wireLimits.batchPayouts)
     .map(order => ({ id: ids.ofPayout(id, order.source), ...order }))
-  const batch = { id, number: (last?.number ?? 0) + 1, time: Date.now(), iban, holder, bic, payouts }
+  const time = Date.now()
+  const date = request.date ?? nextWeekday(time)
+  const batch = {
+    id,
+    number: (last?.number ?? 0) + 1,
+    time,
+    iban,
+    holder,
+    bic,
+    address: home.own.address,
+    date,
+    payouts,
+  }
   return {
     batch,
     reviewed,

@@ -2,8 +2,9 @@
 import { amountText } from '../../common/party/currency.ts'
 import { type Entry, isWireKind } from '../accounts/accounts.ts'
 import type { Context } from '../context.ts'
-import { sumOf } from './matching.ts'
+import { unfinishedOf } from './imports.ts'
 import type { WireStore } from './store.ts'
+import { type Decision, type Gap, sumOf } from './wire.ts'
 
 /** Sums up the money that has entered the books without a statement or a batch. */
 export class UnwiredCash {
@@ -42,6 +43,7 @@ export interface Reconciliation {
       | 'pendingPayouts'
       | 'ownEntries'
       | 'waitingDebits'
+      | 'gaps'
       | 'losses',
       bigint
     >
@@ -50,6 +52,10 @@ export interface Reconciliation {
   readonly surplus: bigint
   /** The accounts behind `losses`. */
   readonly arrears: readonly { readonly name: string; readonly amount: bigint }[]
+  /** The missing statements behind the step `gaps`. */
+  readonly gaps: readonly Gap[]
+  /** The decisions that have undone a booking. */
+  readonly corrections: readonly Decision[]
 }
 
 /** Returns `Reconciliation.surplus`; undefined before the first statement. */
@@ -68,10 +74,11 @@ export async function reconcile(
 ): Promise<Reconciliation | undefined> {
   const { accounts, wires } = context
   const money = (amount: bigint): string => amountText(context.home, amount)
-  const { first, last, balance, own } = wires.position()
+  const { first, last, balance, own, gaps = [] } = wires.position()
   if (!first || !last) return undefined
   const waiting = { credits: 0n, debits: 0n }
-  for await (const amount of wires.waitingAmounts()) waiting[amount > 0n ? 'credits' : 'debits'] += amount
+  for await (const { amount } of wires.waitingAmounts())
+    waiting[BigInt(amount) > 0n ? 'credits' : 'debits'] += BigInt(amount)
   const arrears = await wires.arrears()
   const steps = {
     cash: -(accounts.balanceOf('cash') ?? 0n),
@@ -81,12 +88,14 @@ export async function reconcile(
     pendingPayouts: sumOf(await wires.pendingPayouts()),
     ownEntries: BigInt(own),
     waitingDebits: waiting.debits,
+    gaps: sumOf(gaps),
     losses: -sumOf(arrears),
   }
   const { account: iban, id: statement, closingDate: date, closing } = last.head
   const expected = Object.values(steps).reduce((sum, step) => sum + step)
   const unmatched = accounts.balanceOf('unmatched') ?? 0n
-  if (last.booked < last.head.wires) faults.push(`the import of statement ${statement} has not finished: repeat it`)
+  const unfinished = unfinishedOf(context)
+  if (unfinished) faults.push(`the import of statement ${unfinished.id} has not finished: repeat it`)
   if (expected !== BigInt(balance))
     faults.push(
       `the books lead to ${money(expected)} on the real account, and its statements to ${money(BigInt(balance))}`,
@@ -104,5 +113,7 @@ export async function reconcile(
     steps,
     surplus: (await surplusOf(context))!,
     arrears: arrears.map(({ account, amount }) => ({ name: accounts.account(account)!.name, amount })),
+    gaps: gaps.map(({ id, from, to, amount }) => ({ id, from, to, amount })),
+    corrections: (await wires.decisionsAfter(0)).filter(({ corrects }) => corrects),
   }
 }

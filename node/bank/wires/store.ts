@@ -5,7 +5,18 @@ import { codec, column, table } from '../../common/party/table.ts'
 import type { Database, WriteOp } from '../../common/storage/database.ts'
 import type { Account } from '../accounts/account-tables.ts'
 import type { AccountId } from '../accounts/accounts.ts'
-import type { Batch, Decision, PayoutOrder, StatementHead, Wire } from './wire.ts'
+import {
+  type Batch,
+  copyName,
+  type Decision,
+  type Gap,
+  hashOf,
+  type Mark,
+  type PayoutOrder,
+  type StatementHead,
+  statementName,
+  type Wire,
+} from './wire.ts'
 
 /** Why a wire waits. docs/reference/bank-files.md explains each. */
 export type WaitReason =
@@ -17,8 +28,30 @@ export type WaitReason =
   | 'sending_back'
   | 'unknown_payout'
   | 'payout_differs'
+  | 'maybe_payout'
+  | 'maybe_repeat'
+  | 'late'
 
-export interface StoredWire extends Wire {
+/** How a wire was booked. docs/reference/bank-files.md explains each kind. */
+export interface Booking {
+  readonly as:
+    | 'credited'
+    | 'payout_return'
+    | 'own'
+    | 'charged'
+    | 'paid'
+    | 'reversal'
+    | 'reversed'
+    | 'sent_back'
+    | 'split'
+    | 'in_sum'
+  /** The payouts or the wires that it concerns. */
+  readonly of?: readonly string[]
+  /** The account that was charged. */
+  readonly account?: AccountId | undefined
+}
+
+export interface StoredWire extends Wire, Pick<Mark, 'doubt' | 'rivals'> {
   /** The statement's name and the wire's position. */
   readonly id: string
   /** Counts all wires from 1. */
@@ -31,6 +64,47 @@ export interface StoredWire extends Wire {
   readonly account?: AccountId | undefined
   /** The number of the last decision about it. */
   readonly decision?: number | undefined
+  /** Absent while it waits, for a plain credit, and if 0.3.0 has booked it: `bookingOf` tells in all cases. */
+  readonly booking?: Booking | undefined
+  /** How often its booking was undone. */
+  readonly undone?: number
+  /** Set if it is a detail of a sum, and has come in another file than that. */
+  readonly isDetail?: boolean
+}
+
+/** Statements that 0.3.0 has booked have only the head. */
+export interface StoredStatement extends StatementHead {
+  /** `Position.version` and `Position.decisions` when its import began. */
+  readonly version?: number
+  readonly decisions?: number
+  /** As in its `Placement`. */
+  readonly start?: string
+  readonly from?: string
+  readonly to?: string
+  /** Its import was interrupted, and another statement has followed. */
+  readonly isAbandoned?: boolean
+}
+
+export interface StoredGap extends Gap {
+  /** The number of batches that were made before it was recorded. */
+  readonly batches: number
+  /** The payouts that the operator has declared paid within it. */
+  readonly paid?: readonly string[] | undefined
+}
+
+/** The end of the booked statements. */
+export interface Chain {
+  readonly head?: StatementHead | undefined
+  readonly balance: string
+  /** Wires before this day are late. */
+  readonly day: string
+  readonly gaps: readonly StoredGap[]
+}
+
+/** The details of one entry of a notification. */
+export interface StoredDetails {
+  readonly wires: readonly Wire[]
+  readonly isUsed?: boolean
 }
 
 export const waitsForAccount = ({ reason }: StoredWire): boolean =>
@@ -42,6 +116,10 @@ export interface StoredPayout extends PayoutOrder {
   readonly account?: AccountId | undefined
   /** A statement has shown the debit. */
   readonly isDebited?: boolean
+  /** How many debits have paid it, if that is more than one. */
+  readonly debits?: number | undefined
+  /** The credit that is sent back, if a restore has given that another id than `source`. */
+  readonly credit?: string | undefined
   readonly isCancelled?: boolean
   readonly isReturned?: boolean
 }
@@ -60,7 +138,7 @@ export interface StoredBatch extends Batch {
 }
 
 /** Where a party's payouts go. It is stored under the party's name, so it outlasts a change of key. */
-export interface Payee extends Pick<Account, 'role' | 'name'> {
+export interface Payee extends Pick<Account, 'role' | 'name'>, Pick<PayoutOrder, 'address' | 'bic'> {
   /** Empty if the party gets no more payouts. */
   readonly iban: string
   readonly holder: string
@@ -76,8 +154,14 @@ export interface Payee extends Pick<Account, 'role' | 'name'> {
 export interface Position {
   /** The first opening balance, and the journal's last entry before it was imported. */
   readonly first?: { readonly opening: string; readonly entry: number }
-  /** The newest statement, and how many of its wires are booked. */
+  /** The newest statement. Only 0.3.0 has counted in `booked` how far an import has come. */
   readonly last?: { readonly head: StatementHead; readonly booked: number }
+  /** The import that has not finished, how many of its wires are done, and the chain as it was before. */
+  readonly open?: { readonly name: string; readonly booked: number; readonly before: Chain } | undefined
+  /** Counts the writes of statements. */
+  readonly version?: number
+  readonly day?: string
+  readonly gaps?: readonly StoredGap[]
   /** The real account's balance after the last booked wire. */
   readonly balance: string
   /** The sum of the wires that are the operator's own, such as fees. */
@@ -91,7 +175,7 @@ export interface Position {
 const text = codec.json<string>()
 const position = table(0xd0, [], codec.json<Position>())
 /** Name of a statement → its head. */
-const statements = table(0xd1, [column.text], codec.json<StatementHead>())
+const statements = table(0xd1, [column.text], codec.json<StoredStatement>())
 /** Hash of a day's first wire and the balance before it → the id of its statement. */
 const beginnings = table(0xd2, [column.hex(32)], text)
 const wires = table(0xd3, [column.text], codec.json<StoredWire>())
@@ -112,6 +196,10 @@ const payees = table(0xdb, [column.terminatedText, column.text], codec.json<Paye
 /** Account → what it could not cover when the bank took money back. */
 const arrears = table(0xdc, [column.hex(32)], text)
 const decisions = table(0xdd, [column.number], codec.json<Decision>())
+/** The id that a wire would have got from a statement → the id that it has from an earlier one. */
+const aliases = table(0xde, [column.text], text)
+/** Day, amount and, for a single payment, the real bank's reference → what notifications say about such entries. */
+const details = table(0xdf, [column.text], codec.json<readonly StoredDetails[]>())
 
 type Source = Pick<Database, 'get' | 'has' | 'iterate'>
 
@@ -132,15 +220,61 @@ export class WireStore {
   }
 
   position(): Position {
-    return position.get(this.#source, []) ?? { balance: '0', own: '0', wires: 0, decisions: 0, batches: 0 }
+    const stored = position.get(this.#source, []) ?? { balance: '0', own: '0', wires: 0, decisions: 0, batches: 0 }
+    if (!stored.last || stored.last.booked === stored.last.head.wires) return stored
+    const { head, booked } = stored.last
+    const open = { name: statementName(head), booked, before: { balance: head.opening, day: '', gaps: [] } }
+    return { ...stored, last: { head, booked: head.wires }, open }
   }
 
   putPosition(now: Position): WriteOp {
     return position.put([], now)
   }
 
-  statement(name: string): StatementHead | undefined {
+  statement(name: string): StoredStatement | undefined {
     return statements.get(this.#source, [name])
+  }
+
+  /** Returns the name that a statement has, or will get. Only the first of several copies gets the `statementName`. */
+  nameOf(head: StatementHead): string {
+    const copy = copyName(head)
+    for (let name = statementName(head); ; name = hashOf(name, copy).slice(0, 16)) {
+      const known = this.statement(name)
+      if (!known || (copyName(known) === copy && !known.isAbandoned)) return name
+    }
+  }
+
+  /** Returns the statements that may have wires of these days. */
+  async statements(from = '', to = '9'): Promise<(StoredStatement & { readonly name: string })[]> {
+    const all = (await statements.list(this.#source)).map(({ key: [name], value }) => ({ ...value, name }))
+    return all.filter(of => (of.to ?? of.closingDate) >= from && (of.from ?? '') <= to)
+  }
+
+  /** Yields the wires of the statement with a name, or all. They are in the order of their ids, from after an id on. */
+  async *wiresOf(name = '', after = name): AsyncGenerator<StoredWire> {
+    for await (const { value } of wires.scan(this.#source, { after: [after], before: [`${name}~`] })) yield value
+  }
+
+  /** Yields the wires of the statements that may have wires of these days. */
+  async *wiresAround(from: string, to?: string): AsyncGenerator<StoredWire> {
+    for (const { name } of await this.statements(from, to)) yield* this.wiresOf(name)
+  }
+
+  /** Returns the booked wire that a later statement has repeated under this id. */
+  repeatedAs(id: string): StoredWire | undefined {
+    return this.wire(aliases.get(this.#source, [id]) ?? '')
+  }
+
+  putAlias(id: string, booked: string): WriteOp {
+    return aliases.put([id], booked)
+  }
+
+  details(key: string): readonly StoredDetails[] {
+    return details.get(this.#source, [key]) ?? []
+  }
+
+  putDetails(key: string, all: readonly StoredDetails[]): WriteOp {
+    return details.put([key], all)
   }
 
   /** Returns the id of the statement in which a day has this beginning. */
@@ -152,7 +286,7 @@ export class WireStore {
     return beginnings.put([hash], id)
   }
 
-  putStatement(name: string, head: StatementHead): WriteOp {
+  putStatement(name: string, head: StoredStatement): WriteOp {
     return statements.put([name], head)
   }
 
@@ -172,8 +306,8 @@ export class WireStore {
     return (await waiting.list(this.#source, { from: [after + 1], limit })).map(({ value }) => this.wire(value.id)!)
   }
 
-  async *waitingAmounts(): AsyncGenerator<bigint> {
-    for await (const { value } of waiting.scan(this.#source)) yield BigInt(value.amount)
+  async *waitingAmounts(): AsyncGenerator<Pick<StoredWire, 'id' | 'amount'>> {
+    for await (const { value } of waiting.scan(this.#source)) yield value
   }
 
   /** Returns the waiting debits, the credits to send back, and the credits that name an unknown payout, oldest first. */

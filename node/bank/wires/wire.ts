@@ -4,7 +4,7 @@
 
 import { sha256Hex } from '../../../proto/crypto/hash.ts'
 import { MupibError } from '../../../proto/errors.ts'
-import type { RealAccount } from '../../../proto/joining/iban.ts'
+import type { PostalAddress, RealAccount } from '../../../proto/joining/iban.ts'
 import { type Currency, formatAmount } from '../../../proto/money.ts'
 import { currencyOf } from '../../common/party/currency.ts'
 import type { BankHome } from '../home.ts'
@@ -19,6 +19,10 @@ export const wireLimits = {
   batchPayouts: 10_000,
   /** Rows in one page of the waiting wires. */
   pageWires: 1_000,
+  /** Details that are kept of a sum to which they do not add up. */
+  shownParts: 50,
+  /** Details of notifications in one request, and so of one sum. */
+  detailWires: 10_000,
 } as const
 
 /** A booked entry of a statement, or one of its details. Texts that the statement lacks are empty. */
@@ -48,6 +52,15 @@ export interface Wire {
   readonly isSum: boolean
   /** The real bank marks it as a fee. */
   readonly isFee: boolean
+  /** The details of a sum that do not add up, for the operator to read. An amount is empty if the detail has none. */
+  readonly parts?: readonly { readonly amount: string; readonly text: string }[]
+}
+
+/** What another file says about an entry: its details, which add up to it. */
+export interface Details {
+  readonly wires: readonly Wire[]
+  /** The booked wire that they describe. A notification names it only by its day, amount and `bankReference`. */
+  readonly of?: string
 }
 
 /** A statement of the real account, without its wires. */
@@ -66,6 +79,47 @@ export interface StatementHead {
   /** The number of its wires, and a hash of them. */
   readonly wires: number
   readonly digest: string
+  /** Set for camt.052, whose numbers are not those of the statements. */
+  readonly isReport?: boolean
+}
+
+/** How the bank has to book a wire that does not simply continue the booked ones. */
+export interface Mark {
+  /** The id of the booked wire that it repeats; empty if several make it up, or it is a part of one. */
+  readonly repeats?: string
+  readonly doubt?: 'late' | 'maybe_repeat'
+  /** Tells the operator which booked wire it may repeat. */
+  readonly rivals?: string
+  /** The gap that it lies in, or `beforeFirst`. The real account's balance has it already. */
+  readonly gap?: string
+}
+
+export const beforeFirst = 'first'
+
+/** Days of which the bank lacks statements. */
+export interface Gap {
+  readonly id: string
+  readonly from: string
+  readonly to: string
+  /** What the missing entries add up to. */
+  readonly amount: string
+}
+
+/** Where a statement belongs among the booked ones (placement.ts). */
+export interface Placement {
+  /** `Position.version` of the store for which this holds. */
+  readonly version: number
+  /** The balance before its first new wire. */
+  readonly start: string
+  /** Set if it leads to the newest balance. Wires before this day are then late. */
+  readonly day?: string
+  /** Set if the balance must be its closing balance afterwards. */
+  readonly closes?: boolean
+  /** The first and the last day of its wires. */
+  readonly from: string
+  readonly to: string
+  /** What lies between the booked balance and this statement. For an account's first one, it is no missing statement. */
+  readonly gap?: Gap
 }
 
 /** The wires of a statement from the index `from` on. */
@@ -74,6 +128,10 @@ export interface StatementPart {
   readonly from: number
   readonly wires: readonly Wire[]
   readonly ignoresSequence: boolean
+  /** Without it, the statement has to begin where the last one ended. */
+  readonly placement?: Placement
+  /** One for each wire, if any wire has one. */
+  readonly marks?: readonly Mark[]
 }
 
 /** One transfer of a batch. */
@@ -85,6 +143,8 @@ export interface PayoutOrder {
   readonly amount: string
   readonly iban: string
   readonly holder: string
+  readonly address?: PostalAddress | undefined
+  readonly bic?: string | undefined
 }
 
 /** All that a pain.001 file says. */
@@ -99,22 +159,32 @@ export interface Batch {
   readonly holder: string
   /** Empty if the bank's settings name none. */
   readonly bic: string
+  readonly address?: PostalAddress | undefined
+  /** The day on which the real bank is to pay; by default that of `time`, in UTC. */
+  readonly date?: string | undefined
   readonly payouts: readonly PayoutOrder[]
 }
 
-export const decisionActions = ['assign', 'own', 'against', 'send_back', 'cancel'] as const
+export const decisionActions = ['assign', 'own', 'against', 'send_back', 'cancel', 'gap'] as const
 
-/** What the operator has decided about a waiting wire or a pending payout. */
+/** What the operator has decided about a wire, a pending payout or a gap. */
 export interface Decision {
   /** Counts the bank's decisions from 1. */
   readonly number: number
   /** In milliseconds since 1970. */
   readonly time: number
   readonly action: (typeof decisionActions)[number]
-  /** The wire; for `cancel`, a payout or a batch. */
+  /** The wire; for `cancel`, a payout or a batch; for `gap`, and also for `against`, a gap. */
   readonly subject: string
-  /** For `assign`, an account. For `against`, a credit, a payout or a batch. Otherwise empty. */
+  /** For `assign`, an account or a payment reference. For `against`, a credit, a payout or a batch. For `gap`, its days. */
   readonly target: string
+  /** For `against`, the payouts of the batch that the debit has not paid. */
+  readonly except?: readonly string[] | undefined
+  /** Set if it undoes how the wire was booked before. */
+  readonly corrects?: boolean | undefined
+  /** The bank adds the `fingerprintOf` the wires that it names. Decisions of 0.3.0 lack them. */
+  readonly subjectPrint?: string | undefined
+  readonly targetPrint?: string | undefined
 }
 
 /** Returns the bank's real account with its currency. Throws `bad_config` if the bank lacks either. */
@@ -140,6 +210,27 @@ export const hashOf = (...values: readonly unknown[]): string => sha256Hex(Buffe
 /** Some real banks use a statement's id again each year, or for each page. */
 export const statementName = ({ account, id, closingDate, sequence, page }: StatementHead): string =>
   hashOf(account, id, closingDate, sequence, page).slice(0, 16)
+
+/** Tells copies of a statement apart, such as the export at noon and that of the evening. */
+export const copyName = (head: StatementHead): string =>
+  hashOf(statementName(head), head.opening, head.digest).slice(0, 16)
+
+/** What a wire says, without what differs between two exports of it: case, line breaks, and the spelling of accents. */
+export const contentOf = ({ iban, reference, text, endToEndId }: Wire): string =>
+  [iban, reference + text, endToEndId.replace('NOTPROVIDED', '')]
+    .join('|')
+    .replace(/[^\w|]/g, '')
+    .toUpperCase()
+
+/** Finds a wire again after a restore, also if another file has brought it. */
+export const fingerprintOf = (wire: Wire): string =>
+  `${wire.date}/${wire.amount}/${hashOf(contentOf(wire), wire.name.replace(/\W/g, '').toUpperCase()).slice(0, 16)}`
+
+/** Returns the real bank's reference, unless that is a word such as NOTPROVIDED. */
+export const bankReferenceOf = ({ bankReference }: Wire): string => (/[1-9]/.test(bankReference) ? bankReference : '')
+
+export const sumOf = (rows: readonly { readonly amount: string | bigint }[]): bigint =>
+  rows.reduce((sum, { amount }) => sum + BigInt(amount), 0n)
 
 export const batchDigest = ({ id, number, time, iban, holder, bic, payouts }: Batch): string =>
   hashOf(id, number, time, iban, holder, bic, ...payouts.map(of => [of.id, of.source, of.amount, of.iban, of.holder]))
@@ -175,42 +266,54 @@ export class PayoutIds {
   }
 }
 
-/** Sorts statements, the oldest first. */
+/** Sorts statements, the oldest first, and of two copies the shorter. */
 export const byAge = (a: StatementHead, b: StatementHead): number =>
-  a.closingDate.localeCompare(b.closingDate) || a.sequence - b.sequence || a.page - b.page
+  a.closingDate.localeCompare(b.closingDate) || a.sequence - b.sequence || a.page - b.page || a.wires - b.wires
 
-/** Throws `conflict` unless `next` begins where `last` ends. */
-export function checkContinues(
-  last: StatementHead,
-  next: StatementHead,
-  currency: Currency,
-  ignoresSequence: boolean,
-): void {
-  const refuse = (reason: string, cause: string, hint: string): never => {
-    const message = `statement ${next.id} does not follow statement ${last.id}: ${cause}`
-    throw new MupibError('conflict', message, { hint, reason, statement: next.id })
-  }
-  const missing = `import every statement since ${last.closingDate}, in order`
-  if (next.closingDate < last.closingDate || next.openingDate < last.openingDate)
-    refuse(
-      'older',
-      `it is from ${next.openingDate} to ${next.closingDate}, which is older`,
-      `take it out of the kept files, and ${missing}; only if --ignore-numbers has skipped it, book its entries with "mupib bank deposit" and "mupib bank debit"`,
-    )
-  if (next.opening !== last.closing)
-    refuse(
-      'gap',
-      `there is a gap or an overlap, since its opening balance is ${formatAmount(next.opening, currency)} and the last closing balance ${formatAmount(last.closing, currency)}`,
-      missing,
-    )
-  // The balances alone miss a statement whose credits equal its debits.
-  if (!ignoresSequence && last.sequence > 0 && next.sequence > last.sequence + 1)
-    refuse(
-      'gap_in_numbers',
-      `there is a gap between their numbers, ${last.sequence} and ${next.sequence}`,
-      `${missing}; if your real bank skips numbers, add --ignore-numbers`,
-    )
+const misfit = (last: StatementHead, next: StatementHead, reason: string, cause: string, hint: string): MupibError =>
+  new MupibError('conflict', `statement ${next.id} does not follow statement ${last.id}: ${cause}`, {
+    hint,
+    reason,
+    statement: next.id,
+  })
+
+const acceptGap = 'add --accept-gap --decisions FILE'
+
+export const olderError = (last: StatementHead, next: StatementHead): MupibError =>
+  misfit(
+    last,
+    next,
+    'older',
+    `it is from ${next.openingDate} to ${next.closingDate}, which is older, and differs from what is booked for those days`,
+    `name all its pages, or else leave it out. Only if your real bank says that it ends with today's balance, ${acceptGap}`,
+  )
+
+export const gapError = (last: StatementHead, next: StatementHead, balance: string, currency: Currency): MupibError =>
+  misfit(
+    last,
+    next,
+    'gap',
+    `there is a gap, since its opening balance is ${formatAmount(next.opening, currency)} and the last closing balance ${formatAmount(balance, currency)}`,
+    `fetch the whole days from ${last.closingDate} to ${next.closingDate}, with all pages; they may overlap booked ones. If your real bank cannot give them, ${acceptGap}`,
+  )
+
+/** Throws `conflict` if a number is skipped. The balances alone miss a statement whose credits equal its debits. */
+export function checkNumbers(last: StatementHead, next: StatementHead): void {
+  if (last.isReport || next.isReport || last.sequence === 0 || next.sequence <= last.sequence + 1) return
+  // Numbers that begin with the year jump to its first one, which may be that of the statement for New Year's Eve.
+  const year = Number(next.closingDate.slice(2, 4))
+  if (new RegExp(`^(20)?(${year}|${year + 1})0+1$`).test(String(next.sequence))) return
+  throw misfit(
+    last,
+    next,
+    'gap_in_numbers',
+    `there is a gap between their numbers, ${last.sequence} and ${next.sequence}`,
+    `import every statement since ${last.closingDate}; if your real bank skips numbers, add --ignore-numbers`,
+  )
 }
 
 export const isSameChoice = (one: Decision, other: Decision): boolean =>
-  one.action === other.action && one.subject === other.subject && one.target === other.target
+  one.action === other.action &&
+  one.subject === other.subject &&
+  one.target === other.target &&
+  String(one.except ?? '') === String(other.except ?? '')

@@ -1,4 +1,5 @@
-// Writes statements in camt.053, for tests and benchmarks. Amounts are cents, and negative for a debit.
+// Writes statements, reports and notifications, for tests and benchmarks. Amounts are cents, and negative for a debit.
+import { crc32, deflateRawSync } from 'node:zlib'
 
 export const bankIban = 'DE89370400440532013000'
 export const senderIban = 'DE02120300000000202051'
@@ -12,6 +13,8 @@ export interface TestDetail {
   readonly endToEndId?: string
   /** Adds RtrInf. */
   readonly isReturn?: boolean
+  /** AddtlTxInf. */
+  readonly remark?: string
 }
 
 /** Has one detail without an amount, unless `details` are given. */
@@ -25,6 +28,9 @@ export interface TestEntry extends TestDetail {
   readonly code?: string
   readonly batch?: { readonly id: string; readonly count: number }
   readonly details?: readonly TestDetail[]
+  readonly bankReference?: string
+  /** AddtlNtryInf. */
+  readonly note?: string
 }
 
 export interface TestStatement {
@@ -37,6 +43,10 @@ export interface TestStatement {
   readonly sequence?: number
   readonly iban?: string
   readonly currency?: string
+  /** The day of the opening balance; by default `date`. */
+  readonly from?: string
+  /** Balances between two pages are interim ones. */
+  readonly page?: { readonly number: number; readonly isLast: boolean }
 }
 
 type Version = '02' | '04' | '08'
@@ -67,6 +77,7 @@ function detailXml(detail: TestDetail, isCredit: boolean, currency: string, vers
     ),
     tag('RmtInf', lines.join('') + tag('Strd/CdtrRefInf/Ref', detail.reference)),
     tag('RtrInf/Rsn/Cd', detail.isReturn ? 'AC04' : undefined),
+    tag('AddtlTxInf', detail.remark),
   ]
   return tag('TxDtls', parts.join(''))
 }
@@ -81,7 +92,7 @@ function entryXml(entry: TestEntry, { date, currency = 'EUR' }: TestStatement, v
     tag(version === '08' ? 'Sts/Cd' : 'Sts', status),
     tag('BookgDt/Dt', entry.date ?? date),
     tag('ValDt/Dt', date),
-    tag('AcctSvcrRef', 'NOTPROVIDED'),
+    tag('AcctSvcrRef', entry.bankReference ?? 'NOTPROVIDED'),
     tag(
       'BkTxCd/Domn',
       tag('Cd', 'PMNT') + tag('Fmly', tag('Cd', amount > 0 ? 'RCDT' : 'ICDT') + tag('SubFmlyCd', entry.code ?? 'ESCT')),
@@ -90,6 +101,7 @@ function entryXml(entry: TestEntry, { date, currency = 'EUR' }: TestStatement, v
       'NtryDtls',
       (batch ? tag('Btch', tag('PmtInfId', batch.id) + tag('NbOfTxs', batch.count)) : '') + inner.join(''),
     ),
+    tag('AddtlNtryInf', entry.note),
   ]
   return `${tag('Ntry', parts.join(''))}\n`
 }
@@ -98,16 +110,17 @@ export const closingOf = ({ opening, entries, closing }: TestStatement): number 
   closing ?? entries.reduce((sum, { amount, status = 'BOOK' }) => (status === 'BOOK' ? sum + amount : sum), opening)
 
 function statementXml(statement: TestStatement, version: Version): string {
-  const { id, date, opening, entries, sequence, iban = bankIban, currency = 'EUR' } = statement
-  const balance = (code: string, cents: number): string =>
-    tag('Bal', tag('Tp/CdOrPrtry/Cd', code) + amountTag(cents, currency) + directionTag(cents) + tag('Dt/Dt', date))
+  const { id, date, opening, entries, sequence, page, from = date, iban = bankIban, currency = 'EUR' } = statement
+  const balance = (code: string, cents: number, day: string): string =>
+    tag('Bal', tag('Tp/CdOrPrtry/Cd', code) + amountTag(cents, currency) + directionTag(cents) + tag('Dt/Dt', day))
   const parts = [
     tag('Id', id),
+    tag('StmtPgntn', page && tag('PgNb', page.number) + tag('LastPgInd', String(page.isLast))),
     tag('ElctrncSeqNb', sequence),
     tag('CreDtTm', `${date}T23:00:00Z`),
     tag('Acct', tag('Id/IBAN', iban) + tag('Ccy', currency)),
-    balance(version === '02' ? 'PRCD' : 'OPBD', opening),
-    balance('CLBD', closingOf(statement)),
+    balance(page && page.number > 1 ? 'ITBD' : version === '02' ? 'PRCD' : 'OPBD', opening, from),
+    balance(page?.isLast === false ? 'ITBD' : 'CLBD', closingOf(statement), date),
   ]
   return tag('Stmt', `${parts.join('')}\n${entries.map(entry => entryXml(entry, statement, version)).join('')}`)
 }
@@ -117,4 +130,27 @@ export function camtOf(statements: readonly TestStatement[], version: Version = 
   const header = tag('GrpHdr', tag('MsgId', 'message') + tag('CreDtTm', '2027-01-01T00:00:00Z'))
   const body = tag('BkToCstmrStmt', header + statements.map(of => statementXml(of, version)).join(''))
   return `<?xml version="1.0" encoding="UTF-8"?>\n<Document xmlns="urn:iso:std:iso:20022:tech:xsd:camt.053.001.${version}">${body}</Document>\n`
+}
+
+/** Turns a file of `camtOf` into camt.052. */
+export const asReport = (text: string): string =>
+  text.replace('camt.053', 'camt.052').replaceAll('BkToCstmrStmt', 'BkToCstmrAcctRpt').replace(/(<\/?)Stmt(?=>|Pgntn)/g, '$1Rpt')
+
+/** Turns it into camt.054, which has no balances. */
+export const asNotification = (text: string): string =>
+  text.replace('camt.053', 'camt.054').replaceAll('BkToCstmrStmt', 'BkToCstmrDbtCdtNtfctn').replace(/(<\/?)Stmt>/g, '$1Ntfctn>').replace(/<Bal>.*<\/Bal>/g, '')
+
+/** Returns a ZIP archive. With `size`, it declares that for each file. */
+export function zipOf(files: Record<string, string>, size?: number): Buffer {
+  const words = (...values: number[]) => Buffer.from(Uint32Array.from(values).buffer)
+  const [bodies, directory]: Buffer[][] = [[], []]
+  for (const [name, text] of Object.entries(files)) {
+    const [plain, packed] = [Buffer.from(text), deflateRawSync(text)]
+    const shared = Buffer.concat([Buffer.of(20, 0, 0, 0, 8, 0), words(0, crc32(plain), packed.length, size ?? plain.length, name.length)])
+    const offset = Buffer.concat(bodies).length
+    directory.push(words(0x02014b50), Buffer.of(20, 0), shared, Buffer.alloc(10), words(offset), Buffer.from(name))
+    bodies.push(words(0x04034b50), shared, Buffer.from(name), packed)
+  }
+  const [body, listing] = [bodies, directory].map(parts => Buffer.concat(parts))
+  return Buffer.concat([body, listing, words(0x06054b50, 0, Object.keys(files).length * 0x10001, listing.length, body.length), Buffer.alloc(2)])
 }

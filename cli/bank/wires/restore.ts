@@ -1,0 +1,93 @@
+// Books kept statements, batches and decisions on an old copy of the store, in the order in which the lost store had them.
+import type { WireOperations } from '../../../node/bank/wires/operations.ts'
+import { type Batch, copyName, type Decision } from '../../../node/bank/wires/wire.ts'
+import { MupibError } from '../../../proto/errors.ts'
+import type { Booker, Leniency, Pages } from './booker.ts'
+import type { KeptDecisions } from './decisions.ts'
+
+export interface Kept extends KeptDecisions {
+  readonly statements: readonly Pages[]
+  readonly batches: readonly Batch[]
+}
+
+export interface Restored {
+  batches: number
+  decisions: number
+  readonly skipped: string[]
+}
+
+/** Returns the batches and the decisions in the order in which they were made, since each may depend on the other kind. */
+function inOrder({ batches, decisions }: Kept): (Batch | Decision)[] {
+  const lists = [batches, decisions].map(list => [...list].sort((a, b) => b.number - a.number))
+  const timeOf = (at: number): number => lists[at]!.at(-1)?.time ?? Number.POSITIVE_INFINITY
+  return Array.from({ length: batches.length + decisions.length }, () => lists[timeOf(0) <= timeOf(1) ? 0 : 1]!.pop()!)
+}
+
+/** Returns the statements that were imported after this many decisions. Other exports of their days stand in for lost files. */
+function importedAfter({ imports, statements }: Kept, decisions: number): { listed: Pages[]; standIns: Pages[] } {
+  const byCopy = new Map(statements.flatMap(pages => pages.map(({ head }) => [copyName(head), pages] as const)))
+  const due = (imports ?? []).filter(of => of.decisions === decisions)
+  const lost = due.filter(({ copy }) => !byCopy.has(copy))
+  const standIns = statements.filter(pages =>
+    lost.some(({ from, to }) => pages[0]!.head.openingDate <= to && pages.at(-1)!.head.closingDate >= from),
+  )
+  return { listed: [...new Set(due.flatMap(({ copy }) => (byCopy.has(copy) ? [byCopy.get(copy)!] : [])))], standIns }
+}
+
+/** Returns the statements that fit nowhere too. Throws if an account or a wire is missing, unless it `skipsMissing`. */
+export async function restore(
+  bank: WireOperations,
+  booker: Booker,
+  kept: Kept,
+  leniency: Leniency,
+  skipsMissing: boolean,
+) {
+  const restored: Restored = { batches: 0, decisions: 0, skipped: [] }
+  const left = new Set(kept.statements)
+  const book = async (statements: readonly Pages[], how: Leniency): Promise<Map<Pages, MupibError>> => {
+    const due = [...new Set(statements)].filter(pages => left.has(pages))
+    const misfits = await booker.bookAll(due, how)
+    for (const pages of due) if (!misfits.has(pages)) left.delete(pages)
+    return misfits
+  }
+  let stage = -1
+  let misfits = new Map<Pages, MupibError>()
+  const catchUp = async (decisions: number): Promise<void> => {
+    if (stage === decisions) return
+    stage = decisions
+    // A file of 0.3.0 does not say when the statements came.
+    if (!kept.imports || decisions === kept.decisions.length) misfits = await bookRest()
+    else {
+      const { listed, standIns } = importedAfter(kept, decisions)
+      misfits = await book([...listed, ...standIns, ...misfits.keys()], { ...leniency, ignoresNumbers: true })
+    }
+  }
+  const bookRest = async (): Promise<Map<Pages, MupibError>> => {
+    await book(importedAfter(kept, stage).listed, { ...leniency, ignoresNumbers: true })
+    return kept.imports || stage === 0 ? book([...left], leniency) : misfits
+  }
+  let decided = 0
+  for (const next of inOrder(kept)) {
+    await catchUp(decided)
+    const isDecision = 'action' in next
+    const replay = (skips: boolean) =>
+      isDecision ? bank.decide({ decision: next, isRestored: true, skips }) : bank.bookBatch({ batch: next, skips })
+    const { isNew } = await replay(false).catch(error => {
+      const isMissing = error?.code === 'no_account' || (isDecision && ['not_found', 'conflict'].includes(error?.code))
+      const [misfit] = misfits.values()
+      if (misfit && error?.code === 'not_found' && !skipsMissing) throw misfit
+      if (!isMissing) throw error
+      const cause = `${isDecision ? `decision ${next.number} about ${next.subject}` : `batch ${next.id}`}: ${error.message}`
+      restored.skipped.push(cause)
+      if (skipsMissing) return replay(true)
+      throw new MupibError(error.code, `the restore has stopped at ${cause}`, {
+        ...error.fields,
+        hint: `${error.hint}; then repeat this command. If that cannot be done, add --skip-missing`,
+      })
+    })
+    if (isDecision) decided = next.number
+    if (isNew) restored[isDecision ? 'decisions' : 'batches'] += 1
+  }
+  await catchUp(decided)
+  return { restored, misfits }
+}

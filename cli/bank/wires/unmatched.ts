@@ -1,0 +1,105 @@
+// `bank unmatched`: the wires that wait and what to do about each, or all wires and how each was booked.
+import type { Explained } from '../../../node/bank/wires/explanations.ts'
+import type { WireOperations } from '../../../node/bank/wires/operations.ts'
+import type { WaitReason } from '../../../node/bank/wires/store.ts'
+import { type Wire, wireLimits } from '../../../node/bank/wires/wire.ts'
+import { printableLine, shortened } from '../../../proto/formatting.ts'
+import { type Column, type Output, table } from '../../terminal/output.ts'
+import { withBooks } from '../lazy.ts'
+import { moneyIn } from '../money.ts'
+
+export interface UnmatchedOptions {
+  readonly all?: boolean
+  readonly offline?: boolean
+}
+
+const askBank =
+  'ask your real bank what it has paid. Then "assign ID --against PAYOUT|BATCH", with --except for each rejected payout, or else "assign ID --own"'
+const advice: Readonly<Record<WaitReason, string>> = {
+  applicant: 'nothing to do: the account gets it when it opens',
+  sending_back: 'nothing to do: the next batch sends it back',
+  unknown_reference: 'wait until its sender applies, or "assign ID NAME|REFERENCE", or "send-back ID"',
+  no_reference: '"assign ID NAME|REFERENCE", or "send-back ID", or "assign ID --own"',
+  sum: 'import its details (camt.054). Without them, "assign ID --own", and "deposit" each part',
+  returned: 'ask your real bank what it undoes. Then "assign ID NAME", or for a debit "assign ID --against CREDIT"',
+  unknown_payout: 'the store is an old copy: import the kept batches',
+  payout_differs: askBank,
+  maybe_payout: askBank,
+  maybe_repeat: 'ask your real bank whether it is a second payment. If so, assign it; if not, "assign ID --own"',
+  late: 'if you have booked it by hand, "assign ID --own". If not, assign it, or set a debit --against its payouts',
+}
+
+async function pagesOf(page: (last: Explained | undefined) => Promise<{ wires: Explained[] }>): Promise<Explained[]> {
+  const all: Explained[] = []
+  for (;;) {
+    const { wires } = await page(all.at(-1))
+    all.push(...wires)
+    if (wires.length < wireLimits.pageWires) return all
+  }
+}
+
+/** Returns the wires of the statement with a name, or all. */
+export const allWires = (bank: WireOperations, statement?: string): Promise<Explained[]> =>
+  pagesOf(last => bank.list({ statement, after: last?.id }))
+
+/** Returns a table of the details of a sum that do not add up, if it has any. */
+export function partsText(title: string, { parts }: Pick<Wire, 'parts'>, money: (amount: string) => string): string[] {
+  const columns: Column<NonNullable<typeof parts>[number]>[] = [
+    { head: 'amount', cell: ({ amount }) => amount && money(amount), right: true },
+    { head: `details of ${title}, which do not add up to it`, cell: ({ text }) => text },
+  ]
+  return parts ? [table(parts, columns)] : []
+}
+
+function rowOf(wire: Explained) {
+  const { id, date, amount, reason, name, iban, reference, text, note, endToEndId, bankReference } = wire
+  const { bookedAs, to, why, candidates, rivals, parts } = wire
+  const booking = {
+    bookedAs,
+    to,
+    why,
+    candidates,
+    mayRepeat: reason && rivals,
+    advice: reason && advice[reason],
+    ...(parts && { parts }),
+  }
+  return { id, date, amount, reason, name, iban, reference, text, note, endToEndId, bankReference, ...booking }
+}
+
+export async function listUnmatched(output: Output, options: UnmatchedOptions): Promise<void> {
+  const money = await moneyIn(output.dir)
+  const wires = await withBooks(output, options, ({ wires: bank }) =>
+    options.all ? allWires(bank) : pagesOf(last => bank.waiting({ after: last?.number ?? 0 })),
+  )
+  const rows = wires.sort((a, b) => a.number - b.number).map(rowOf)
+  type Row = (typeof rows)[number]
+  const booking: Column<Row>[] = [
+    {
+      head: 'booked as',
+      cell: row =>
+        [row.bookedAs, ...row.to.slice(0, 1), ...(row.to.length > 1 ? [`+${row.to.length - 1}`] : [])].join(' '),
+    },
+    { head: 'why', cell: row => row.why },
+  ]
+  const columns: Column<Row>[] = [
+    { head: 'id', cell: row => row.id },
+    { head: 'date', cell: row => row.date },
+    { head: 'amount', cell: row => money(row.amount), right: true },
+    ...(options.all ? booking : [{ head: 'reason', cell: (row: Row) => row.why }]),
+    { head: 'other party', cell: row => shortened(row.name, 35) },
+    { head: 'IBAN', cell: row => row.iban },
+    { head: 'text', cell: row => shortened(row.reference || row.text || row.note, 60) },
+  ]
+  output.result(rows, () => {
+    const guesses = rows.flatMap(({ id, candidates = [], mayRepeat }) => [
+      ...(candidates.length > 0 ? [`${id} may be for ${candidates.join(' or ')}`] : []),
+      ...(mayRepeat ? [`${id} may repeat ${mayRepeat}`] : []),
+    ])
+    const steps = new Set(rows.flatMap(row => (row.advice ? [`${row.reason}: ${row.advice}`] : [])))
+    const notes = [guesses, [...steps]].map(lines => lines.map(printableLine).join('\n'))
+    const sums = rows.flatMap(row => (row.reason ? partsText(row.id, row, money) : []))
+    return [table(rows, columns, options.all ? 'no wires' : 'nothing waits'), ...sums, ...notes]
+      .filter(Boolean)
+      .join('\n\n')
+  })
+}

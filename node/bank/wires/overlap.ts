@@ -1,0 +1,115 @@
+// Pairs the wires of a statement with the booked ones that they repeat. No I/O.
+// BW11 Wires are paired within a booking day, by their content and one to one, so two equal credits stay two. Neither
+//    a position nor the real bank's reference pairs two wires by itself.
+import { paymentReferenceOf } from './matching.ts'
+import type { StoredWire } from './store.ts'
+import { bankReferenceOf, contentOf, type Details, sumOf, type Wire } from './wire.ts'
+
+/** A wire with its booking day. The wires of one entry have the same `entry`. */
+export interface Line<T extends Wire = Wire> {
+  readonly wire: T
+  readonly day: string
+  readonly entry: string
+}
+
+export interface Pairing {
+  /** For each line that repeats something, the `Mark.repeats`. */
+  readonly repeats: Map<Line, string>
+  /** True if all pairs agree in their content and in the real bank's reference. */
+  readonly isExact: boolean
+  /** The lines that may be the repeat instead of another line, with the `Mark.rivals`. */
+  readonly rivals: Map<Line, string>
+  /** What the statement adds to booked wires that had too few details. */
+  readonly details: Details[]
+}
+
+export function groupsOf<T>(rows: Iterable<T>, keyOf: (row: T) => string): Map<string, T[]> {
+  const groups = new Map<string, T[]>()
+  for (const row of rows) {
+    const key = keyOf(row)
+    if (!groups.get(key)?.push(row)) groups.set(key, [row])
+  }
+  return groups
+}
+
+export const totalOf = (lines: readonly Line[]): bigint => sumOf(lines.map(({ wire }) => wire))
+
+/** Returns whether a wire has nothing by which the bank could tell whose it is. */
+export const isBare = (wire: Wire): boolean =>
+  wire.isSum || (!wire.reference && !wire.text && !paymentReferenceOf(wire))
+
+/** Returns whether the bank would book a wire anew if it got its details. */
+export const takesDetails = (wire: StoredWire): boolean =>
+  isBare(wire) && wire.decision === undefined && (wire.reason !== undefined || wire.booking?.as === 'own')
+
+const contentKey = (wire: Wire): string => `${paymentReferenceOf(wire)} ${contentOf(wire)}`
+/** From the strongest to the weakest. An empty key pairs nothing. */
+const wireKeys: readonly ((wire: Wire) => string)[] = [
+  wire => `${contentKey(wire)} ${wire.bankReference}`,
+  wire => (isBare(wire) ? '' : contentKey(wire)),
+  paymentReferenceOf,
+]
+
+export function pair(lines: readonly Line[], booked: readonly Line<StoredWire>[]): Pairing {
+  const pairing = { repeats: new Map<Line, string>(), rivals: new Map<Line, string>(), details: [], isExact: true }
+  const [fresh, left] = [new Set(lines), new Set(booked)]
+  for (const [pass, keyOf] of wireKeys.entries()) {
+    if (left.size === 0) return pairing
+    const lineKey = ({ day, wire }: Line): string => {
+      const key = keyOf(wire)
+      return key && `${day} ${wire.amount} ${key}`
+    }
+    const groups = groupsOf([...left].reverse(), lineKey)
+    groups.delete('')
+    for (const line of fresh) {
+      const twin = groups.get(lineKey(line))?.pop()
+      if (!twin) continue
+      pairing.repeats.set(line, twin.wire.id)
+      pairing.isExact &&= pass === 0
+      fresh.delete(line)
+      left.delete(twin)
+    }
+  }
+  const exact = pairing.repeats.size
+  pairEntries(pairing, fresh, left)
+  return { ...pairing, isExact: pairing.isExact && pairing.repeats.size === exact }
+}
+
+/** Pairs what is left by the amounts of whole entries, since one export may lack the texts or the details of another. */
+function pairEntries(pairing: Pairing, fresh: Iterable<Line>, left: Iterable<Line<StoredWire>>): void {
+  const entriesOf = <T extends Line>(lines: Iterable<T>): Map<string, T[][]> =>
+    groupsOf(groupsOf(lines, ({ entry }) => entry).values(), entry => `${entry[0]!.day} ${totalOf(entry)}`)
+  const candidates = entriesOf(fresh)
+  for (const [key, bookedEntries] of entriesOf(left)) {
+    const entries = candidates.get(key) ?? []
+    const guesses: string[] = []
+    const take = (booked: Line<StoredWire>[], fits: (wire: Wire) => boolean, isGuess: boolean): boolean => {
+      const { wire } = booked[0]!
+      const at = entries.findIndex(([line]) => fits(line!.wire) && !isOthers(line!.wire, wire))
+      if (at < 0) return false
+      const entry = entries.splice(at, 1)[0]!
+      const wires = entry.map(line => line.wire)
+      for (const line of entry) pairing.repeats.set(line, entry.length + booked.length === 2 ? wire.id : '')
+      // Nothing was done about a wire that still takes details, so any entry of its amount can stand for it.
+      if (booked.length === 1 && takesDetails(wire)) {
+        if (contentKey(wires[0]!) !== contentKey(wire)) pairing.details.push({ of: wire.id, wires })
+      } else if (isGuess)
+        guesses.push(`${wire.id}, which may also be "${wires[0]!.name} ${wires[0]!.reference || wires[0]!.text}"`)
+      return true
+    }
+    const counts = groupsOf(entries, ([line]) => bankReferenceOf(line!.wire))
+    const unnamed = bookedEntries.filter(booked => {
+      const reference = bankReferenceOf(booked[0]!.wire)
+      const isNamed = reference !== '' && counts.get(reference)?.length === 1
+      return !(isNamed && take(booked, wire => wire.bankReference === reference, false))
+    })
+    for (const booked of unnamed) take(booked, () => true, true)
+    if (guesses.length > 0) for (const line of entries.flat()) pairing.rivals.set(line, guesses.join('; '))
+  }
+}
+
+/** Two exports may word a wire differently, but never give it to different customers. */
+function isOthers(wire: Wire, booked: StoredWire): boolean {
+  const reference = paymentReferenceOf(wire)
+  return reference !== '' && ![reference, ''].includes(paymentReferenceOf(booked))
+}

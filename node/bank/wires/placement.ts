@@ -1,0 +1,259 @@
+// Finds where a statement belongs among the booked ones, and which of its wires are new. No I/O.
+// BW6 The new wires of a statement lead from the booked balance to its closing balance, or lie in a gap. Any other
+//    statement is refused, until the operator accepts a gap before it.
+// BW12 A wire waits if the balances leave open whether it is booked already. So does a credit that comes late, because the
+//    operator may have deposited it by hand.
+import { groupsOf, type Line, type Pairing, pair, totalOf } from './overlap.ts'
+import type { Chain, StoredStatement, StoredWire } from './store.ts'
+import {
+  beforeFirst,
+  contentOf,
+  type Details,
+  type Gap,
+  hashOf,
+  type Mark,
+  type Placement,
+  type StatementHead,
+  type Wire,
+  wireLimits,
+} from './wire.ts'
+
+export interface Page {
+  readonly head: StatementHead
+  readonly wires: readonly Wire[]
+}
+
+/** What the bank has booked of an account, with the statements that may have wires of the days in question. */
+export interface History extends Chain {
+  /** The day on which the account's earliest statement begins. */
+  readonly firstDay: string
+  readonly statements: readonly { readonly head: StoredStatement; readonly wires: readonly StoredWire[] }[]
+}
+
+export interface Placed {
+  readonly pages: readonly { readonly placement: Omit<Placement, 'version'>; readonly marks?: readonly Mark[] }[]
+  readonly details: readonly Details[]
+  /** True if no wire repeats a booked one or comes late. */
+  readonly isPlain: boolean
+  /** Set if it can be booked only once the operator has accepted this gap. */
+  readonly misfit?: { readonly reason: 'gap' | 'older'; readonly gap: Gap }
+}
+
+interface BookedLine extends Line<StoredWire> {
+  /** The real account's balance before and after it. */
+  readonly before: bigint
+  readonly after: bigint
+}
+
+/** One way to read a statement. `late` lines lie in the past, and all other new ones continue the chain. */
+interface Reading extends Pairing {
+  readonly late: readonly Line[]
+  readonly isNewest: boolean
+}
+
+const byDay = (a: Line, b: Line): number => (a.day < b.day ? -1 : a.day > b.day ? 1 : 0)
+
+const linesOf = <T extends Wire>(wires: readonly T[], head: StatementHead, name: number): Line<T>[] =>
+  wires.map(wire => ({
+    wire,
+    day: wire.date || head.closingDate,
+    entry: `${name} ${Number.parseInt(wire.position, 10)}`,
+  }))
+
+/** Returns the first and the last booking day of a statement. */
+export function daysOf(pages: readonly Page[]): { from: string; to: string } {
+  const days = new Set(pages.flatMap(({ head, wires }) => wires.map(({ date }) => date || head.closingDate)))
+  const sorted = days.size > 0 ? [...days].sort() : [pages[0]!.head.closingDate]
+  return { from: sorted[0]!, to: sorted.at(-1)! }
+}
+
+function bookedLinesOf({ statements }: History): BookedLine[] {
+  const lines = statements.flatMap(({ head, wires }, at) => {
+    let after = BigInt(head.start ?? head.opening)
+    const own = wires.filter(({ isDetail }) => !isDetail).sort((a, b) => a.number - b.number)
+    return linesOf(own, head, at)
+      .sort(byDay)
+      .map(line => {
+        const before = after
+        after += BigInt(line.wire.amount)
+        return { ...line, before, after }
+      })
+  })
+  return lines.sort((a, b) => byDay(a, b) || a.wire.number - b.wire.number)
+}
+
+const noPairs = (): Pairing => pair([], [])
+
+class Placer {
+  readonly #history: History
+  readonly #pages: readonly Page[]
+  readonly #linesByPage: readonly Line[][]
+  readonly #lines: readonly Line[]
+  readonly #booked: readonly BookedLine[]
+  readonly #days: { readonly from: string; readonly to: string }
+  readonly #opening: bigint
+  readonly #closing: bigint
+  readonly #closingDate: string
+
+  constructor(pages: readonly Page[], history: History) {
+    this.#history = history
+    this.#pages = pages
+    this.#linesByPage = pages.map(({ head, wires }, at) => linesOf(wires, head, at))
+    this.#lines = this.#linesByPage.flat()
+    this.#booked = bookedLinesOf(history)
+    this.#days = daysOf(pages)
+    this.#opening = BigInt(pages[0]!.head.opening)
+    this.#closing = BigInt(pages.at(-1)!.head.closing)
+    this.#closingDate = pages.at(-1)!.head.closingDate
+  }
+
+  place(): Placed {
+    const { head, balance, day } = this.#history
+    const { from, to } = this.#days
+    const pool = this.#booked.filter(line => line.day >= from && line.day <= to)
+    if (!head) return this.#forced(pair(this.#lines, pool))
+    const continues = this.#opening === BigInt(balance) && this.#closingDate >= day
+    const plain = { ...noPairs(), late: [], isNewest: this.#lines.length > 0 || this.#closingDate >= head.closingDate }
+    const first = this.#pages[0]!.head
+    if (continues && first.id === head.id && first.page === head.page + 1) return this.#placed(plain)
+
+    // A statement may begin within a day. It then repeats only what follows the point at which the balance was its opening one.
+    const starts = pool.flatMap((line, at) => (line.day === from && line.before === this.#opening ? [at] : []))
+    for (const start of starts) {
+      const reading = this.#read(pair(this.#lines, pool.slice(start)))
+      if (!reading || reading.repeats.size === 0) continue
+      // Booked wires that add up to zero fit both ways: as a repeat, and as more wires of the same kind.
+      const isInDoubt = continues && reading.isNewest && (start > 0 || !reading.isExact)
+      return this.#placed(isInDoubt ? { ...plain, rivals: rivalsOf(reading) } : reading)
+    }
+    if (continues) return this.#placed(starts.length > 0 ? { ...plain, rivals: this.#lookalikes(pool) } : plain)
+    const pairing = pair(this.#lines, starts.length > 0 ? pool.slice(starts[0]) : this.#between(pool))
+    const reading = this.#read(pairing)
+    if (reading && (starts.length > 0 || this.#isConfirmed(reading, pool))) return this.#placed(reading)
+    // No balance says where it begins, so what looks booked on its first day may be a second payment of the same kind.
+    const doubted = starts.length > 0 ? pairing : doubting(pairing, from)
+    const second = this.#read(doubted)
+    return second ? this.#placed(second) : this.#forced(doubted, this.#closingDate < day ? 'older' : 'gap')
+  }
+
+  /** Leaves out the booked lines that end where the statement begins, and those that begin where it ends. */
+  #between(pool: readonly BookedLine[]): readonly BookedLine[] {
+    const { from, to } = this.#days
+    const last = pool.find(line => line.day === from && line.after === this.#opening)?.wire.number ?? 0
+    const next =
+      pool.find(line => line.day === to && line.before === this.#closing)?.wire.number ?? Number.POSITIVE_INFINITY
+    return pool.filter(
+      ({ day, wire }) => !(day === from && wire.number <= last) && !(day === to && wire.number >= next),
+    )
+  }
+
+  /** Returns whether a balance other than the opening one bears a reading out. */
+  #isConfirmed({ isNewest, late }: Reading, pool: readonly BookedLine[]): boolean {
+    const fillsGap = this.#history.gaps.some(({ amount }) => BigInt(amount) === totalOf(late))
+    return isNewest || fillsGap || pool.some(({ after }) => after === this.#closing)
+  }
+
+  #gapOf({ day }: Line): string | undefined {
+    const { gaps, firstDay } = this.#history
+    const gap =
+      gaps.find(({ from, to }) => from < day && day < to) ?? gaps.findLast(({ from, to }) => from <= day && day <= to)
+    return gap?.id ?? (day < firstDay || (day === firstDay && !this.#beginsWithBooked()) ? beforeFirst : undefined)
+  }
+
+  #beginsWithBooked(): boolean {
+    return this.#booked.some(line => line.day === this.#days.from && [line.before, line.after].includes(this.#opening))
+  }
+
+  /** BW6. Returns undefined if the new lines fit nowhere. */
+  #read(pairing: Pairing): Reading | undefined {
+    const { head, balance, day } = this.#history
+    const fresh = this.#lines.filter(line => !pairing.repeats.has(line))
+    const fits = (late: readonly Line[]): boolean => totalOf(late.filter(line => !this.#gapOf(line))) === 0n
+    if (this.#closingDate >= day)
+      for (const late of [fresh.filter(line => line.day < day), fresh.filter(line => line.day <= day), []])
+        if (BigInt(balance) + totalOf(fresh) - totalOf(late) === this.#closing && fits(late))
+          return { ...pairing, late, isNewest: late.length < fresh.length || this.#closingDate >= head!.closingDate }
+    const isPast = this.#lines.length > 0 ? fresh.every(line => line.day <= day) : this.#closingDate <= day
+    return isPast && fits(fresh) ? { ...pairing, late: fresh, isNewest: false } : undefined
+  }
+
+  /** Returns the new lines that look like booked ones of any day. A real bank may have moved them to another day. */
+  #lookalikes(booked: readonly BookedLine[], repeats = new Map<Line, string>()): Map<Line, string> {
+    const paired = new Set(repeats.values())
+    const keyOf = ({ wire }: Line): string => `${wire.amount} ${contentOf(wire)}`
+    const left = booked.filter(({ wire }) => !paired.has(wire.id))
+    const [byContent, byAmount] = [groupsOf(left, keyOf), groupsOf(left, ({ day, wire }) => `${day} ${wire.amount}`)]
+    const rivals = new Map<Line, string>()
+    for (const line of left.length > 0 ? this.#lines : []) {
+      const [twin] = byContent.get(keyOf(line)) ?? byAmount.get(`${line.day} ${line.wire.amount}`) ?? []
+      if (twin && !repeats.has(line)) rivals.set(line, twin.wire.id)
+    }
+    return rivals
+  }
+
+  /** Makes the statement the newest, whatever lies before it. */
+  #forced(pairing: Pairing, reason?: 'gap' | 'older'): Placed {
+    const { balance, day } = this.#history
+    const fresh = this.#lines.filter(line => !pairing.repeats.has(line))
+    const late = reason ? fresh.filter(line => line.day < day && this.#gapOf(line)) : []
+    const amount = String(this.#closing - totalOf(fresh) + totalOf(late) - BigInt(balance))
+    const id = `gap-${hashOf(this.#pages[0]!.head.account, day, balance, amount).slice(0, 12)}`
+    const [from, to] = [day, this.#days.from].sort() as [string, string]
+    const gap = { id, from, to, amount }
+    const recent = this.#booked.filter(line => line.day >= from)
+    const rivals = new Map([...this.#lookalikes(reason ? recent : [], pairing.repeats), ...pairing.rivals])
+    for (const line of reason ? fresh : [])
+      if (line.day < day && !rivals.has(line)) rivals.set(line, 'a wire of a booked day')
+    return {
+      ...this.#placed({ ...pairing, rivals, late, isNewest: true }, gap),
+      ...(reason && { misfit: { reason, gap } }),
+    }
+  }
+
+  #placed({ repeats, rivals, details, late, isNewest }: Reading, gap?: Gap): Placed {
+    const lateLines = new Set(late)
+    const markOf = (line: Line): Mark => {
+      if (repeats.has(line)) return { repeats: repeats.get(line)! }
+      const [rival, within] = [rivals.get(line), lateLines.has(line) ? this.#gapOf(line) : undefined]
+      return {
+        ...(lateLines.has(line) && { doubt: 'late' }),
+        ...(rival && { doubt: 'maybe_repeat', rivals: rival.slice(0, wireLimits.textChars) }),
+        ...(within && { gap: within }),
+      }
+    }
+    const isPlain = repeats.size + rivals.size + late.length === 0
+    // An export may name a closing day that has not come yet, so the day of its last wire counts.
+    const newest = [this.#days.to, this.#closingDate].sort()[0]!
+    const day = gap || (this.#lines.length > 0 && newest > this.#history.day) ? newest : this.#history.day
+    let waitingRepeats = [...repeats.keys()]
+    let start = this.#opening
+    const pages = this.#linesByPage.map((lines, at) => {
+      const fresh = isPlain ? lines : lines.filter(line => !repeats.has(line)).sort(byDay)
+      const firstDay = fresh[0]?.day ?? ''
+      start += totalOf(waitingRepeats.filter(line => line.day <= firstDay))
+      waitingRepeats = waitingRepeats.filter(line => line.day > firstDay)
+      const placement = {
+        start: String(start),
+        ...daysOf([this.#pages[at]!]),
+        ...(isNewest && { day, closes: at === this.#pages.length - 1 }),
+        ...(gap && at === 0 && { gap }),
+      }
+      start += totalOf(fresh)
+      return { placement, ...(!isPlain && { marks: lines.map(markOf) }) }
+    })
+    return { pages, details, isPlain }
+  }
+}
+
+const rivalsOf = ({ repeats, rivals }: Pairing): Map<Line, string> =>
+  new Map([...rivals, ...[...repeats].map(([line, id]) => [line, id || 'a wire of the same day'] as const)])
+
+/** Turns the repeats of one day into doubts. */
+function doubting(pairing: Pairing, day: string): Pairing {
+  const repeats = new Map([...pairing.repeats].filter(([line]) => line.day !== day))
+  const rivals = new Map([...rivalsOf(pairing)].filter(([line]) => !repeats.has(line)))
+  return { repeats, rivals, details: [], isExact: false }
+}
+
+/** Places a statement, which is given as pages of which each begins with the closing balance of the one before. */
+export const place = (pages: readonly Page[], history: History): Placed => new Placer(pages, history).place()

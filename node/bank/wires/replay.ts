@@ -1,0 +1,45 @@
+// Finds the wires that kept decisions and batches name. A wire has its id from the first file that brought it, and a
+// restore may get the files in another order, or another export of the same days.
+// BW17 A restored decision applies only to a wire with the day and the amount of the one for which it was made.
+import type { StoredWire, WireStore } from './store.ts'
+import { fingerprintOf, type PayoutOrder } from './wire.ts'
+
+const isDecidedAs = (store: WireStore, { decision }: StoredWire, id: string): boolean =>
+  decision !== undefined && store.decision(decision)!.subject === id
+
+/** Returns the wire that had this id and fingerprint. With `mayBeDecided`, the decision expects an earlier one about it. */
+export async function citedWire(
+  store: WireStore,
+  id: string,
+  print: string | undefined,
+  mayBeDecided = false,
+): Promise<StoredWire | undefined> {
+  const [own, repeated] = [store.wire(id), store.repeatedAs(id)]
+  const named = own ?? repeated
+  if (!print) return named
+  const isFree = (wire: StoredWire): boolean => wire.decision === undefined || isDecidedAs(store, wire, id)
+  if (named && fingerprintOf(named) === print && isFree(named)) return named
+  const [day = '', amount] = print.split('/')
+  const alike: StoredWire[] = []
+  for await (const wire of store.wiresAround(day, day || undefined))
+    if (wire.date === day && wire.amount === amount) alike.push(wire)
+  // Wires with one fingerprint are equal, so any of them will do that no other decision has taken.
+  const equal = alike.filter(wire => fingerprintOf(wire) === print)
+  const found =
+    equal.find(wire => isDecidedAs(store, wire, id)) ??
+    equal.find(isFree) ??
+    equal.find(wire => mayBeDecided || wire.reason)
+  // Another export may have other texts.
+  return found ?? alike.find(wire => wire.id === named?.id && (wire.id === repeated?.id || alike.length === 1))
+}
+
+/** Returns the credit that a payout sends back. `urgent` are the store's urgent wires. */
+export function sentBackBy(
+  store: WireStore,
+  { source }: PayoutOrder,
+  urgent: readonly StoredWire[],
+): StoredWire | undefined {
+  const named = store.wire(source) ?? store.repeatedAs(source)
+  if (named && isDecidedAs(store, named, source)) return named
+  return store.wire(urgent.find(wire => isDecidedAs(store, wire, source))?.id ?? '') ?? named
+}

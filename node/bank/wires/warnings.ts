@@ -1,0 +1,43 @@
+// What a real bank may refuse, in sentences for the operator. No I/O.
+import { isInEea, isInSepa, isQrIban, isSwiss } from '../../../proto/joining/iban.ts'
+import type { Currency } from '../../../proto/money.ts'
+import type { BankHome } from '../home.ts'
+import type { PayoutOrder } from './wire.ts'
+
+type Payee = Pick<PayoutOrder, 'iban' | 'address'>
+
+const needsAddresses = (own: string, { iban }: Payee): boolean => !isInEea(own) || !isInEea(iban)
+
+/** Returns the ends of sentences that begin with the payee. `own` is the bank's IBAN. */
+export function payeeWarnings(own: string, { code }: Currency, payee: Payee): string[] {
+  return [
+    code === 'EUR' && !isInSepa(payee.iban) && 'is outside SEPA, so the real bank may refuse the file',
+    isQrIban(payee.iban) && 'is a QR-IBAN, which takes no ordinary transfer: ask for the ordinary IBAN',
+    needsAddresses(own, payee) &&
+      !payee.address &&
+      'has no postal address, which a transfer beyond the EEA needs: "bank iban" takes --town and --country',
+  ].filter(warning => warning !== false)
+}
+
+export function payerWarnings({ own: { realAccount, address } }: BankHome, payees: readonly Payee[]): string[] {
+  const { iban, bic } = realAccount!
+  return [
+    !address &&
+      payees.some(payee => needsAddresses(iban, payee)) &&
+      'a transfer beyond the EEA needs your postal address: set "address" in config.json',
+    !bic &&
+      payees.length > 0 &&
+      isSwiss(iban) &&
+      'a Swiss bank refuses a file without its BIC: set "bic" in config.json',
+  ].filter(warning => warning !== false)
+}
+
+/** Returns what keeps customers from paying in. */
+export function accountWarnings({ own: { realAccount, hasHolder } }: BankHome): string[] {
+  if (!realAccount) return []
+  return [
+    !hasHolder &&
+      `customers are told to pay "${realAccount.holder}", which their banks will not find for this IBAN: set "accountHolder" in config.json`,
+    isQrIban(realAccount.iban) && 'a QR-IBAN takes no ordinary transfer: set "iban" in config.json to the ordinary one',
+  ].filter(warning => warning !== false)
+}
