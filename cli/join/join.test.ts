@@ -170,6 +170,23 @@ it('one IBAN admits only so many, and unpaid applications give way without losin
   expect(world.bank.accountsNamed(late.name)).toMatchObject([{ balance: 9n }])
 })
 
+it('transfers without a sender count as one IBAN only at a real bank that names senders', async () => {
+  const { join, transfer, list } = await joiningWorld({ namesPerIban: 1 })
+  const [ann, bob, eve] = [await join('user', 'ann'), await join('user', 'bob'), await join('user', 'eve')]
+  await transfer(...[ann, bob].map(({ reference }) => ({ amount: 1, text: reference, iban: '' })))
+  expect(await list()).toMatchObject({ users: 2, held: [] })
+  await transfer({ amount: 1, text: eve.reference })
+  expect(await list()).toMatchObject({ users: 2, held: [{ paidFrom: '' }] })
+})
+
+it("the status warns if customers are told to pay to the bank's name", async () => {
+  for (const [config, warnings] of [
+    [{}, []],
+    [{ accountHolder: undefined }, [expect.stringContaining('"accountHolder"')]],
+  ])
+    expect(await (await joiningWorld(config)).operate('bank', 'status')).toMatchObject({ warnings })
+})
+
 it('a lost key is replaced only by hand, and the operator sees whether the first IBAN has paid', async () => {
   const { join, transfer, round, list, operate, admitAll, certificates, file, world } = await joiningWorld()
   const ann = await join('user', 'ann')
@@ -210,6 +227,7 @@ it('a transfer after the admission never becomes the proof for a new key', async
   await certify()
   await admitAll()
   const thief = await join('user', 'thief', '--replace', ann.name)
+  expect(await list()).toMatchObject({ replacements: [{ isConfirmed: false }] })
   await transfer(...[ann, thief].map(({ reference }) => ({ amount: 1, text: reference, iban: otherIban })))
   expect(await list()).toMatchObject({ replacements: [{ paidFrom: otherIban, isConfirmed: false }] })
 })

@@ -9,6 +9,7 @@ import {
   checkNumbers,
   copyName,
   type Details,
+  detailsContentOf,
   type Gap,
   gapError,
   olderError,
@@ -100,10 +101,15 @@ export class Booker {
   }
 
   async addNotifications(notifications: readonly Statement[]): Promise<void> {
-    const entries = notifications.flatMap(({ wires }) => [
-      ...groupsOf(wires, ({ position }) => position.split('.')[0]!).values(),
-    ])
-    await this.#addDetails(entries.filter(([wire]) => !wire!.isSum).map(wires => ({ wires })))
+    const entries = notifications.flatMap(({ wires }) => {
+      const all = groupsOf(
+        wires.filter(({ isSum }) => !isSum),
+        ({ position }) => position.split('.')[0]!,
+      ).values()
+      const alike = groupsOf(all, entry => `${entry[0]!.bankReference} ${detailsContentOf(entry)}`).values()
+      return [...alike].flatMap(equal => equal.map((entry, twins) => ({ wires: entry, twins })))
+    })
+    await this.#addDetails(entries)
   }
 
   async #addDetails(all: readonly Details[]): Promise<void> {

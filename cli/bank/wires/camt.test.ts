@@ -3,7 +3,7 @@ import * as os from 'node:os'
 import * as path from 'node:path'
 import { afterAll, expect, it } from 'vitest'
 import { run } from '../../testing/in-process.ts'
-import { camtOf, senderIban, type TestEntry } from './testing/statements.ts'
+import { asReport, camtOf, senderIban, type TestEntry, zipOf } from './testing/statements.ts'
 
 const folder = fs.mkdtempSync(path.join(os.tmpdir(), 'camt-'))
 afterAll(() => fs.rmSync(folder, { recursive: true }))
@@ -89,12 +89,40 @@ it('reads a declared code page, and says what to do with an undeclared one or a 
 
 const good = camt([{ amount: 100, text: 'words' }])
 it.for([
+  ['version 03', good.replace('001.08', '001.03')],
+  ['version 13', good.replace('001.08', '001.13')],
+  ['the Austrian namespace', good.replace(/urn:[^"]*/, 'ISO:camt.053.001.02:APC:STUZZA:payments:003')],
+  ['a report', asReport(good).replace('CLBD', 'ITBD')],
+  ['a page between two others', good.replace(/OPBD|CLBD/g, 'ITBD')],
+  [
+    "a page that also has the day's balances",
+    good.replace(/<Bal>.*<\/Bal>/, both => both.replaceAll('0.50', '9.00') + both.replace(/OPBD|CLBD/g, 'ITBD')),
+  ],
+  ['an archive with other files', zipOf({ 'days/': '', 'days/a.pdf': '%PDF', 'days/a.xml': good, 'b.xml': '<html/>' })],
+] as const)('reads %s', async ([, text]) => {
+  const { output, error } = await dryRun(text)
+  expect([error, JSON.parse(output).statements]).toMatchObject(['', [{ opening: '-50', closing: '50' }]])
+})
+
+it('refuses an archive that would unpack to more than a file may have', async () => {
+  expect((await dryRun(zipOf({ 'a.xml': good, 'b.xml': good }, 2 ** 27 + 1))).error).toMatchObject({
+    code: 'too_large',
+  })
+})
+
+it.for([
   ['wrong sums', camtOf([{ ...day, entries: [], closing: 1 }]), 'do not add up'],
   ['an entry in another currency', good.replace('"EUR">1.00', '"CHF">1.00'), 'entry 1 is in CHF'],
   ['a part of a cent', good.replace('>1.00<', '>1.001<'), 'no amount in EUR'],
   ['a negative amount', good.replace('>1.00<', '>-1.00<'), 'no amount in EUR'],
   ['no closing balance', good.replace('CLBD', 'CLAV'), 'no closing balance'],
-  ['a notification', good.replace('camt.053', 'camt.054'), 'is camt.054.001.08'],
+  ['a later version', good.replace('001.08', '001.14'), 'is camt.053.001.14'],
+  ['a report without balances', asReport(good).replace(/<Bal>.*<\/Bal>/, ''), 'no opening balance'],
+  ['MT940', ':20:X\n:25:37040044/0532013000\n', 'is MT940'],
+  ['CSV', Buffer.from('Datum;Betrag;Währung\n', 'latin1'), 'is CSV'],
+  ['a damaged archive', zipOf({ 'a.xml': good }).fill(7, 60, 64), 'damaged'],
+  ['an archive with more than it declares', zipOf({ 'a.xml': good }, 10), 'damaged'],
+  ['a faulty file in an archive', zipOf({ 'a.xml': good.replace('>1.00<', '>2.00<') }), 'statement.xml/a.xml'],
   ['an archive', 'PK\x03\x04', 'is a ZIP archive'],
   ['other XML', '<html/>', 'no ISO 20022 document'],
   ['no statement', camtOf([]), 'holds no statement'],

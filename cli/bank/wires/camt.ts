@@ -251,7 +251,9 @@ class StatementReader {
     const countOf = (text: string): number => (/^\d{1,15}$/.test(text) ? Number(text) : 0)
     const head = {
       id: kept(textAt(element, 'Id')),
-      page: countOf(textAt(element, 'StmtPgntn/PgNb') || textAt(element.parent, 'GrpHdr/MsgPgntn/PgNb')) || 1,
+      page:
+        countOf(textAt(element, 'StmtPgntn/PgNb', 'RptPgntn/PgNb') || textAt(element.parent, 'GrpHdr/MsgPgntn/PgNb')) ||
+        1,
       sequence: countOf(textAt(element, 'ElctrncSeqNb')),
       account: kept(textAt(element, 'Acct/Id/IBAN', 'Acct/Id/Othr/Id').toUpperCase()),
       currency: this.#currency.code,

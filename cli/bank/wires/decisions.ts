@@ -73,6 +73,15 @@ export function readDecisions(file: string, { network, name }: BankHome): KeptDe
   return { decisions, imports }
 }
 
+/** Writes the file of all decisions. */
+export async function keepDecisions(output: Output, bank: WireOperations, file: string): Promise<void> {
+  const { network, name } = openBankHome(output.dir)
+  writeOutput(
+    outputFile(file),
+    `${JSON.stringify({ network, bank: name, ...(await bank.decisions()) }, undefined, 2)}\n`,
+  )
+}
+
 /** Has the bank book a decision, and then writes the file of all decisions. Returns false if it was decided before. */
 export async function record(
   output: Output,
@@ -93,8 +102,7 @@ export async function record(
   const hint = (): string => `it may be booked all the same: repeat the command, which also completes ${file}`
   return underWay(output, hint, async () => {
     const { isNew } = await bank.decide({ decision, isRestored: false, knowsGap })
-    const all = { network: home.network, bank: home.name, ...(await bank.decisions()) }
-    writeOutput(file, `${JSON.stringify(all, undefined, 2)}\n`)
+    await keepDecisions(output, bank, file)
     return isNew
   })
 }

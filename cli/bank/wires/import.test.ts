@@ -89,9 +89,6 @@ it('BW6: a statement that does not continue the last one books nothing', async (
     [{ closing: 1 }, 'do not add up', 'faulty_statement'],
     [{ opening: 1 }, 'gap', 'gap'],
     [{ sequence: 9 }, 'gap between their numbers', 'gap_in_numbers'],
-    [{ date: '2027-01-04' }, 'older', 'older'],
-    [{ ...first, id: 'fetched again' }, 'overlaps statement first', 'overlap'],
-    [{ ...first, entries: [{ amount: 6 }, { amount: -6 }] }, 'another statement first', 'changed_statement'],
   ] as const)
     expect(await refusal('import', write(entries, changes))).toMatchObject({
       reason,
@@ -99,10 +96,6 @@ it('BW6: a statement that does not continue the last one books nothing', async (
     })
 
   const [second, third] = [6, 7].map(day => ({ id: `day ${day}`, date: `2027-01-0${day}`, opening: 0, entries }))
-  fs.writeFileSync(file('two.xml'), camtOf([second, { ...third, opening: 1 }]))
-  expect((await refusal('import', file('two.xml'))).message).toContain('gap')
-  expect(await balances()).toEqual({ alice: 5 })
-
   fs.writeFileSync(
     file('two.xml'),
     camtOf([third, { ...second, iban: payeeIban, closing: 1 }, { ...second, sequence: 9 }]),
@@ -111,20 +104,32 @@ it('BW6: a statement that does not continue the last one books nothing', async (
   expect(await balances()).toEqual({ alice: 15 })
 })
 
-it('BW6: a statement that begins with a booked day books nothing, also if that day has left the balance as it was', async () => {
-  const { cli, write, reference, balances, refusal } = await bankWithRealAccount()
+it('BW6: a request without a placement has to continue the last statement, and may not begin with a booked day', async () => {
+  const { write, reference, balances, inStore } = await bankWithRealAccount()
   const date = '2027-01-11'
   const day = [
     { amount: 5, text: reference('alice'), date },
     { amount: -5, date },
   ]
-  await cli('import', write([{ amount: 1, date: '2027-01-10' }, ...day]))
-  expect((await refusal('import', write([...day, { amount: 2 }]))).message).toContain('overlaps statement day-1')
+  const request = (entries, changes) => {
+    const [{ head, wires }] = readStatements(write(entries, changes))
+    return inStore(context => importPart(context, { head, from: 0, wires, ignoresSequence: false }))
+  }
+  await request([{ amount: 1, date: '2027-01-10' }, ...day], { sequence: 7 })
+  const next = { id: 'next', date: '2027-01-12', opening: 1 }
+  for (const [entries, changes, reason] of [
+    [[...day, { amount: 2 }], next, 'overlap'],
+    [day, { sequence: 7 }, 'changed_statement'],
+    [day, { ...next, date: '2027-01-10' }, 'older'],
+    [[], { ...next, opening: 2 }, 'gap'],
+    [[], { ...next, sequence: 9 }, 'gap_in_numbers'],
+  ] as const)
+    await expect(request(entries, changes)).rejects.toMatchObject({ fields: { reason } })
   expect(await balances()).toEqual({ alice: 5 })
 })
 
-it('BW6: booked statements may come again with gaps, and a skipped one blocks nothing unless it has entries', async () => {
-  const { cli, refusal, file } = await bankWithRealAccount()
+it('BW6: booked statements may come again with gaps, and the entries of a skipped one wait', async () => {
+  const { cli, file } = await bankWithRealAccount()
   const day = (sequence, entries = []) => {
     const statement = { id: `S${sequence}`, date: `2027-01-0${sequence}`, sequence, opening: 0, entries }
     fs.writeFileSync(file(statement.id), camtOf([statement]))
@@ -133,19 +138,17 @@ it('BW6: booked statements may come again with gaps, and a skipped one blocks no
   await cli('import', day(2), day(4), '--ignore-numbers')
   await cli('import', day(2), day(3), day(4), day(5))
   expect((await cli('import', day(2), day(4), day(6))).statements.map(of => of.repeated)).toEqual([true, true, false])
-  expect(await refusal('import', day(3, [{ amount: 1 }, { amount: -1 }]), day(7))).toMatchObject({
-    reason: 'older',
-    hint: expect.stringContaining('bank deposit'),
-  })
+  await cli('import', day(1), day(3, [{ amount: 1 }, { amount: -1 }]))
+  expect(await cli('unmatched')).toMatchObject([{ reason: 'late' }, { reason: 'late' }])
 })
 
-it('BW1: O passes for 0 and l for 1, and a credit for an applicant cannot be assigned before its admission', async () => {
+it('BW1: O passes for 0 and l for 1, and a credit cannot be assigned to a reference that nobody has', async () => {
   const { book, cli, reference, balances, refusal, file } = await bankWithRealAccount()
   const mistyped = ['alice', 'kiosk', 'shop'].map(name => reference(name).replaceAll('0', 'O').replaceAll('1', 'l'))
   await book(...mistyped.map(text => ({ amount: 1, text })), { amount: 2 })
   expect(await balances()).toEqual({ alice: 1, kiosk: 1, shop: 1 })
   const [{ id }] = await cli('unmatched')
-  expect((await refusal('assign', id, reference('eve'), '--decisions', file('d.json'))).hint).toContain('--approve')
+  expect((await refusal('assign', id, reference('eve'), '--decisions', file('d.json'))).hint).toContain('join')
 })
 
 it('BW7: an interrupted import blocks the next statement and all payouts, and its repeat books the rest', async () => {

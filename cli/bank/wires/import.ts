@@ -11,7 +11,7 @@ import { type Output, pairs, table } from '../../terminal/output.ts'
 import { withBooks } from '../lazy.ts'
 import { Booker, pagesOf } from './booker.ts'
 import { checkFaultless, readStatements, type Statement } from './camt.ts'
-import { type KeptDecisions, readDecisions, record } from './decisions.ts'
+import { type KeptDecisions, keepDecisions, readDecisions, record } from './decisions.ts'
 import { painKind, readPain } from './pain.ts'
 import { restore } from './restore.ts'
 import { partsText } from './unmatched.ts'
@@ -133,23 +133,39 @@ function readFiles(output: Output, files: readonly string[], home: BankHome, ski
   return { ...kept, read, batches: ofKind('batch').map(file => readPain(file, currency)), isRestore, leftOut }
 }
 
-/** Returns a function that accepts the gaps that were decided, and with --accept-gap records one more. */
-function gapJudge(output: Output, bank: WireOperations, options: ImportOptions, gaps: Gap[]) {
-  let mayRecord = options.acceptGap === true
-  return async (gap: Gap): Promise<boolean> => {
-    const isDecided = (await bank.decisions()).decisions.some(
-      ({ action, subject }) => action === 'gap' && subject === gap.id,
-    )
-    if (!isDecided && !mayRecord && !options.skipMissing) return false
-    if (!isDecided && mayRecord)
-      await record(output, bank, options.decisions!, {
+/** Accepts the gaps that were decided, and with --accept-gap records one more. */
+class GapJudge {
+  readonly accepted: Gap[] = []
+  readonly #output: Output
+  readonly #bank: WireOperations
+  readonly #options: ImportOptions
+  #hasRecorded = false
+
+  constructor(output: Output, bank: WireOperations, options: ImportOptions) {
+    this.#output = output
+    this.#bank = bank
+    this.#options = options
+  }
+
+  async accepts(gap: Gap): Promise<boolean> {
+    const { acceptGap, skipMissing, decisions: file } = this.#options
+    const { decisions } = await this.#bank.decisions()
+    const isDecided = decisions.some(({ action, subject }) => action === 'gap' && subject === gap.id)
+    if (!isDecided && !skipMissing) {
+      if (!acceptGap || this.accepted.length > 0) return false
+      this.#hasRecorded = await record(this.#output, this.#bank, file!, {
         action: 'gap',
         subject: gap.id,
         target: `${gap.from}/${gap.to}`,
       })
-    mayRecord = false
-    gaps.push(gap)
+    }
+    this.accepted.push(gap)
     return true
+  }
+
+  /** Lists the statement after the gap in the file of decisions, so that a restore books it before the late ones. */
+  async finish(): Promise<void> {
+    if (this.#hasRecorded) await keepDecisions(this.#output, this.#bank, this.#options.decisions!)
   }
 }
 
@@ -164,19 +180,21 @@ async function bookFiles(
   const statements = pagesOf(read.filter(({ isNotification }) => !isNotification))
   const notifications = read.filter(({ isNotification }) => isNotification)
   const booker = new Booker(output, bank, currency)
-  const gaps: Gap[] = []
   const skipMissing = isRestore && options.skipMissing === true
+  const judge = new GapJudge(output, bank, { ...options, skipMissing })
   const leniency = {
     ignoresNumbers: options.ignoreNumbers === true,
-    acceptsGap: gapJudge(output, bank, { ...options, skipMissing }, gaps),
+    acceptsGap: (gap: Gap) => judge.accepts(gap),
   }
   await booker.addNotifications(notifications)
   const { restored, misfits } = isRestore
     ? await restore(bank, booker, { ...files, statements }, leniency, skipMissing)
     : { restored: undefined, misfits: await booker.bookAll(statements, leniency) }
+  await judge.finish()
   for (const { code, message, fields, hint } of misfits.values()) {
     const others = booker.results.some(({ repeated }) => !repeated) ? '; the statements that fit are booked' : ''
-    if (!isRestore || fields.reason !== 'older') throw new MupibError(code, message + others, { ...fields, hint: hint! })
+    if (!isRestore || fields.reason !== 'older')
+      throw new MupibError(code, message + others, { ...fields, hint: hint! })
     leftOut.push(message)
   }
   return {
@@ -185,7 +203,7 @@ async function bookFiles(
     ...((notifications.length > 0 || booker.split > 0) && {
       details: { notifications: notifications.length, split: booker.split },
     }),
-    ...(gaps.length > 0 && { gaps }),
+    ...(judge.accepted.length > 0 && { gaps: judge.accepted }),
     ...(restored && { restored: { ...restored, leftOut } }),
   }
 }

@@ -29,103 +29,163 @@ function diceOf(seed: number) {
   const random = new Random(seed)
   const chance = (probability: number) => random.chance(probability)
   const pick = choices => choices[random.below(choices.length)]
-  const shuffled = rows => rows.map(row => [random.below(1e9), row]).sort(([a], [b]) => a - b).map(([, row]) => row)
+  const shuffled = rows =>
+    rows
+      .map(row => [random.below(1e9), row])
+      .sort(([a], [b]) => a - b)
+      .map(([, row]) => row)
   return { chance, pick, shuffled }
 }
 
-it.for(seeds)('an operator gets through a month, and through a restore, with seed %i', async (seed, { onTestFailed }) => {
-  const world = await bankWithRealAccount()
-  await world.open('user', 'bob')
-  await world.open('vendor', 'cafe')
-  const setIbans = async () => {
-    for (const name of payees) await world.cli('iban', name, ibans[name], '--holder', name)
-  }
-  await setIbans()
-  const copies = [world.backUp()]
-  vi.useFakeTimers({ toFake: ['Date'] })
-  onTestFinished(() => void vi.useRealTimers())
-  const dice = diceOf(seed)
-  const { chance, pick, shuffled } = dice
-  const bank = new RealBank(dice)
-  const operator = new Operator(world, bank)
-  onTestFailed(() => console.log(bank.habits, operator.log.filter(line => !line.includes(' unmatched')).join('\n')))
-
-  /** Few amounts, so that equal credits are common. */
-  function customersAct() {
-    const transfers = Array.from({ length: pick([0, 1, 2, 3]) }, () => {
-      const owner = pick([...Object.keys(ibans), 'alice'])
-      const reference = owner === 'stranger' ? 'rent' : world.reference(owner)
-      return { owner, amount: pick([500, 500, 1_000]), text: chance(0.1) ? reference.slice(0, -2) : reference, iban: ibans[owner] }
-    })
-    bank.receive(transfers)
-    const undone = bank.movements.map(({ undoes }) => undoes)
-    const credit = bank.movements.findLast(of => of.kind === 'credit' && of.owner === 'alice' && !undone.includes(of))
-    if (credit && chance(0.1)) bank.reverse(credit)
-  }
-
-  async function fetchStatements(at: number, isCalm: boolean) {
-    const day = days[at]
-    if (at > 0 && !isCalm && chance(0.1)) return
-    const files = [
-      chance(0.2) ? bank.export(days[Math.max(0, at - pick([1, 2, 4]))], day) : bank.statement(day),
-      bank.habits.reportsBesideStatements ? bank.report(day) : [],
-      chance(0.7) ? bank.notification(day) : [],
-    ]
-    if (chance(0.5)) await operator.import(shuffled(files.flat()), chance(0.3))
-    else for (const pages of shuffled(files)) await operator.import(shuffled(pages))
-  }
-
-  let file: string | undefined
-  for (const [at, day] of days.entries()) {
-    const isCalm = at >= days.length - 5
-    const isLost = at > 0 && !isCalm && chance(0.08)
-    vi.setSystemTime(new Date(`${day}T12:00:00Z`))
-    bank.beginDay(day)
-    if (file) bank.upload(file)
-    if (isLost) operator.lostDays.add(day)
-    for (const isAfternoon of [false, false, true]) {
-      if (!isCalm) customersAct()
-      if (isAfternoon || chance(0.5)) bank.pay(isCalm)
-      if (isAfternoon || isLost || !chance(0.4)) continue
-      await operator.import(bank.noon())
-      if (chance(0.5)) await operator.tidyUp()
+it.for(seeds)(
+  'an operator gets through a month, and through a restore, with seed %i',
+  async (seed, { onTestFailed }) => {
+    const world = await bankWithRealAccount()
+    await world.open('user', 'bob')
+    await world.open('vendor', 'cafe')
+    const setIbans = async () => {
+      for (const name of payees) await world.cli('iban', name, ibans[name], '--holder', name)
     }
-    if (!isLost) await fetchStatements(at, isCalm)
-    for (const lost of operator.lostDays) {
-      if (lost === day || !(isCalm || chance(0.3))) continue
-      const [gap] = (await world.cli('books')).realAccount.gaps.filter(({ from, to }) => from < lost && lost < to)
-      const credit = bank.movements.find(of => of.day === lost && of.kind === 'credit' && of.owner === 'bob')
-      if (gap && credit && !bank.habits.collectsCredits && gap.amount !== '0' && chance(0.5) && !(await world.cli('unmatched', '--all')).some(({ date }) => date === lost))
-        await operator.depositByHand(credit)
-      operator.lostDays.delete(lost)
-      await operator.import(bank.statement(lost))
+    await setIbans()
+    const copies = [world.backUp()]
+    vi.useFakeTimers({ toFake: ['Date'] })
+    onTestFinished(() => void vi.useRealTimers())
+    const dice = diceOf(seed)
+    const { chance, pick, shuffled } = dice
+    const bank = new RealBank(dice)
+    const operator = new Operator(world, bank)
+    onTestFailed(() => console.log(bank.habits, operator.log.filter(line => !line.includes(' unmatched')).join('\n')))
+    if (process.env.DBG)
+      onTestFinished(() => {}),
+        ((globalThis as any).dump = async () =>
+          fs.writeFileSync(
+            `/tmp/b103-dump-${seed}`,
+            JSON.stringify(bank.habits) +
+              '\n' +
+              operator.log.filter(line => !line.includes(' unmatched')).join('\n') +
+              '\n' +
+              (await world.cli('unmatched', '--all'))
+                .map(r =>
+                  [
+                    r.date,
+                    'W',
+                    r.id,
+                    r.amount,
+                    r.bankReference,
+                    r.name,
+                    r.text,
+                    r.bookedAs,
+                    r.to,
+                    r.why,
+                    r.mayRepeat,
+                  ].join(' '),
+                )
+                .join('\n') +
+              '\n' +
+              bank.movements
+                .map(m => [m.day, 'T', m.amount, m.kind, m.owner, m.detail.text, m.payouts?.map(p => p.id)].join(' '))
+                .join('\n'),
+          )),
+        onTestFinished(() => (globalThis as any).dump())
+
+    /** Few amounts, so that equal credits are common. */
+    function customersAct() {
+      const transfers = Array.from({ length: pick([0, 1, 2, 3]) }, () => {
+        const owner = pick([...Object.keys(ibans), 'alice'])
+        const reference = owner === 'stranger' ? 'rent' : world.reference(owner)
+        return {
+          owner,
+          amount: pick([500, 500, 1_000]),
+          text: chance(0.1) ? reference.slice(0, -2) : reference,
+          iban: ibans[owner],
+        }
+      })
+      bank.receive(transfers)
+      const undone = bank.movements.map(({ undoes }) => undoes)
+      const credit = bank.movements.findLast(of => of.kind === 'credit' && of.owner === 'alice' && !undone.includes(of))
+      if (credit && chance(0.1)) bank.reverse(credit)
     }
-    // The real bank can give all days again, so the operator fetches those that a gap has taken in too.
-    if (operator.lostDays.size === 0) for (const { from, to } of (await world.cli('books')).realAccount.gaps) await operator.import(bank.export(from, to))
-    await operator.tidyUp()
-    vi.setSystemTime(new Date(`${day}T${pick(['18:00', '23:30'])}:00Z`))
-    file = at < days.length - 2 && (isCalm || chance(0.6)) ? await operator.payOut() : undefined
-    if (chance(0.1)) copies.push(world.backUp())
-  }
 
-  async function expectBooksAsModel() {
-    const balances = await world.balances()
-    const sent = owner => bank.movements.filter(of => (of.undoes ?? of).owner === owner && of.kind !== 'return').reduce((sum, of) => sum + of.amount, 0)
-    const has = Object.keys(ibans).map(owner => [owner, balances[owner] ?? 0, bank.received.get(ibans[owner]) ?? 0])
-    expect(await world.cli('unmatched')).toEqual([])
-    expect(has).toEqual(Object.keys(ibans).map(owner => (['alice', 'bob'].includes(owner) ? [owner, sent(owner), 0] : [owner, 0, sent(owner)])))
-    expect((await world.books()).realAccount).toMatchObject({
-      closingBalance: String(bank.balance),
-      surplus: String(bank.opening - bank.fees),
-      steps: { pendingPayouts: '0', waitingDebits: '0' },
-      arrears: [],
-    })
-  }
-  await expectBooksAsModel()
+    async function fetchStatements(at: number, isCalm: boolean) {
+      const day = days[at]
+      if (at > 0 && !isCalm && chance(0.1)) return
+      const files = [
+        chance(0.2) ? bank.export(days[Math.max(0, at - pick([1, 2, 4]))], day) : bank.statement(day),
+        bank.habits.reportsBesideStatements ? bank.report(day) : [],
+        chance(0.7) ? bank.notification(day) : [],
+      ]
+      if (chance(0.5)) await operator.import(shuffled(files.flat()), chance(0.3))
+      else for (const pages of shuffled(files)) await operator.import(shuffled(pages))
+    }
 
-  pick(copies)()
-  await operator.repeatDeposits()
-  const decisions = [world.file('decisions.json')].filter(fs.existsSync)
-  await world.cli('import', ...shuffled([...operator.kept, ...decisions]))
-  await expectBooksAsModel()
-})
+    let file: string | undefined
+    for (const [at, day] of days.entries()) {
+      const isCalm = at >= days.length - 5
+      const isLost = at > 0 && !isCalm && chance(0.08)
+      vi.setSystemTime(new Date(`${day}T12:00:00Z`))
+      bank.beginDay(day)
+      if (file) bank.upload(file)
+      if (isLost) operator.lostDays.add(day)
+      for (const isAfternoon of [false, false, true]) {
+        if (!isCalm) customersAct()
+        if (isAfternoon || chance(0.5)) bank.pay(isCalm)
+        if (isAfternoon || isLost || !chance(0.4)) continue
+        await operator.import(bank.noon())
+        if (chance(0.5)) await operator.tidyUp()
+      }
+      if (!isLost) await fetchStatements(at, isCalm)
+      for (const lost of operator.lostDays) {
+        if (lost === day || !(isCalm || chance(0.3))) continue
+        const [gap] = (await world.cli('books')).realAccount.gaps.filter(({ from, to }) => from < lost && lost < to)
+        const credit = bank.movements.find(of => of.day === lost && of.kind === 'credit' && of.owner === 'bob')
+        if (
+          gap &&
+          credit &&
+          !bank.habits.collectsCredits &&
+          gap.amount !== '0' &&
+          chance(0.5) &&
+          !(await world.cli('unmatched', '--all')).some(({ date }) => date === lost)
+        )
+          await operator.depositByHand(credit)
+        operator.lostDays.delete(lost)
+        await operator.import(bank.statement(lost))
+      }
+      // The real bank can give all days again, so the operator fetches those that a gap has taken in too.
+      if (operator.lostDays.size === 0)
+        for (const { from, to } of (await world.cli('books')).realAccount.gaps)
+          await operator.import(bank.export(from, to))
+      await operator.tidyUp()
+      vi.setSystemTime(new Date(`${day}T${pick(['18:00', '23:30'])}:00Z`))
+      file = at < days.length - 2 && (isCalm || chance(0.6)) ? await operator.payOut() : undefined
+      if (chance(0.1)) copies.push(world.backUp())
+    }
+
+    async function expectBooksAsModel() {
+      const balances = await world.balances()
+      const sent = owner =>
+        bank.movements
+          .filter(of => (of.undoes ?? of).owner === owner && of.kind !== 'return')
+          .reduce((sum, of) => sum + of.amount, 0)
+      const has = Object.keys(ibans).map(owner => [owner, balances[owner] ?? 0, bank.received.get(ibans[owner]) ?? 0])
+      expect(await world.cli('unmatched')).toEqual([])
+      expect(has).toEqual(
+        Object.keys(ibans).map(owner =>
+          ['alice', 'bob'].includes(owner) ? [owner, sent(owner), 0] : [owner, 0, sent(owner)],
+        ),
+      )
+      expect((await world.books()).realAccount).toMatchObject({
+        closingBalance: String(bank.balance),
+        surplus: String(bank.opening - bank.fees),
+        steps: { pendingPayouts: '0', waitingDebits: '0' },
+        arrears: [],
+      })
+    }
+    await expectBooksAsModel()
+
+    pick(copies)()
+    await operator.repeatDeposits()
+    const decisions = [world.file('decisions.json')].filter(fs.existsSync)
+    await world.cli('import', ...shuffled([...operator.kept, ...decisions]))
+    await expectBooksAsModel()
+  },
+)

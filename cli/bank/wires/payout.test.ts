@@ -1,8 +1,8 @@
 import * as fs from 'node:fs'
-import { expect, it } from 'vitest'
+import { expect, it, onTestFinished, vi } from 'vitest'
 import { bookBatch, setPayee } from '../../../node/bank/wires/payouts.ts'
 import { planBatch } from '../../../node/bank/wires/plan.ts'
-import { painOf } from './pain.ts'
+import { painOf, readPain } from './pain.ts'
 import { bankIban, senderIban } from './testing/statements.ts'
 import { bankWithRealAccount, payeeIban } from './testing/world.ts'
 
@@ -197,7 +197,11 @@ it('BW2, BW3, BW4: a fee waits although it has the id and the amount of a payout
 it('spells the name of a sender for SEPA, and warns of payees that a SEPA bank may refuse', async () => {
   const { cli, book, payOut, decide } = await withPayees()
   const { warnings } = await cli('iban', 'shop', 'BR1800360305000010009795493C1', '--holder', 'João')
-  expect(warnings).toEqual([expect.stringContaining('outside SEPA'), expect.stringContaining('"Joao"')])
+  expect(warnings).toEqual([
+    expect.stringContaining('outside SEPA'),
+    expect.stringContaining('no postal address'),
+    expect.stringContaining('"Joao"'),
+  ])
   await book({ amount: 5, name: 'Łukasz Żółć & Söhne <GmbH> 李' })
   await decide('send-back', (await cli('unmatched'))[0].id)
   const { payouts, notices } = await payOut('a')
@@ -327,3 +331,72 @@ it('BW10: an old copy pays nothing, and the kept files bring every copy to the s
   }
   await cli('payout', '--batch', 'b', '--out', file('b.xml'))
 }, 120_000)
+
+it('a payout beyond the EEA warns until both sides have an address, and its file brings that back in a restore', async () => {
+  const { cli, refusal, file, configure, backUp, payOut } = await withPayees()
+  const putBack = backUp()
+  const swiss = ['iban', 'kiosk', 'CH9300762011623852957', '--holder', 'Kiosk AG']
+  const notices = async () => (await refusal('payout', '--batch', 'a', '--out', file('a.xml'))).notices.join('\n')
+  expect((await cli('iban', 'shop', 'CH4431999123000889012', '--holder', 'Shop')).warnings[0]).toContain('QR-IBAN')
+  expect(await notices()).toMatch(/QR-IBAN.*has no postal address.*set "address"/s)
+  await cli('iban', 'shop', payeeIban, '--holder', 'Shop')
+  expect(await refusal(...swiss, '--town', 'Bern')).toMatchObject({ code: 'usage' })
+  for (const wrong of [
+    ['--country', 'Swiss'],
+    ['--town', 'x'.repeat(36)],
+    ['--bic', 'UBS'],
+  ])
+    expect(await refusal(...swiss, '--town', 'Bern', '--country', 'CH', ...wrong)).toMatchObject({ code: 'bad_input' })
+  await cli(
+    ...swiss,
+    '--street',
+    'Gasse',
+    '--building',
+    '1',
+    '--town',
+    'Zürich',
+    '--country',
+    'ch',
+    '--bic',
+    'UBSWCHZH80A',
+  )
+  const address = { street: 'Gasse', building: '1', town: 'Zürich', country: 'CH' }
+  expect(await cli(...swiss, '--reserve', '0')).toMatchObject({ address, warnings: [] })
+  configure({ address: { town: 'Köln', country: 'DE' } })
+  expect(await notices()).not.toContain('address')
+  await payOut('a')
+  const written = { address: { town: 'Köln' }, payouts: [{ address, bic: 'UBSWCHZH80A' }, { address: undefined }] }
+  expect(readPain(file('a.xml'), { code: 'EUR', decimals: 2 })).toMatchObject(written)
+  putBack()
+  await cli('import', file('a.xml'))
+  await cli('payout', '--batch', 'a', '--out', file('a.xml'))
+  expect(await cli(...swiss)).toMatchObject({ address })
+  expect(await cli('iban', 'kiosk', payeeIban, '--holder', 'Kiosk AG')).not.toHaveProperty('address')
+})
+
+it('warns a Swiss bank that has set no BIC', async () => {
+  const { refusal, file, configure } = await withPayees()
+  const notices = async () => (await refusal('payout', '--batch', 'a', '--out', file('a.xml'))).notices.join()
+  expect(await notices()).not.toContain('BIC')
+  configure({ iban: 'CH9300762011623852957' })
+  expect(await notices()).toContain('set "bic"')
+  configure({ bic: 'UBSWCHZH80A' })
+  expect(await notices()).not.toContain('BIC')
+})
+
+it.for([
+  ['2027-01-11T12:00Z', [], '2027-01-12'],
+  ['2027-01-11T23:30Z', [], '2027-01-13'],
+  ['2027-01-15T12:00Z', [], '2027-01-18'],
+  ['2027-01-11T12:00Z', ['--date', '2027-01-20'], '2027-01-20'],
+] as const)('a batch that is made at %s with %j is to be paid on %s', async ([now, flags, date]) => {
+  const { cli, refusal, file } = await withPayees()
+  vi.useFakeTimers({ toFake: ['Date'], now: new Date(now) })
+  onTestFinished(() => void vi.useRealTimers())
+  const payout = ['payout', '--batch', 'a', '--out', file('a.xml'), '--yes']
+  for (const wrong of ['2027-01-09', '2027-02-30', 'tomorrow'])
+    expect(await refusal(...payout, '--date', wrong)).toMatchObject({ code: 'usage' })
+  for (const repeated of [false, true]) expect(await cli(...payout, ...flags)).toMatchObject({ date, repeated })
+  expect(fs.readFileSync(file('a.xml'), 'utf8')).toContain(`<Dt>${date}</Dt>`)
+  expect((await refusal(...payout, '--date', '2027-01-25')).message).toContain('cannot change')
+})

@@ -50,7 +50,7 @@ const head = object(
 )
 const gap = object({ id: field, from: field, to: field, amount: signedAmount })
 const placement = object(
-  { version: count, start: signedAmount, from: field, to: field },
+  { version: count, starts: list(object({ day: field, balance: signedAmount }), 10_000), from: field, to: field },
   { day: field, closes: flag, gap },
 )
 const mark = object(
@@ -97,7 +97,10 @@ const routes: Record<keyof WireOperations, readonly ['books' | 'reads', string, 
     'books',
     'books sums as their details, now or once a statement has them',
     object({
-      entries: list(object({ wires: list(wire, wireLimits.detailWires, 1) }, { of: field }), wireLimits.detailWires),
+      entries: list(
+        object({ wires: list(wire, wireLimits.detailWires, 1) }, { of: field, twins: count }),
+        wireLimits.detailWires,
+      ),
     }),
   ],
   importPart: [

@@ -8,7 +8,7 @@ import type { Context } from '../context.ts'
 import { noAccountError } from '../errors.ts'
 import { bookingOf, isDependent, isTakenForOwn, makeWait, ownDebitsLike } from './corrections.ts'
 import { collectArrears, WireDraft } from './draft.ts'
-import { gapAcross, gapOf, payInGap, restoreGap, unpayInGap } from './gaps.ts'
+import { gapAcross, gapOf, noteMissed, payInGap, unpayInGap } from './gaps.ts'
 import { checkImportFinished } from './imports.ts'
 import {
   bookReferenced,
@@ -88,7 +88,7 @@ async function apply(draft: WireDraft, request: DecisionRequest): Promise<boolea
   if (decision.action !== 'gap')
     return decision.subject.startsWith('gap-') ? decideGap(draft, request) : decideWire(draft, request)
   // The import records the gap itself, once it finds this decision.
-  if (isRestored) await restoreGap(draft, decision)
+  await noteMissed(draft, decision, isRestored)
   return true
 }
 

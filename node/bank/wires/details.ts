@@ -6,19 +6,13 @@ import type { Context } from '../context.ts'
 import { makeWait, replaceWire } from './corrections.ts'
 import { WireDraft } from './draft.ts'
 import { bookWire, paymentReferenceOf } from './matching.ts'
-import { takesDetails } from './overlap.ts'
-import type { StoredWire } from './store.ts'
-import { bankReferenceOf, contentOf, type Details, sumOf, type Wire } from './wire.ts'
+import { groupsOf, takesDetails } from './overlap.ts'
+import type { StoredDetails, StoredWire } from './store.ts'
+import { bankReferenceOf, type Details, detailsContentOf, sumOf, type Wire } from './wire.ts'
 
 /** Real banks also notify of ordinary payments, so a single one fits only with the real bank's reference. */
 const keyOf = (wire: Wire, amount: bigint | string, isSum: boolean): string =>
   `${wire.date} ${amount} ${isSum ? 'sum' : `single ${bankReferenceOf(wire)}`}`
-
-const identityOf = (wires: readonly Wire[]): string =>
-  wires
-    .map(wire => `${wire.amount} ${contentOf(wire)}`)
-    .sort()
-    .join()
 
 /** Books a wire that waits as its details. A single one only lends it its texts. */
 function split(draft: WireDraft, sum: StoredWire, details: readonly Wire[]): void {
@@ -41,38 +35,82 @@ function split(draft: WireDraft, sum: StoredWire, details: readonly Wire[]): voi
   for (const part of parts) bookWire(draft, part)
 }
 
-/** Splits a wire that waits if a notification has its details. Returns whether it did. */
-export function splitIfDetailed(draft: WireDraft, wire: StoredWire): boolean {
-  if (!takesDetails(wire)) return false
+/** Returns the unused details that fit a wire, and the key under which they are stored. */
+function detailsFor(
+  { store }: WireDraft,
+  wire: StoredWire,
+): { key: string; all: readonly StoredDetails[]; found: StoredDetails } | undefined {
   const reference = bankReferenceOf(wire)
-  for (const key of [keyOf(wire, wire.amount, true), keyOf(wire, wire.amount, false)]) {
-    const all = draft.store.details(key)
+  for (const key of takesDetails(wire) ? [keyOf(wire, wire.amount, true), keyOf(wire, wire.amount, false)] : []) {
+    const all = store.details(key)
     const unused = all.filter(({ isUsed }) => !isUsed)
-    const named = unused.find(({ wires }) => reference !== '' && bankReferenceOf(wires[0]!) === reference)
-    const unnamed = unused.filter(({ wires }) => wire.isSum && (reference === '' || bankReferenceOf(wires[0]!) === ''))
-    const found = named ?? (unnamed.length === 1 ? unnamed[0] : undefined)
-    if (!found) continue
-    draft.add(
-      draft.store.putDetails(
-        key,
-        all.map(other => (other === found ? { ...other, isUsed: true } : other)),
-      ),
-    )
-    split(draft, wire, found.wires)
-    return true
+    const found =
+      unused.find(({ wires }) => reference !== '' && bankReferenceOf(wires[0]!) === reference) ??
+      unused.find(
+        ({ wires }) => wire.isSum && wires.length > 1 && (reference === '' || bankReferenceOf(wires[0]!) === ''),
+      )
+    if (found) return { key, all, found }
   }
-  return false
+  return undefined
 }
 
-function keep(draft: WireDraft, wires: readonly Wire[]): void {
+/** Returns the other sums of a wire's day and amount that are booked. Details without a reference may be theirs. */
+async function bookedTwins({ store }: WireDraft, sum: StoredWire): Promise<string[]> {
+  const wires: StoredWire[] = []
+  for await (const wire of store.wiresAround(sum.date, sum.date))
+    if (wire.date === sum.date && !wire.isDetail && (wire.isSum || wire.position.includes('.')))
+      wires.push(store.wire(wire.id)!)
+  const entries = [...groupsOf(wires, ({ id }) => id.split('.')[0]!)]
+  return entries.flatMap(([id, entry]) =>
+    String(sumOf(entry)) === sum.amount && !(entry[0]!.isSum && takesDetails(entry[0]!)) ? [id] : [],
+  )
+}
+
+/** Splits a wire that waits if a notification has its details. Returns whether it did. */
+async function splitIfDetailed(draft: WireDraft, wire: StoredWire): Promise<boolean> {
+  const fitting = detailsFor(draft, wire)
+  if (!fitting) return false
+  const { key, all, found } = fitting
+  const twins = bankReferenceOf(wire) && bankReferenceOf(found.wires[0]!) ? [] : await bookedTwins(draft, wire)
+  const isInDoubt = twins.length > all.filter(({ isUsed }) => isUsed).length
+  draft.add(
+    draft.store.putDetails(
+      key,
+      all.map(other => (other === found ? { ...other, isUsed: true } : other)),
+    ),
+  )
+  split(
+    draft,
+    isInDoubt ? { ...wire, doubt: 'maybe_repeat', rivals: `a part of ${twins.join(' or ')}` } : wire,
+    found.wires,
+  )
+  return true
+}
+
+/** Splits those of a statement's new wires whose details have come before it. Returns how many wires wait afterwards. */
+export async function splitWaiting(context: Context, wires: readonly StoredWire[]): Promise<number> {
+  const draft = new WireDraft(context)
+  const waiting = wires.filter(({ reason }) => reason)
+  const detailed = waiting.filter(wire => detailsFor(draft, wire))
+  if (detailed.length === 0) return waiting.length
+  await draft.loadPending()
+  for (const wire of detailed) await splitIfDetailed(draft, wire)
+  await draft.write()
+  const ids = waiting.flatMap(({ id }) =>
+    draft.wire(id)?.booking?.as === 'split' ? draft.wire(id)!.booking!.of! : [id],
+  )
+  return ids.filter(id => draft.store.wire(id)!.reason).length
+}
+
+function keep(draft: WireDraft, { wires, twins = 0 }: Details): void {
   const reference = bankReferenceOf(wires[0]!)
   if (wires.length === 1 && reference === '') return
   const key = keyOf(wires[0]!, sumOf(wires), wires.length > 1)
   const known = draft.store.details(key)
   const isCopy = ({ wires: other }: Details): boolean =>
-    identityOf(other) === identityOf(wires) &&
+    detailsContentOf(other) === detailsContentOf(wires) &&
     (reference === '' || [reference, ''].includes(bankReferenceOf(other[0]!)))
-  if (!known.some(isCopy)) draft.add(draft.store.putDetails(key, [...known, { wires }]))
+  if (known.filter(isCopy).length <= twins) draft.add(draft.store.putDetails(key, [...known, { wires }]))
 }
 
 /**
@@ -83,9 +121,10 @@ export async function addDetails(context: Context, entries: readonly Details[]):
   const draft = new WireDraft(context)
   await draft.loadPending()
   let count = 0
-  for (const { of, wires } of entries) {
+  for (const entry of entries) {
+    const { of, wires } = entry
     if (of === undefined) {
-      keep(draft, wires)
+      keep(draft, entry)
       continue
     }
     const wire = draft.store.wire(of)
@@ -96,7 +135,7 @@ export async function addDetails(context: Context, entries: readonly Details[]):
   }
   const amounts = new Set(entries.map(({ wires }) => String(sumOf(wires))))
   for await (const { id, amount } of draft.store.waitingAmounts())
-    if (amounts.has(amount) && splitIfDetailed(draft, draft.store.wire(id)!)) count += 1
+    if (amounts.has(amount) && (await splitIfDetailed(draft, draft.store.wire(id)!))) count += 1
   await draft.write()
   return count
 }

@@ -13,7 +13,6 @@ import {
   type Position,
   type StoredPayout,
   type StoredWire,
-  type WaitReason,
   type WireStore,
   waitsForAccount,
 } from './store.ts'
@@ -61,13 +60,9 @@ export class WireDraft {
     this.add(...this.store.putWire(wire))
   }
 
-  /** Returns whether a wire that this draft has stored waits. */
-  isWaiting(id: string): boolean {
-    return this.reasonOf(id) !== undefined
-  }
-
-  reasonOf(id: string): WaitReason | undefined {
-    return this.#wires.get(id)?.reason
+  /** Returns a wire that this draft has stored. */
+  wire(id: string): StoredWire | undefined {
+    return this.#wires.get(id)
   }
 
   /** The payouts that were pending at the last `loadPending`. Whoever books a debit calls that first. */

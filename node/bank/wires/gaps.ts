@@ -45,9 +45,15 @@ export function gapAcross({ position, store }: WireDraft, payouts: readonly Stor
   return payout && position.gaps?.find(({ batches }) => store.batch(payout.batch)!.number <= batches)
 }
 
-/** A restore may have booked a late statement before this decision, and so without its gap. Its credits have to wait. */
-export async function restoreGap(draft: WireDraft, { target }: Decision): Promise<void> {
+/** Returns whether a day lies within a gap that was accepted, so that its credits may have been deposited by hand. */
+export const wasMissed = ({ position }: WireDraft, day: string): boolean =>
+  position.missed?.some(({ from, to }) => from < day && day < to) === true
+
+/** Notes the days of an accepted gap. A restore may book their statements without the gap, before or after this decision. */
+export async function noteMissed(draft: WireDraft, { target }: Decision, isRestored: boolean): Promise<void> {
   const [from = '', to = ''] = target.split('/')
+  draft.update({ missed: [...(draft.position.missed ?? []), { from, to }] })
+  if (!isRestored) return
   for await (const wire of draft.store.wiresAround(from, to))
     if (wire.date > from && wire.date < to && wire.account && wire.decision === undefined && !wire.doubt)
       draft.putWire({ ...(await makeWait(draft, wire)), doubt: 'late', reason: 'late' })

@@ -3,9 +3,9 @@
 import { MupibError } from '../../../proto/errors.ts'
 import type { AccountId } from '../accounts/accounts.ts'
 import type { Context } from '../context.ts'
-import { splitIfDetailed } from './details.ts'
+import { splitWaiting } from './details.ts'
 import { collectArrears, WireDraft } from './draft.ts'
-import { fillGap } from './gaps.ts'
+import { fillGap, wasMissed } from './gaps.ts'
 import { bookWire, deliver, paymentReferenceOf } from './matching.ts'
 import type { Chain, Position } from './store.ts'
 import {
@@ -85,18 +85,18 @@ function continuation(
     })
   const day = head.closingDate
   const gap = { id: '', from: day, to: day, amount: String(BigInt(head.opening) - BigInt(balance)) }
-  return { version, start: head.opening, day, from: '', to: day, ...(last?.head.account !== head.account && { gap }) }
+  return { version, starts: [], day, from: '', to: day, ...(last?.head.account !== head.account && { gap }) }
 }
 
 function beginStatement(draft: WireDraft, name: string, part: StatementPart): void {
   const { context, store, position } = draft
   const { head } = part
-  const { version, start, from, to, day, gap } = part.placement ?? continuation(draft, part)
+  const { version, starts, from, to, day, gap } = part.placement ?? continuation(draft, part)
   if (version !== (position.version ?? 0))
     throw new MupibError('conflict', 'another import has come in between', { hint: 'repeat the command' })
   const { open, last, decisions, batches, gaps = [] } = position
   if (open) draft.add(store.putStatement(open.name, { ...store.statement(open.name)!, isAbandoned: true }))
-  draft.add(store.putStatement(name, { ...head, version, decisions, start, from, to }))
+  draft.add(store.putStatement(name, { ...head, version, decisions, starts, from, to }))
   draft.update({ open: { name, booked: 0, before: chainOf(position) } })
   if (day !== undefined) draft.update({ last: { head, booked: head.wires }, day })
   if (!gap) return
@@ -123,11 +123,11 @@ function bookWires(draft: WireDraft, name: string, { head, wires, marks }: State
     if (draft.store.wire(id)) throw new MupibError('bad_input', `statement ${head.id} has entry ${wire.position} twice`)
     if (gap) fillGap(draft, gap, BigInt(wire.amount))
     else balance += BigInt(wire.amount)
+    if (wasMissed(draft, wire.date)) doubts.doubt ??= 'late'
     bookWire(draft, { ...wire, id, number: ++number, paymentReference: paymentReferenceOf(wire), ...doubts })
     ids.push(id)
   }
   draft.update({ balance: String(balance), wires: number })
-  for (const id of ids) if (draft.isWaiting(id)) splitIfDetailed(draft, draft.store.wire(id)!)
   return ids
 }
 
@@ -165,12 +165,15 @@ export async function importPart(context: Context, part: StatementPart): Promise
   draft.update({ version: version + 1, open: isDone ? undefined : { name, booked: upTo, before } })
   if (isDone) draft.update({ gaps: (draft.position.gaps ?? []).filter(({ amount, paid }) => amount !== '0' || paid) })
   // A debit is no payout after all if the wires that follow it have paid them.
-  const unsure = ids.filter(id => draft.reasonOf(id) === 'maybe_payout')
+  const unsure = ids.filter(id => draft.wire(id)!.reason === 'maybe_payout')
   if (unsure.length > 0) await draft.loadPending()
   for (const id of unsure) bookWire(draft, draft.store.wire(id)!)
   await draft.write()
+  const waiting = await splitWaiting(
+    context,
+    ids.map(id => draft.wire(id)!),
+  )
   if (isDone) await collectArrears(context)
-  const waiting = ids.filter(id => draft.isWaiting(id)).length
   return { upTo, booked: ids.length, waiting, isRepeat: false, version: version + 1 }
 }
 

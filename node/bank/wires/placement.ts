@@ -69,13 +69,15 @@ export function daysOf(pages: readonly Page[]): { from: string; to: string } {
 
 function bookedLinesOf({ statements }: History): BookedLine[] {
   const lines = statements.flatMap(({ head, wires }, at) => {
-    let after = BigInt(head.start ?? head.opening)
+    let after = BigInt(head.opening)
+    const starts = new Map(head.starts?.map(({ day, balance }) => [day, BigInt(balance)]))
     const own = wires.filter(({ isDetail }) => !isDetail).sort((a, b) => a.number - b.number)
     return linesOf(own, head, at)
       .sort(byDay)
       .map(line => {
-        const before = after
-        after += BigInt(line.wire.amount)
+        const before = starts.get(line.day) ?? after
+        starts.delete(line.day)
+        after = before + BigInt(line.wire.amount)
         return { ...line, before, after }
       })
   })
@@ -127,11 +129,11 @@ class Placer {
       return this.#placed(isInDoubt ? { ...plain, rivals: rivalsOf(reading) } : reading)
     }
     if (continues) return this.#placed(starts.length > 0 ? { ...plain, rivals: this.#lookalikes(pool) } : plain)
-    const pairing = pair(this.#lines, starts.length > 0 ? pool.slice(starts[0]) : this.#between(pool))
-    const reading = this.#read(pairing)
-    if (reading && (starts.length > 0 || this.#isConfirmed(reading, pool))) return this.#placed(reading)
-    // No balance says where it begins, so what looks booked on its first day may be a second payment of the same kind.
-    const doubted = starts.length > 0 ? pairing : doubting(pairing, from)
+    const pairings = [pair(this.#lines, this.#between(pool)), pair(this.#lines, pool)]
+    const confirmed = pairings.map(pairing => this.#read(pairing)).find(of => of && this.#isConfirmed(of, pool))
+    if (confirmed) return this.#placed(confirmed)
+    // Unless a balance says where it begins, what looks booked on its first day may be a second payment of the same kind.
+    const doubted = starts[0] === 0 ? pairings[1]! : doubting(pairings[0]!, from)
     const second = this.#read(doubted)
     return second ? this.#placed(second) : this.#forced(doubted, this.#closingDate < day ? 'older' : 'gap')
   }
@@ -198,7 +200,7 @@ class Placer {
     const late = reason ? fresh.filter(line => line.day < day && this.#gapOf(line)) : []
     const amount = String(this.#closing - totalOf(fresh) + totalOf(late) - BigInt(balance))
     const id = `gap-${hashOf(this.#pages[0]!.head.account, day, balance, amount).slice(0, 12)}`
-    const [from, to] = [day, this.#days.from].sort() as [string, string]
+    const [from, to] = [reason === 'older' ? this.#days.from : day, this.#days.from].sort() as [string, string]
     const gap = { id, from, to, amount }
     const recent = this.#booked.filter(line => line.day >= from)
     const rivals = new Map([...this.#lookalikes(reason ? recent : [], pairing.repeats), ...pairing.rivals])
@@ -208,6 +210,17 @@ class Placer {
       ...this.#placed({ ...pairing, rivals, late, isNewest: true }, gap),
       ...(reason && { misfit: { reason, gap } }),
     }
+  }
+
+  /** Returns for each day the balance after its repeated lines. A statement may list its days in any order. */
+  #balancesBeforeNew(repeats: Pairing['repeats']): Map<string, bigint> {
+    const balances = new Map<string, bigint>()
+    let balance = this.#opening
+    for (const [day, lines] of [...groupsOf(this.#lines, line => line.day)].sort(([a], [b]) => a.localeCompare(b))) {
+      balances.set(day, balance + totalOf(lines.filter(line => repeats.has(line))))
+      balance += totalOf(lines)
+    }
+    return balances
   }
 
   #placed({ repeats, rivals, details, late, isNewest }: Reading, gap?: Gap): Placed {
@@ -223,22 +236,27 @@ class Placer {
     }
     const isPlain = repeats.size + rivals.size + late.length === 0
     // An export may name a closing day that has not come yet, so the day of its last wire counts.
-    const newest = [this.#days.to, this.#closingDate].sort()[0]!
-    const day = gap || (this.#lines.length > 0 && newest > this.#history.day) ? newest : this.#history.day
-    let waitingRepeats = [...repeats.keys()]
-    let start = this.#opening
+    const newest =
+      this.#lines.length > 0 ? [this.#days.to, this.#closingDate].sort()[0]! : this.#pages[0]!.head.openingDate
+    const day = gap || newest > this.#history.day ? newest : this.#history.day
+    const balances = this.#balancesBeforeNew(repeats)
     const pages = this.#linesByPage.map((lines, at) => {
-      const fresh = isPlain ? lines : lines.filter(line => !repeats.has(line)).sort(byDay)
-      const firstDay = fresh[0]?.day ?? ''
-      start += totalOf(waitingRepeats.filter(line => line.day <= firstDay))
-      waitingRepeats = waitingRepeats.filter(line => line.day > firstDay)
+      const starts = [
+        ...groupsOf(
+          lines.filter(line => !repeats.has(line)),
+          line => line.day,
+        ),
+      ].map(([day, fresh]) => {
+        const balance = balances.get(day)!
+        balances.set(day, balance + totalOf(fresh))
+        return { day, balance: String(balance) }
+      })
       const placement = {
-        start: String(start),
+        starts,
         ...daysOf([this.#pages[at]!]),
         ...(isNewest && { day, closes: at === this.#pages.length - 1 }),
         ...(gap && at === 0 && { gap }),
       }
-      start += totalOf(fresh)
       return { placement, ...(!isPlain && { marks: lines.map(markOf) }) }
     })
     return { pages, details, isPlain }

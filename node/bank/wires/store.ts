@@ -13,6 +13,7 @@ import {
   hashOf,
   type Mark,
   type PayoutOrder,
+  type Placement,
   type StatementHead,
   statementName,
   type Wire,
@@ -78,7 +79,7 @@ export interface StoredStatement extends StatementHead {
   readonly version?: number
   readonly decisions?: number
   /** As in its `Placement`. */
-  readonly start?: string
+  readonly starts?: Placement['starts']
   readonly from?: string
   readonly to?: string
   /** Its import was interrupted, and another statement has followed. */
@@ -162,6 +163,8 @@ export interface Position {
   readonly version?: number
   readonly day?: string
   readonly gaps?: readonly StoredGap[]
+  /** The bounds of every gap that the operator has accepted, also once it is filled. */
+  readonly missed?: readonly Pick<Gap, 'from' | 'to'>[]
   /** The real account's balance after the last booked wire. */
   readonly balance: string
   /** The sum of the wires that are the operator's own, such as fees. */

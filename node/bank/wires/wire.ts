@@ -61,6 +61,8 @@ export interface Details {
   readonly wires: readonly Wire[]
   /** The booked wire that they describe. A notification names it only by its day, amount and `bankReference`. */
   readonly of?: string
+  /** How many entries before it in its notification have the same details. */
+  readonly twins?: number
 }
 
 /** A statement of the real account, without its wires. */
@@ -109,8 +111,8 @@ export interface Gap {
 export interface Placement {
   /** `Position.version` of the store for which this holds. */
   readonly version: number
-  /** The balance before its first new wire. */
-  readonly start: string
+  /** For each day, the balance before its first new wire. */
+  readonly starts: readonly { readonly day: string; readonly balance: string }[]
   /** Set if it leads to the newest balance. Wires before this day are then late. */
   readonly day?: string
   /** Set if the balance must be its closing balance afterwards. */
@@ -221,6 +223,12 @@ export const contentOf = ({ iban, reference, text, endToEndId }: Wire): string =
     .join('|')
     .replace(/[^\w|]/g, '')
     .toUpperCase()
+
+export const detailsContentOf = (wires: readonly Wire[]): string =>
+  wires
+    .map(wire => `${wire.date} ${wire.amount} ${contentOf(wire)}`)
+    .sort()
+    .join()
 
 /** Finds a wire again after a restore, also if another file has brought it. */
 export const fingerprintOf = (wire: Wire): string =>

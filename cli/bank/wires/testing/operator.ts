@@ -51,14 +51,17 @@ export class Operator {
 
   async import(texts: readonly string[], isZipped = false): Promise<void> {
     if (texts.length === 0) return
-    const files = isZipped ? [this.#keep(zipOf(Object.fromEntries(texts.map((text, at) => [`${at}.xml`, text]))))] : texts.map(text => this.#keep(text))
+    const files = isZipped
+      ? [this.#keep(zipOf(Object.fromEntries(texts.map((text, at) => [`${at}.xml`, text]))))]
+      : texts.map(text => this.#keep(text))
     const { error } = await this.#run('import', ...files)
     if (!error) return
     if (error.reason === 'gap_in_numbers') await this.#must('import', ...files, '--ignore-numbers')
     else {
       expect(error).toMatchObject({ reason: 'gap' })
       const [, from, to] = /fetch the whole days from (\S+) to (\S+),/.exec(error.hint)!
-      if ([...this.lostDays].some(day => day >= from && day <= to)) await this.#must('import', ...files, '--accept-gap', ...this.#decisions)
+      if ([...this.lostDays].some(day => day >= from && day <= to))
+        await this.#must('import', ...files, '--accept-gap', ...this.#decisions)
       else await this.#must('import', ...files, ...this.#bank.export(from, to).map(text => this.#keep(text)))
     }
   }
@@ -71,14 +74,17 @@ export class Operator {
 
   /** After a restore. */
   async repeatDeposits(): Promise<void> {
-    for (const [{ owner, amount }, reference] of this.#deposited) await this.#must('deposit', owner!, String(amount), '--reference', reference)
+    for (const [{ owner, amount }, reference] of this.#deposited)
+      await this.#must('deposit', owner!, String(amount), '--reference', reference)
   }
 
   /** Decides about all that waits, and cancels what the real bank has rejected. */
   async tidyUp(): Promise<void> {
     const passed = new Set<string>()
     for (;;) {
-      const waiting = (await this.#must('unmatched')).filter(row => !row.advice.startsWith('nothing') && !passed.has(row.id))
+      const waiting = (await this.#must('unmatched')).filter(
+        row => !row.advice.startsWith('nothing') && !passed.has(row.id),
+      )
       // Wires with a text can be told apart, so they come first.
       const row = waiting.find(({ text }) => text) ?? waiting[0]
       if (!row) break
@@ -104,7 +110,9 @@ export class Operator {
   #ask(row, all): readonly Movement[] | undefined {
     const answers = this.#bank.ask(row.date, Number(row.amount))
     const others = all.filter(other => other.id !== row.id && other.date === row.date && other.amount === row.amount)
-    for (const { bookedAs, to, reason, why } of others) {
+    for (const other of others) {
+      const { bookedAs, to, reason, why } = other
+      const ranked = this.#ranked(other, answers)
       const isIt = ({ movements: [{ kind, owner, payouts, undoes }], movements }): boolean =>
         ({
           credited: owner === to[0] && movements.length === 1,
@@ -112,17 +120,24 @@ export class Operator {
           paid: kind === 'payouts' && to.includes(payouts[0].id),
           own: kind === 'fee' || (why.startsWith('decision') && this.#settled.has(movements[0])),
           reversal: undoes !== undefined,
-          reversed: this.#bank.movements.some(other => other.undoes === movements[0]),
+          reversed: this.#bank.movements.some(of => of.undoes?.owner === owner && of.amount === -movements[0].amount),
           split: movements.length > 1,
           sent_back: owner === 'stranger',
-          waiting: owner === 'stranger' && ['sending_back', 'returned'].includes(reason),
+          waiting: owner === 'stranger' && other.text === 'rent' && ['sending_back', 'returned'].includes(reason),
         })[bookedAs]
-      const at = answers.findIndex(isIt)
+      const at = answers.indexOf(ranked.find(isIt))
       if (at >= 0) answers.splice(at, 1)
     }
-    const fitting = answers.filter(({ movements: [{ detail }] }) => (!row.text || detail.text === row.text) && (!row.iban || !detail.iban || detail.iban === row.iban))
-    const isNamed = ({ bankReference }) => bankReference === row.bankReference
-    return (fitting.find(isNamed) ?? fitting[0] ?? answers.find(isNamed) ?? answers[0])?.movements
+    return this.#ranked(row, answers)[0]?.movements
+  }
+
+  /** Sorts the real bank's answers by how well they fit what a wire shows. */
+  #ranked(row, answers) {
+    const fit = ({ bankReference, movements: [{ detail }] }): number =>
+      4 * Number(bankReference === row.bankReference) +
+      2 * Number((detail.text ?? '') === row.text) +
+      Number(detail.iban === row.iban)
+    return answers.toSorted((a, b) => fit(b) - fit(a))
   }
 
   /** Returns false if the wire has to wait for another statement. */
@@ -144,10 +159,18 @@ export class Operator {
     } else if (kind === 'payouts') {
       const paid = movements.flatMap(({ payouts }) => payouts!)
       const { batch } = paid[0]
-      const others = (await this.#must('payouts', batch)).filter(({ id, state }) => state !== 'paid' && !paid.some(of => of.id === id))
-      await assign('--against', ...(paid.length === 1 ? [paid[0].id] : [batch, ...others.flatMap(({ id }) => ['--except', id])]))
+      const others = (await this.#must('payouts', batch)).filter(
+        ({ id, state }) => state !== 'paid' && !paid.some(of => of.id === id),
+      )
+      await assign(
+        '--against',
+        ...(paid.length === 1 ? [paid[0].id] : [batch, ...others.flatMap(({ id }) => ['--except', id])]),
+      )
     } else if (undoes) {
-      const credit = all.find(({ date, amount, bookedAs, to }) => date === undoes.day && Number(amount) === undoes.amount && bookedAs === 'credited' && to[0] === undoes.owner)
+      const credit = all.find(
+        ({ amount, bookedAs, to }) =>
+          Number(amount) === undoes.amount && bookedAs === 'credited' && to[0] === undoes.owner,
+      )
       if (!credit) return false
       await assign('--against', credit.id)
     } else if (owner !== 'stranger') await assign(owner!)

@@ -19,7 +19,14 @@ export const habitsOf = ({ chance, pick }: Dice) => ({
   numbers: pick(['none', 'from 1 each year', 'after the year'] as const),
   isNewestFirst: chance(0.4),
   /** What an export during the day is. */
-  noon: pick(['none', 'statement', 'same statement', 'report', 'report without texts', 'report of what is new'] as const),
+  noon: pick([
+    'none',
+    'statement',
+    'same statement',
+    'report',
+    'report without texts',
+    'report of what is new',
+  ] as const),
   reportsBesideStatements: chance(0.4),
   collectsCredits: chance(0.3),
 })
@@ -99,25 +106,38 @@ export class RealBank {
 
   receive(transfers: readonly { owner: string; amount: number; text: string; iban: string }[]): void {
     for (const { owner, iban } of transfers) this.#owners.set(iban, owner)
-    const movements = transfers.map(({ owner, amount, text, iban }) => ({ kind: 'credit' as const, owner, amount, detail: { text, iban, name: owner } }))
-    if (this.habits.collectsCredits && movements.length > 1) this.#book(movements, { details: [], batch: { id: 'credits', count: movements.length } })
+    const movements = transfers.map(({ owner, amount, text, iban }) => ({
+      kind: 'credit' as const,
+      owner,
+      amount,
+      detail: { text, iban, name: owner },
+    }))
+    if (this.habits.collectsCredits && movements.length > 1)
+      this.#book(movements, { details: [], batch: { id: 'credits', count: movements.length } })
     else for (const movement of movements) this.#book([movement])
   }
 
   reverse(credit: Movement): void {
-    this.#book([{ kind: 'reversal', amount: -credit.amount, undoes: credit, detail: credit.detail }], { ...credit.detail, isReversal: true })
+    this.#book([{ kind: 'reversal', amount: -credit.amount, undoes: credit, detail: credit.detail }], {
+      ...credit.detail,
+      isReversal: true,
+    })
   }
 
   upload(file: string): void {
-    const field = (text: string, name: string): string => new RegExp(`<${name}[^>]*>\\s*(?:<Dt>)?([^<]+)`).exec(text)![1]!
+    const field = (text: string, name: string): string =>
+      new RegExp(`<${name}[^>]*>\\s*(?:<Dt>)?([^<]+)`).exec(text)![1]!
     const date = field(file, 'ReqdExctnDt')
     if (date < this.today) throw new Error(`the real bank refuses a file for ${date}`)
-    const payouts = file.split('<CdtTrfTxInf>').slice(1).map(text => ({
-      id: field(text, 'EndToEndId'),
-      batch: field(file, 'MsgId'),
-      amount: Math.round(100 * Number(field(text, 'InstdAmt'))),
-      iban: field(text, 'IBAN'),
-    }))
+    const payouts = file
+      .split('<CdtTrfTxInf>')
+      .slice(1)
+      .map(text => ({
+        id: field(text, 'EndToEndId'),
+        batch: field(file, 'MsgId'),
+        amount: Math.round(100 * Number(field(text, 'InstdAmt'))),
+        iban: field(text, 'IBAN'),
+      }))
     this.#uploads.push({ date, payouts })
   }
 
@@ -125,13 +145,18 @@ export class RealBank {
   pay(isCalm: boolean): void {
     for (const payout of this.#returns.splice(0)) {
       const detail = { ...this.#idsOf(payout), iban: payout.iban, isReturn: true }
-      this.#book([{ kind: 'return', amount: payout.amount, owner: this.#owners.get(payout.iban), payouts: [payout], detail }])
+      this.#book([
+        { kind: 'return', amount: payout.amount, owner: this.#owners.get(payout.iban), payouts: [payout], detail },
+      ])
     }
     while (this.#uploads[0] && this.#uploads[0].date <= this.today) {
       const debited = this.#uploads.shift()!.payouts.filter(payout => {
         const fails = !isCalm && this.#dice.chance(0.25)
         // A stranger's account is open, so what goes back to it arrives.
-        const comesBack = fails && this.#owners.get(payout.iban) !== 'stranger' && (this.habits.debitsRejected || this.#dice.chance(0.3))
+        const comesBack =
+          fails &&
+          this.#owners.get(payout.iban) !== 'stranger' &&
+          (this.habits.debitsRejected || this.#dice.chance(0.3))
         if (comesBack) this.#returns.push(payout)
         else if (fails) this.rejected.push(payout)
         else this.received.set(payout.iban, (this.received.get(payout.iban) ?? 0) + payout.amount)
@@ -157,16 +182,35 @@ export class RealBank {
     const added = fees === 'added to the debit' ? fee : 0
     const { batch: id } = payouts[0]!
     const batch = { id: ids === 'in fields' ? `${id}-1` : 'order', count: payouts.length }
-    if (booking === 'single') for (const [at, of] of payouts.map(single).entries()) this.#book([{ ...of, amount: of.amount - (at === 0 ? added : 0) }])
+    if (booking === 'single')
+      for (const [at, of] of payouts.map(single).entries())
+        this.#book([{ ...of, amount: of.amount - (at === 0 ? added : 0) }])
     else if (booking === 'batch' || added > 0) {
-      const shown = { batch, details: [], note: ids === 'in the text' ? `Collective order ${id}-1` : 'Collective order' }
+      const shown = {
+        batch,
+        details: [],
+        note: ids === 'in the text' ? `Collective order ${id}-1` : 'Collective order',
+      }
       this.#book([{ kind: 'payouts', amount: -total(payouts) - added, payouts, detail: {} }], shown)
-    } else this.#book(payouts.map(single), { batch, details: payouts.map(single).map(({ amount, detail }) => ({ ...detail, amount })) })
-    if (fee > added) this.#book([{ kind: 'fee', amount: -fee, detail: { text: 'Charges' } }], { text: 'Charges', ...(fees === 'coded' && { code: 'CHRG' }) })
+    } else
+      this.#book(payouts.map(single), {
+        batch,
+        details: payouts.map(single).map(({ amount, detail }) => ({ ...detail, amount })),
+      })
+    if (fee > added)
+      this.#book([{ kind: 'fee', amount: -fee, detail: { text: 'Charges' } }], {
+        text: 'Charges',
+        ...(fees === 'coded' && { code: 'CHRG' }),
+      })
     this.fees += fee
   }
 
-  #file(entries: readonly Entry[], head: { id: string; from: string; date: string; sequence?: number }, opening: number, isBare = false): string[] {
+  #file(
+    entries: readonly Entry[],
+    head: { id: string; from: string; date: string; sequence?: number },
+    opening: number,
+    isBare = false,
+  ): string[] {
     const { isNewestFirst, pageEntries } = this.habits
     const shown = entries.map(({ shown: entry }) => (isBare ? { ...entry, details: [], note: 'Booking' } : entry))
     if (isNewestFirst) shown.reverse()
@@ -174,20 +218,31 @@ export class RealBank {
     return Array.from({ length: count }, (_, at) => {
       const page = count > 1 ? { page: { number: at + 1, isLast: at === count - 1 } } : {}
       const before = total(shown.slice(0, at * pageEntries))
-      return camtOf([{ ...head, ...page, opening: opening + before, entries: shown.slice(at * pageEntries, (at + 1) * pageEntries) }])
+      return camtOf([
+        { ...head, ...page, opening: opening + before, entries: shown.slice(at * pageEntries, (at + 1) * pageEntries) },
+      ])
     })
   }
 
   #period(from: string, to: string, head: { id: string; sequence?: number }, isBare = false): string[] {
     const opening = this.opening + total(this.movements.filter(({ day }) => day < from))
-    return this.#file(this.#entries.filter(({ day }) => day >= from && day <= to), { ...head, from, date: to }, opening, isBare)
+    return this.#file(
+      this.#entries.filter(({ day }) => day >= from && day <= to),
+      { ...head, from, date: to },
+      opening,
+      isBare,
+    )
   }
 
   /** Returns the pages of a day's statement. */
   statement(day: string): string[] {
     const year = day.slice(0, 4)
-    const number = this.#days.filter(other => other.startsWith(year) && other <= day).length + (this.#days[0]!.startsWith(year) ? 240 : 0)
-    const sequence = { none: undefined, 'from 1 each year': number, 'after the year': Number(year) * 1_000 + number }[this.habits.numbers]
+    const number =
+      this.#days.filter(other => other.startsWith(year) && other <= day).length +
+      (this.#days[0]!.startsWith(year) ? 240 : 0)
+    const sequence = { none: undefined, 'from 1 each year': number, 'after the year': Number(year) * 1_000 + number }[
+      this.habits.numbers
+    ]
     return this.#period(day, day, { id: `S-${number}`, sequence })
   }
 
@@ -197,7 +252,9 @@ export class RealBank {
   }
 
   report(day: string): string[] {
-    return this.#period(day, day, { id: `REPORT-${++this.#exports}` }, this.habits.noon === 'report without texts').map(asReport)
+    return this.#period(day, day, { id: `REPORT-${++this.#exports}` }, this.habits.noon === 'report without texts').map(
+      asReport,
+    )
   }
 
   /** Returns what the operator gets who exports today before it has ended. */
@@ -217,15 +274,24 @@ export class RealBank {
   notification(day: string): string[] {
     const entries = this.#entries
       .filter(entry => entry.day === day && entry.shown.batch?.id === 'credits')
-      .map(({ shown, movements }) => ({ ...shown, details: movements.map(({ amount, detail }) => ({ ...detail, amount })) }))
-    return entries.length > 0 ? [asNotification(camtOf([{ id: `N-${++this.#exports}`, date: day, opening: 0, entries }]))] : []
+      .map(({ shown, movements }) => ({
+        ...shown,
+        details: movements.map(({ amount, detail }) => ({ ...detail, amount })),
+      }))
+    return entries.length > 0
+      ? [asNotification(camtOf([{ id: `N-${++this.#exports}`, date: day, opening: 0, entries }]))]
+      : []
   }
 
   /** Answers the operator who asks about the entries of a day with an amount. */
   ask(day: string, amount: number): { movements: readonly Movement[]; bankReference?: string }[] {
-    return this.#entries.filter(entry => entry.day === day).flatMap(({ movements, shown: { bankReference } }) => [
-      ...(total(movements) === amount ? [{ movements, bankReference }] : []),
-      ...movements.filter(of => movements.length > 1 && of.amount === amount).map(of => ({ movements: [of], bankReference })),
-    ])
+    return this.#entries
+      .filter(entry => entry.day === day)
+      .flatMap(({ movements, shown: { bankReference } }) => [
+        ...(total(movements) === amount ? [{ movements, bankReference }] : []),
+        ...movements
+          .filter(of => movements.length > 1 && of.amount === amount)
+          .map(of => ({ movements: [of], bankReference })),
+      ])
   }
 }

@@ -134,11 +134,18 @@ export function camtOf(statements: readonly TestStatement[], version: Version = 
 
 /** Turns a file of `camtOf` into camt.052. */
 export const asReport = (text: string): string =>
-  text.replace('camt.053', 'camt.052').replaceAll('BkToCstmrStmt', 'BkToCstmrAcctRpt').replace(/(<\/?)Stmt(?=>|Pgntn)/g, '$1Rpt')
+  text
+    .replace('camt.053', 'camt.052')
+    .replaceAll('BkToCstmrStmt', 'BkToCstmrAcctRpt')
+    .replace(/(<\/?)Stmt(?=>|Pgntn)/g, '$1Rpt')
 
 /** Turns it into camt.054, which has no balances. */
 export const asNotification = (text: string): string =>
-  text.replace('camt.053', 'camt.054').replaceAll('BkToCstmrStmt', 'BkToCstmrDbtCdtNtfctn').replace(/(<\/?)Stmt>/g, '$1Ntfctn>').replace(/<Bal>.*<\/Bal>/g, '')
+  text
+    .replace('camt.053', 'camt.054')
+    .replaceAll('BkToCstmrStmt', 'BkToCstmrDbtCdtNtfctn')
+    .replace(/(<\/?)Stmt>/g, '$1Ntfctn>')
+    .replace(/<Bal>.*<\/Bal>/g, '')
 
 /** Returns a ZIP archive. With `size`, it declares that for each file. */
 export function zipOf(files: Record<string, string>, size?: number): Buffer {
@@ -146,11 +153,19 @@ export function zipOf(files: Record<string, string>, size?: number): Buffer {
   const [bodies, directory]: Buffer[][] = [[], []]
   for (const [name, text] of Object.entries(files)) {
     const [plain, packed] = [Buffer.from(text), deflateRawSync(text)]
-    const shared = Buffer.concat([Buffer.of(20, 0, 0, 0, 8, 0), words(0, crc32(plain), packed.length, size ?? plain.length, name.length)])
+    const shared = Buffer.concat([
+      Buffer.of(20, 0, 0, 0, 8, 0),
+      words(0, crc32(plain), packed.length, size ?? plain.length, name.length),
+    ])
     const offset = Buffer.concat(bodies).length
     directory.push(words(0x02014b50), Buffer.of(20, 0), shared, Buffer.alloc(10), words(offset), Buffer.from(name))
     bodies.push(words(0x04034b50), shared, Buffer.from(name), packed)
   }
   const [body, listing] = [bodies, directory].map(parts => Buffer.concat(parts))
-  return Buffer.concat([body, listing, words(0x06054b50, 0, Object.keys(files).length * 0x10001, listing.length, body.length), Buffer.alloc(2)])
+  return Buffer.concat([
+    body,
+    listing,
+    words(0x06054b50, 0, Object.keys(files).length * 0x10001, listing.length, body.length),
+    Buffer.alloc(2),
+  ])
 }

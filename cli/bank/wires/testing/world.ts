@@ -7,6 +7,7 @@ import { openAccount } from '../../../../node/bank/accounts/opening.ts'
 import type { Context } from '../../../../node/bank/context.ts'
 import { openBankHome } from '../../../../node/bank/home.ts'
 import { currencyIn } from '../../../../node/common/party/currency-note.ts'
+import { partyConfigFile } from '../../../../node/common/party/party-home.ts'
 import { admit, identify } from '../../../../node/testing/parties/bank.ts'
 import { foundBank } from '../../../../node/testing/parties/bank-world.ts'
 import { userKey } from '../../../../node/testing/parties/homes.ts'
@@ -80,6 +81,11 @@ export async function bankWithRealAccount(decimals = 2) {
     async balances(): Promise<Record<string, number>> {
       const accounts: { name: string; balance: string }[] = await cli('accounts')
       return Object.fromEntries(accounts.map(({ name, balance }) => [name, Number(balance)]).filter(([, sum]) => sum))
+    },
+    /** Changes settings in the bank's config.json. */
+    configure(changes: object): void {
+      const config = partyConfigFile(net.dir, 'bank')
+      fs.writeFileSync(config, JSON.stringify({ ...JSON.parse(fs.readFileSync(config, 'utf8')), ...changes }))
     },
     /** Makes the next batch. */
     async payOut(name: string) {

@@ -1,0 +1,228 @@
+import * as fs from 'node:fs'
+import { expect, it, onTestFinished, vi } from 'vitest'
+import { userKey } from '../../../node/testing/parties/homes.ts'
+import { toHex } from '../../../proto/bytes.ts'
+import { bankWithRealAccount, payeeIban } from './testing/world.ts'
+
+/** The batch a pays 500 to kiosk and 300 to shop. It is made on the day of the first statement. */
+async function withBatch() {
+  const world = await bankWithRealAccount()
+  const { cli, book, reference, file, balances, books } = world
+  const putBack = world.backUp()
+  await book({ amount: 500, text: reference('kiosk') }, { amount: 300, text: reference('shop') })
+  for (const name of ['kiosk', 'shop']) await cli('iban', name, payeeIban, '--holder', name)
+  vi.useFakeTimers({
+    toFake: ['Date'],
+    now: new Date('2027-01-11T20:00Z'),
+    shouldAdvanceTime: true,
+    advanceTimeDelta: 1,
+  })
+  onTestFinished(() => void vi.useRealTimers())
+  const {
+    id: batch,
+    payouts: [kiosk, shop],
+  } = await world.payOut('a')
+  const states = async () => (await cli('payouts', 'a')).map(({ state }) => state)
+  const state = async () => [
+    await balances(),
+    await states(),
+    await cli('unmatched', '--all'),
+    (await books()).realAccount,
+  ]
+  return {
+    ...world,
+    batch,
+    kiosk,
+    shop,
+    states,
+    refused: (...args: string[]) => world.refusal(...args, '--decisions', file('decisions.json')),
+    last: async () => (await cli('unmatched', '--all')).at(-1),
+    async expectSameAfterRestore() {
+      const before = await state()
+      putBack()
+      await cli(
+        'import',
+        ...fs
+          .readdirSync(world.net.dir)
+          .filter(name => /\.xml$|^decisions/.test(name))
+          .map(file),
+      )
+      expect(await state()).toEqual(before)
+    },
+  }
+}
+
+const sumOf = (amount: number, id = 'order') => ({ amount, batch: { id, count: 2 }, details: [] })
+
+it('BW16: a debit without ids that may be a batch waits, and the batch cannot be cancelled meanwhile', async () => {
+  const { cli, book, decide, refused, states, batch, books, expectSameAfterRestore } = await withBatch()
+  await book(sumOf(-800), { amount: -299 }, { amount: -900, code: 'CHRG' }, { amount: -500, iban: 'BE68539007547034' })
+  const [debit, ...others] = await cli('unmatched')
+  expect([debit, others]).toMatchObject([{ reason: 'maybe_payout', candidates: [batch] }, []])
+  expect(await refused('cancel-payout', 'a', '--yes')).toMatchObject({ reason: 'maybe_paid', debit: debit.id })
+  await expectSameAfterRestore()
+  await decide('assign', debit.id, '--against', 'a')
+  expect(await states()).toEqual(['paid', 'paid'])
+  expect((await books()).realAccount.steps).toMatchObject({ pendingPayouts: '0', ownEntries: '-1699' })
+  await expectSameAfterRestore()
+})
+
+it("BW2, BW5: a batch's id counts in the text too, and a debit that cannot be a payout any more is the operator's own", async () => {
+  const { cli, book, batch, states } = await withBatch()
+  await book({ amount: -400 }, { amount: -800, text: `Collective order ${batch}-1` })
+  expect([await states(), await cli('unmatched')]).toEqual([['paid', 'paid'], []])
+})
+
+it('BW16: a debit below the pending sum names the difference, and the operator leaves the rejected payout out', async () => {
+  const { book, decide, refused, states, batch, kiosk, last, balances, books, expectSameAfterRestore } =
+    await withBatch()
+  await book(sumOf(-300, `${batch}-1`))
+  const { id } = await last()
+  expect((await refused('assign', id, '--against', 'a')).message).toContain(
+    `by 5.00 EUR, which is the amount of ${kiosk.id}`,
+  )
+  expect((await refused('assign', id, '--against', 'a', '--except', batch)).message).toContain('is no payout of')
+  await decide('assign', id, '--against', 'a', '--except', kiosk.id)
+  expect(await states()).toEqual(['pending', 'paid'])
+  await decide('cancel-payout', 'a')
+  expect([await balances(), (await books()).realAccount.surplus]).toEqual([{ kiosk: 500 }, '0'])
+  await expectSameAfterRestore()
+})
+
+it('BW14: a credit moves to another account only with --correct, and what is spent becomes arrears', async () => {
+  const { cli, book, decide, refused, reference, last, balances, books, attempt, expectSameAfterRestore } =
+    await withBatch()
+  await book({ amount: 70, text: reference('alice') })
+  const credit = await last()
+  expect(credit).toMatchObject({ bookedAs: 'credited', to: ['alice'], why: 'has its payment reference' })
+  expect((await refused('assign', credit.id, 'kiosk')).hint).toContain('--correct')
+  for (const [how, expected] of [
+    ['kiosk', { kiosk: 70 }],
+    ['--own', {}],
+    ['alice', { alice: 70 }],
+    ['kiosk', { kiosk: 70 }],
+  ]) {
+    for (const repeated of [false, true])
+      expect(await decide('assign', credit.id, how, '--correct')).toMatchObject({ repeated })
+    expect(await balances()).toEqual(expected)
+  }
+  expect(await last()).toMatchObject({ to: ['kiosk'], why: 'decision 4' })
+  expect((await attempt('books', '--no-json')).output).toContain(`decision 2 has corrected ${credit.id}: own`)
+  await expectSameAfterRestore()
+  await cli('debit', 'kiosk', '50')
+  await decide('assign', credit.id, 'alice', '--correct')
+  expect([await balances(), (await books()).realAccount.arrears]).toEqual([
+    { alice: 70 },
+    [{ name: 'kiosk', amount: '50' }],
+  ])
+})
+
+it('BW14: a correction never undoes a transfer', async () => {
+  const { book, decide, refused, last, payOut } = await withBatch()
+  await book({ amount: 9 })
+  const { id } = await last()
+  await decide('send-back', id)
+  await payOut('b')
+  expect(await refused('assign', id, 'alice', '--correct')).toMatchObject({
+    code: 'conflict',
+    hint: expect.stringContaining('cancel it'),
+  })
+})
+
+it('BW14: a fee that has passed for a payout is corrected, also once the true debit has charged the payee', async () => {
+  const { book, decide, kiosk, shop, last, states, books, balances, expectSameAfterRestore } = await withBatch()
+  const fees = []
+  for (const { id, amount } of [kiosk, shop]) {
+    await book({ amount: -amount, endToEndId: id })
+    fees.push(await last())
+  }
+  expect(fees[0]).toMatchObject({ bookedAs: 'paid', to: [kiosk.id] })
+  await book({ amount: -500, endToEndId: kiosk.id, iban: payeeIban })
+  for (const { id } of fees) await decide('assign', id, '--own', '--correct')
+  expect([await states(), await balances()]).toEqual([['paid', 'pending'], {}])
+  expect((await books()).realAccount).toMatchObject({ arrears: [], steps: { ownEntries: '-800' } })
+  await expectSameAfterRestore()
+})
+
+it('BW14: a reversal, a charge and a return are each corrected', async () => {
+  const { cli, book, decide, refused, reference, kiosk, last, balances, states, expectSameAfterRestore } =
+    await withBatch()
+  const text = reference('alice')
+  await book({ amount: 7, text }, { amount: -7, text, isReversal: true })
+  const [credit, reversal] = (await cli('unmatched', '--all')).slice(-2)
+  expect((await refused('assign', credit.id, 'shop', '--correct')).hint).toContain(reversal.id)
+  await decide('assign', reversal.id, 'shop', '--correct')
+  expect(await balances()).toEqual({ alice: 7 })
+  await decide('assign', reversal.id, '--own', '--correct')
+  await book({ amount: -500, endToEndId: kiosk.id }, { amount: 500, endToEndId: kiosk.id, isReturn: true })
+  await decide('assign', (await last()).id, 'shop', '--correct')
+  expect([await balances(), await states()]).toEqual([{ alice: 7, shop: 500 }, ['paid', 'pending']])
+  await expectSameAfterRestore()
+})
+
+it('BW13: a payout that is pending across a gap is cancelled only with a confirmation, or declared paid within it', async () => {
+  const { cli, write, file, decide, refused, kiosk, shop, states, books, balances, expectSameAfterRestore } =
+    await withBatch()
+  const lost = write([{ amount: -500, endToEndId: kiosk.id, iban: payeeIban }])
+  fs.renameSync(lost, file('lost'))
+  const {
+    gaps: [gap],
+  } = await cli('import', write([]), '--accept-gap', '--decisions', file('decisions.json'))
+  expect(await refused('cancel-payout', shop.id)).toMatchObject({ code: 'refused', reason: 'gap' })
+  await decide('assign', gap.id, '--against', 'a')
+  await decide('assign', gap.id, '--own', '--correct')
+  await decide('cancel-payout', shop.id)
+  await decide('assign', gap.id, '--against', 'a')
+  expect([await states(), (await books()).realAccount.surplus]).toEqual([['paid', 'cancelled'], '0'])
+  await expectSameAfterRestore()
+  fs.renameSync(file('lost'), lost)
+  await cli('import', lost)
+  expect([await states(), await balances()]).toEqual([['paid', 'cancelled'], { shop: 300 }])
+  expect((await books()).realAccount).toMatchObject({ gaps: [], arrears: [] })
+  await expectSameAfterRestore()
+})
+
+it('BW3: neither the return of a cancelled payout nor the cancellation of a returned one credits it again', async () => {
+  const { cli, book, decide, refused, kiosk, shop, balances } = await withBatch()
+  await decide('cancel-payout', shop.id)
+  await book(...[kiosk, shop].map(({ id, amount }) => ({ amount: Number(amount), endToEndId: id, isReturn: true })))
+  expect(await cli('unmatched')).toMatchObject([{ amount: '300', reason: 'payout_differs' }])
+  expect((await refused('cancel-payout', kiosk.id)).message).toContain('not pending')
+  expect(await balances()).toEqual({ kiosk: 500, shop: 300 })
+})
+
+it('a mistyped reference suggests its applicant or account, and one decision gives the credit to either', async () => {
+  const { cli, book, decide, reference, inStore, open, balances } = await bankWithRealAccount()
+  const [bob, alice] = ['bob', 'alice'].map(reference)
+  const applied = {
+    key: toHex(userKey('bob').publicKey),
+    role: 'user',
+    name: 'bob',
+    replaces: false,
+    signature: '',
+    appliedAt: 1,
+  } as const
+  await inStore(context => context.write(context.applications.putApplication(applied)))
+  await book(
+    { amount: 5, text: `for ${bob.slice(0, 6)}U${bob.slice(7)}` },
+    { amount: 6, text: alice.slice(0, 18) },
+    { amount: 7, text: 'rent' },
+  )
+  const waiting = await cli('unmatched')
+  expect(waiting.map(({ candidates }) => candidates)).toEqual([[bob], [alice], []])
+  for (const repeated of [false, true]) expect(await decide('assign', waiting[0].id, bob)).toMatchObject({ repeated })
+  await decide('assign', waiting[1].id, alice.toLowerCase())
+  expect(await inStore(async ({ applications }) => applications.firstTransfer(bob))).toBeDefined()
+  await open('user', 'bob')
+  expect(await balances()).toEqual({ alice: 6, bob: 5 })
+})
+
+it("finds a reference in the entry's note beside the detail's, and shows the parts of a sum less a fee", async () => {
+  const { book, reference, balances, attempt } = await bankWithRealAccount()
+  await book(
+    { amount: 1, remark: 'Incoming payment', note: `Credit, message: ${reference('alice')}` },
+    { amount: 290, details: [100, 200].map(amount => ({ amount, text: reference('kiosk') })) },
+  )
+  expect(await balances()).toEqual({ alice: 1 })
+  expect((await attempt('unmatched', '--no-json')).output).toContain(`2.00 EUR  ${reference('kiosk')} A Sender`)
+})

@@ -1,0 +1,306 @@
+import * as fs from 'node:fs'
+import { expect, it } from 'vitest'
+import { importPart } from '../../../node/bank/wires/imports.ts'
+import { readStatements } from './camt.ts'
+import { asNotification, asReport, camtOf, type TestEntry, zipOf } from './testing/statements.ts'
+import { bankWithRealAccount } from './testing/world.ts'
+
+async function withFiles() {
+  const world = await bankWithRealAccount()
+  const putBack = world.backUp()
+  let count = 0
+  const keep = (content: string | Buffer): string => {
+    const file = world.file(`kept-${++count}`)
+    fs.writeFileSync(file, content)
+    return file
+  }
+  const text = (day: number, opening: number, entries: TestEntry[], more = {}) =>
+    camtOf([{ id: `S${count}`, date: `2027-01-${day}`, opening, entries, ...more }])
+  const decisions = world.file('decisions.json')
+  return {
+    ...world,
+    putBack,
+    keep,
+    text,
+    decisions,
+    day: (...args: Parameters<typeof text>) => keep(text(...args)),
+    to: (name: string, amount: number, more = {}) => ({ amount, text: world.reference(name), ...more }),
+    reasons: async () => (await world.cli('unmatched')).map(({ amount, reason }) => `${amount} ${reason}`),
+    acceptGap: (...files: string[]) => world.cli('import', ...files, '--accept-gap', '--decisions', decisions),
+  }
+}
+
+it('BW11: after an export at noon, every longer copy books only what is new, and two equal credits stay two', async () => {
+  const { cli, day, to, balances, books, refusal, reasons } = await withFiles()
+  const [five, seven] = [to('alice', 5), to('kiosk', 7)]
+  await cli('import', day(11, 0, [five], { id: 'same' }))
+  const next = day(12, 17, [five])
+  expect(await refusal('import', next)).toMatchObject({
+    reason: 'gap',
+    file: next,
+    hint: expect.stringContaining('2027-01-11'),
+  })
+  const { statements } = await cli('import', next, day(11, 0, [seven, five, five], { id: 'same' }))
+  expect(statements).toMatchObject([{ booked: 2, repeated: false }, { booked: 1 }])
+  const monday = [five, five, seven].map(entry => ({ ...entry, date: '2027-01-11' }))
+  await cli('import', day(13, 0, [seven, { ...five, date: '2027-01-12' }, ...monday], { from: '2027-01-11' }))
+  expect((await cli('import', day(11, 0, [five, five]))).statements).toMatchObject([{ booked: 0, repeated: true }])
+  expect([await balances(), await reasons()]).toEqual([{ alice: 15, kiosk: 14 }, []])
+  expect((await books()).realAccount).toMatchObject({ closingBalance: '29', date: '2027-01-13' })
+})
+
+it('BW11: pages with interim balances are read, together in any order or one by one', async () => {
+  const { cli, day, to, balances, books } = await withFiles()
+  const five = to('alice', 5)
+  const pages = (date, opening) =>
+    [1, 2, 3].map(number =>
+      day(date, opening + 5 * (number - 1), [five], { id: `of ${date}`, page: { number, isLast: number === 3 } }),
+    )
+  for (const page of pages(11, 0)) await cli('import', page)
+  await cli('import', day(12, 15, [five, five]))
+  await cli('import', ...pages(12, 15).reverse())
+  expect(await balances()).toEqual({ alice: 30 })
+  await books()
+})
+
+it('BW11: a day that comes as a report and as a statement is booked once, and gets its texts from either', async () => {
+  const { cli, day, keep, text, to, balances, reasons, books } = await withFiles()
+  const bare = (amount: number) => ({ amount, details: [] })
+  await cli(
+    'import',
+    keep(asReport(text(11, 0, [bare(5), bare(5), { ...bare(3), batch: { id: 'b', count: 2 } }], { sequence: 900 }))),
+  )
+  expect(await reasons()).toEqual(['5 no_reference', '5 no_reference', '3 sum'])
+  const whole = [
+    to('kiosk', 5),
+    to('alice', 5),
+    to('shop', 5),
+    { amount: 3, details: [to('alice', 1), to('alice', 2)] },
+  ]
+  await cli(
+    'import',
+    keep(
+      zipOf({ 'a.pdf': '%PDF', 'a.xml': text(11, 0, whole, { sequence: 1 }), 'b.xml': asReport(text(11, 0, whole)) }),
+    ),
+  )
+  await cli('import', day(12, 18, [], { sequence: 2 }))
+  expect([await balances(), await reasons()]).toEqual([{ alice: 8, kiosk: 5, shop: 5 }, []])
+  await books()
+})
+
+it('BW12: a credit waits if one that the operator has assigned may be the same', async () => {
+  const { cli, day, to, balances, decide } = await withFiles()
+  await cli('import', day(11, 0, [{ amount: 5, details: [] }]))
+  const [{ id }] = await cli('unmatched')
+  await decide('assign', id, 'alice')
+  await cli('import', day(11, 0, [to('kiosk', 5), to('alice', 5)]))
+  expect(await cli('unmatched')).toMatchObject([{ reason: 'maybe_repeat', mayRepeat: expect.stringContaining(id) }])
+  expect(await balances()).toEqual({ alice: 5 })
+})
+
+it("BW11: the real bank's reference tells equal amounts apart, but never pairs the credits of two customers", async () => {
+  const { cli, day, to, balances, decide, refusal, reasons } = await withFiles()
+  await cli('import', day(11, 0, [{ amount: 5, details: [], bankReference: 'R1' }]))
+  await decide('assign', (await cli('unmatched'))[0].id, 'alice')
+  await cli('import', day(11, 0, [to('kiosk', 5, { bankReference: 'R2' }), to('alice', 5, { bankReference: 'R1' })]))
+  await cli('import', day(12, 10, [to('kiosk', 1, { bankReference: 'R1' })]))
+  expect(await refusal('import', day(12, 10, [to('shop', 1, { bankReference: 'R1' }), to('shop', 2)]))).toMatchObject({
+    reason: 'gap',
+  })
+  expect([await balances(), await reasons()]).toEqual([{ alice: 5, kiosk: 6 }, []])
+})
+
+it('BW12: entries that add up to zero are a repeat at the start of a day, and in doubt within it', async () => {
+  const { cli, day, to, balances, reasons } = await withFiles()
+  const even = [to('alice', 5), { amount: -5, text: 'rent' }]
+  await cli('import', day(11, 0, even))
+  await cli('import', day(11, 0, [...even, to('kiosk', 1)]))
+  await cli('import', day(12, 1, [to('kiosk', 1), ...even]))
+  expect([await balances(), await reasons()]).toEqual([{ alice: 10, kiosk: 2 }, []])
+  await cli('import', day(12, 2, [...even, to('kiosk', 1)]))
+  expect([await balances(), await reasons()]).toEqual([{ alice: 10, kiosk: 3 }, ['5 maybe_repeat', '-5 maybe_repeat']])
+})
+
+it('BW13: a gap is recorded and shown, a late statement replaces it, and its credits wait, also after a restore', async () => {
+  const { cli, day, to, balances, books, refusal, reasons, acceptGap, putBack, decisions, attempt } = await withFiles()
+  const [monday, tuesday, wednesday, thursday] = [1, 2, 4, 8].map((amount, at) =>
+    day(11 + at, amount - 1, [to('alice', amount)]),
+  )
+  await cli('import', monday)
+  expect(await refusal('import', thursday, '--accept-gap')).toMatchObject({ code: 'usage' })
+  await acceptGap(thursday)
+  expect((await books()).realAccount).toMatchObject({
+    steps: { gaps: '6' },
+    gaps: [{ from: '2027-01-11', to: '2027-01-14' }],
+  })
+  expect((await attempt('books', '--no-json')).output).toContain('from 2027-01-11 to 2027-01-14 are missing')
+  await cli('import', wednesday)
+  expect((await books()).realAccount.steps.gaps).toBe('2')
+  await cli('import', tuesday)
+  const state = async () => [await balances(), (await reasons()).sort(), (await books()).realAccount]
+  const before = await state()
+  expect(before).toMatchObject([{ alice: 9 }, ['2 late', '4 late'], { gaps: [], closingBalance: '15' }])
+  for (const isInOneCommand of [true, false]) {
+    putBack()
+    if (!isInOneCommand) await cli('import', monday, tuesday, wednesday, thursday)
+    await cli('import', monday, tuesday, wednesday, thursday, decisions)
+    expect(await state()).toEqual(before)
+  }
+})
+
+it('BW13: --accept-gap accepts one gap, and entries that the real bank has moved to another day wait', async () => {
+  const { cli, day, to, balances, refusal, reasons, decisions } = await withFiles()
+  await cli('import', day(11, 0, [to('alice', 1), to('alice', 5)]))
+  const files = [day(12, 1, [to('alice', 5), to('kiosk', 2)]), day(14, 100, [])]
+  expect(await refusal('import', ...files, '--accept-gap', '--decisions', decisions)).toMatchObject({
+    reason: 'gap',
+    file: files[1],
+  })
+  expect([await balances(), await reasons()]).toEqual([{ alice: 6, kiosk: 2 }, ['5 maybe_repeat']])
+})
+
+it('BW13: a lost page is a gap, and a credit after it that equals one before it is not lost', async () => {
+  const { cli, day, to, balances, books, reasons, acceptGap } = await withFiles()
+  const page = (number, opening, entries) =>
+    day(11, opening, entries, { id: 'S', page: { number, isLast: number === 3 } })
+  await cli('import', day(10, 0, []), page(1, 0, [to('alice', 5)]))
+  await acceptGap(page(3, 12, [to('alice', 5), to('kiosk', 1)]))
+  await cli('import', page(2, 5, [to('alice', 5), to('alice', 2)]))
+  expect([await balances(), await reasons()]).toEqual([{ alice: 5, kiosk: 1 }, ['5 maybe_repeat', '5 late', '2 late']])
+  expect((await books()).realAccount.gaps).toEqual([])
+})
+
+it('BW6: a statement from before the first one is late, and one with a wrong date blocks nothing for good', async () => {
+  const { cli, day, to, books, reasons, acceptGap, refusal, balances } = await withFiles()
+  await cli('import', day(12, 5, [to('alice', 1)]))
+  await cli('import', day(11, 0, [to('alice', 5)]))
+  expect((await books()).realAccount).toMatchObject({ closingBalance: '6', steps: { openingDifference: '0' } })
+  await cli('import', day(29, 6, [to('alice', 2)]))
+  const next = day(14, 8, [to('alice', 4)])
+  expect(await refusal('import', next)).toMatchObject({ reason: 'older' })
+  await acceptGap(next)
+  await cli('import', day(15, 12, [to('kiosk', 1)]))
+  expect([await balances(), await reasons()]).toEqual([{ alice: 3, kiosk: 1 }, ['5 late', '4 maybe_repeat']])
+  await books()
+})
+
+it('BW7: another export finishes an import that was interrupted', async () => {
+  const { cli, day, to, balances, books, inStore } = await withFiles()
+  const entries = [to('alice', 1), to('alice', 1), to('kiosk', 1)]
+  const first = day(11, 0, entries)
+  const [{ head, wires }] = readStatements(first)
+  await inStore(context => importPart(context, { head, from: 0, wires: wires.slice(0, 1), ignoresSequence: false }))
+  await cli('import', day(11, 0, entries.slice(0, 2)))
+  await cli('import', first)
+  expect(await balances()).toEqual({ alice: 2, kiosk: 1 })
+  await books()
+})
+
+it.for([
+  [2_026_250, 2_027_001, true],
+  [26_250, 27_001, true],
+  [250, 1, true],
+  [2_026_250, 2_027_002, false],
+  [250, 252, false],
+])('the number after %i may be %i in a new year: %s', async ([last, next, fits]) => {
+  const { cli, attempt, day } = await withFiles()
+  await cli('import', day(11, 0, [], { date: '2026-12-30', sequence: last }))
+  expect((await attempt('import', day(11, 0, [], { sequence: next }))).errors).toMatch(fits ? /^$/ : 'gap_in_numbers')
+})
+
+it('BW17: a restore applies each decision to its wire, whichever files bring it, and in whichever order', async () => {
+  const { cli, day, decide, balances, reasons, putBack, decisions, payOut, file, books } = await withFiles()
+  const [a, b, c] = ['a', 'b', 'c'].map(text => ({ amount: 5, text }))
+  const [noon, evening] = [day(11, 0, [a, b], { id: 'same' }), day(11, 0, [c, b, b, a], { id: 'same' })]
+  await cli('import', noon)
+  const [ofA, ofB] = await cli('unmatched')
+  await decide('send-back', ofA.id)
+  await decide('assign', ofB.id, 'alice')
+  await cli('import', evening)
+  await decide('assign', (await cli('unmatched')).at(-1).id, 'kiosk')
+  await payOut('a')
+  for (const commands of [[[evening, noon]], [[evening], [noon]], [[evening]]]) {
+    putBack()
+    for (const files of commands.slice(0, -1)) await cli('import', ...files)
+    await cli('import', file('a.xml'), decisions, ...commands.at(-1))
+    expect([await balances(), await reasons()]).toEqual([{ alice: 5, kiosk: 5 }, ['5 no_reference']])
+    const rows = (await cli('unmatched', '--all')).map(({ text, bookedAs }) => `${text} ${bookedAs}`)
+    expect(rows.sort()).toEqual(['a sent_back', 'b credited', 'b credited', 'c waiting'])
+    await books()
+  }
+})
+
+it('a restore goes on past refused downloads, names them, and names the file after a gap', async () => {
+  const { cli, day, keep, text, decide, balances, putBack, decisions, refusal } = await withFiles()
+  const days = [11, 12, 13].map(date => day(date, date - 11, [{ amount: 1 }]))
+  await cli('import', ...days)
+  await decide('assign', (await cli('unmatched')).at(-1).id, 'alice')
+  const refused = [
+    keep(text(12, 1, [{ amount: 1 }]).slice(0, -40)),
+    day(12, 1, [], { closing: 9 }),
+    day(12, 50, [{ amount: 3 }]),
+  ]
+  putBack()
+  const { restored } = await cli('import', ...refused, ...days, decisions)
+  expect(restored.leftOut).toEqual(refused.map(file => expect.stringContaining(file)))
+  expect(await balances()).toEqual({ alice: 1 })
+  putBack()
+  expect(await refusal('import', days[0], days[2], decisions)).toMatchObject({ reason: 'gap', file: days[2] })
+  expect(await cli('import', days[0], days[2], decisions, '--skip-missing')).toMatchObject({ gaps: [{ amount: '1' }] })
+  expect(await balances()).toEqual({ alice: 1 })
+})
+
+it.for(['before', 'after'])(
+  'BW15: a notification that comes %s its statement splits one sum, and books nothing itself',
+  async order => {
+    const { cli, day, keep, text, to, balances, reasons, books } = await withFiles()
+    const sum = (bankReference: string) => ({ amount: 3, details: [], batch: { id: 'b', count: 2 }, bankReference })
+    const statement = day(11, 0, [
+      sum('R1'),
+      sum('R2'),
+      { amount: 4, details: [], bankReference: 'R3' },
+      { amount: 4, details: [] },
+    ])
+    const entries = [
+      { ...sum('R2'), details: [to('alice', 1), to('kiosk', 2)] },
+      to('shop', 4, { bankReference: 'R3' }),
+      to('shop', 4),
+      to('shop', 9),
+    ]
+    const notify = () => cli('import', keep(asNotification(text(11, 0, entries))))
+    if (order === 'before') expect([await notify(), await balances()]).toMatchObject([{ credits: '0' }, {}])
+    await cli('import', statement)
+    for (const _twice of [1, 2]) await notify()
+    expect([await balances(), await reasons()]).toEqual([{ alice: 1, kiosk: 2, shop: 4 }, ['3 sum', '4 no_reference']])
+    await books()
+  },
+)
+
+it('BW15: details without a reference wait if they may be those of a sum that was booked by hand', async () => {
+  const { cli, day, keep, text, to, balances, reasons, decide, putBack, decisions, books } = await withFiles()
+  const sum = { amount: 3, details: [], batch: { id: 'b', count: 2 } }
+  const statement = day(11, 0, [sum, sum])
+  await cli('import', statement)
+  await decide('assign', (await cli('unmatched'))[0].id, '--own')
+  const notification = keep(asNotification(text(11, 0, [{ ...sum, details: [to('alice', 1), to('kiosk', 2)] }])))
+  await cli('import', notification)
+  expect([await balances(), await reasons()]).toEqual([{}, ['1 maybe_repeat', '2 maybe_repeat']])
+  putBack()
+  await cli('import', statement, notification, decisions)
+  expect(await balances()).toEqual({})
+  expect(await books()).toMatchObject({ own: { unmatched: '3' }, realAccount: { steps: { ownEntries: '3' } } })
+})
+
+it('a statement in Windows-1252 reads the same on every Node, and repeats what 0.3.0 has booked under any', async () => {
+  const { cli, keep, text, reference, balances, inStore, putBack } = await withFiles()
+  const xml = text(11, 0, [{ amount: 5, text: `${reference('alice')} 5 \x80` }]).replace('UTF-8', 'windows-1252')
+  const file = keep(Buffer.from(xml, 'latin1'))
+  expect(readStatements(file)[0].wires[0].text).toMatch(/ 5 €$/)
+  for (const sign of ['\x80', '€']) {
+    putBack()
+    const [{ head, wires }] = readStatements(keep(xml.replace('windows-1252', 'UTF-8').replace('\x80', sign)))
+    await inStore(context => importPart(context, { head, from: 0, wires, ignoresSequence: false }))
+    expect((await cli('import', file)).statements).toMatchObject([{ repeated: true }])
+    expect(await balances()).toEqual({ alice: 5 })
+  }
+})
