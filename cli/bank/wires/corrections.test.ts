@@ -1,5 +1,7 @@
 import * as fs from 'node:fs'
 import { expect, it, onTestFinished, vi } from 'vitest'
+import { bookingOf } from '../../../node/bank/wires/corrections.ts'
+import { PayoutIds } from '../../../node/bank/wires/wire.ts'
 import { userKey } from '../../../node/testing/parties/homes.ts'
 import { toHex } from '../../../proto/bytes.ts'
 import { bankWithRealAccount, payeeIban } from './testing/world.ts'
@@ -37,6 +39,22 @@ async function withBatch() {
     states,
     refused: (...args: string[]) => world.refusal(...args, '--decisions', file('decisions.json')),
     last: async () => (await cli('unmatched', '--all')).at(-1),
+    /** Takes out of the store what 0.3.0 has not written. How each wire was booked must still be known. */
+    asOfFormat6: () =>
+      world.inStore(async context => {
+        const { wires: store } = context
+        for await (const { booking, ...wire } of store.wiresOf()) {
+          await context.write(store.putWire(wire))
+          expect(bookingOf({ store, ids: new PayoutIds(context.home) }, wire)?.as).toBe(
+            booking?.as ?? (wire.account && 'credited'),
+          )
+        }
+        for (const { name, version, decisions, starts, from, to, ...head } of await store.statements())
+          await context.write([store.putStatement(name, head)])
+        for (const { debits, ...payout } of store.payoutsOf(batch)) await context.write(store.putPayout(payout))
+        const { version, day, gaps, ...position } = store.position()
+        await context.write([store.putPosition(position)])
+      }),
     async expectSameAfterRestore() {
       const before = await state()
       putBack()
@@ -225,4 +243,57 @@ it("finds a reference in the entry's note beside the detail's, and shows the par
   )
   expect(await balances()).toEqual({ alice: 1 })
   expect((await attempt('unmatched', '--no-json')).output).toContain(`2.00 EUR  ${reference('kiosk')} A Sender`)
+})
+
+it('BW14: what 0.3.0 has booked is explained, keeps its ids under a longer copy, and can be corrected', async () => {
+  const { cli, book, write, decide, reference, kiosk, shop, states, books, balances, asOfFormat6 } = await withBatch()
+  const text = reference('alice')
+  const paid = { amount: -500, endToEndId: kiosk.id, iban: payeeIban }
+  const entries = [
+    { amount: 7, text },
+    { amount: -7, text, isReversal: true },
+    paid,
+    paid,
+    { amount: -300, endToEndId: shop.id },
+    { amount: 300, endToEndId: shop.id, isReturn: true },
+    { amount: -1 },
+  ]
+  await book(...entries)
+  await asOfFormat6()
+  const before = await cli('unmatched', '--all')
+  await cli('import', write([{ amount: 2, text }, ...entries], { id: 'day-2', date: '2027-01-12', opening: 800 }))
+  expect(await cli('unmatched', '--all')).toEqual([...before, expect.objectContaining({ amount: '2' })])
+  const [, reversal, , again, , returned] = before.slice(2)
+  for (const { id } of [reversal, again, returned]) await decide('assign', id, '--own', '--correct')
+  expect([await balances(), await states()]).toEqual([{ alice: 9 }, ['paid', 'paid']])
+  expect((await books()).realAccount).toMatchObject({ arrears: [], steps: { ownEntries: '-208' } })
+})
+
+it('BW16: a decision of 0.3.0 that has hidden a rejected payout replays unchanged, and can be corrected', async () => {
+  const { cli, book, decide, file, batch, kiosk, last, states, balances, books, inStore, asOfFormat6 } =
+    await withBatch()
+  await book(sumOf(-300, `${batch}-1`))
+  const { id } = await last()
+  const decisions = [{ number: 1, time: Date.now(), action: 'against', subject: id, target: batch }]
+  const network = await inStore(async ({ home }) => home.network)
+  fs.writeFileSync(file('decisions.json'), JSON.stringify({ network, bank: 'bank', decisions }))
+  await cli('import', file('decisions.json'))
+  await asOfFormat6()
+  expect(await states()).toEqual(['paid', 'paid'])
+  await decide('assign', id, '--against', 'a', '--except', kiosk.id, '--correct')
+  await decide('cancel-payout', kiosk.id)
+  expect([await balances(), (await books()).realAccount.steps.ownEntries]).toEqual([{ kiosk: 500 }, '0'])
+})
+
+it("BW16: a debit that has passed for the operator's own keeps its batch from being cancelled, and can be set against it", async () => {
+  const { cli, book, decide, refusal, file, reference, payOut } = await bankWithRealAccount()
+  await book({ amount: 500, text: reference('kiosk') }, { amount: -600, date: '2027-01-10' }, { amount: -500 })
+  vi.useFakeTimers({ toFake: ['Date'], now: new Date('2027-01-11T08:00Z') })
+  onTestFinished(() => void vi.useRealTimers())
+  await cli('iban', 'kiosk', payeeIban, '--holder', 'Kiosk')
+  await payOut('a')
+  const { debit } = await refusal('cancel-payout', 'a', '--decisions', file('decisions.json'))
+  expect(debit).toMatch(/-3$/)
+  await decide('assign', debit, '--against', 'a')
+  expect(await cli('payouts')).toEqual([])
 })

@@ -6,7 +6,7 @@ import type { Context } from '../context.ts'
 import { makeWait, replaceWire } from './corrections.ts'
 import { WireDraft } from './draft.ts'
 import { bookWire, paymentReferenceOf } from './matching.ts'
-import { groupsOf, takesDetails } from './overlap.ts'
+import { groupsOf, merged, takesDetails } from './overlap.ts'
 import type { StoredDetails, StoredWire } from './store.ts'
 import { bankReferenceOf, type Details, detailsContentOf, sumOf, type Wire } from './wire.ts'
 
@@ -16,9 +16,10 @@ const keyOf = (wire: Wire, amount: bigint | string, isSum: boolean): string =>
 
 /** Books a wire that waits as its details. A single one only lends it its texts. */
 function split(draft: WireDraft, sum: StoredWire, details: readonly Wire[]): void {
-  const { id, position, date, doubt, rivals } = sum
+  const { id, doubt, rivals } = sum
   if (details.length === 1) {
-    bookWire(draft, { ...sum, ...details[0]!, position, date, paymentReference: paymentReferenceOf(details[0]!) })
+    const wire = merged(sum, details[0]!)
+    bookWire(draft, { ...wire, paymentReference: paymentReferenceOf(wire) })
     return
   }
   const parts = details.map((wire, at) => ({

@@ -3,7 +3,7 @@
 //    a position nor the real bank's reference pairs two wires by itself.
 import { paymentReferenceOf } from './matching.ts'
 import type { StoredWire } from './store.ts'
-import { bankReferenceOf, contentOf, type Details, sumOf, type Wire } from './wire.ts'
+import { bankReferenceOf, contentOf, type Details, sumOf, type Wire, wireLimits } from './wire.ts'
 
 /** A wire with its booking day. The wires of one entry have the same `entry`. */
 export interface Line<T extends Wire = Wire> {
@@ -42,11 +42,37 @@ export const isBare = (wire: Wire): boolean =>
 export const takesDetails = (wire: StoredWire): boolean =>
   isBare(wire) && wire.decision === undefined && (wire.reason !== undefined || wire.booking?.as === 'own')
 
+const textFields = ['name', 'iban', 'reference', 'text', 'note', 'endToEndId', 'batchId'] as const
+
+/** Returns a wire with what another export of it says in addition. That export may also say less. */
+export function merged<T extends Wire>(wire: T, other: Wire): T {
+  const texts = textFields.map(field => [field, other[field].replace('NOTPROVIDED', '') ? other[field] : wire[field]])
+  const note = wire.note.includes(other.note)
+    ? wire.note
+    : `${other.note} ${wire.note}`.trim().slice(0, wireLimits.textChars)
+  const [isReturn, isFee] = [wire.isReturn || other.isReturn, wire.isFee || other.isFee]
+  return {
+    ...wire,
+    ...Object.fromEntries(texts),
+    note,
+    isReturn,
+    isFee,
+    isSum: (wire.isSum && isBare(other)) || (other.isSum && isBare(wire)),
+  }
+}
+
+function addsTo(wire: Wire, other: Wire): boolean {
+  const both = merged(wire, other)
+  return [...textFields, 'isReturn' as const, 'isFee' as const, 'isSum' as const].some(
+    field => both[field] !== wire[field],
+  )
+}
+
 const contentKey = (wire: Wire): string => `${paymentReferenceOf(wire)} ${contentOf(wire)}`
 /** From the strongest to the weakest. An empty key pairs nothing. */
 const wireKeys: readonly ((wire: Wire) => string)[] = [
   wire => `${contentKey(wire)} ${wire.bankReference}`,
-  wire => (isBare(wire) ? '' : contentKey(wire)),
+  wire => (/\w/.test(contentKey(wire)) ? contentKey(wire) : ''),
   paymentReferenceOf,
 ]
 
@@ -92,7 +118,7 @@ function pairEntries(pairing: Pairing, fresh: Iterable<Line>, left: Iterable<Lin
       for (const line of entry) pairing.repeats.set(line, entry.length + booked.length === 2 ? wire.id : '')
       // Nothing was done about a wire that still takes details, so any entry of its amount can stand for it.
       if (booked.length === 1 && takesDetails(wire)) {
-        if (contentKey(wires[0]!) !== contentKey(wire)) pairing.details.push({ of: wire.id, wires })
+        if (wires.length > 1 || addsTo(wire, wires[0]!)) pairing.details.push({ of: wire.id, wires })
       } else if (isGuess)
         guesses.push(`${wire.id}, which may also be "${wires[0]!.name} ${wires[0]!.reference || wires[0]!.text}"`)
       return true

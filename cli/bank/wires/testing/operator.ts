@@ -133,11 +133,11 @@ export class Operator {
 
   /** Sorts the real bank's answers by how well they fit what a wire shows. */
   #ranked(row, answers) {
-    const fit = ({ bankReference, movements: [{ detail }] }): number =>
+    const score = ({ bankReference, movements: [{ detail }] }): number =>
       4 * Number(bankReference === row.bankReference) +
       2 * Number((detail.text ?? '') === row.text) +
       Number(detail.iban === row.iban)
-    return answers.toSorted((a, b) => fit(b) - fit(a))
+    return answers.toSorted((a, b) => score(b) - score(a))
   }
 
   /** Returns false if the wire has to wait for another statement. */
