@@ -10,9 +10,10 @@ import {
   copyName,
   type Details,
   detailsContentOf,
-  type Gap,
   gapError,
+  type Mark,
   olderError,
+  type Placement,
   wireLimits,
 } from '../../../node/bank/wires/wire.ts'
 import { MupibError } from '../../../proto/errors.ts'
@@ -34,10 +35,12 @@ export interface Booked {
   repeated: boolean
 }
 
+export type Misfit = NonNullable<Placed['misfit']>
+
 export interface Leniency {
   readonly ignoresNumbers: boolean
   /** Returns whether a statement may be booked after a gap. */
-  readonly acceptsGap?: (gap: Gap) => Promise<boolean> | boolean
+  readonly acceptsGap?: (misfit: Misfit) => Promise<boolean> | boolean
 }
 
 /** Drops copies, joins pages, and sorts the statements by age. */
@@ -95,7 +98,7 @@ export class Booker {
     await tryAll(statements, strict)
     while (
       (await tryAll([...misfits.keys()], strict)) ||
-      (acceptsGap && (await tryAll([...misfits.keys()].sort(byStart), { ignoresNumbers, acceptsGap }, true)))
+      (acceptsGap && (await tryAll(earliestGapFirst(misfits), { ignoresNumbers, acceptsGap }, true)))
     );
     return misfits
   }
@@ -144,7 +147,7 @@ export class Booker {
     const { misfit } = placed
     const [last, next] = [history.head, heads[0]!]
     try {
-      if (misfit && !(await acceptsGap?.(misfit.gap))) {
+      if (misfit && !(await acceptsGap?.(misfit))) {
         if (history.unfinished) throw interruptedError(history.unfinished)
         throw misfit.reason === 'older'
           ? olderError(last!, next)
@@ -159,12 +162,19 @@ export class Booker {
     }
     await this.#addDetails(placed.details)
     let { version } = history
-    for (const [at, page] of pages.entries()) version = await this.#send(page, placed.pages[at]!, version)
+    let { gap } = placed
+    for (const [at, page] of pages.entries()) {
+      const { placement, marks } = placed.pages[at]!
+      const next = await this.#send(page, { ...placement, version, ...(gap && { gap }) }, marks)
+      if (next === undefined) continue
+      version = next
+      gap = undefined
+    }
     return undefined
   }
 
-  /** Returns the version of the store afterwards. */
-  async #send(page: Statement, { placement, marks }: Placed['pages'][number], version: number): Promise<number> {
+  /** Returns the version of the store afterwards; undefined if the bank had the page already. */
+  async #send(page: Statement, placement: Placement, marks: readonly Mark[] | undefined): Promise<number | undefined> {
     const { head, wires } = page
     const result = resultOf(page)
     this.results.push(result)
@@ -177,7 +187,7 @@ export class Booker {
           .slice(from, to)
           .map(wire => (wire.parts ? { ...wire, parts: wire.parts.slice(0, wireLimits.shownParts) } : wire)),
         ignoresSequence: true,
-        placement: { ...placement, version },
+        placement,
         ...(marks && { marks: marks.slice(from, to) }),
       })
       result.booked += part.booked
@@ -185,13 +195,17 @@ export class Booker {
       result.repeated = part.isRepeat || (result.booked === 0 && (wires.length > 0 || placement.day === undefined))
       from = part.upTo
       if (from > 0 && from % 10_000 === 0) this.#output.progress(`${from} of ${wires.length} entries are booked`)
-      // A page that was booked before says nothing about who has written since the plan.
-      if (from >= wires.length) return part.isRepeat ? version : part.version
+      if (from >= wires.length) return part.isRepeat ? undefined : part.version
     }
   }
 }
 
-const byStart = (a: Pages, b: Pages): number => daysOf(a).from.localeCompare(daysOf(b).from)
+/** A stale download that contradicts booked days must not take the place of the statement after a gap. */
+function earliestGapFirst(misfits: ReadonlyMap<Pages, MupibError>): Pages[] {
+  const keyOf = (pages: Pages): string =>
+    `${misfits.get(pages)!.fields.reason === 'older' ? 1 : 0} ${daysOf(pages).from}`
+  return [...misfits.keys()].sort((a, b) => keyOf(a).localeCompare(keyOf(b)))
+}
 
 const resultOf = ({ file, head }: Statement): Booked => ({
   id: head.id,

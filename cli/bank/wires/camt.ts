@@ -298,7 +298,7 @@ function* sourcesIn(file: string): Generator<Source> {
     yield file
   }
   for (const member of members ?? [])
-    if (startOf(member).startsWith('<') && /^camt\.05[234]/.test(messageKindOf(member))) {
+    if (startOf(member).startsWith('<') && /xmlns[^>]*camt\.05[234]/.test(startOf(member))) {
       checkKind(member)
       yield member
     }

@@ -9,11 +9,11 @@ import { printableLine, shortened } from '../../../proto/formatting.ts'
 import { type Currency, formatAmount, parseCurrency } from '../../../proto/money.ts'
 import { type Output, pairs, table } from '../../terminal/output.ts'
 import { withBooks } from '../lazy.ts'
-import { Booker, pagesOf } from './booker.ts'
+import { Booker, type Misfit, pagesOf } from './booker.ts'
 import { checkFaultless, readStatements, type Statement } from './camt.ts'
 import { type KeptDecisions, keepDecisions, readDecisions, record } from './decisions.ts'
 import { painKind, readPain } from './pain.ts'
-import { restore } from './restore.ts'
+import { restore, stoppedAt } from './restore.ts'
 import { partsText } from './unmatched.ts'
 import { startOf } from './xml.ts'
 
@@ -147,11 +147,11 @@ class GapJudge {
     this.#options = options
   }
 
-  async accepts(gap: Gap): Promise<boolean> {
+  async accepts({ reason, gap }: Misfit): Promise<boolean> {
     const { acceptGap, skipMissing, decisions: file } = this.#options
     const { decisions } = await this.#bank.decisions()
     const isDecided = decisions.some(({ action, subject }) => action === 'gap' && subject === gap.id)
-    if (!isDecided && !skipMissing) {
+    if (!isDecided && !(skipMissing && reason === 'gap')) {
       if (!acceptGap || this.accepted.length > 0) return false
       this.#hasRecorded = await record(this.#output, this.#bank, file!, {
         action: 'gap',
@@ -184,17 +184,18 @@ async function bookFiles(
   const judge = new GapJudge(output, bank, { ...options, skipMissing })
   const leniency = {
     ignoresNumbers: options.ignoreNumbers === true,
-    acceptsGap: (gap: Gap) => judge.accepts(gap),
+    acceptsGap: (misfit: Misfit) => judge.accepts(misfit),
   }
   await booker.addNotifications(notifications)
   const { restored, misfits } = isRestore
     ? await restore(bank, booker, { ...files, statements }, leniency, skipMissing)
     : { restored: undefined, misfits: await booker.bookAll(statements, leniency) }
   await judge.finish()
-  for (const { code, message, fields, hint } of misfits.values()) {
+  for (const error of misfits.values()) {
+    const { code, message, fields, hint } = error
     const others = booker.results.some(({ repeated }) => !repeated) ? '; the statements that fit are booked' : ''
-    if (!isRestore || fields.reason !== 'older')
-      throw new MupibError(code, message + others, { ...fields, hint: hint! })
+    if (!isRestore) throw new MupibError(code, message + others, { ...fields, hint: hint! })
+    if (fields.reason !== 'older') throw stoppedAt(error)
     leftOut.push(message)
   }
   return {

@@ -304,3 +304,22 @@ it('a statement in Windows-1252 reads the same on every Node, and repeats what 0
     expect(await balances()).toEqual({ alice: 5 })
   }
 })
+
+it('BW13: a lost first page comes late together with the booked ones, and the import counts as finished', async () => {
+  const { cli, day, to, balances, books, reasons, acceptGap } = await withFiles()
+  const pages = [1, 2].map(number =>
+    day(11, 5 * (number - 1), [to('alice', 5)], { id: 'S', page: { number, isLast: number === 2 } }),
+  )
+  await cli('import', day(10, 0, []))
+  await acceptGap(pages[1])
+  await cli('import', ...pages)
+  expect([await balances(), await reasons(), (await books()).realAccount.gaps]).toEqual([{ alice: 5 }, ['5 late'], []])
+})
+
+it('BW13: --accept-gap is for the statement after the gap, and not for a stale download beside it', async () => {
+  const { cli, day, to, balances, refusal, decisions } = await withFiles()
+  await cli('import', ...[10, 11, 12].map(date => day(date, date - 10, [to('alice', 1)])))
+  const stale = day(11, 50, [to('shop', 7)])
+  const error = await refusal('import', stale, day(14, 9, [to('kiosk', 1)]), '--accept-gap', '--decisions', decisions)
+  expect([error.file, await balances()]).toEqual([stale, { alice: 3, kiosk: 1 }])
+})

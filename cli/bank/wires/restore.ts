@@ -34,6 +34,16 @@ function importedAfter({ imports, statements }: Kept, decisions: number): { list
   return { listed: [...new Set(due.flatMap(({ copy }) => (byCopy.has(copy) ? [byCopy.get(copy)!] : [])))], standIns }
 }
 
+/** Gives the error of a statement the advice that fits a restore. */
+export const stoppedAt = ({ code, message, fields, hint }: MupibError): MupibError =>
+  new MupibError(code, `the restore has stopped at ${message}`, {
+    ...fields,
+    hint:
+      fields.reason === 'gap'
+        ? 'add the file before it, or leave this one out if it was never booked. If the file before it is lost for good, add --skip-missing'
+        : hint!,
+  })
+
 /** Returns the statements that fit nowhere too. Throws if an account or a wire is missing, unless it `skipsMissing`. */
 export async function restore(
   bank: WireOperations,
@@ -44,27 +54,24 @@ export async function restore(
 ) {
   const restored: Restored = { batches: 0, decisions: 0, skipped: [] }
   const left = new Set(kept.statements)
-  const book = async (statements: readonly Pages[], how: Leniency): Promise<Map<Pages, MupibError>> => {
+  const misfits = new Map<Pages, MupibError>()
+  async function book(statements: readonly Pages[], ignoresNumbers: boolean): Promise<void> {
     const due = [...new Set(statements)].filter(pages => left.has(pages))
-    const misfits = await booker.bookAll(due, how)
-    for (const pages of due) if (!misfits.has(pages)) left.delete(pages)
-    return misfits
+    const refused = await booker.bookAll(due, { ...leniency, ignoresNumbers })
+    for (const pages of due)
+      if (refused.has(pages)) misfits.set(pages, refused.get(pages)!)
+      else for (const set of [left, misfits]) set.delete(pages)
   }
   let stage = -1
-  let misfits = new Map<Pages, MupibError>()
-  const catchUp = async (decisions: number): Promise<void> => {
+  /** Books the statements that came before the next decision. A file of 0.3.0 does not say which, so all come first. */
+  async function catchUp(decisions: number): Promise<void> {
     if (stage === decisions) return
     stage = decisions
-    // A file of 0.3.0 does not say when the statements came.
-    if (!kept.imports || decisions === kept.decisions.length) misfits = await bookRest()
-    else {
-      const { listed, standIns } = importedAfter(kept, decisions)
-      misfits = await book([...listed, ...standIns, ...misfits.keys()], { ...leniency, ignoresNumbers: true })
-    }
-  }
-  const bookRest = async (): Promise<Map<Pages, MupibError>> => {
-    await book(importedAfter(kept, stage).listed, { ...leniency, ignoresNumbers: true })
-    return kept.imports || stage === 0 ? book([...left], leniency) : misfits
+    const { listed, standIns } = importedAfter(kept, decisions)
+    // One by one, so that a gap is there before its late statements.
+    if (standIns.length === 0) for (const pages of listed) await book([pages], true)
+    if (kept.imports) await book([...listed, ...standIns, ...misfits.keys()], true)
+    if (decisions === (kept.imports ? kept.decisions.length : 0)) await book([...left], leniency.ignoresNumbers)
   }
   let decided = 0
   for (const next of inOrder(kept)) {
@@ -75,7 +82,7 @@ export async function restore(
     const { isNew } = await replay(false).catch(error => {
       const isMissing = error?.code === 'no_account' || (isDecision && ['not_found', 'conflict'].includes(error?.code))
       const [misfit] = misfits.values()
-      if (misfit && error?.code === 'not_found' && !skipsMissing) throw misfit
+      if (misfit && error?.code === 'not_found' && !skipsMissing) throw stoppedAt(misfit)
       if (!isMissing) throw error
       const cause = `${isDecision ? `decision ${next.number} about ${next.subject}` : `batch ${next.id}`}: ${error.message}`
       restored.skipped.push(cause)

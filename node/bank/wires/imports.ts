@@ -85,20 +85,29 @@ function continuation(
     })
   const day = head.closingDate
   const gap = { id: '', from: day, to: day, amount: String(BigInt(head.opening) - BigInt(balance)) }
-  return { version, starts: [], day, from: '', to: day, ...(last?.head.account !== head.account && { gap }) }
+  return {
+    version,
+    starts: [],
+    day,
+    closes: true,
+    from: '',
+    to: day,
+    ...(last?.head.account !== head.account && { gap }),
+  }
 }
 
 function beginStatement(draft: WireDraft, name: string, part: StatementPart): void {
   const { context, store, position } = draft
   const { head } = part
-  const { version, starts, from, to, day, gap } = part.placement ?? continuation(draft, part)
+  const { version, starts, from, to, day, closes, gap } = part.placement ?? continuation(draft, part)
   if (version !== (position.version ?? 0))
     throw new MupibError('conflict', 'another import has come in between', { hint: 'repeat the command' })
   const { open, last, decisions, batches, gaps = [] } = position
   if (open) draft.add(store.putStatement(open.name, { ...store.statement(open.name)!, isAbandoned: true }))
   draft.add(store.putStatement(name, { ...head, version, decisions, starts, from, to }))
   draft.update({ open: { name, booked: 0, before: chainOf(position) } })
-  if (day !== undefined) draft.update({ last: { head, booked: head.wires }, day })
+  if (day !== undefined) draft.update({ day })
+  if (closes || gap) draft.update({ last: { head, booked: head.wires } })
   if (!gap) return
   draft.update({ balance: String(BigInt(position.balance) + BigInt(gap.amount)) })
   if (!last) draft.update({ first: { opening: gap.amount, entry: context.accounts.lastEntry() } })

@@ -43,7 +43,8 @@ async function historyOf(context: Context, { heads, from, to }: HistoryRequest) 
   const names = heads.map(head => wires.nameOf(head))
   const resumed = position.open && names.includes(position.open.name) ? position.open : undefined
   const chain = resumed?.before ?? chainOf(position)
-  const isBooked = names.every(name => wires.statement(name) && name !== resumed?.name)
+  const hasPages = names.map(name => wires.statement(name) !== undefined && name !== resumed?.name)
+  const isBooked = !hasPages.includes(false)
   const { account } = heads[0]!
   const all = isBooked
     ? []
@@ -53,6 +54,7 @@ async function historyOf(context: Context, { heads, from, to }: HistoryRequest) 
   return {
     ...chain,
     head: chain.head?.account === account ? chain.head : undefined,
+    hasPages,
     isBooked,
     unfinished: resumed ? undefined : unfinishedOf(context),
     version: position.version ?? 0,

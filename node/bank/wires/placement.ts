@@ -27,11 +27,18 @@ export interface Page {
 export interface History extends Chain {
   /** The day on which the account's earliest statement begins. */
   readonly firstDay: string
+  /** For each page of the statement in question, whether the bank has it already. */
+  readonly hasPages: readonly boolean[]
   readonly statements: readonly { readonly head: StoredStatement; readonly wires: readonly StoredWire[] }[]
 }
 
 export interface Placed {
-  readonly pages: readonly { readonly placement: Omit<Placement, 'version'>; readonly marks?: readonly Mark[] }[]
+  readonly pages: readonly {
+    readonly placement: Omit<Placement, 'version' | 'gap'>
+    readonly marks?: readonly Mark[]
+  }[]
+  /** Goes with the first page that is not booked yet. */
+  readonly gap: Gap | undefined
   readonly details: readonly Details[]
   /** True if no wire repeats a booked one or comes late. */
   readonly isPlain: boolean
@@ -91,6 +98,8 @@ class Placer {
   readonly #pages: readonly Page[]
   readonly #linesByPage: readonly Line[][]
   readonly #lines: readonly Line[]
+  /** The lines of the pages that the bank has already. */
+  readonly #known: ReadonlySet<Line>
   readonly #booked: readonly BookedLine[]
   readonly #days: { readonly from: string; readonly to: string }
   readonly #opening: bigint
@@ -102,6 +111,7 @@ class Placer {
     this.#pages = pages
     this.#linesByPage = pages.map(({ head, wires }, at) => linesOf(wires, head, at))
     this.#lines = this.#linesByPage.flat()
+    this.#known = new Set(this.#linesByPage.filter((_, at) => history.hasPages[at]).flat())
     this.#booked = bookedLinesOf(history)
     this.#days = daysOf(pages)
     this.#opening = BigInt(pages[0]!.head.opening)
@@ -113,8 +123,8 @@ class Placer {
     const { head, balance, day } = this.#history
     const { from, to } = this.#days
     const pool = this.#booked.filter(line => line.day >= from && line.day <= to)
-    if (!head) return this.#forced(pair(this.#lines, pool))
-    const continues = this.#opening === BigInt(balance) && this.#closingDate >= day
+    if (!head) return this.#forced(this.#pair(pool))
+    const continues = this.#opening === BigInt(balance) && this.#closingDate >= day && totalOf([...this.#known]) === 0n
     const plain = { ...noPairs(), late: [], isNewest: this.#lines.length > 0 || this.#closingDate >= head.closingDate }
     const first = this.#pages[0]!.head
     if (continues && first.id === head.id && first.page === head.page + 1) return this.#placed(plain)
@@ -122,20 +132,31 @@ class Placer {
     // A statement may begin within a day. It then repeats only what follows the point at which the balance was its opening one.
     const starts = pool.flatMap((line, at) => (line.day === from && line.before === this.#opening ? [at] : []))
     for (const start of starts) {
-      const reading = this.#read(pair(this.#lines, pool.slice(start)))
+      const reading = this.#read(this.#pair(pool.slice(start)))
       if (!reading || reading.repeats.size === 0) continue
       // Booked wires that add up to zero fit both ways: as a repeat, and as more wires of the same kind.
       const isInDoubt = continues && reading.isNewest && (start > 0 || !reading.isExact)
       return this.#placed(isInDoubt ? { ...plain, rivals: rivalsOf(reading) } : reading)
     }
-    if (continues) return this.#placed(starts.length > 0 ? { ...plain, rivals: this.#lookalikes(pool) } : plain)
-    const pairings = [pair(this.#lines, this.#between(pool)), pair(this.#lines, pool)]
+    if (continues) {
+      const alike = this.#pair(pool).repeats
+      const mayOverlap = starts.length > 0 || (alike.size > 0 && totalOf([...alike.keys()]) === 0n)
+      return this.#placed(mayOverlap ? { ...plain, rivals: this.#lookalikes(pool) } : plain)
+    }
+    const pairings = [this.#pair(this.#between(pool)), this.#pair(pool)]
     const confirmed = pairings.map(pairing => this.#read(pairing)).find(of => of && this.#isConfirmed(of, pool))
     if (confirmed) return this.#placed(confirmed)
     // Unless a balance says where it begins, what looks booked on its first day may be a second payment of the same kind.
-    const doubted = starts[0] === 0 ? pairings[1]! : doubting(pairings[0]!, from)
+    const doubted = starts[0] === 0 ? pairings[1]! : doubting(pairings[0]!, line => line.day === from && !this.#known.has(line))
     const second = this.#read(doubted)
     return second ? this.#placed(second) : this.#forced(doubted, this.#closingDate < day ? 'older' : 'gap')
+  }
+
+  /** The lines of a page that is booked are repeats, so they get their twins before an equal line of another page can. */
+  #pair(pool: readonly BookedLine[]): Pairing {
+    const pairing = pair([...this.#known, ...this.#lines.filter(line => !this.#known.has(line))], pool)
+    for (const line of this.#known) if (!pairing.repeats.has(line)) pairing.repeats.set(line, '')
+    return pairing
   }
 
   /** Leaves out the booked lines that end where the statement begins, and those that begin where it ends. */
@@ -255,20 +276,19 @@ class Placer {
         starts,
         ...daysOf([this.#pages[at]!]),
         ...(isNewest && { day, closes: at === this.#pages.length - 1 }),
-        ...(gap && at === 0 && { gap }),
       }
       return { placement, ...(!isPlain && { marks: lines.map(markOf) }) }
     })
-    return { pages, details, isPlain }
+    return { pages, details, isPlain, gap }
   }
 }
 
 const rivalsOf = ({ repeats, rivals }: Pairing): Map<Line, string> =>
   new Map([...rivals, ...[...repeats].map(([line, id]) => [line, id || 'a wire of the same day'] as const)])
 
-/** Turns the repeats of one day into doubts. */
-function doubting(pairing: Pairing, day: string): Pairing {
-  const repeats = new Map([...pairing.repeats].filter(([line]) => line.day !== day))
+/** Turns some repeats into doubts. */
+function doubting(pairing: Pairing, isDoubted: (line: Line) => boolean): Pairing {
+  const repeats = new Map([...pairing.repeats].filter(([line]) => !isDoubted(line)))
   const rivals = new Map([...rivalsOf(pairing)].filter(([line]) => !repeats.has(line)))
   return { repeats, rivals, details: [], isExact: false }
 }

@@ -226,7 +226,7 @@ export class WireStore {
     const stored = position.get(this.#source, []) ?? { balance: '0', own: '0', wires: 0, decisions: 0, batches: 0 }
     if (!stored.last || stored.last.booked === stored.last.head.wires) return stored
     const { head, booked } = stored.last
-    const open = { name: statementName(head), booked, before: { balance: head.opening, day: '', gaps: [] } }
+    const open = { name: statementName(head), booked, before: { head, balance: head.opening, day: '', gaps: [] } }
     return { ...stored, last: { head, booked: head.wires }, open }
   }
 

@@ -115,7 +115,7 @@ export interface Placement {
   readonly starts: readonly { readonly day: string; readonly balance: string }[]
   /** Set if it leads to the newest balance. Wires before this day are then late. */
   readonly day?: string
-  /** Set if the balance must be its closing balance afterwards. */
+  /** Set if the balance must be its closing balance afterwards, which makes it the last statement. */
   readonly closes?: boolean
   /** The first and the last day of its wires. */
   readonly from: string

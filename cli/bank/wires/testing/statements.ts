@@ -150,7 +150,7 @@ export const asNotification = (text: string): string =>
 /** Returns a ZIP archive. With `size`, it declares that for each file. */
 export function zipOf(files: Record<string, string>, size?: number): Buffer {
   const words = (...values: number[]) => Buffer.from(Uint32Array.from(values).buffer)
-  const [bodies, directory]: Buffer[][] = [[], []]
+  const [bodies, directory]: [Buffer[], Buffer[]] = [[], []]
   for (const [name, text] of Object.entries(files)) {
     const [plain, packed] = [Buffer.from(text), deflateRawSync(text)]
     const shared = Buffer.concat([
@@ -161,7 +161,7 @@ export function zipOf(files: Record<string, string>, size?: number): Buffer {
     directory.push(words(0x02014b50), Buffer.of(20, 0), shared, Buffer.alloc(10), words(offset), Buffer.from(name))
     bodies.push(words(0x04034b50), shared, Buffer.from(name), packed)
   }
-  const [body, listing] = [bodies, directory].map(parts => Buffer.concat(parts))
+  const [body, listing] = [Buffer.concat(bodies), Buffer.concat(directory)]
   return Buffer.concat([
     body,
     listing,
