@@ -224,3 +224,14 @@ it("an applicant's first credit pays its application, which ends when its last c
   await decide('send-back', second.id)
   expect(await state()).toEqual([undefined, undefined])
 })
+
+it('BW4: each of several equal credits is undone by one reversal', async () => {
+  const { book, cli, reference, balances } = await bankWithRealAccount()
+  const credit = { amount: 5, text: reference('alice') }
+  const reversal = { ...credit, amount: -5, isReversal: true }
+  await book(credit, credit, { ...credit, amount: 6 }, reversal, reversal, reversal)
+  expect([await balances(), await cli('unmatched')]).toMatchObject([
+    { alice: 6 },
+    [{ amount: '-5', reason: 'returned' }],
+  ])
+})

@@ -323,3 +323,15 @@ it('BW13: --accept-gap is for the statement after the gap, and not for a stale d
   const error = await refusal('import', stale, day(14, 9, [to('kiosk', 1)]), '--accept-gap', '--decisions', decisions)
   expect([error.file, await balances()]).toEqual([stale, { alice: 3, kiosk: 1 }])
 })
+
+it('BW13: a gap stays open until the last page of its late statement, also if the first one has its sum', async () => {
+  const { cli, day, to, books, reasons, acceptGap } = await withFiles()
+  await cli('import', day(10, 0, []))
+  await acceptGap(day(12, 5, []))
+  const entries = [[to('alice', 5)], [to('alice', 1), { amount: -1, code: 'CHRG' }]]
+  await cli(
+    'import',
+    ...entries.map((of, at) => day(11, 5 * at, of, { id: 'S', page: { number: at + 1, isLast: at === 1 } })),
+  )
+  expect([await reasons(), (await books()).realAccount.gaps]).toEqual([['5 late', '1 late'], []])
+})

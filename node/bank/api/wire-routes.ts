@@ -51,7 +51,7 @@ const head = object(
 const gap = object({ id: field, from: field, to: field, amount: signedAmount })
 const placement = object(
   { version: count, starts: list(object({ day: field, balance: signedAmount }), 10_000), from: field, to: field },
-  { day: field, closes: flag, gap },
+  { day: field, closes: flag, hasMore: flag, gap },
 )
 const mark = object(
   {},

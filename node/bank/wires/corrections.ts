@@ -111,7 +111,7 @@ async function undoSplit(draft: WireDraft, sum: StoredWire, details: readonly st
 async function undoReversal(draft: WireDraft, debit: StoredWire, { of: [id] = [], account }: Booking): Promise<void> {
   const credit = asWaiting(id ? draft.store.wire(id)! : await formerlyReversed(draft, debit))
   draft.move('wire', `${occasionOf(credit)}, undone`, BigInt(credit.amount), 'cash', 'unmatched')
-  if (credit.paymentReference) draft.add(draft.store.putReversible(credit, true))
+  if (credit.paymentReference) draft.add(...draft.store.putReversible(credit))
   if (account) deliver(draft, credit, draft.context.accounts.heirOf(account))
   else if (credit.decision === undefined) bookWire(draft, credit)
   else draft.putWire(credit)

@@ -172,7 +172,8 @@ export async function importPart(context: Context, part: StatementPart): Promise
   if (upTo > head.wires || (isDone && (!placement || placement.closes) && draft.position.balance !== head.closing))
     throw new MupibError('bad_input', `the sums of statement ${head.id} do not add up`)
   draft.update({ version: version + 1, open: isDone ? undefined : { name, booked: upTo, before } })
-  if (isDone) draft.update({ gaps: (draft.position.gaps ?? []).filter(({ amount, paid }) => amount !== '0' || paid) })
+  if (isDone && !placement?.hasMore)
+    draft.update({ gaps: (draft.position.gaps ?? []).filter(({ amount, paid }) => amount !== '0' || paid) })
   // A debit is no payout after all if the wires that follow it have paid them.
   const unsure = ids.filter(id => draft.wire(id)!.reason === 'maybe_payout')
   if (unsure.length > 0) await draft.loadPending()

@@ -95,7 +95,7 @@ function bookCredit(draft: WireDraft, wire: StoredWire): Outcome {
 /** BW1. */
 export function bookReferenced(draft: WireDraft, wire: StoredWire): Outcome {
   const addressee = draft.context.applications.addressee(wire.paymentReference)
-  draft.add(draft.store.putReversible(wire, true))
+  draft.add(...draft.store.putReversible(wire))
   if (!addressee) return 'unknown_reference'
   // Vendors can work out an account's reference, so a later transfer must not pass for the one that admitted it. Only a
   // restore opens an account before it books that transfer.
@@ -119,7 +119,6 @@ export function reverse(draft: WireDraft, debit: StoredWire, credit: StoredWire)
   const amount = BigInt(credit.amount)
   if (credit.account) draft.charge('chargeback', occasionOf(debit), amount, credit.account)
   else draft.move('chargeback', occasionOf(debit), amount, 'unmatched', 'cash')
-  draft.add(draft.store.putReversible(credit, false))
   draft.noteWithdrawn(credit)
   endWait(draft, { ...credit, account: undefined }, { as: 'reversed', of: [debit.id] })
   endWait(draft, debit, { as: 'reversal', of: [credit.id], account: credit.account })

@@ -15,8 +15,8 @@ export interface Line<T extends Wire = Wire> {
 export interface Pairing {
   /** For each line that repeats something, the `Mark.repeats`. */
   readonly repeats: Map<Line, string>
-  /** True if all pairs agree in their content and in the real bank's reference. */
-  readonly isExact: boolean
+  /** True if all pairs agree in their content and in the real bank's reference, or have a reference that names no other. */
+  isExact: boolean
   /** The lines that may be the repeat instead of another line, with the `Mark.rivals`. */
   readonly rivals: Map<Line, string>
   /** What the statement adds to booked wires that had too few details. */
@@ -77,7 +77,12 @@ const wireKeys: readonly ((wire: Wire) => string)[] = [
 ]
 
 export function pair(lines: readonly Line[], booked: readonly Line<StoredWire>[]): Pairing {
-  const pairing = { repeats: new Map<Line, string>(), rivals: new Map<Line, string>(), details: [], isExact: true }
+  const pairing: Pairing = {
+    repeats: new Map<Line, string>(),
+    rivals: new Map<Line, string>(),
+    details: [],
+    isExact: true,
+  }
   const [fresh, left] = [new Set(lines), new Set(booked)]
   for (const [pass, keyOf] of wireKeys.entries()) {
     if (left.size === 0) return pairing
@@ -91,14 +96,14 @@ export function pair(lines: readonly Line[], booked: readonly Line<StoredWire>[]
       const twin = groups.get(lineKey(line))?.pop()
       if (!twin) continue
       pairing.repeats.set(line, twin.wire.id)
-      pairing.isExact &&= pass === 0
+      pairing.isExact &&=
+        pass === 0 || (bankReferenceOf(line.wire) !== '' && line.wire.bankReference === twin.wire.bankReference)
       fresh.delete(line)
       left.delete(twin)
     }
   }
-  const exact = pairing.repeats.size
   pairEntries(pairing, fresh, left)
-  return { ...pairing, isExact: pairing.isExact && pairing.repeats.size === exact }
+  return pairing
 }
 
 /** Pairs what is left by the amounts of whole entries, since one export may lack the texts or the details of another. */
@@ -114,6 +119,7 @@ function pairEntries(pairing: Pairing, fresh: Iterable<Line>, left: Iterable<Lin
       const at = entries.findIndex(([line]) => fits(line!.wire) && !isOthers(line!.wire, wire))
       if (at < 0) return false
       const entry = entries.splice(at, 1)[0]!
+      pairing.isExact &&= !isGuess
       const wires = entry.map(line => line.wire)
       for (const line of entry) pairing.repeats.set(line, entry.length + booked.length === 2 ? wire.id : '')
       // Nothing was done about a wire that still takes details, so any entry of its amount can stand for it.

@@ -147,7 +147,8 @@ class Placer {
     const confirmed = pairings.map(pairing => this.#read(pairing)).find(of => of && this.#isConfirmed(of, pool))
     if (confirmed) return this.#placed(confirmed)
     // Unless a balance says where it begins, what looks booked on its first day may be a second payment of the same kind.
-    const doubted = starts[0] === 0 ? pairings[1]! : doubting(pairings[0]!, line => line.day === from && !this.#known.has(line))
+    const doubted =
+      starts[0] === 0 ? pairings[1]! : doubting(pairings[0]!, line => line.day === from && !this.#known.has(line))
     const second = this.#read(doubted)
     return second ? this.#placed(second) : this.#forced(doubted, this.#closingDate < day ? 'older' : 'gap')
   }
@@ -274,6 +275,7 @@ class Placer {
       })
       const placement = {
         starts,
+        hasMore: this.#history.hasPages.includes(false, at + 1),
         ...daysOf([this.#pages[at]!]),
         ...(isNewest && { day, closes: at === this.#pages.length - 1 }),
       }

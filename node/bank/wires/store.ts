@@ -188,7 +188,7 @@ const waiting = table(0xd4, [column.number], codec.json<Pick<StoredWire, 'id' | 
 const urgent = table(0xd5, [column.number], text)
 /** Payment reference, number → id of a credit that waits for its account. */
 const waitingByReference = table(0xd6, [column.terminatedText, column.number], text)
-/** Payment reference, amount → id of the newest such credit, which a reversal would undo. */
+/** Payment reference, amount → id of the newest such credit, which a reversal would undo. Reference, id → the one before. */
 const reversible = table(0xd7, [column.terminatedText, column.text], text)
 const payouts = table(0xd8, [column.text], codec.json<StoredPayout>())
 /** Id of a pending payout → its amount. */
@@ -323,13 +323,23 @@ export class WireStore {
     return (await waitingByReference.list(this.#source, { under: [reference] })).map(({ value }) => this.wire(value)!)
   }
 
+  /** Returns the newest credit with a reference and an amount that no debit has undone. */
   reversible(reference: string, amount: bigint): StoredWire | undefined {
-    const id = reversible.get(this.#source, [reference, String(amount)])
-    return id === undefined ? undefined : this.wire(id)
+    const creditAt = (key: string): StoredWire | undefined =>
+      this.wire(reversible.get(this.#source, [reference, key]) ?? '')
+    let credit = creditAt(String(amount))
+    while (credit?.booking?.as === 'reversed') credit = creditAt(credit.id)
+    return credit
   }
 
-  putReversible({ id, paymentReference, amount }: StoredWire, isReversible: boolean): WriteOp {
-    return isReversible ? reversible.put([paymentReference, amount], id) : reversible.delete([paymentReference, amount])
+  putReversible({ id, paymentReference, amount, undone, decision }: StoredWire): WriteOp[] {
+    const newest = reversible.get(this.#source, [paymentReference, amount])
+    // A credit that is booked anew may be in the list already.
+    if (newest !== undefined && (undone || decision || newest === id)) return []
+    return [
+      reversible.put([paymentReference, amount], id),
+      ...(newest ? [reversible.put([paymentReference, id], newest)] : []),
+    ]
   }
 
   payout(id: string): StoredPayout | undefined {

@@ -117,6 +117,8 @@ export interface Placement {
   readonly day?: string
   /** Set if the balance must be its closing balance afterwards, which makes it the last statement. */
   readonly closes?: boolean
+  /** Set if a page follows that the bank lacks. Its wires may lie in a gap that this one seems to close. */
+  readonly hasMore?: boolean
   /** The first and the last day of its wires. */
   readonly from: string
   readonly to: string

@@ -159,13 +159,15 @@ export class Operator {
     } else if (kind === 'payouts') {
       const paid = movements.flatMap(({ payouts }) => payouts!)
       const { batch } = paid[0]
-      const others = (await this.#must('payouts', batch)).filter(
-        ({ id, state }) => state !== 'paid' && !paid.some(of => of.id === id),
-      )
-      await assign(
-        '--against',
-        ...(paid.length === 1 ? [paid[0].id] : [batch, ...others.flatMap(({ id }) => ['--except', id])]),
-      )
+      const listed = await this.#must('payouts', batch)
+      const others = listed.filter(({ id, state }) => state !== 'paid' && !paid.some(of => of.id === id))
+      if (row.reason === 'maybe_repeat' && listed.some(({ id, state }) => id === paid[0].id && state !== 'pending'))
+        await assign('--own')
+      else
+        await assign(
+          '--against',
+          ...(paid.length === 1 ? [paid[0].id] : [batch, ...others.flatMap(({ id }) => ['--except', id])]),
+        )
     } else if (undoes) {
       const credit = all.find(
         ({ amount, bookedAs, to }) =>
