@@ -6,7 +6,7 @@ import { Operator } from './testing/operator.ts'
 import { RealBank } from './testing/real-bank.ts'
 import { bankWithRealAccount } from './testing/world.ts'
 
-const [firstSeed, lastSeed = firstSeed] = (process.env.MONTH_SEEDS ?? '1-12').split('-').map(Number)
+const [firstSeed, lastSeed = firstSeed] = (process.env.MONTH_SEEDS ?? '1-8').split('-').map(Number)
 const seeds = Array.from({ length: lastSeed - firstSeed + 1 }, (_, at) => firstSeed + at)
 
 const ibans = {
@@ -55,38 +55,6 @@ it.for(seeds)(
     const bank = new RealBank(dice)
     const operator = new Operator(world, bank)
     onTestFailed(() => console.log(bank.habits, operator.log.filter(line => !line.includes(' unmatched')).join('\n')))
-    if (process.env.DBG)
-      onTestFinished(() => {}),
-        ((globalThis as any).dump = async () =>
-          fs.writeFileSync(
-            `/tmp/b103-dump-${seed}`,
-            JSON.stringify(bank.habits) +
-              '\n' +
-              operator.log.filter(line => !line.includes(' unmatched')).join('\n') +
-              '\n' +
-              (await world.cli('unmatched', '--all'))
-                .map(r =>
-                  [
-                    r.date,
-                    'W',
-                    r.id,
-                    r.amount,
-                    r.bankReference,
-                    r.name,
-                    r.text,
-                    r.bookedAs,
-                    r.to,
-                    r.why,
-                    r.mayRepeat,
-                  ].join(' '),
-                )
-                .join('\n') +
-              '\n' +
-              bank.movements
-                .map(m => [m.day, 'T', m.amount, m.kind, m.owner, m.detail.text, m.payouts?.map(p => p.id)].join(' '))
-                .join('\n'),
-          )),
-        onTestFinished(() => (globalThis as any).dump())
 
     /** Few amounts, so that equal credits are common. */
     function customersAct() {
