@@ -14,6 +14,7 @@ import {
   type Mark,
   olderError,
   type Placement,
+  type Wire,
   wireLimits,
 } from '../../../node/bank/wires/wire.ts'
 import { MupibError } from '../../../proto/errors.ts'
@@ -127,7 +128,7 @@ export class Booker {
         requests.push([])
         room = wireLimits.partWires
       }
-      requests.at(-1)!.push(entry)
+      requests.at(-1)!.push({ ...entry, wires: entry.wires.map(withFewParts) })
       room -= entry.wires.length
     }
     for (const entries of requests) this.split += (await this.#bank.addDetails({ entries })).split
@@ -183,9 +184,7 @@ export class Booker {
       const part = await this.#bank.importPart({
         head,
         from,
-        wires: wires
-          .slice(from, to)
-          .map(wire => (wire.parts ? { ...wire, parts: wire.parts.slice(0, wireLimits.shownParts) } : wire)),
+        wires: wires.slice(from, to).map(withFewParts),
         ignoresSequence: true,
         placement,
         ...(marks && { marks: marks.slice(from, to) }),
@@ -206,6 +205,9 @@ function earliestGapFirst(misfits: ReadonlyMap<Pages, MupibError>): Pages[] {
     `${misfits.get(pages)!.fields.reason === 'older' ? 1 : 0} ${daysOf(pages).from}`
   return [...misfits.keys()].sort((a, b) => keyOf(a).localeCompare(keyOf(b)))
 }
+
+const withFewParts = (wire: Wire): Wire =>
+  wire.parts ? { ...wire, parts: wire.parts.slice(0, wireLimits.shownParts) } : wire
 
 const resultOf = ({ file, head }: Statement): Booked => ({
   id: head.id,

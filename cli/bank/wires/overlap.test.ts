@@ -335,3 +335,63 @@ it('BW13: a gap stays open until the last page of its late statement, also if th
   )
   expect([await reasons(), (await books()).realAccount.gaps]).toEqual([['5 late', '1 late'], []])
 })
+
+it('BW17: a decision finds its wire although a notification has given that its texts first', async () => {
+  const { cli, day, keep, text, to, decide, balances, reasons, putBack, decisions } = await withFiles()
+  const statement = day(
+    11,
+    0,
+    ['R1', 'R2'].map(bankReference => ({ amount: 4, details: [], bankReference })),
+  )
+  await cli('import', statement)
+  await decide('assign', (await cli('unmatched'))[0].id, 'alice')
+  putBack()
+  await cli(
+    'import',
+    statement,
+    decisions,
+    keep(asNotification(text(11, 0, [to('alice', 4, { bankReference: 'R1' })]))),
+  )
+  expect([await balances(), await reasons()]).toEqual([{ alice: 4 }, ['4 no_reference']])
+})
+
+it('BW6: the first page of the very first statement may come after the second', async () => {
+  const { cli, day, to, balances, reasons, books } = await withFiles()
+  for (const number of [2, 1])
+    await cli(
+      'import',
+      day(11, 5 * (number - 1), [to('alice', 5)], { id: 'S', page: { number, isLast: number === 2 } }),
+    )
+  expect([await balances(), await reasons()]).toEqual([{ alice: 5 }, ['5 late']])
+  expect((await books()).realAccount.steps.openingDifference).toBe('0')
+})
+
+it('BW11: a report that begins within what a longer copy has added repeats only what follows that point', async () => {
+  const { cli, day, to, balances, reasons } = await withFiles()
+  const [one, two] = [to('kiosk', 1), to('alice', 2)]
+  for (const file of [day(11, 0, [one]), day(11, 0, [one, two, two]), day(11, 3, [two, two])]) await cli('import', file)
+  expect([await balances(), await reasons()]).toEqual([{ kiosk: 1, alice: 6 }, []])
+})
+
+it('BW13: a statement may fill one gap, and open another because it lacks a booked entry', async () => {
+  const { cli, day, to, books, reasons, acceptGap } = await withFiles()
+  await cli('import', day(10, 0, []))
+  await acceptGap(day(12, 5, [to('alice', 1)]))
+  await acceptGap(day(13, 0, [to('alice', 5, { date: '2027-01-11' }), to('alice', 2)], { from: '2027-01-11' }))
+  expect([await reasons(), (await books()).realAccount.gaps]).toMatchObject([
+    [expect.stringMatching(/^5 /)],
+    [{ amount: '-1' }],
+  ])
+})
+
+it('a restore stops at a decision if the store has another one under its number', async () => {
+  const { cli, day, decide, refusal, putBack, decisions, file } = await withFiles()
+  const statement = day(11, 0, [{ amount: 1 }])
+  await cli('import', statement)
+  const [{ id }] = await cli('unmatched')
+  await decide('assign', id, 'alice')
+  putBack()
+  await cli('import', statement)
+  await cli('assign', id, 'kiosk', '--decisions', file('others.json'))
+  expect((await refusal('import', decisions)).message).toContain('has another decision 1')
+})

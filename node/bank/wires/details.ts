@@ -8,7 +8,7 @@ import { WireDraft } from './draft.ts'
 import { bookWire, paymentReferenceOf } from './matching.ts'
 import { groupsOf, merged, takesDetails } from './overlap.ts'
 import type { StoredDetails, StoredWire } from './store.ts'
-import { bankReferenceOf, type Details, detailsContentOf, sumOf, type Wire } from './wire.ts'
+import { bankReferenceOf, type Details, detailsContentOf, fingerprintOf, sumOf, type Wire } from './wire.ts'
 
 /** Real banks also notify of ordinary payments, so a single one fits only with the real bank's reference. */
 const keyOf = (wire: Wire, amount: bigint | string, isSum: boolean): string =>
@@ -18,8 +18,9 @@ const keyOf = (wire: Wire, amount: bigint | string, isSum: boolean): string =>
 function split(draft: WireDraft, sum: StoredWire, details: readonly Wire[]): void {
   const { id, doubt, rivals } = sum
   if (details.length === 1) {
+    const formerPrints = [...(sum.formerPrints ?? []), fingerprintOf(sum)]
     const wire = merged(sum, details[0]!)
-    bookWire(draft, { ...wire, paymentReference: paymentReferenceOf(wire) })
+    bookWire(draft, { ...wire, paymentReference: paymentReferenceOf(wire), formerPrints })
     return
   }
   const parts = details.map((wire, at) => ({

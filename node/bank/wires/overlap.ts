@@ -54,6 +54,7 @@ export function merged<T extends Wire>(wire: T, other: Wire): T {
   return {
     ...wire,
     ...Object.fromEntries(texts),
+    ...(other.parts && { parts: other.parts }),
     note,
     isReturn,
     isFee,

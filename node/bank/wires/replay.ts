@@ -18,13 +18,14 @@ export async function citedWire(
   const named = own ?? repeated
   if (!print) return named
   const isFree = (wire: StoredWire): boolean => wire.decision === undefined || isDecidedAs(store, wire, id)
-  if (named && fingerprintOf(named) === print && isFree(named)) return named
+  const hasPrint = (wire: StoredWire): boolean => [fingerprintOf(wire), ...(wire.formerPrints ?? [])].includes(print)
+  if (named && hasPrint(named) && isFree(named)) return named
   const [day = '', amount] = print.split('/')
   const alike: StoredWire[] = []
   for await (const wire of store.wiresAround(day, day || undefined))
     if (wire.date === day && wire.amount === amount) alike.push(wire)
   // Wires with one fingerprint are equal, so any of them will do that no other decision has taken.
-  const equal = alike.filter(wire => fingerprintOf(wire) === print)
+  const equal = alike.filter(hasPrint)
   const found =
     equal.find(wire => isDecidedAs(store, wire, id)) ??
     equal.find(isFree) ??

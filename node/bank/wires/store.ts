@@ -67,6 +67,8 @@ export interface StoredWire extends Wire, Pick<Mark, 'doubt' | 'rivals'> {
   readonly decision?: number | undefined
   /** Absent while it waits, for a plain credit, and if 0.3.0 has booked it: `bookingOf` tells in all cases. */
   readonly booking?: Booking | undefined
+  /** Its fingerprints from before other files added to its texts. */
+  readonly formerPrints?: readonly string[]
   /** How often its booking was undone. */
   readonly undone?: number
   /** Set if it is a detail of a sum, and has come in another file than that. */
