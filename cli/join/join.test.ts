@@ -170,6 +170,18 @@ it('one IBAN admits only so many, and unpaid applications give way without losin
   expect(world.bank.accountsNamed(late.name)).toMatchObject([{ balance: 9n }])
 })
 
+it('only 256 applications wait for their write at once', async () => {
+  const { world } = await joiningWorld()
+  const apply = (number: number) =>
+    world.bank.enrolments.answer(
+      { purpose: 'join', role: 'vendor', name: 'shop', key: number.toString(16).padStart(64, '0'), signature: '' },
+      '00',
+    )
+  const answers = await Promise.allSettled(Array.from({ length: 257 }, (_, at) => apply(at)))
+  expect(answers.filter(({ status }) => status === 'rejected')).toMatchObject([{ reason: { code: 'rate_limited' } }])
+  await apply(256)
+})
+
 it('transfers without a sender count as one IBAN only at a real bank that names senders', async () => {
   const { join, transfer, list } = await joiningWorld({ namesPerIban: 1 })
   const [ann, bob, eve] = [await join('user', 'ann'), await join('user', 'bob'), await join('user', 'eve')]
@@ -221,13 +233,14 @@ it('a lost key is replaced only by hand, and the operator sees whether the first
 })
 
 it('a transfer after the admission never becomes the proof for a new key', async () => {
-  const { join, transfer, list, certify, admitAll } = await joiningWorld()
+  const { join, transfer, list, certify, admitAll, world } = await joiningWorld()
   const ann = await join('user', 'ann')
   await list('--approve', ann.reference)
   await certify()
   await admitAll()
   const thief = await join('user', 'thief', '--replace', ann.name)
   expect(await list()).toMatchObject({ replacements: [{ isConfirmed: false }] })
+  await expect(world.bank.listBatch([thief.reference])).rejects.toMatchObject({ code: 'not_found' })
   await transfer(...[ann, thief].map(({ reference }) => ({ amount: 1, text: reference, iban: otherIban })))
   expect(await list()).toMatchObject({ replacements: [{ paidFrom: otherIban, isConfirmed: false }] })
 })

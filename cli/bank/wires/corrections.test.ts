@@ -92,10 +92,11 @@ it("BW2, BW5: a batch's id counts in the text too, and a debit that cannot be a 
 })
 
 it('BW16: a debit below the pending sum names the difference, and the operator leaves the rejected payout out', async () => {
-  const { book, decide, refused, states, batch, kiosk, last, balances, books, expectSameAfterRestore } =
+  const { cli, book, decide, refused, states, batch, kiosk, shop, last, balances, books, expectSameAfterRestore } =
     await withBatch()
   await book(sumOf(-300, `${batch}-1`))
   const { id } = await last()
+  expect(await cli('unmatched')).toMatchObject([{ candidates: [shop.id] }])
   expect((await refused('assign', id, '--against', 'a')).message).toContain(
     `by 5.00 EUR, which is the amount of ${kiosk.id}`,
   )
@@ -296,4 +297,18 @@ it("BW16: a debit that has passed for the operator's own keeps its batch from be
   expect(debit).toMatch(/-3$/)
   await decide('assign', debit, '--against', 'a')
   expect(await cli('payouts')).toEqual([])
+})
+
+it("a credit that was sent back and also reversed is the operator's loss in a restore that has the statements first", async () => {
+  const { cli, book, decide, reference, payOut, backUp, file, books } = await bankWithRealAccount()
+  const putBack = backUp()
+  const text = reference('bob')
+  await book({ amount: 11, text })
+  await decide('send-back', (await cli('unmatched'))[0].id)
+  await payOut('a')
+  await book({ amount: -11, text, isReversal: true })
+  putBack()
+  await cli('import', file('day-1.xml'), file('day-2.xml'))
+  await cli('import', file('a.xml'), file('decisions.json'))
+  expect((await books()).realAccount.steps).toMatchObject({ ownEntries: '-11', pendingPayouts: '11' })
 })

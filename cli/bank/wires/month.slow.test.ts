@@ -39,6 +39,7 @@ function diceOf(seed: number) {
 
 it.for(seeds)(
   'an operator gets through a month, and through a restore, with seed %i',
+  { timeout: 600_000 },
   async (seed, { onTestFailed }) => {
     const world = await bankWithRealAccount()
     await world.open('user', 'bob')
