@@ -39,7 +39,11 @@ const undecidedColumns: readonly Column<Undecided>[] = [
 
 const decisionsText = ({ vendors, held, replacements }: Pick<Batch, 'vendors' | 'held' | 'replacements'>): string =>
   section('vendors, whom the authority certifies only with --vendor REFERENCE', vendors, undecidedColumns) +
-  section('held, because one IBAN has paid for too many, or unnamed ones have; --approve REFERENCE includes one', held, undecidedColumns) +
+  section(
+    'held, because one IBAN has paid for too many, or unnamed ones have; --approve REFERENCE includes one',
+    held,
+    undecidedColumns,
+  ) +
   section('new keys for lost ones, which you replace by hand (docs/operating/daily-round.md)', replacements, [
     ...undecidedColumns,
     { head: 'as at first', cell: row => (row.isConfirmed ? 'yes' : 'NO') },

@@ -312,3 +312,31 @@ it("a credit that was sent back and also reversed is the operator's loss in a re
   await cli('import', file('a.xml'), file('decisions.json'))
   expect((await books()).realAccount.steps).toMatchObject({ ownEntries: '-11', pendingPayouts: '11' })
 })
+
+it("says why a debit is the operator's own, and shows an assigned credit before the next batch", async () => {
+  const { cli, book, decide, last, refusal, file } = await withBatch()
+  await book({ amount: -1, code: 'CHRG' }, { amount: -1 }, { amount: 9 })
+  expect((await cli('unmatched', '--all')).slice(2, 4).map(({ why }) => why)).toEqual([
+    'the real bank marks it as a fee',
+    'names no payout, and fits no pending one',
+  ])
+  await decide('assign', (await last()).id, 'kiosk')
+  const { notices } = await refusal('payout', '--batch', 'b', '--out', file('b.xml'), '--previous', file('a.xml'))
+  expect(notices).toContainEqual(expect.stringContaining('kiosk was assigned 0.09 EUR'))
+})
+
+it('BW14: correcting the debit of a cancelled payout refunds its payee', async () => {
+  const { book, decide, kiosk, last, balances, states } = await withBatch()
+  await decide('cancel-payout', kiosk.id)
+  await book({ amount: -500, endToEndId: kiosk.id, iban: payeeIban })
+  expect(await balances()).toEqual({})
+  await decide('assign', (await last()).id, '--own', '--correct')
+  expect([await balances(), await states()]).toEqual([{ kiosk: 500 }, ['cancelled', 'pending']])
+})
+
+it('BW14: a sum of 0.3.0 that names one payout has paid its whole batch', async () => {
+  const { book, kiosk, shop, last, asOfFormat6 } = await withBatch()
+  await book({ ...sumOf(-800), details: [{ endToEndId: kiosk.id }] })
+  await asOfFormat6()
+  expect(await last()).toMatchObject({ bookedAs: 'paid', to: [kiosk.id, shop.id] })
+})

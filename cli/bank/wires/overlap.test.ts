@@ -395,3 +395,47 @@ it('a restore stops at a decision if the store has another one under its number'
   await cli('assign', id, 'kiosk', '--decisions', file('others.json'))
   expect((await refusal('import', decisions)).message).toContain('has another decision 1')
 })
+
+it('BW6: a longer copy follows an export whose closing day has not come yet', async () => {
+  const { cli, day, to, balances, books } = await withFiles()
+  const first = to('alice', 1, { date: '2027-01-11' })
+  await cli('import', day(31, 0, [first], { from: '2027-01-01' }))
+  await cli('import', day(11, 0, [first, to('alice', 2)]))
+  expect([await balances(), (await books()).realAccount.closingBalance]).toEqual([{ alice: 3 }, '3'])
+})
+
+it('BW15: an entry that only its statement shows to be a sum is split, and its parts are listed in order', async () => {
+  const { cli, day, keep, text, reasons } = await withFiles()
+  const sum = { amount: 3, details: [], batch: { id: 'b', count: 2 } }
+  await cli('import', day(11, 0, [{ amount: 3, details: [] }, { amount: 7 }]))
+  await cli('import', day(11, 0, [sum, { amount: 7 }]))
+  await cli('import', keep(asNotification(text(11, 0, [{ ...sum, details: [{ amount: 1 }, { amount: 2 }] }]))))
+  expect(await reasons()).toEqual(['7 no_reference', '1 no_reference', '2 no_reference'])
+  expect((await cli('unmatched')).map(({ id }) => id.split('-')[1])).toEqual(['2', '1.1', '1.2'])
+})
+
+it('the bank itself refuses a statement of another account, and one that was placed before another import', async () => {
+  const { cli, day, inStore } = await withFiles()
+  await cli('import', day(11, 0, []))
+  const [{ head }] = readStatements(day(12, 0, []))
+  const request = changes =>
+    inStore(context => importPart(context, { head, from: 0, wires: [], ignoresSequence: false, ...changes }))
+  for (const other of [{ account: 'other' }, { currency: 'CHF' }])
+    await expect(request({ head: { ...head, ...other } })).rejects.toMatchObject({ code: 'bad_input' })
+  await expect(request({ placement: { version: 0, starts: [], from: '', to: '' } })).rejects.toThrow('in between')
+})
+
+it('BW12: a wire that waits gets no texts that may be those of an equal one which is assigned', async () => {
+  const { cli, day, to, balances, reasons, decide } = await withFiles()
+  await cli(
+    'import',
+    day(
+      11,
+      0,
+      [5, 5].map(amount => ({ amount, details: [] })),
+    ),
+  )
+  await decide('assign', (await cli('unmatched'))[0].id, 'alice')
+  await cli('import', day(11, 0, [to('kiosk', 5), to('alice', 5)]))
+  expect([await balances(), await reasons()]).toEqual([{ alice: 5 }, ['5 no_reference']])
+})

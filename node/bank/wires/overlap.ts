@@ -72,7 +72,7 @@ function addsTo(wire: Wire, other: Wire): boolean {
 const contentKey = (wire: Wire): string => `${paymentReferenceOf(wire)} ${contentOf(wire)}`
 /** From the strongest to the weakest. An empty key pairs nothing. */
 const wireKeys: readonly ((wire: Wire) => string)[] = [
-  wire => `${contentKey(wire)} ${wire.bankReference}`,
+  wire => `${contentKey(wire)} ${wire.bankReference} ${wire.isSum} ${wire.batchId}`,
   wire => (/\w/.test(contentKey(wire)) ? contentKey(wire) : ''),
   paymentReferenceOf,
 ]
@@ -107,6 +107,8 @@ export function pair(lines: readonly Line[], booked: readonly Line<StoredWire>[]
   return pairing
 }
 
+const isOpen = (entry: readonly Line<StoredWire>[]): boolean => entry.length === 1 && takesDetails(entry[0]!.wire)
+
 /** Pairs what is left by the amounts of whole entries, since one export may lack the texts or the details of another. */
 function pairEntries(pairing: Pairing, fresh: Iterable<Line>, left: Iterable<Line<StoredWire>>): void {
   const entriesOf = <T extends Line>(lines: Iterable<T>): Map<string, T[][]> =>
@@ -123,9 +125,10 @@ function pairEntries(pairing: Pairing, fresh: Iterable<Line>, left: Iterable<Lin
       pairing.isExact &&= !isGuess
       const wires = entry.map(line => line.wire)
       for (const line of entry) pairing.repeats.set(line, entry.length + booked.length === 2 ? wire.id : '')
-      // Nothing was done about a wire that still takes details, so any entry of its amount can stand for it.
-      if (booked.length === 1 && takesDetails(wire)) {
-        if (wires.length > 1 || addsTo(wire, wires[0]!)) pairing.details.push({ of: wire.id, wires })
+      // Any entry of its amount can stand for an open wire, but must not lend it texts that may be those of a settled one.
+      if (isOpen(booked)) {
+        if (guesses.length === 0 && (wires.length > 1 || addsTo(wire, wires[0]!)))
+          pairing.details.push({ of: wire.id, wires })
       } else if (isGuess)
         guesses.push(`${wire.id}, which may also be "${wires[0]!.name} ${wires[0]!.reference || wires[0]!.text}"`)
       return true
@@ -136,7 +139,7 @@ function pairEntries(pairing: Pairing, fresh: Iterable<Line>, left: Iterable<Lin
       const isNamed = reference !== '' && counts.get(reference)?.length === 1
       return !(isNamed && take(booked, wire => wire.bankReference === reference, false))
     })
-    for (const booked of unnamed) take(booked, () => true, true)
+    for (const booked of unnamed.sort((a, b) => Number(isOpen(a)) - Number(isOpen(b)))) take(booked, () => true, true)
     if (guesses.length > 0) for (const line of entries.flat()) pairing.rivals.set(line, guesses.join('; '))
   }
 }
