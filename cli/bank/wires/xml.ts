@@ -59,7 +59,7 @@ const unreadable = (file: string, message: string, hint?: string): MupibError =>
   new MupibError('bad_input', message, { ...(hint && { hint }), reason: 'unreadable', file })
 
 /** Throws `bad_input`, `too_large`. */
-export function checkFile(file: string): void {
+function checkFile(file: string): void {
   const stats = statOf(file)
   if (stats?.isDirectory())
     throw unreadable(file, `${file} is a folder`, `name its files, such as ${join(file, '*.xml')}`)

@@ -35,8 +35,7 @@ export function groupsOf<T>(rows: Iterable<T>, keyOf: (row: T) => string): Map<s
 export const totalOf = (lines: readonly Line[]): bigint => sumOf(lines.map(({ wire }) => wire))
 
 /** Returns whether a wire has nothing by which the bank could tell whose it is. */
-export const isBare = (wire: Wire): boolean =>
-  wire.isSum || (!wire.reference && !wire.text && !paymentReferenceOf(wire))
+const isBare = (wire: Wire): boolean => wire.isSum || (!wire.reference && !wire.text && !paymentReferenceOf(wire))
 
 /** Returns whether the bank would book a wire anew if it got its details. */
 export const takesDetails = (wire: StoredWire): boolean =>
