@@ -93,7 +93,7 @@ it('BW12: a credit waits if one that the operator has assigned may be the same',
   await cli('import', day(11, 0, [{ amount: 5, details: [] }]))
   const [{ id }] = await cli('unmatched')
   await decide('assign', id, 'alice')
-  await cli('import', day(11, 0, [to('kiosk', 5), to('alice', 5)]))
+  await cli('import', day(11, 0, [to('kiosk', 5), { amount: 5, text: 'from alice' }]))
   expect(await cli('unmatched')).toMatchObject([{ reason: 'maybe_repeat', mayRepeat: expect.stringContaining(id) }])
   expect(await balances()).toEqual({ alice: 5 })
 })
@@ -436,6 +436,8 @@ it('BW12: a wire that waits gets no texts that may be those of an equal one whic
     ),
   )
   await decide('assign', (await cli('unmatched'))[0].id, 'alice')
-  await cli('import', day(11, 0, [to('kiosk', 5), to('alice', 5)]))
+  await cli('import', day(11, 0, [to('kiosk', 5), { amount: 5, text: 'from alice' }]))
   expect([await balances(), await reasons()]).toEqual([{ alice: 5 }, ['5 no_reference']])
+  await cli('import', day(11, 0, [to('kiosk', 5), to('alice', 5)]))
+  expect([await balances(), await reasons()]).toEqual([{ alice: 5, kiosk: 5 }, []])
 })

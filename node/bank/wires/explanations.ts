@@ -28,7 +28,10 @@ const grounds: Readonly<Record<Booking['as'], string>> = {
   in_sum: 'its sum is booked as a whole',
 }
 
-export function explain({ wires: store, accounts, home }: Context, wires: readonly StoredWire[]): Explained[] {
+export function explain(
+  { wires: store, accounts, applications, home }: Context,
+  wires: readonly StoredWire[],
+): Explained[] {
   const reader = { store, ids: new PayoutIds(home) }
   return wires.map(wire => {
     const booking = bookingOf(reader, wire)
@@ -37,7 +40,14 @@ export function explain({ wires: store, accounts, home }: Context, wires: readon
     const to = [...(key ? [accounts.account(accounts.heirOf(key))?.name ?? key] : []), ...(booking.of ?? [])]
     const ground = booking.as === 'own' && wire.isFee ? 'the real bank marks it as a fee' : grounds[booking.as]
     const isDecided = wire.decision !== undefined && booking.as !== 'reversed'
-    return { ...wire, bookedAs: booking.as, to, why: isDecided ? `decision ${wire.decision}` : ground }
+    const accountReference = isDecided && wire.account ? applications.referenceOf(wire.account) : undefined
+    return {
+      ...wire,
+      accountReference,
+      bookedAs: booking.as,
+      to,
+      why: isDecided ? `decision ${wire.decision}` : ground,
+    }
   })
 }
 

@@ -121,7 +121,8 @@ function pairEntries(pairing: Pairing, fresh: Iterable<Line>, left: Iterable<Lin
       const at = entries.findIndex(([line]) => fits(line!.wire) && !isOthers(line!.wire, wire))
       if (at < 0) return false
       const entry = entries.splice(at, 1)[0]!
-      pairing.isExact &&= !isGuess
+      pairing.isExact &&=
+        !isGuess && bankReferenceOf(wire) !== '' && wire.bankReference === entry[0]!.wire.bankReference
       const wires = entry.map(line => line.wire)
       for (const line of entry) pairing.repeats.set(line, entry.length + booked.length === 2 ? wire.id : '')
       // Any entry of its amount can stand for an open wire, but must not lend it texts that may be those of a settled one.
@@ -136,7 +137,9 @@ function pairEntries(pairing: Pairing, fresh: Iterable<Line>, left: Iterable<Lin
     const unnamed = bookedEntries.filter(booked => {
       const reference = bankReferenceOf(booked[0]!.wire)
       const isNamed = reference !== '' && counts.get(reference)?.length === 1
-      return !(isNamed && take(booked, wire => wire.bankReference === reference, false))
+      if (isNamed && take(booked, wire => wire.bankReference === reference, false)) return false
+      // A credit that the operator has assigned stands for one with its account's reference.
+      return !take(booked, wire => paymentReferenceOf(wire) === booked[0]!.wire.accountReference, false)
     })
     for (const booked of unnamed.sort((a, b) => Number(isOpen(a)) - Number(isOpen(b)))) take(booked, () => true, true)
     if (guesses.length > 0) for (const line of entries.flat()) pairing.rivals.set(line, guesses.join('; '))

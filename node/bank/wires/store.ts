@@ -69,6 +69,8 @@ export interface StoredWire extends Wire, Pick<Mark, 'doubt' | 'rivals'> {
   readonly booking?: Booking | undefined
   /** Its fingerprints from before other files added to its texts. */
   readonly formerPrints?: readonly string[]
+  /** The payment reference of `account`. It is not stored, and only lists of wires have it. */
+  readonly accountReference?: string | undefined
   /** How often its booking was undone. */
   readonly undone?: number
   /** Set if it is a detail of a sum, and has come in another file than that. */
