@@ -101,7 +101,12 @@ const bank: Section = {
     ['denominations', 'issues tokens of the base value times a power of two, under rules 3 or later', is(false)],
     ['iban', "the bank's account at a real bank, to which customers transfer money", means('nobody can apply')],
     ['accountHolder', 'the name in which that account is held', means("the bank's name")],
-    ['bic', 'the BIC of the real bank', means('the IBAN is enough')],
+    ['bic', 'the BIC of the real bank, which a Swiss one needs', means('the IBAN is enough')],
+    ['address.street', "the street of the holder's postal address, which payouts beyond the EEA need", means('none')],
+    ['address.building', 'its house number', means('none')],
+    ['address.postcode', 'its postcode', means('none')],
+    ['address.town', 'its town, which every address needs', means('no address')],
+    ['address.country', 'its country, such as `CH`, which every address needs', means('no address')],
     ['namesPerIban', 'how many new users the transfers from one IBAN admit', is(5)],
     ['lifetime.payByMs', 'how long users can pay with a new token', is(30 * dayMs)],
     [

@@ -75,7 +75,7 @@ it('the first import gives the store a format that earlier releases refuse', asy
   }
   expect(await format()).toBeLessThan(6)
   await book({ amount: 1 })
-  expect(await format()).toBe(6)
+  expect(await format()).toBe(7)
 })
 
 it('BW6: a statement that does not continue the last one books nothing', async () => {

@@ -3,7 +3,7 @@ import { toLatin1 } from '../../../proto/bytes.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import { createAmount } from '../../../proto/money.ts'
 import type { WriteOp } from '../../common/storage/database.ts'
-import { bankFormatOperation } from '../../common/storage/format.ts'
+import { wiresFormatOperation } from '../../common/storage/format.ts'
 import { type AccountId, type WireKind, wireEvent } from '../accounts/accounts.ts'
 import type { BooksDraft } from '../accounts/books-draft.ts'
 import { depositsMax } from '../accounts/cash.ts'
@@ -134,7 +134,7 @@ export class WireDraft {
       this.add(...context.applications.dropApplication(reference))
     }
     for (const operations of this.#transfers.values()) this.add(...operations)
-    const own = [this.store.putPosition(this.#position), bankFormatOperation]
+    const own = [this.store.putPosition(this.#position), wiresFormatOperation]
     await context.write([...this.#books.operations, ...this.#changes.values(), ...own])
     if (this.#credited.size > 0) await context.recovery.collectDebts([...this.#credited])
   }

@@ -6,6 +6,7 @@
 // 5 brought tabs, and is only for a channel store that has one. Earlier programs would find no payments in a tab, so a
 //   till would claim nothing, and a wallet would close it at 0.
 // 6 brought, in the same way, a bank's rows for bank transfers and for the credit of expired tokens.
+// 7 brought a bank's overlapping statements, gaps and corrections. Earlier programs would book a repeated wire again.
 // 8 brought packed rows, and certificates that are stored once. A wallet, a till or an auditor gets it with its first
 //   packed row.
 import type { Database, WriteOp } from './database.ts'
@@ -35,6 +36,9 @@ export const tabFormatOperation = formatOperation(5)
 
 /** Belongs in every batch that writes a bank's row of format 6. */
 export const bankFormatOperation = formatOperation(6)
+
+/** Belongs in every batch that writes a row about a bank's real account. */
+export const wiresFormatOperation = formatOperation(7)
 
 /** The format of a store that has packed rows. */
 export const packedFormat = 8
