@@ -29,7 +29,7 @@ function stateOf({ isReturned, isDebited, isCancelled }: StoredPayout) {
   return isDebited ? 'paid' : isCancelled ? 'cancelled' : 'pending'
 }
 
-interface HistoryRequest {
+export interface HistoryRequest {
   /** The pages of the statement that is to be placed, and the days of its wires. */
   readonly heads: readonly StatementHead[]
   readonly from: string
