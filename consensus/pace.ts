@@ -1,6 +1,6 @@
 // Rule 10: how long a view may take, and how old a proposed block may be, learnt from earlier views.
-import { bounds, type Core, journal, leaderAt, report, type Turn } from './state.ts'
-import { isLeaderSilent } from './tally.ts'
+import { skipReason } from './penalty.ts'
+import { bounds, type Core, journal, report, type Turn } from './state.ts'
 import { viewStart, viewTimeoutMs } from './work.ts'
 
 /** Timeouts and age limits are this multiple of what recent views needed. */
@@ -26,8 +26,8 @@ export function learnFromView(turn: Turn, isFinal: boolean): void {
   const { pace, config, faults } = core
   const { timeoutDoublings, ageDoublings } = pace
   measure(core)
-  // The view of a silent leader ends at once and says nothing about the network.
-  if (!isFinal && !isLeaderSilent(core, leaderAt(core, core.view))) pace.unfinished++
+  // The view of a silent or penalised leader ends at once and says nothing about the network.
+  if (!isFinal && !skipReason(core)) pace.unfinished++
   if (pace.unfinished >= faults + 2) slowDown(core)
   else if (pace.recent.length >= config.validators - faults) follow(core)
   if (timeoutDoublings === pace.timeoutDoublings && ageDoublings === pace.ageDoublings) return

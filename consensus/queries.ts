@@ -3,6 +3,7 @@ import type { Proposal, QuorumCertificate, Vote } from '../proto/chain.ts'
 import type { Digest } from '../proto/crypto/hash.ts'
 import { epochOfView } from '../proto/views.ts'
 import { otherEpochOf, sealOf } from './boundary.ts'
+import { isReceipt } from './forward.ts'
 import { clockOffsetMs } from './pace.ts'
 import {
   type Core,
@@ -73,6 +74,7 @@ function isCertificateWanted(core: Core, certificate: QuorumCertificate): boolea
 
 function isVoteWanted(core: Core, vote: Vote, now: number): boolean {
   if (vote.signer === core.config.self) return false
+  if (isReceipt(core, vote)) return true
   const held = core.rounds.get(vote.view)?.votes.get(vote.signer)?.[vote.kind]
   const isNews = vote.view > finalView(core) && !(held && sameBallot(held, vote))
   if (isNews && (isInWindow(core, vote.view) || vote.view > (core.newest.get(vote.signer)?.view ?? 0))) return true

@@ -632,7 +632,12 @@ describe('rule 5: Nullify', () => {
     nullifyViews(lone, 1, 6, [1, 2])
     expect(lone.core.view).toBe(7)
     expect(lone.core.rounds.get(7)?.own.nullify).toBeDefined()
-    expect(only(lone.log, 'report').map(({ event }) => event)).toContainEqual({ type: 'skipped', view: 7, leader: 3 })
+    expect(only(lone.log, 'report').map(({ event }) => event)).toContainEqual({
+      type: 'skipped',
+      view: 7,
+      leader: 3,
+      reason: 'silent',
+    })
   })
 
   test('a: heard again, it is given its time', () => {

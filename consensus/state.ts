@@ -12,7 +12,7 @@ import {
 } from '../proto/chain.ts'
 import type { Digest } from '../proto/crypto/hash.ts'
 import { firstViewOf } from '../proto/views.ts'
-import type { CoreConfig, CoreEvent, Effect, HeldVotes, JournalEntry, Message } from './types.ts'
+import type { CoreConfig, CoreEvent, Effect, HeldVotes, JournalEntry, Message, Offence } from './types.ts'
 
 /** Limits on what the core keeps and sends. */
 export const bounds = {
@@ -116,6 +116,14 @@ export interface Pace {
   readonly recent: { readonly tookMs: number; readonly ageMs: number }[]
 }
 
+/** What a leader got for wasting `view` (rule 5d). It loses its turns up to `untilView`. */
+export interface Penalty {
+  readonly offence: Offence
+  readonly strikes: number
+  readonly view: number
+  readonly untilView: number
+}
+
 /** Why the current view's proposal gets no vote yet. */
 export interface Held {
   readonly reason: string
@@ -150,6 +158,8 @@ export interface Core {
   /** Newest view, up to the current one, in which each other validator was heard since the start. */
   readonly heard: Map<number, number>
   readonly assistedAt: Map<number, number>
+  /** Rule 4d: notarizations, oldest first, with who may lack them and when they are due on the core's clock. */
+  owed: { readonly certificate: QuorumCertificate; readonly peers: Set<number>; readonly at: number }[]
   /** When each peer that is in an ended epoch was last sent its seal's finalization. */
   readonly sealSentAt: Map<number, number>
   signing: Signing
@@ -176,6 +186,10 @@ export interface Core {
   revision: number
   outside: { readonly revision: number; readonly head: Digest; readonly found: boolean } | undefined
   readonly pace: Pace
+  /** Rule 5d: each leader's newest penalty. A restart forgets them. */
+  readonly penalties: Map<number, Penalty>
+  /** Rule 5e: the newest nullified view of each leader. */
+  readonly failedAt: Map<number, number>
   /** Monotonic milliseconds since the start, and the local clock at the last step. */
   elapsed: number
   lastNow: number | undefined

@@ -1,6 +1,7 @@
 // Turns votes into certificates and evidence. Keeps all votes in a window of views, and each validator's newest ones
 // outside it.
 import { type Ballot, type Proposal, type QuorumCertificate, type Vote, voteOf } from '../proto/chain.ts'
+import { takeReceipt } from './forward.ts'
 import {
   bounds,
   type Core,
@@ -22,6 +23,7 @@ import type { HeldVotes } from './types.ts'
 export function countVote(turn: Turn, vote: Vote): QuorumCertificate | undefined {
   const { core } = turn
   noteNewest(core, vote.signer, vote.view, vote, undefined)
+  takeReceipt(core, vote)
   if (!isInWindow(core, vote.view)) return undefined
   const round = roundOf(core, vote.view)
   const votes = round.votes.get(vote.signer) ?? noVotes()

@@ -185,6 +185,11 @@ export type Effect =
   | { readonly type: 'evidence'; readonly evidence: Evidence }
   | { readonly type: 'report'; readonly event: CoreEvent }
 
+/** How a leader wasted a view (rule 5d): it `stalled` until the view was nullified, or was `slow` to get it notarized. */
+export type Offence = 'stalled' | 'slow'
+
+export type SkipReason = Offence | 'silent'
+
 /** For logs, metrics and status. Nothing depends on them. */
 export type CoreEvent =
   | {
@@ -203,7 +208,16 @@ export type CoreEvent =
     }
   /** How long views may take from the next one on. */
   | { readonly type: 'timeoutChanged'; readonly timeoutMs: number }
-  | { readonly type: 'skipped'; readonly view: number; readonly leader: number }
+  | { readonly type: 'skipped'; readonly view: number; readonly leader: number; readonly reason: SkipReason }
+  /** The view took `tookMs`, so its leader loses so many `turns`. */
+  | {
+      readonly type: 'penalised'
+      readonly view: number
+      readonly leader: number
+      readonly offence: Offence
+      readonly tookMs: number
+      readonly turns: number
+    }
   | { readonly type: 'nullified'; readonly view: number }
   | { readonly type: 'notarized'; readonly view: number; readonly digest: Digest }
   | { readonly type: 'rejected'; readonly view: number; readonly leader: number; readonly reason: string }

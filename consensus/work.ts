@@ -128,9 +128,13 @@ export function fetchIfOverdue(turn: Turn): void {
 
 /** Arms the timer for the next moment at which something changes by time alone, or disarms it. */
 export function armTimer(turn: Turn): void {
-  const at = nextWake(turn)
-  if (at === turn.core.armedAt) return
-  turn.core.armedAt = at
+  const { core, now } = turn
+  // Rule 4d holds also for a node that may not sign.
+  const owedAt = core.owed[0] && now + core.owed[0].at - core.elapsed
+  const wakeAt = nextWake(turn)
+  const at = owedAt === undefined ? wakeAt : Math.min(owedAt, wakeAt ?? owedAt)
+  if (at === core.armedAt) return
+  core.armedAt = at
   turn.effects.push({ type: 'timer', at })
 }
 

@@ -32,6 +32,11 @@ function notVotedText({ notVoted, notarized, nullified }: Json): string {
   return isIdle ? '' : listOf(notVoted).map(shown).join(' ')
 }
 
+const skippedText = ({ skippedLeaders }: Json): string =>
+  listOf(skippedLeaders)
+    .map(one => `${shown((one as Json | null)?.name)} (${shown((one as Json | null)?.reason)})`)
+    .join(' ')
+
 /** Formats validators' status as a table, with the reasons below it. */
 export function statusText(rows: readonly Json[]): string {
   const lines = table(rows, [
@@ -43,6 +48,7 @@ export function statusText(rows: readonly Json[]): string {
     // A validator that banks and auditors cannot reach still links to the others, since it dials them itself.
     { head: 'clients', cell: row => shown(row.sessions), right: true },
     { head: 'not voted', cell: notVotedText },
+    ...(rows.some(row => skippedText(row) !== '') ? [{ head: 'skips', cell: skippedText }] : []),
   ])
   const reasons = rows.filter(row => row.reason !== undefined).map(row => `${shown(row.name)}: ${shown(row.reason)}`)
   // or one could add lines in the name of others

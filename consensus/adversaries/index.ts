@@ -4,8 +4,11 @@ import { equivocatingProposer } from './equivocating-proposer.ts'
 import { equivocatingVoter } from './equivocating-voter.ts'
 import { flooder } from './flooder.ts'
 import { forger } from './forger.ts'
+import { framer } from './framer.ts'
 import { invalidProposer } from './invalid-proposer.ts'
+import { lateProposer } from './late-proposer.ts'
 import { lyingPeer } from './lying-peer.ts'
+import { nonProposer } from './non-proposer.ts'
 import { replayer } from './replayer.ts'
 import { selectiveSender } from './selective-sender.ts'
 import { silent } from './silent.ts'
@@ -30,6 +33,9 @@ export const adversaries = {
   'lying-peer': lyingPeer,
   flooder,
   silent,
+  'non-proposer': nonProposer,
+  'late-proposer': lateProposer,
+  framer,
 } as const satisfies Record<string, Wrap>
 
 export type AdversaryName = keyof typeof adversaries

@@ -113,10 +113,20 @@ export function eventOf(effect: Effect, nameOf: (validator: number) => string): 
     case 'timeoutChanged':
       return logEvent('info', 'view timeout changed', { type: 'view_timeout_changed', timeoutMs: event.timeoutMs })
     case 'skipped':
-      return logEvent('info', 'silent leader skipped', {
+      return logEvent('info', `${event.reason} leader skipped`, {
         type: 'leader_skipped',
         view: event.view,
         leader: nameOf(event.leader),
+        reason: event.reason,
+      })
+    case 'penalised':
+      return logEvent('warn', `${event.offence} leader loses its next ${event.turns} turns`, {
+        type: 'leader_penalised',
+        view: event.view,
+        leader: nameOf(event.leader),
+        reason: event.offence,
+        tookMs: Math.round(event.tookMs),
+        turns: event.turns,
       })
     case 'rejected':
       return logEvent('warn', 'proposal rejected', {

@@ -9,6 +9,7 @@ import { refusals } from '../../../proto/verdict.ts'
 import { addFormerNames, type Measured, measureProgram } from '../../common/http/program-metrics.ts'
 import type { LimitedClient } from '../mempool/admission.ts'
 import type { Commit } from '../replica/executor.ts'
+import type { NamedSkippedLeader } from './status.ts'
 import type { SentTotals } from './traffic.ts'
 
 /** Values read at scrape time rather than counted. */
@@ -18,6 +19,7 @@ export interface Gauges extends Measured {
   epoch(): Pick<Epoch, 'number' | 'rules' | 'validators' | 'standbys'>
   viewTimeoutMs(): number
   clockOffsetMs(): number | undefined
+  skippedLeaders(): readonly NamedSkippedLeader[]
   pendingRecords(): number
   connectedValidators(): number
   sessions(): number
@@ -102,6 +104,16 @@ export class Metrics {
     gauge('mupib_clock_offset_seconds', 'How far this clock is ahead of recent blocks', () => {
       const offsetMs = gauges.clockOffsetMs()
       return offsetMs === undefined ? undefined : offsetMs / 1_000
+    })
+    new prometheus.Gauge({
+      name: 'mupib_leader_skipped',
+      help: 'Is 1 for each leader whose turns this validator skips, by leader and reason',
+      labelNames: ['leader', 'reason'],
+      registers: [this.registry],
+      collect() {
+        this.reset()
+        for (const { name, reason } of gauges.skippedLeaders()) this.set({ leader: name, reason }, 1)
+      },
     })
     gauge('mupib_records_pending', 'Records held that are not final', gauges.pendingRecords)
     gauge('mupib_validators_connected', 'Other validators with a live link', gauges.connectedValidators)

@@ -1,7 +1,9 @@
 // A validator's status: for people its state and the reason for it, its progress, and whom it waits for; for clients
 // its progress.
+import { skippedLeaders } from '../../../consensus/penalty.ts'
 import { statusOf } from '../../../consensus/queries.ts'
 import type { Core } from '../../../consensus/state.ts'
+import type { SkipReason } from '../../../consensus/types.ts'
 import { toHex } from '../../../proto/bytes.ts'
 import { quorumOf } from '../../../proto/chain.ts'
 import { newestRules } from '../../../proto/charter/charter.ts'
@@ -19,6 +21,12 @@ type ValidatorState = 'following' | 'voting' | 'stalled' | 'suspended' | 'halted
 interface Explained {
   readonly state: ValidatorState
   readonly reason: string | undefined
+}
+
+export interface NamedSkippedLeader {
+  readonly name: string
+  readonly reason: SkipReason
+  readonly untilView?: number
 }
 
 export interface StatusSources {
@@ -80,6 +88,13 @@ export class Status {
     const linked = this.#sources.linked()
     return roster.epoch.validators.filter((_, index) => roster.peersAt(index).some(peer => linked.includes(peer)))
       .length
+  }
+
+  /** Returns the leaders whose turns this validator skips. */
+  skippedLeaders(): NamedSkippedLeader[] {
+    const { roster, core } = this.#sources
+    const nameOf = (leader: number): string => roster.epoch.validators[leader]?.name ?? String(leader)
+    return skippedLeaders(core()).map(({ leader, ...why }) => ({ name: nameOf(leader), ...why }))
   }
 
   /** An idle network decides a block in each idle interval, or in two if a leader is down. */
@@ -192,6 +207,7 @@ export class Status {
       notVoted: silent.map(nameOf),
       notarized: notarized.map(({ validator, digest, outcome }) => ({ validator: nameOf(validator), digest, outcome })),
       nullified: nullified.map(nameOf),
+      skippedLeaders: this.skippedLeaders(),
       pendingRecords: mempool.size,
       sessions: sessions(),
       limitedClients: limited(),

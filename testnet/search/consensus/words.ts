@@ -81,7 +81,9 @@ export class Words {
       case 'timeoutChanged':
         return `gives each view ${event.timeoutMs} ms`
       case 'skipped':
-        return `skips silent leader n${event.leader} of ${viewText(event.view)}`
+        return `skips ${event.reason} leader n${event.leader} of ${viewText(event.view)}`
+      case 'penalised':
+        return `penalises ${event.offence} leader n${event.leader} for ${event.turns} turns`
       case 'rejected':
         return `rejects the proposal of ${viewText(event.view)}: ${event.reason}`
       case 'maySign':
