@@ -33,3 +33,9 @@ it('names lost links, and shows that a validator with all its peers has no clien
   ]
   expect(statusText([{ name: 'v1', peers, sessions: 0 }])).toMatch(/peers +clients.*\n.*1 of 2, not v3 +0/)
 })
+
+it('names skipped leaders, in a column that is there only if there are any', () => {
+  const row = { name: 'v1', state: 'voting', skippedLeaders: [] }
+  expect(statusText([row])).not.toContain('skips')
+  expect(statusText([{ ...row, skippedLeaders: [{ name: 'v4', reason: 'slow' }, null] }])).toContain('v4 (slow)')
+})

@@ -19,6 +19,9 @@ import { limits } from '../../proto/limits.ts'
 import { Random } from '../random.ts'
 import type { CoreConfig, Effect, Message } from '../types.ts'
 import { flooder, floodLimits } from './flooder.ts'
+import { framer } from './framer.ts'
+import { lateProposer } from './late-proposer.ts'
+import { nonProposer } from './non-proposer.ts'
 import { selectiveSender } from './selective-sender.ts'
 import { createMachine, type Machine, type Wrap } from './wrap.ts'
 
@@ -120,6 +123,38 @@ describe('selective sender', () => {
     const proposals = lonely.sent.filter(({ message }) => message.type === 'proposal')
     expect(proposals.length).toBeGreaterThan(0)
     expect(proposals.length).toBeLessThan(3 * leads)
+  })
+})
+
+describe('bad leaders', () => {
+  const proposalsOf = ({ sent }: Lonely) => sent.filter(({ message }) => message.type === 'proposal')
+
+  test('the non-proposer votes, and never proposes', () => {
+    const lonely = new Lonely(nonProposer)
+    lonely.nullify(12)
+    expect([proposalsOf(lonely).length, lonely.ownVotes().length]).toEqual([0, 3 * 12])
+  })
+
+  test('the late proposer sends its proposal shortly before the timeout', () => {
+    const lonely = new Lonely(lateProposer)
+    lonely.nullify(3)
+    const sentAfter = (ms: number) => {
+      lonely.now += ms
+      lonely.step({ type: 'timer' })
+      return proposalsOf(lonely).length
+    }
+    expect([sentAfter(849), sentAfter(1)]).toEqual([0, 3])
+  })
+
+  test('the framer keeps its block from the next leader, and sends honest leaders an early Nullify', () => {
+    const lonely = new Lonely(framer)
+    lonely.nullify(4)
+    expect(proposalsOf(lonely).map(({ to }) => to)).toEqual([2, 3])
+    const receivers = (view: number) => lonely.ownVotes().flatMap(({ to, vote }) => (vote.view === view ? to : []))
+    expect([2, 3, 5].map(receivers)).toEqual([[2], [3], [1, 2, 3]])
+    const honest = { type: 'records', records: [new Uint8Array(1)] } as const
+    const answers = [1, 2].map(from => lonely.machine.answer!({ type: 'records', digests: [] }, honest, from))
+    expect(answers).toEqual([{ ...honest, records: [] }, honest])
   })
 })
 

@@ -135,7 +135,7 @@ export class Transport implements Peers {
       host,
       random,
       onRequest: (peerId, bytes) => this.#onRequest(peerId, bytes),
-      onReachable: () => this.#options.replica().peerReachable(),
+      onReachable: peerId => this.#options.replica().peerReachable(this.#roster.numberOf(peerId)),
     })
     this.#sessions = await createSessionServer({ host, onSession: session => this.#options.openSession(session) })
     this.#gossip = await createGossip({

@@ -27,7 +27,7 @@ export interface RequestsOptions {
    */
   onRequest: (peerId: string, request: Uint8Array) => Promise<Uint8Array>
   /** One more peer can be asked. */
-  onReachable?: () => void
+  onReachable?: (peerId: string) => void
 }
 
 export interface RequestOptions {
@@ -191,7 +191,7 @@ export async function createRequests(options: RequestsOptions): Promise<Requests
     }),
     onUp(peerId) {
       waitingByPeer.set(peerId, new Map())
-      options.onReachable?.()
+      options.onReachable?.(peerId)
     },
     onDown(peerId, end) {
       const waiting = waitingByPeer.get(peerId)

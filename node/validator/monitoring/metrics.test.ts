@@ -15,6 +15,7 @@ const metrics = new Metrics({
   height: () => 1,
   view: () => 2,
   epoch: () => ({ number: 0, rules: 1, validators: [], standbys: [] }),
+  skippedLeaders: () => [{ name: 'v4', reason: 'stalled', untilView: 18 }],
   pendingRecords: () => 3,
   connectedValidators: () => 4,
   sessions: () => 5,
@@ -32,6 +33,7 @@ it('what counts is a counter called _total, and nothing else is', async () => {
   const types = [...text.matchAll(/^# TYPE (mupib_\S+) (\S+)$/gm)].map(([, name, type]) => [name, type] as const)
   expect(types.length).toBeGreaterThan(10)
   for (const [name, type] of types) expect([name, name!.endsWith('_total')]).toEqual([name, type === 'counter'])
+  expect(text).toMatch(/^mupib_leader_skipped{leader="v4",reason="stalled"} 1$/m)
   expect(text).toMatch(/^mupib_gossip_skipped_total 6$/m)
   expect(text).toMatch(/^mupib_sent_bytes_total{kind="vote"} 450$/m)
   expect(text).toMatch(/^mupib_client_budget_spent{client="auditor"} 0.25$/m)

@@ -339,8 +339,8 @@ export class Replica {
   }
 
   /** Call this when one more validator can be asked. Requests have a stream of their own, which opens after the link. */
-  peerReachable(): void {
-    this.#epochParts.fetcher.wake()
+  peerReachable(peer: number): void {
+    this.#epochParts.fetcher.wake(peer)
   }
 
   /** Counts a frame before it is handled. See `ConsensusLoop.admits`. */

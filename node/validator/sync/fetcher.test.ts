@@ -182,3 +182,17 @@ it('asks a peer that held up one fetch last in the following ones, unless they p
   vi.advanceTimersByTime(60_000)
   expect([await askedFirst('d'), await askedFirst('e'), await askedFirst('f')]).toContain(1)
 })
+
+it('a new link wakes only the fetches that may ask its peer', async () => {
+  const fetcher = new Fetcher({ request: vi.fn(), peers: () => [], blame: () => {}, failed: () => {} })
+  const rounds = { any: 0, 1: 0, 2: 0 }
+  for (const only of [undefined, 1, 2] as const) {
+    const wanted = () => ++rounds[only ?? 'any'] > 0
+    fetcher.pursue(`${only}`, only, wanted, vi.fn(), () => 'next', only)
+  }
+  fetcher.wake(1)
+  await new Promise(resolve => process.nextTick(resolve))
+  await new Promise(resolve => process.nextTick(resolve))
+  expect(rounds).toEqual({ any: 2, 1: 2, 2: 1 })
+  fetcher.stop()
+})

@@ -117,7 +117,8 @@ class Paces {
 export class Fetcher {
   readonly #ports: FetcherPorts
   readonly #missing = new Set<string>()
-  readonly #pauses = new Set<() => void>()
+  /** What ends each pause, and the peer that its fetch asks if it asks only one. */
+  readonly #pauses = new Map<() => void, number | undefined>()
   /** Until when each peer is asked last. Monotonic milliseconds. */
   readonly #tardyUntil = new Map<number, number>()
   #stopped = false
@@ -138,9 +139,9 @@ export class Fetcher {
     this.wake()
   }
 
-  /** A peer has become reachable, so pausing fetches continue at once. */
-  wake(): void {
-    for (const end of [...this.#pauses]) end()
+  /** Pausing fetches continue at once. If a peer has become reachable, only those do that may ask it. */
+  wake(peer?: number): void {
+    for (const [end, only] of [...this.#pauses]) if (peer === undefined || only === undefined || only === peer) end()
   }
 
   /**
@@ -194,7 +195,7 @@ export class Fetcher {
       if (!goesOn()) return
       if (hasProgress) pauseMs = pauseMsFirst
       else {
-        await this.#pause(pauseMs)
+        await this.#pause(pauseMs, only)
         pauseMs = Math.min(pauseMs * 2, pauseMsMost)
       }
     }
@@ -234,7 +235,7 @@ export class Fetcher {
     return rotated.sort((a, b) => rank(a) - rank(b))
   }
 
-  #pause(ms: number): Promise<void> {
+  #pause(ms: number, only: number | undefined): Promise<void> {
     return new Promise(resolve => {
       const end = (): void => {
         clearTimeout(timer)
@@ -242,7 +243,7 @@ export class Fetcher {
         resolve()
       }
       const timer = setTimeout(end, ms)
-      this.#pauses.add(end)
+      this.#pauses.set(end, only)
     })
   }
 }

@@ -238,7 +238,7 @@ export class Validator implements End {
 
   linkUp(peer: Validator): void {
     this.replica?.linkUp(this.numberOf(peer))
-    this.replica?.peerReachable()
+    this.replica?.peerReachable(this.numberOf(peer))
   }
 
   /** Hands it a client's record, if it runs and its epoch lists it. */
