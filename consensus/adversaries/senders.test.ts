@@ -132,7 +132,8 @@ describe('bad leaders', () => {
   test('the non-proposer votes, and never proposes', () => {
     const lonely = new Lonely(nonProposer)
     lonely.nullify(12)
-    expect([proposalsOf(lonely).length, lonely.ownVotes().length]).toEqual([0, 3 * 12])
+    expect(proposalsOf(lonely)).toEqual([])
+    expect(lonely.ownVotes().filter(({ vote }) => vote.kind === 'nullify' && vote.view <= 12)).toHaveLength(3 * 12)
   })
 
   test('the late proposer sends its proposal shortly before the timeout', () => {

@@ -63,7 +63,7 @@ export interface TransportOptions {
   log(level: Level, event: Record<string, unknown>, message: string): void
 }
 
-const messageFrame = (message: Message): Uint8Array => {
+export const messageFrame = (message: Message): Uint8Array => {
   switch (message.type) {
     case 'vote':
       return encodeConsensusFrame({ type: 'vote', bytes: encodeVote(message.vote) })

@@ -26,7 +26,7 @@ import type { PartResult, Wanted } from './runner/endurance.ts'
 import { seedsReport } from './seeds.ts'
 import { addSweep, type Sweeps, sweepReport, sweepTrials, valueFolder } from './series/sweep.ts'
 import { allText, listed, listText, replayText, reportText, seedsText, sweepText } from './summary.ts'
-import type { EngineName } from './support.ts'
+import { canRun, type EngineName } from './support.ts'
 import { seedMax, seedsFrom, type Trial, trialOf } from './trial.ts'
 import type { TrialsOptions } from './trials.ts'
 
@@ -116,7 +116,7 @@ async function runSeries(experiment: Experiment, options: RunOptions, output: Ou
 
 async function runAll(options: RunOptions, output: Output, signal: AbortSignal) {
   const engine = engineOf(options)
-  const experiments = shippedExperiments()
+  const experiments = shippedExperiments().filter(({ manifest }) => canRun(engine, manifest))
   const seeds = seedsFrom(options.seed, options.seeds ?? 1)
   const trials = experiments.flatMap(one => seeds.map(seed => trialOf(one, options.set, engine, seed)))
   const report = await inFolder(options.out, `all-${engine}`, async folder => {

@@ -1,6 +1,7 @@
 // The history of a run, as observed from outside: what nodes made final and answered, what clients submitted and
 // received, and when faults began and ended. Checkers and reports use nothing else. Both engines record it, and its
 // file has one event on each line.
+import type { SkipReason } from '../../consensus/types.ts'
 import type { ChannelState, SettledBy, Use, Verdict } from '../../proto/verdict.ts'
 import type { ClientBehaviour, VendorBehaviour } from '../load/dishonest/index.ts'
 import type { ActionName, InvariantId } from './file/manifest.ts'
@@ -142,6 +143,14 @@ export type Seen =
       readonly kind: 'notarize' | 'nullify'
       readonly digest: string
       readonly outcome: string
+    }
+  /** The first honest validator that gave up on a view at once, because of its leader. The view may succeed all the same. */
+  | {
+      readonly type: 'skipped'
+      readonly node: string
+      readonly view: number
+      readonly leader: string
+      readonly reason: SkipReason
     }
   /** How long a view may take at a node from now on, in milliseconds; before the first of these it is what genesis says. */
   | { readonly type: 'timeout'; readonly node: string; readonly timeoutMs: number }

@@ -1,6 +1,7 @@
 // The figures of a report by which runs are compared, across seeds or across the values of a sweep.
 import type { Environment } from '../shared/environment.ts'
 import { sum } from '../shared/lists.ts'
+import { hasProbes, isConsensusAlone } from './file/scope.ts'
 import type { Experiment } from './library.ts'
 import { warningsOf } from './report/text.ts'
 import type { ExperimentReport, PurchaseCounts } from './report.ts'
@@ -14,18 +15,20 @@ export interface Measures {
   readonly warnings: readonly string[]
   /** Null where nobody bought anything. */
   readonly load: PurchaseCounts | null
-  /** Tokens with a verdict per second, from the first phase to the end of all faults. */
-  readonly tokensPerSecond: number
+  /** Tokens with a verdict per second, from the first phase to the end of all faults; null for consensus alone. */
+  readonly tokensPerSecond: number | null
   /** Of purchases, from when each was due to its delivery, in milliseconds; null if none was delivered. */
   readonly latencyP50: number | null
   readonly latencyP99: number | null
   /** From the end of all faults to the next verdict, in milliseconds, and what was allowed. */
   readonly recoveryMs: number | null
   readonly recoveryBoundMs: number | null
-  /** The figures of consensus; null where the run gave none. Finality and verdicts are medians. */
+  /** The figures of consensus; null where the run gave none. `finalityMs` is a median. */
   readonly blockPeriodMs: number | null
   readonly finalityMs: number | null
   readonly verdictP50: number | null
+  readonly finalityMeanMs: number | null
+  readonly verdictMeanMs: number | null
   readonly messagesPerBlock: number | null
   readonly bytesPerBlock: number | null
   readonly traceHash: string | null
@@ -88,7 +91,7 @@ function measuresOf(report: ExperimentReport): Measures {
       ),
     ],
     load: load ?? null,
-    tokensPerSecond: throughputOf(report),
+    tokensPerSecond: isConsensusAlone(report.manifest) ? null : throughputOf(report),
     latencyP50: latency?.p50 ?? null,
     latencyP99: latency?.p99 ?? null,
     recoveryMs: recovery?.ms ?? null,
@@ -96,6 +99,8 @@ function measuresOf(report: ExperimentReport): Measures {
     blockPeriodMs: consensus?.blockPeriodMs ?? null,
     finalityMs: consensus?.finality?.p50 ?? null,
     verdictP50: verdictLatency?.p50 ?? null,
+    finalityMeanMs: consensus?.finality?.mean ?? null,
+    verdictMeanMs: verdictLatency?.mean ?? null,
     messagesPerBlock: consensus?.messagesPerBlock ?? null,
     bytesPerBlock: consensus?.bytesPerBlock ?? null,
     traceHash: traceHash ?? null,
@@ -106,7 +111,7 @@ export const resultOf = (report: ExperimentReport): RunResult => ({
   measures: measuresOf(report),
   series: report.series,
   environment: report.environment,
-  hasProbes: report.manifest.load.probes > 0,
+  hasProbes: hasProbes(report.manifest),
 })
 
 /** Returns `fail` if any run failed, else `pass` if any run passed, else `unknown`. */
@@ -128,7 +133,7 @@ export const runsOf = (
   engine: trials[0]!.engine,
   outcome: outcomeOf(results.map(({ measures }) => measures)),
   environment: results[0]!.environment,
-  hasProbes: results.some(({ hasProbes }) => hasProbes),
+  hasProbes: results.some(result => result.hasProbes),
   runs: results.map(({ measures }, at) => {
     const { value, secondValue, seed, command } = trials[at]!
     return {

@@ -8,6 +8,8 @@ export const reportFormat = 'mupib-experiment/1'
 
 export interface Percentiles {
   readonly count: number
+  /** Reports of earlier versions lack this field. */
+  readonly mean?: number
   readonly p50: number
   readonly p90: number
   readonly p99: number
@@ -24,6 +26,19 @@ export interface PurchaseCounts {
   readonly unanswered: number
 }
 
+/** The views of one leader. */
+export interface LeaderFigures {
+  readonly leader: string
+  readonly views: number
+  /** Views without a final block: those that no honest validator skipped, and those that one did. */
+  readonly failed: number
+  readonly skipped: number
+  /** Views with a final block for which records waited half a timeout or more. */
+  readonly slow: number
+  /** How long records waited in its failed and slow views. */
+  readonly lostMs: number
+}
+
 /** From the first payment to the end of all faults. */
 export interface ConsensusFigures {
   /** Blocks that became final. */
@@ -37,6 +52,10 @@ export interface ConsensusFigures {
   readonly bytesPerBlock: number | undefined
   /** The same by kind of message, the most bytes first. */
   readonly kinds: readonly { readonly kind: string; readonly messages: number; readonly bytes: number }[]
+  /** The leaders with a failed, skipped or slow view. Reports of earlier versions lack this field and the next. */
+  readonly leaders?: readonly LeaderFigures[]
+  /** The longest time in which a record waited and no block became final. */
+  readonly longestStallMs?: number
 }
 
 export interface ReportedFault {

@@ -4,16 +4,17 @@ import * as path from 'node:path'
 import { type Column, pairs, table } from '../../cli/terminal/output.ts'
 import { rounded } from '../../cli/terminal/statistics.ts'
 import type { AllReport } from './all.ts'
+import { hasProbes, isConsensusAlone } from './file/scope.ts'
 import { runFiles } from './folder.ts'
 import type { Experiment } from './library.ts'
 import type { Measures, RunsReport } from './measures.ts'
 import type { ReplayReport } from './replay.ts'
 import { countText, loadText, probesNote, warningsOf } from './report/text.ts'
-import type { ExperimentReport, Percentiles } from './report.ts'
+import type { ExperimentReport, LeaderFigures, Percentiles } from './report.ts'
 import type { SeedsReport } from './seeds.ts'
 import { type Quantities, quantities } from './series/quantities.ts'
 import { type SweepReport, sweptColumns } from './series/sweep.ts'
-import { type EngineName, engineNames, enginesFor, leftOutBy } from './support.ts'
+import { canRun, type EngineName, engineNames, enginesFor, leftOutBy } from './support.ts'
 
 /** An experiment that ships, as `experiment list` shows it. */
 export interface ListedExperiment {
@@ -28,7 +29,9 @@ export interface ListedExperiment {
 export function listed({ reference, manifest }: Experiment): ListedExperiment {
   const engines = enginesFor(manifest)
   const leftOut = Object.fromEntries(
-    engineNames.filter(engine => !engines.includes(engine)).map(engine => [engine, leftOutBy(engine, manifest)]),
+    engineNames
+      .filter(engine => canRun(engine, manifest) && !engines.includes(engine))
+      .map(engine => [engine, leftOutBy(engine, manifest)]),
   )
   return { name: reference, title: manifest.title, engines, leftOut }
 }
@@ -45,8 +48,8 @@ export const listText = (experiments: readonly ListedExperiment[]): string =>
     { head: 'engines', cell: enginesText },
   ])
 
-const percentilesText = ({ p50, p99, max, count }: Percentiles): string =>
-  `p50 ${rounded(p50)} ms, p99 ${rounded(p99)} ms, longest ${rounded(max)} ms, of ${count}`
+const percentilesText = ({ mean, p50, p99, max, count }: Percentiles): string =>
+  `${mean === undefined ? '' : `mean ${mean} ms, `}p50 ${rounded(p50)} ms, p99 ${rounded(p99)} ms, longest ${rounded(max)} ms, of ${count}`
 
 function recoveryText({ recovery }: ExperimentReport): string | undefined {
   if (!recovery) return undefined
@@ -54,15 +57,25 @@ function recoveryText({ recovery }: ExperimentReport): string | undefined {
   return recovery.ms === undefined ? `no verdict came, ${allowed}` : `${rounded(recovery.ms)} ms, ${allowed}`
 }
 
+/** The page has all leaders that lost views, and the terminal those that cost most. */
+const leadersShown = 5
+
+const leaderText = ({ views, failed, skipped, slow, lostMs }: LeaderFigures): string =>
+  `${views} views: ${failed} failed, ${skipped} skipped, ${slow} slow; records waited ${countText(lostMs)} ms`
+
 function consensusPairs({ consensus, manifest }: ExperimentReport): [string, string | undefined][] {
   if (!consensus) return []
-  const { blocks, blockPeriodMs, finality, messagesPerBlock, bytesPerBlock = 0 } = consensus
+  const { blocks, blockPeriodMs, finality, messagesPerBlock, bytesPerBlock = 0, leaders = [] } = consensus
   const sent = `${messagesPerBlock} messages, ${countText(bytesPerBlock)} bytes`
   return [
     ['block period', blockPeriodMs === undefined ? undefined : `${blockPeriodMs} ms, mean of ${blocks} blocks`],
     ['final after', finality && percentilesText(finality)],
     ['for each block', messagesPerBlock === undefined ? undefined : sent],
-    ['note', manifest.load.probes > 0 ? probesNote : undefined],
+    ...leaders
+      .toSorted((a, b) => b.lostMs - a.lostMs)
+      .slice(0, leadersShown)
+      .map((one): [string, string] => [`led by ${one.leader}`, leaderText(one)]),
+    ['note', hasProbes(manifest) ? probesNote : undefined],
   ]
 }
 
@@ -104,7 +117,7 @@ export function reportText(report: ExperimentReport, folder: string | undefined)
     ...(hopes.length === 0 ? [] : ['', 'expected', ...hopes]),
     '',
     pairs([
-      ['verdicts', verdictsText(report)],
+      ['verdicts', isConsensusAlone(manifest) ? undefined : verdictsText(report)],
       ['purchases', load && loadText(load)],
       ['latency', latency && percentilesText(latency)],
       ['with a wait', waiting && percentilesText(waiting)],
@@ -177,9 +190,9 @@ export function allText({ engine, outcome, experiments }: AllReport): string {
 export function sweepText(report: SweepReport, folder: string): string {
   const { experiment, title, engine, medians, runs, seeds, outcome, command } = report
   const number = (value: number | null): string => (value === null ? '' : String(rounded(value)))
-  const measured = quantities.map(
-    ({ of, shortHead }): Column<Quantities> => ({ head: shortHead, cell: row => number(row[of]), right: true }),
-  )
+  const measured = quantities
+    .filter(({ of }) => medians.some(row => row[of] !== null))
+    .map(({ of, shortHead }): Column<Quantities> => ({ head: shortHead, cell: row => number(row[of]), right: true }))
   const failures = runs.filter(run => run.outcome !== 'pass')
   return [
     `${experiment}: ${title} (${engine}, seeds ${seeds[0]} to ${seeds.at(-1)}; medians)`,

@@ -1,5 +1,6 @@
 // Which engine supports which fault. docs/reference/experiment-files.md has the same as a table.
 import type { ActionName, Manifest } from './file/manifest.ts'
+import { isConsensusAlone } from './file/scope.ts'
 
 export const engineNames = ['simulated', 'real'] as const
 export type EngineName = (typeof engineNames)[number]
@@ -17,8 +18,12 @@ export const givesFault = (engine: EngineName, action: ActionName): boolean => !
 export const leftOutBy = (engine: EngineName, { faults }: Manifest): string[] =>
   [...new Set(faults.map(({ action }) => action))].filter(action => !givesFault(engine, action))
 
+/** Returns whether an engine can run an experiment at all. */
+export const canRun = (engine: EngineName, manifest: Manifest): boolean =>
+  engine === 'simulated' || !isConsensusAlone(manifest)
+
 /**
  * Returns the engines that support all of an experiment's faults. Another engine skips some, and says so in its report.
  */
 export const enginesFor = (manifest: Manifest): EngineName[] =>
-  engineNames.filter(engine => leftOutBy(engine, manifest).length === 0)
+  engineNames.filter(engine => canRun(engine, manifest) && leftOutBy(engine, manifest).length === 0)

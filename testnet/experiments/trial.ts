@@ -3,6 +3,7 @@ import * as path from 'node:path'
 import { quoted } from '../../cli/terminal/advice.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { pathText } from './file/schema.ts'
+import { isConsensusAlone } from './file/scope.ts'
 import { type Setting, withSettings } from './file/settings.ts'
 import { addedIn } from './file/validators.ts'
 import type { Experiment } from './library.ts'
@@ -24,18 +25,25 @@ export interface Trial {
   readonly command: string
 }
 
-/** A simulation's cost grows with the square of its validators. With 100, the shortest run takes gigabytes of memory. */
+/** The whole system's cost grows with the square of its validators. With 100, the shortest run takes gigabytes of memory. */
 const simulatedValidatorsMax = 64
 
 /** The trial of an experiment with some values set. Throws as withSettings does, and `usage` for too large a network. */
 export function trialOf(experiment: Experiment, settings: readonly Setting[], engine: EngineName, seed: number): Trial {
   const { text, file, manifest } = withSettings(experiment, settings)
   const validators = manifest.network.validators + addedIn(manifest).length
-  if (engine === 'simulated' && validators > simulatedValidatorsMax)
+  const isAlone = isConsensusAlone(manifest)
+  if (engine === 'real' && isAlone)
+    throw new MupibError('usage', `${manifest.name} runs consensus alone, which only a simulation can`, {
+      hint: 'leave out --real, or add --set scope=system',
+    })
+  if (engine === 'simulated' && !isAlone && validators > simulatedValidatorsMax)
     throw new MupibError(
       'usage',
       `${validators} validators are too many to simulate: the limit is ${simulatedValidatorsMax}`,
-      { hint: 'use fewer, or --real on a machine that has room for so many processes' },
+      {
+        hint: 'use fewer, --set scope=consensus for the validators alone, or --real on a machine that has room for so many processes',
+      },
     )
   const sets = settings.map(({ path, value }) => `--set ${quoted(`${pathText(path)}=${value}`)}`)
   const command = ['mupib experiment run', quoted(experiment.reference), ...sets, `--${engine} --seed ${seed}`].join(

@@ -15,8 +15,8 @@ export interface ChartSeries {
   /** Colour and legend entry; series of several panels share one. */
   readonly label: string
   readonly points: readonly ChartPoint[]
-  /** Single runs behind the line's points. */
-  readonly dots?: readonly { readonly x: number; readonly y: number }[]
+  /** Single runs behind the line's points. One whose outcome is unknown is drawn as a cross. */
+  readonly dots?: readonly { readonly x: number; readonly y: number; readonly isUnknown?: boolean }[]
 }
 
 /** One of the pictures that stand side by side, two in a row. */
@@ -119,6 +119,7 @@ function drawPanel(
   // A logarithmic axis cannot show an interval that reaches 0.
   const bands = rows.filter(({ y, low }) => Number.isNaN(y) || (low !== null && (!isLogarithmic || low > 0)))
   const dots = series.flatMap(one => (one.dots ?? []).map(dot => ({ ...dot, label: one.label })))
+  const unknown = dots.filter(dot => dot.isUnknown)
   const ticks = xTicks
     ? { ticks: xTicks.map(({ x }) => x), tickFormat: (x: number) => xTicks.find(tick => tick.x === x)?.name ?? '' }
     : { ticks: 8 }
@@ -160,7 +161,11 @@ function drawPanel(
         fill: 'label',
         fillOpacity: 0.18,
       }),
-      Plot.dot(dots, { x: 'x', y: 'y', stroke: 'label', strokeOpacity: 0.6, r: 2.4 }),
+      Plot.dot(
+        dots.filter(dot => !dot.isUnknown),
+        { x: 'x', y: 'y', stroke: 'label', strokeOpacity: 0.6, r: 2.4 },
+      ),
+      ...(unknown.length > 0 ? [Plot.dot(unknown, { x: 'x', y: 'y', stroke: 'label', symbol: 'times', r: 5 })] : []),
       Plot.lineY(rows, { x: 'x', z: 'label', y: 'y', stroke: 'label', strokeWidth: 1.8 }),
       Plot.dot(series.flatMap(dotted), { x: 'x', y: 'y', fill: 'label', r: 2.8 }),
     ],

@@ -1,10 +1,13 @@
 // An experiment in a simulated world: the engine for real processes runs in it as it is, and so does everything that it starts.
+// Consensus alone has an engine of its own.
 
 import { toJson } from '../../proto/formatting.ts'
 import type { EngineOptions, EngineRun } from '../experiments/engine.ts'
 import type { Manifest } from '../experiments/file/manifest.ts'
+import { isConsensusAlone } from '../experiments/file/scope.ts'
 import { MessageLog } from '../experiments/messages/messages.ts'
 import { realEngine } from '../experiments/runner/engine.ts'
+import { consensusEngine } from './consensus/engine.ts'
 import { worldFiles } from './files.ts'
 import { processTable } from './machine.ts'
 import { freeSignals } from './replaced/abort-signal.ts'
@@ -29,7 +32,11 @@ interface SimulatedOptions extends EngineOptions {
 /** Runs an experiment. The same manifest and seed give the same history and trace hash everywhere. Throws as the engine. */
 export const runSimulated = async (manifest: Manifest, options: SimulatedOptions): Promise<EngineRun> => {
   const { signal } = options
-  const scheduler = new Scheduler(options.worldSeed ?? options.seed, 'streams', manifest.network.processors)
+  const { processors, syncTime } = manifest.network
+  // Validators alone use no streams, so the scheduler need not wait for any.
+  const [engine, settling] = isConsensusAlone(manifest) ? [consensusEngine, 'promises' as const] : [realEngine]
+  const scheduler = new Scheduler(options.worldSeed ?? options.seed, settling, processors)
+  scheduler.syncMs = syncTime ?? scheduler.syncMs
   let result: EngineRun | undefined
   let failure: { readonly error: unknown } | undefined
   const fail = (error: unknown): void => {
@@ -54,7 +61,7 @@ export const runSimulated = async (manifest: Manifest, options: SimulatedOptions
     scheduler.after(0, runner.life, () => {
       // The caller's signal stays outside: its listeners would run as whichever process had the last event. A world
       // leaves nothing to clean up, so an interrupt just ends it.
-      realEngine(manifest, { ...options, progress, folder: '/run', signal: new AbortController().signal }).then(run => {
+      engine(manifest, { ...options, progress, folder: '/run', signal: new AbortController().signal }).then(run => {
         result = run
       }, fail)
     })

@@ -228,6 +228,8 @@ export class Scheduler {
    * request overtake it.
    */
   readMsMax = 4
+  /** How long a synced write takes. */
+  syncMs = 1.5
   readonly #seed: number
   readonly #settling: Settlements
   readonly #queue = new EventQueue<Life | undefined>()
@@ -301,6 +303,11 @@ export class Scheduler {
    */
   after(ms: number, life: Life | undefined, run: () => void): ScheduledEvent {
     return this.#queue.add(this.now + ms, life, run)
+  }
+
+  /** Does the same at a virtual time. Tasks for the same time keep their order, which rounding in `after` may change. */
+  at(time: number, life: Life | undefined, run: () => void): ScheduledEvent {
+    return this.#queue.add(time, life, run)
   }
 
   /** Reschedules an event that could not run when due. It keeps its place before newer events of the same time. */

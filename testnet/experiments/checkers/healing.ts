@@ -1,7 +1,7 @@
 // I9: once the faults end and a quorum is up, the next verdict comes within (consecutive dead leaders + 2) view
-// timeouts, plus the longest pause between two dials. The view timeout is the one in force when the faults end. At the
-// end of the run, every sound node has caught up.
-import { faultsTolerated } from '../../../proto/chain.ts'
+// timeouts, plus the longest pause between two dials. The view timeout is the one in force when the faults end. Each view
+// that a penalty takes from a living leader adds one, up to f + 1. At the end of the run, every sound node has caught up.
+import { faultsTolerated, quorumOf } from '../../../proto/chain.ts'
 import { sum } from '../../shared/lists.ts'
 import type { ActionName } from '../file/manifest.ts'
 import type { Checker, Place, Run } from '../history.ts'
@@ -122,8 +122,14 @@ function recoveryFrom(run: Run, healedAt: number): Recovery | undefined {
   // A pending charter may become final first. The new epoch restarts the leader rotation, so both epochs' dead leaders
   // count.
   const epochs = new Map([healedAt, next].map(at => epochAt(run, at)).map(one => [one.epoch, one.validators]))
-  const rows = [...epochs.values()].map(validators => longestRow(validators, deadLeaders(run, healedAt)))
-  const boundMs = verdictBoundMs(run, healedAt, sum(rows))
+  const dead = deadLeaders(run, healedAt)
+  const rows = [...epochs.values()].map(validators => longestRow(validators, dead))
+  // The faults may have made living leaders look slow (rules 5d and 5e).
+  const penalised = [...eventsOf(run, 'skipped')].filter(
+    ({ at, leader, reason }) => at >= healedAt && at < next && reason !== 'silent' && !dead.has(leader),
+  )
+  const lost = Math.min(penalised.length, faultsTolerated(epochAt(run, healedAt).validators.length) + 1)
+  const boundMs = verdictBoundMs(run, healedAt, sum(rows) + lost)
   return { ms: next === Infinity ? undefined : next - since, boundMs }
 }
 
@@ -184,10 +190,20 @@ function placeAt(run: Run, until: number): Place {
   return { nodes: [], views: [seen.reduce((highest, { view }) => Math.max(highest, view), 1)] }
 }
 
+/** Explains a halt after too many lost stores: a validator may rejoin only once the others have made a block final. */
+function lostStoresText(run: Run): string {
+  const { validators } = epochAt(run, Number.POSITIVE_INFINITY)
+  const lives = [...eventsOf(run, 'life')].filter(({ state }) => state === 'suspended' || state === 'votes')
+  const suspended = validators.filter(name => lives.findLast(({ node }) => node === name)?.state === 'suspended')
+  const tolerated = validators.length - quorumOf(validators.length)
+  if (suspended.length <= tolerated) return ''
+  return `${suspended.join(', ')} lost their stores, and ${validators.length} validators bear only ${tolerated} such loss at a time: the others are no quorum, so none can rejoin (docs/operating/stores.md); `
+}
+
 function judge(inquiry: Inquiry, run: Run, healedAt: number, { ms, boundMs }: Recovery): void {
   inquiry.checked += 1
   if (ms === undefined) {
-    const text = `no verdict came in the ${Math.round(endOf(run) - healedAt)} ms after healing, where ${boundMs} ms are allowed`
+    const text = `${lostStoresText(run)}no verdict came in the ${Math.round(endOf(run) - healedAt)} ms after healing, where ${boundMs} ms are allowed`
     // If the run ended before the bound had passed, a missing verdict is no violation.
     if (endOf(run) - healedAt > boundMs) inquiry.broken(text, placeAt(run, healedAt))
   } else if (ms > boundMs)

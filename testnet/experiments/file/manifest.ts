@@ -11,14 +11,18 @@ import { limits } from '../../../proto/limits.ts'
 import { dishonestClients, dishonestVendors } from '../../load/dishonest/index.ts'
 import { bandwidthForm, bandwidthPattern } from '../../network/relay/geography.ts'
 
-const duration = z
-  .string()
-  .regex(/^\d+(\.\d+)?(ms|s|m|h)$/, 'a time with its unit, such as 250ms, 5s or 2m')
-  .transform(text => {
-    const [, count, unit] = /^([\d.]+)(\w+)$/.exec(text)!
-    return Math.round(Number(count) * unitsMs[unit!]!)
-  })
-  .describe('time')
+/** A time, rounded to so many parts of a millisecond. */
+const durationIn = (parts: number) =>
+  z
+    .string()
+    .regex(/^\d+(\.\d+)?(ms|s|m|h)$/, 'a time with its unit, such as 250ms, 5s or 2m')
+    .transform(text => {
+      const [, count, unit] = /^([\d.]+)(\w+)$/.exec(text)!
+      return Math.round(Number(count) * unitsMs[unit!]! * parts) / parts
+    })
+    .describe('time')
+
+const duration = durationIn(1)
 
 /** A time that may be negative, such as a clock's skew. */
 const signedDuration = z
@@ -294,6 +298,8 @@ const resident = z
 
 const network = z
   .strictObject({
+    /** `consensus` runs the validators alone, in a simulation. Left out, the whole system runs. */
+    scope: z.enum(['system', 'consensus']).optional(),
     validators: z.number().int().min(1).max(limits.validators).default(4),
     /** Every party has an account at each bank, and uses one bank as its own. */
     banks: z.number().int().min(1).max(2).default(1),
@@ -317,6 +323,8 @@ const network = z
      * In a simulation, the number of processors that all processes share. By default, computing takes no virtual time.
      */
     processors: z.number().int().min(1).max(128).optional(),
+    /** In a simulation, how long a synced write takes. Left out, 1.5 ms. */
+    syncTime: durationIn(1_000).optional(),
     /** How long tokens can be spent; they expire after twice that time, and the bank keeps the money after three times. Left out, weeks. */
     tokenLife: duration.optional(),
     /**

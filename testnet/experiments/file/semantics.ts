@@ -11,6 +11,7 @@ import { auditorTricks, bankTricks, type Fault, floodsBy, type Manifest, newcome
 import { misbehaviourOf } from './misbehaviour.ts'
 import { regionsIn } from './regions.ts'
 import { type Path, timeText } from './schema.ts'
+import { beyondScope, isConsensusAlone } from './scope.ts'
 import { archivesIn, changesIn, nodesOf } from './validators.ts'
 
 interface Named {
@@ -222,9 +223,9 @@ function clocksOf({ faults, phases }: Manifest): Flaw[] {
 }
 
 /** Refuses `stalls` and `recoversIn` without probes, because an idle ledger then looks like a stalled one. */
-const unprobedIn = ({ load, expect }: Manifest): Flaw[] =>
+const unprobedIn = (manifest: Manifest): Flaw[] =>
   (['stalls', 'recoversIn'] as const)
-    .filter(key => load.probes === 0 && expect[key] !== undefined)
+    .filter(key => manifest.load.probes === 0 && !isConsensusAlone(manifest) && manifest.expect[key] !== undefined)
     .map(key => ({ path: ['expect', key], message: 'needs probes', hint: 'leave out "probes: 0"' }))
 
 function misbehavioursOf({ network, phases }: Manifest): Flaw[] {
@@ -344,6 +345,8 @@ function channelsOf({ load: { channels }, expect }: Manifest): Flaw[] {
 
 /** Returns the problems that the schema cannot find, in the order of the file. */
 export function checkManifest(manifest: Manifest): Flaw[] {
+  const beyond = beyondScope(manifest)
+  if (beyond.length > 0) return beyond
   const known = processesOf(manifest)
   const faults = manifest.faults.flatMap((fault, at) => {
     const named = namedBy(fault, at)

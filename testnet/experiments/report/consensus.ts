@@ -4,6 +4,7 @@ import { sum } from '../../shared/lists.ts'
 import { type EventOf, eventsOf, firstFinals, honestFinals, phaseAt } from '../checkers/inquiry.ts'
 import type { Run } from '../history.ts'
 import type { ConsensusFigures } from '../report.ts'
+import { leadersOf, stepsOf } from './leaders.ts'
 import { finalities, percentilesOf } from './series.ts'
 
 /**
@@ -27,6 +28,7 @@ export function consensusOf(run: Run): ConsensusFigures | undefined {
   const kinds = Object.entries(counted?.sent ?? {}).filter(([, { messages }]) => messages > 0)
   const perBlock = (unit: 'messages' | 'bytes'): number | undefined =>
     counted && rounded(sum(kinds.map(([, total]) => total[unit])) / blocks)
+  const steps = stepsOf(run, until)
   return {
     blocks,
     blockPeriodMs: blockPeriodOf(finals, until),
@@ -40,5 +42,7 @@ export function consensusOf(run: Run): ConsensusFigures | undefined {
         bytes: rounded(bytes / blocks),
       }))
       .sort((a, b) => b.bytes - a.bytes),
+    leaders: leadersOf(run, steps),
+    longestStallMs: Math.round(steps.reduce((longest, { waitedMs }) => Math.max(longest, waitedMs), 0)),
   }
 }

@@ -1,4 +1,5 @@
 // The page of a report.
+import { isConsensusAlone } from '../file/scope.ts'
 import { drawDiagram } from '../messages/diagram.ts'
 import type { ExperimentReport } from '../report.ts'
 import { faultChart, latencyChart, purchasesChart, tokensChart, viewsChart } from './charts.ts'
@@ -24,6 +25,7 @@ const percentileLines = legendOf([
 
 function timePart(report: ExperimentReport): string {
   const hasFaults = report.faults.length > 0
+  const isAlone = isConsensusAlone(report.manifest)
   const latencies = [
     report.latency &&
       figure(
@@ -35,7 +37,9 @@ function timePart(report: ExperimentReport): string {
     report.verdictLatency &&
       figure(
         'Latency of verdicts',
-        'From an auditor’s handing in of a token block to its verified verdict; logarithmic',
+        isAlone
+          ? 'From the submission of a record until it is final at the first honest validator; logarithmic'
+          : 'From an auditor’s handing in of a token block to its verified verdict; logarithmic',
         latencyChart(report, 'verdicts'),
         percentileLines,
       ),
@@ -51,7 +55,7 @@ function timePart(report: ExperimentReport): string {
 ${hasFaults ? figure('Faults', '', faultChart(report)) : ''}
 ${report.load ? figure('Purchases', 'Delivered in a second', purchasesChart(report)) : ''}
 ${latencies.join('\n')}
-${figure('Tokens decided', `In each ${timeText(report.series.everyMs)}; auditors hand in tokens by the block`, tokensChart(report))}
+${isAlone ? '' : figure('Tokens decided', `In each ${timeText(report.series.everyMs)}; auditors hand in tokens by the block`, tokensChart(report))}
 ${figure('Views for each block', 'One is as good as it gets; each further view is a leader that was dead, late or cut off', viewsChart(report))}</section>`
 }
 

@@ -5,6 +5,7 @@ import { environmentText } from '../../shared/environment.ts'
 import { groupBy, sum } from '../../shared/lists.ts'
 import { misbehaviourText } from '../file/misbehaviour.ts'
 import { geographyOf } from '../file/regions.ts'
+import { isConsensusAlone } from '../file/scope.ts'
 import type { ExperimentReport, Percentiles, ReportedFault } from '../report.ts'
 import { amountText, countText, digestText, loadText, roleText, timeText, warningsOf } from './text.ts'
 
@@ -71,13 +72,16 @@ function recoveryTile({ recovery }: ExperimentReport): string {
 export function tilesPart(report: ExperimentReport): string {
   const { latency, load, waiting, findings, verdicts, series, nodes } = report
   const tokens = sum(Object.values(verdicts))
-  const blocks = sum(series.blocks)
+  const where = `in ${countText(sum(series.blocks))} blocks by ${nodes.length} validators`
+  const decided = isConsensusAlone(report.manifest)
+    ? tile('Records decided', countText(report.verdictLatency?.count ?? 0), where)
+    : tile('Tokens decided', countText(tokens), where)
   const tested = findings.filter(({ verdict }) => verdict !== 'idle')
   const holding = tested.filter(({ verdict }) => verdict === 'holds').length
   const idle = findings.length - tested.length
   return `<dl class="tiles">
 ${tile('Rules that hold', `${holding} of ${tested.length}`, idle === 0 ? 'all were put to the test' : `${idle} not put to the test`)}
-${tile('Tokens decided', countText(tokens), `in ${countText(blocks)} blocks by ${nodes.length} validators`)}
+${decided}
 ${latency ? tile('Purchase, median', timeText(latency.p50), `99th percentile ${timeText(latency.p99)}`) : ''}
 ${recoveryTile(report)}
 ${load ? tile('Purchases delivered', countText(load.delivered), `of ${countText(load.offered)}, ${countText(waiting?.count ?? 0)} waited`) : ''}
@@ -123,11 +127,10 @@ export function triedPart({ manifest, faults }: ExperimentReport): string {
   const { network, load, phases } = manifest
   const byzantine = Object.entries(network.byzantine).map(([name, entry]) => `${name}: ${misbehaviourText(entry)}`)
   const geography = geographyOf(manifest)
+  const isAlone = isConsensusAlone(manifest)
+  const others = isAlone ? ' alone' : `, ${network.auditors} auditor${network.auditors === 1 ? '' : 's'}`
   const facts = factsOf([
-    [
-      'Network',
-      `${network.validators} validators, ${network.auditors} auditor${network.auditors === 1 ? '' : 's'}, view timeout ${timeText(network.timeout)}`,
-    ],
+    ['Network', `${network.validators} validators${others}, view timeout ${timeText(network.timeout)}`],
     [
       'Links',
       network.delay > 0 || network.jitter > 0
@@ -138,12 +141,14 @@ export function triedPart({ manifest, faults }: ExperimentReport): string {
     ['Adversaries', byzantine.join(', ')],
     [
       'Load',
-      `${load.users} users pay ${load.vendors} vendors, ${load.rate} payments a second of up to ${load.tokens} tokens; first blocks of ${load.blockSize} tokens`,
+      isAlone
+        ? `${load.rate} records a second, each handed to all validators`
+        : `${load.users} users pay ${load.vendors} vendors, ${load.rate} payments a second of up to ${load.tokens} tokens; first blocks of ${load.blockSize} tokens`,
     ],
     ['Cheats', cheatText(load.cheats)],
     [
       'Probes',
-      load.probes === 0
+      load.probes === 0 || isAlone
         ? 'none'
         : `${load.probes} token blocks a second, which the figures of purchases and tokens leave out`,
     ],

@@ -4,7 +4,7 @@ import { percentile, rounded } from '../../../cli/terminal/statistics.ts'
 import { epochOfView, firstViewOf } from '../../../proto/views.ts'
 import { floodClient } from '../../load/flood-records.ts'
 import { sinceDueMs } from '../../load/shopper.ts'
-import { sum } from '../../shared/lists.ts'
+import { groupBy, sum } from '../../shared/lists.ts'
 import { type EventOf, endOf, eventsOf, firstFinals, honestFinals } from '../checkers/inquiry.ts'
 import type { Run } from '../history.ts'
 import type { ExperimentReport, Percentiles } from '../report.ts'
@@ -17,7 +17,14 @@ const stretchLengthsMs = [50, 100, 200, 250, 500, 1_000, 2_000, 5_000, 10_000, 3
 export function percentilesOf(values: readonly number[]): Percentiles | undefined {
   if (values.length === 0) return undefined
   const of = (share: number): number => Math.round(percentile(values, share)!)
-  return { count: values.length, p50: of(0.5), p90: of(0.9), p99: of(0.99), max: of(1) }
+  return {
+    count: values.length,
+    mean: rounded(sum(values) / values.length),
+    p50: of(0.5),
+    p90: of(0.9),
+    p99: of(0.99),
+    max: of(1),
+  }
 }
 
 /** Verdicts on the tokens of probes, floods and returns, by the height of their blocks. */
@@ -61,18 +68,31 @@ export function loadFinals(run: Run): EventOf<'final'>[] {
 export const deliveries = (run: Run): EventOf<'payment'>[] =>
   [...eventsOf(run, 'payment')].filter(({ outcome }) => outcome === 'delivered')
 
+/** Returns whether a node was down, paused or starting at any moment between two times. */
+function absencesIn(run: Run): (node: string, from: number, to: number) => boolean {
+  const lives = groupBy(eventsOf(run, 'life'), ({ node }) => node)
+  const isAway = (life: EventOf<'life'> | undefined): boolean =>
+    life !== undefined && ['ends', 'starts', 'refuses', 'paused'].includes(life.state)
+  return (node, from, to) => {
+    const own: readonly EventOf<'life'>[] = lives.get(node) ?? []
+    return isAway(own.findLast(({ at }) => at <= from)) || own.some(one => one.at > from && one.at < to && isAway(one))
+  }
+}
+
 /**
  * Returns the time from each block's proposal to these observations of its finality. A block's time is its leader's
  * clock at the proposal, so blocks count only until a fault first sets a clock wrong. If a node did not log
  * when it got a block, the observation has the block's own time, and is left out. So are blocks that were proposed
- * before the load.
+ * before the load, and those that a node had to catch up on because it was away.
  */
 export function finalities(run: Run, finals: readonly EventOf<'final'>[]): { at: number; ms: number }[] {
   const { zeroTime } = run
   if (zeroTime === undefined) return []
   const skew = [...eventsOf(run, 'fault')].find(({ action, edge }) => action.startsWith('clock') && edge === 'begins')
+  const wasAway = absencesIn(run)
   return finals
     .filter(({ at, time }) => time >= zeroTime && (!skew || at < skew.at))
+    .filter(({ node, at, time }) => !wasAway(node, time - zeroTime, at))
     .map(({ at, time }) => ({ at, ms: zeroTime + at - time }))
     .filter(({ ms }) => ms > 0)
 }

@@ -42,12 +42,21 @@ export const probesNote =
 /** If a smaller share of the scheduled purchases was sent, the report warns that the load was not reached. */
 const sentShareMin = 0.95
 
+/** The report warns of a stall of so many view timeouts, as a validator's status does. */
+const stallTimeouts = 4
+
 /**
- * Returns warnings about unfinished work, halted validators, rules that did not apply, regions that had no effect and
+ * Returns warnings about unfinished work, stalls, halted validators, rules that did not apply, keys that had no effect and
  * a load that was not reached.
  */
-export function warningsOf({ load, engine, manifest, nodes, findings, unfinished = [] }: ExperimentReport): string[] {
+export function warningsOf(report: ExperimentReport): string[] {
+  const { load, engine, manifest, nodes, findings, consensus, unfinished = [] } = report
   const warnings = unfinished.map(what => `At the end, ${what}`)
+  const { longestStallMs = 0 } = consensus ?? {}
+  if (longestStallMs > stallTimeouts * manifest.network.timeout && manifest.expect.stalls !== true)
+    warnings.push(`Nothing became final for ${timeText(longestStallMs)} while records waited`)
+  if (engine === 'real' && manifest.network.syncTime !== undefined)
+    warnings.push('Only a simulation takes network.syncTime: writes took as long as this disk needs')
   for (const { name, role, states, height } of nodes)
     if (role === 'honest' && states.at(-1)?.state === 'halted') warnings.push(`${name} has halted at height ${height}`)
   for (const { invariant, verdict, evidence } of findings)

@@ -21,7 +21,7 @@ import { trustingOf } from '../../network/create.ts'
 import { type Byzantine, beginFileIn } from '../../network/folders.ts'
 import { numbered, type RunningNetwork, relayedValidatorsMax, upNetwork } from '../../network/network.ts'
 import { RelayClient } from '../../network/relay/client.ts'
-import { directionsOf, type LinkRules, ruleAll } from '../../network/relay/rules.ts'
+import { directionsOf, ruleAll } from '../../network/relay/rules.ts'
 import { SeededRandom } from '../../shared/random.ts'
 import { openScratch } from '../../shared/scratch.ts'
 import { whenPassed } from '../../shared/waiting.ts'
@@ -34,8 +34,8 @@ import type { Seen } from '../history.ts'
 import { flushAll } from './books.ts'
 import { addChannelParties, startChannels } from './channel-load.ts'
 import { Disks, disksMissing } from './disks.ts'
-import { isOfLinks, runFaults, targetsOf } from './faults/index.ts'
-import { LinkBook } from './faults/link-book.ts'
+import { beginFault, isOfLinks, runFaults, targetsOf } from './faults/index.ts'
+import { baseRules, LinkBook } from './faults/link-book.ts'
 import { takeSnapshot } from './faults/stores.ts'
 import { openPostgres } from './faults/takeovers.ts'
 import { startStandbys } from './faults/validators.ts'
@@ -165,13 +165,6 @@ async function diskTargets(manifest: Manifest, field: Field): Promise<string[]> 
   if (targets.length === 0 || disksMissing() !== undefined) return []
   // Any validator may be the leader when the fault begins, so each needs a disk.
   return field.resolve([...new Set(targets.map(target => (target === 'leader' ? 'validators' : target)))])
-}
-
-/** Returns what every link does without any fault; undefined if it only passes bytes on. */
-function baseRules({ network: { delay, jitter, kilobytesPerSecond } }: Manifest): LinkRules | undefined {
-  const late = { delayMs: delay, jitterMs: jitter }
-  if (kilobytesPerSecond !== undefined) return { ...late, bytesPerSecond: kilobytesPerSecond * 1_000 }
-  return delay + jitter > 0 ? late : undefined
 }
 
 async function open(manifest: Manifest, options: RealOptions, cleanups: Cleanup[]): Promise<RealRun> {
@@ -330,7 +323,7 @@ async function conduct(run: RealRun, breaking: FaultPhase, cleanups: Cleanup[]):
 const asInFile: FaultPhase = async run => {
   const { faults, phases } = run.manifest
   run.progress(`faults: ${faults.length} in ${phases.faults / 1_000} s`)
-  await runFaults(run, faults, phases.faults)
+  await runFaults(run, faults, phases.faults, beginFault)
 }
 
 /** The experiment on real processes. */

@@ -12,6 +12,7 @@ import { readRunFile } from '../../../node/common/runtime/run-file.ts'
 import { type ErrorCode, MupibError } from '../../../proto/errors.ts'
 import { tillName } from '../../load/channels/parties.ts'
 import { introduceValidators } from '../../network/address-books.ts'
+import { type ClockShift, setClock } from '../../network/clock/clock.ts'
 import {
   type Ending,
   killActor,
@@ -239,6 +240,10 @@ export class Field {
       await resumeActor(this.actor(name)).catch(unlessAbsent)
       this.#recorder.see({ type: 'life', node: name, state: 'resumed', code: undefined })
     })
+  }
+
+  setClock(name: string, shift: ClockShift): void {
+    setClock(this.actor(name), shift)
   }
 
   /** Starts a process unless it is running. Returns the error if it refuses to start. */

@@ -3,7 +3,8 @@
 import { setMaxListeners } from 'node:events'
 import * as fs from 'node:fs'
 import { nodeEvents } from '../../../cli/terminal/node-events.ts'
-import type { ListedBlock } from '../../../node/validator/monitoring/http.ts'
+import type { SkipReason } from '../../../consensus/types.ts'
+import type { ListedBlock, NodeEvent } from '../../../node/validator/monitoring/http.ts'
 import { pause } from '../../shared/waiting.ts'
 import type { Field, NodeStatus } from './field.ts'
 import type { Recorder } from './recorder.ts'
@@ -33,6 +34,7 @@ class NodeWatch {
   #isBehind = false
   #suspended = false
   readonly #onBlock: (block: ListedBlock) => void
+  readonly #onSkip: (event: NodeEvent) => void
 
   constructor(
     name: string,
@@ -40,7 +42,9 @@ class NodeWatch {
     recorder: Recorder,
     stopped: AbortSignal,
     onBlock: (block: ListedBlock) => void,
+    onSkip: (event: NodeEvent) => void,
   ) {
+    this.#onSkip = onSkip
     this.#onBlock = onBlock
     this.name = name
     this.#field = field
@@ -58,6 +62,7 @@ class NodeWatch {
             this.#note(String(event.state) === 'suspended')
           }
           if (event.type === 'suspended') this.#note(true)
+          if (event.type === 'leader_skipped') this.#onSkip(event)
           if (event.type === 'may_vote') this.#votes()
           if (event.type === 'block' || event.type === 'status') this.#pump()
         }
@@ -126,6 +131,7 @@ export class Observer {
   readonly #stop = new AbortController()
   readonly #watches: readonly NodeWatch[]
   readonly #signed = new Set<string>()
+  readonly #skipped = new Set<unknown>()
   readonly #accused = new Set<string>()
   readonly #timeouts = new Map<string, number>()
   readonly #work: Promise<unknown>
@@ -139,7 +145,15 @@ export class Observer {
     this.#adversaries = adversaries
     setMaxListeners(0, this.#stop.signal)
     this.#watches = field.validators.map(
-      name => new NodeWatch(name, field, recorder, this.#stop.signal, block => this.#noteDecision(block)),
+      name =>
+        new NodeWatch(
+          name,
+          field,
+          recorder,
+          this.#stop.signal,
+          block => this.#noteDecision(block),
+          event => this.#noteSkip(name, event),
+        ),
     )
     this.#work = Promise.all([...this.#watches.map(watch => watch.run()), this.#sampleOnAndOn()])
   }
@@ -153,6 +167,18 @@ export class Observer {
     if (records.length === 0 || height <= this.#decided) return
     this.#decided = height
     for (const wake of this.#waiting.splice(0)) wake()
+  }
+
+  #noteSkip(node: string, { view, leader, reason }: NodeEvent): void {
+    if (this.#adversaries.includes(node) || this.#skipped.has(view)) return
+    this.#skipped.add(view)
+    this.#recorder.see({
+      type: 'skipped',
+      node,
+      view: Number(view),
+      leader: String(leader),
+      reason: reason as SkipReason,
+    })
   }
 
   /** Resolves when the ledger decides on something. */

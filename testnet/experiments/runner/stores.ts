@@ -56,7 +56,7 @@ async function reading<T>(actor: Actor, read: (database: Database, genesis: Gene
  * Hashes what must be equal at all nodes. `content` covers blocks, records without their signatures, answers and state.
  * `chain` covers only what survives pruning.
  */
-async function contentOf(database: Database): Promise<Pick<StoreSeen, 'content' | 'chain' | 'pruned'>> {
+export async function contentOf(database: Database): Promise<Pick<StoreSeen, 'content' | 'chain' | 'pruned'>> {
   const chain = new ChainStore(database)
   const [hash, kept] = [createHash('sha256'), createHash('sha256')]
   let pruned = 0

@@ -2,7 +2,7 @@
 // the other swept key.
 import { type ChartPanel, drawChart } from '../../shared/chart.ts'
 import { groupBy } from '../../shared/lists.ts'
-import { type SweepReport, sweptColumns } from './sweep.ts'
+import { isUnknown, mediansOf, type SweepReport, sweptColumns, unknownNote } from './sweep.ts'
 import { placesOf } from './sweep-picture.ts'
 
 const latencies = [
@@ -12,7 +12,11 @@ const latencies = [
 
 /** Returns the SVG under its name; nothing if the sweep leaves the load alone, or no run gave a latency. */
 export function curveChart(report: SweepReport): ReadonlyMap<string, string> {
-  const { experiment, title, engine, seeds, medians, runs } = report
+  const { experiment, title, engine, seeds, runs } = report
+  const medians = mediansOf(
+    report.medians,
+    runs.filter(run => !isUnknown(run)),
+  )
   const keys = sweptColumns(report)
   const load = keys.find(({ head }) => head.endsWith('.rate') && isLoad(head)) ?? keys.find(({ head }) => isLoad(head))
   if (!load) return new Map()
@@ -24,22 +28,25 @@ export function curveChart(report: SweepReport): ReadonlyMap<string, string> {
   const rising = medians.toSorted((a, b) => places.get(load.cell(a))! - places.get(load.cell(b))!)
   const panels = latencies.flatMap(({ of, title: what }): ChartPanel[] => {
     const placed = (rows: typeof medians | typeof runs) =>
-      rows.flatMap(({ tokensPerSecond: x, [of]: y }) =>
-        x === null || y === null ? [] : { x, y, low: null, high: null },
-      )
+      rows.flatMap(row => {
+        const { tokensPerSecond: x, [of]: y } = row
+        return x === null || y === null
+          ? []
+          : { x, y, low: null, high: null, isUnknown: 'seed' in row && isUnknown(row) }
+      })
     const series = [...groupBy(rising, labelOf)].map(([label, rows]) => ({
       label,
       points: placed(rows),
       dots: placed(runs.filter(run => labelOf(run) === label)),
     }))
-    if (series.every(({ points }) => points.length === 0)) return []
+    if (series.every(({ dots }) => dots.length === 0)) return []
     return [{ title: what, yLabel: 'milliseconds', isLogarithmic: false, series }]
   })
   if (panels.length === 0) return new Map()
   const loads = [...new Set(rising.map(load.cell))].join(', ')
   const seedsText =
     seeds.length === 1 ? `seed ${seeds[0]}` : `seeds ${seeds[0]} to ${seeds.at(-1)}, each a dot; lines: medians`
-  const subtitle = `${engine}; ${load.head} = ${loads}; ${seedsText}`
+  const subtitle = `${engine}; ${load.head} = ${loads}; ${seedsText}${unknownNote(report)}`
   const xLabel = 'throughput (tokens decided per second)'
   return new Map([
     ['latency-throughput', drawChart({ title: `${experiment}: ${title}`, subtitle, xLabel, isFromZero: true, panels })],

@@ -52,6 +52,20 @@ export const quantities = [
     unit: 'milliseconds',
   },
   {
+    of: 'finalityMeanMs',
+    head: 'finality, mean (ms)',
+    shortHead: 'final mean',
+    chart: { name: 'sweep-finality-mean', title: 'Proposal to finality, mean of each run', label: 'mean finality' },
+    unit: 'milliseconds',
+  },
+  {
+    of: 'verdictMeanMs',
+    head: 'verdict, mean (ms)',
+    shortHead: 'verdict mean',
+    chart: { name: 'sweep-verdict-mean', title: 'Latency of verdicts, mean of each run', label: 'mean verdict' },
+    unit: 'milliseconds',
+  },
+  {
     of: 'messagesPerBlock',
     head: 'messages/block',
     shortHead: 'msgs/block',

@@ -6,7 +6,7 @@ import { type Chart, type ChartSeries, drawChart } from '../../shared/chart.ts'
 import { timeAt } from '../file/schema.ts'
 import { parameterPath } from '../file/settings.ts'
 import { type Quantity, quantities } from './quantities.ts'
-import type { SweepReport } from './sweep.ts'
+import { isUnknown, type SweepReport, unknownNote } from './sweep.ts'
 
 /** A value's place on an axis: a number, or a time in milliseconds; undefined for words. */
 function placeOf(value: string): number | undefined {
@@ -26,11 +26,13 @@ export function sweepCharts(report: SweepReport): ReadonlyMap<string, string> {
   const lineOf = (label: string, of: Quantity | 'recoveryBoundMs', secondValue?: string): ChartSeries => {
     const seen = report.runs.flatMap(run => {
       const y = run[of]
-      return y === null || run.secondValue !== secondValue ? [] : [{ x: places.get(run.value!)!, y }]
+      return y === null || run.secondValue !== secondValue
+        ? []
+        : [{ x: places.get(run.value!)!, y, isUnknown: isUnknown(run) }]
     })
     const points = [...places.values()].flatMap(x => {
       const median = percentile(
-        seen.filter(dot => dot.x === x).map(({ y }) => y),
+        seen.filter(dot => dot.x === x && !dot.isUnknown).map(({ y }) => y),
         0.5,
       )
       return median === undefined ? [] : [{ x, y: median, low: null, high: null }]
@@ -42,14 +44,16 @@ export function sweepCharts(report: SweepReport): ReadonlyMap<string, string> {
   const isSized = !values.map(placeOf).includes(undefined)
   const common: Omit<Chart, 'panels'> = {
     title: `${experiment}: ${title}`,
-    subtitle: `${engine}; seeds ${seeds[0]} to ${seeds.at(-1)}, each a dot; lines: medians`,
+    subtitle: `${engine}; seeds ${seeds[0]} to ${seeds.at(-1)}, each a dot; lines: medians${unknownNote(report)}`,
     xLabel: isTime && isSized ? `${parameter} (ms)` : parameter,
     ...(isTime && isSized ? {} : { xTicks: [...places].map(([name, x]) => ({ name, x })) }),
   }
   const drawn = quantities.flatMap(({ of, chart: { name, title: what, label }, unit: yLabel }) => {
     const bound = of === 'recoveryMs' ? [lineOf('allowed (I9)', 'recoveryBoundMs')] : []
     const lines = secondValues?.map(value => lineOf(`${secondParameter}=${value}`, of, value))
-    const series = (lines ?? [lineOf(label, of), ...bound]).filter(({ points }) => points.length > 0)
+    const series = (lines ?? [lineOf(label, of), ...bound]).filter(
+      ({ points, dots = [] }) => points.length + dots.length > 0,
+    )
     if (series.length === 0) return []
     return [[name, drawChart({ ...common, panels: [{ title: what, yLabel, isLogarithmic: false, series }] })] as const]
   })

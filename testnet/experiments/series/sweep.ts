@@ -113,12 +113,18 @@ const worstOf = (runs: RunsReport['runs']): RunsReport['outcome'] =>
   (['fail', 'unknown'] as const).find(bad => runs.some(({ outcome }) => outcome === bad)) ?? 'pass'
 
 /** Medians of the runs, point by point. */
-const mediansOf = (points: readonly SweepPoint[], runs: RunsReport['runs']): SweepReport['medians'] =>
+export const mediansOf = (points: readonly SweepPoint[], runs: RunsReport['runs']): SweepReport['medians'] =>
   points.map(point => {
     const own = runs.filter(run => run.value === point.value && run.secondValue === point.secondValue)
     const median = (of: Quantity): number | null => percentile(present(own.map(run => run[of])), 0.5) ?? null
     return { ...point, ...(Object.fromEntries(quantities.map(({ of }) => [of, median(of)])) as Quantities) }
   })
+
+/** Charts draw a run whose outcome is unknown as a cross, and leave it out of their lines. */
+export const isUnknown = ({ outcome }: RunsReport['runs'][number]): boolean => outcome === 'unknown'
+
+export const unknownNote = ({ runs }: RunsReport): string =>
+  runs.some(isUnknown) ? '; ×: outcome unknown, in no line' : ''
 
 /** Returns a table's column for each swept key; none for a series of seeds. */
 export const sweptColumns = ({ parameter, secondParameter }: RunsReport) =>

@@ -35,6 +35,8 @@ export const runsCsv = (report: RunsReport): string =>
       verdict_p50_ms: run.verdictP50,
       messages_per_block: run.messagesPerBlock,
       bytes_per_block: run.bytesPerBlock,
+      finality_mean_ms: run.finalityMeanMs,
+      verdict_mean_ms: run.verdictMeanMs,
     })),
     { digits },
   )

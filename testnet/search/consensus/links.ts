@@ -12,6 +12,13 @@ export interface End {
   linkUp(peer: End): void
 }
 
+/** Decides when messages arrive, in the place of the scenario's delays and faults. It keeps their order. */
+export interface Carrier {
+  carry(from: End, to: End, bytes: number, deliver: () => void): void
+  /** The stream of a pair has broken, so nothing waits on it any more. */
+  drop(a: End, b: End): void
+}
+
 interface Stream {
   isUp: boolean
   isDialling: boolean
@@ -33,9 +40,11 @@ export class Links {
   /** How many faults cut each direction, and by how much it is slowed down. */
   readonly #cuts: number[]
   readonly #extraMs: number[]
+  readonly #carrier: Carrier | undefined
   faults = noFaults
 
-  constructor(scheduler: Scheduler, ends: readonly End[], settings: Scenario['network']) {
+  constructor(scheduler: Scheduler, ends: readonly End[], settings: Scenario['network'], carrier?: Carrier) {
+    this.#carrier = carrier
     this.#scheduler = scheduler
     this.#ends = ends
     this.#settings = settings
@@ -66,9 +75,14 @@ export class Links {
   }
 
   /** Delivers a message to whoever is at the other end, unless the stream breaks before. */
-  send(from: End, to: End, deliver: () => void): void {
+  send(from: End, to: End, deliver: () => void, bytes = 0): void {
     const stream = this.#stream(from, to)
     if (!stream.isUp) return
+    if (this.#carrier) {
+      const { epoch } = stream
+      this.#carrier.carry(from, to, bytes, () => stream.epoch === epoch && deliver())
+      return
+    }
     const { random } = this.#scheduler
     const { breaks, loses, repeats, reorders } = this.faults
     if (breaks > 0 && random.chance(breaks)) this.break(from, to)
@@ -94,7 +108,7 @@ export class Links {
   }
 
   /** Asks the other end. Rejects with `timeout` if it is silent for too long, and with `stopped` if the stream breaks. */
-  ask<T>(from: End, to: End, silenceMs: number, answer: () => Promise<T>): Promise<T> {
+  ask<T>(from: End, to: End, silenceMs: number, answer: () => Promise<T>, bytes = 0): Promise<T> {
     const stream = this.#stream(from, to)
     if (!stream.isUp) return Promise.reject(new MupibError('stopped', 'no link'))
     // The asking process may have been replaced by the time the answer arrives.
@@ -110,15 +124,16 @@ export class Links {
       const timer = this.#scheduler.after(silenceMs, life, end('timeout'))
       const breakOff = (): void => void this.#scheduler.after(0, life, end('stopped'))
       stream.questions.add(breakOff)
-      const reply = (run: () => void): void => {
-        if (stream.epoch === epoch) this.send(to, from, () => settle(run))
+      const reply = (run: () => void, length = 0): void => {
+        if (stream.epoch === epoch) this.send(to, from, () => settle(run), length)
       }
-      this.send(from, to, () => {
+      const respond = (): void => {
         answer().then(
-          response => reply(() => resolve(response)),
+          response => reply(() => resolve(response), response instanceof Uint8Array ? response.length : 0),
           error => reply(() => reject(error)),
         )
-      })
+      }
+      this.send(from, to, respond, bytes)
     })
   }
 
@@ -127,6 +142,7 @@ export class Links {
     const stream = this.#stream(a, b)
     stream.isUp = false
     stream.epoch++
+    this.#carrier?.drop(a, b)
     const questions = [...stream.questions]
     stream.questions.clear()
     for (const end of questions) end()

@@ -1,5 +1,6 @@
 // I9: once all faults are over, with a quorum up, a new record is final everywhere within the time of (faulty leaders in a row + 2) views. A view
 // may take the longest timeout that the faults have left a validator with (rule 10). The allowance on top is for what takes time without being anybody's fault.
+// Each view that a penalty takes from a sound leader adds one, up to f + 1 (rule 5e).
 import { faultsTolerated } from '../../../proto/chain.ts'
 import { isTangled, losersOf, type Scenario } from './scenario.ts'
 
@@ -42,7 +43,7 @@ function faultyInRow(faulty: ReadonlySet<number>, validators: number): number {
 }
 
 /** Milliseconds after the end of all faults within which the new record must be final on every sound validator. */
-export function boundOf(scenario: Scenario, timeoutsMs: readonly number[]): number {
+export function boundOf(scenario: Scenario, timeoutsMs: readonly number[], penalisedViews = 0): number {
   const { network, validators, timing } = scenario
   const hopMs = network.delayMs + network.jitterMs
   // on links slower than the timeout nothing becomes final until that has grown
@@ -50,8 +51,9 @@ export function boundOf(scenario: Scenario, timeoutsMs: readonly number[]): numb
   let grownMs = Math.max(timing.timeoutMs, Math.min(...timeoutsMs))
   for (; grownMs < 3 * hopMs; grownMs *= 2) learningMs += (faultsTolerated(validators) + 2) * (grownMs + 3 * hopMs)
   const faulty = faultyLeaders(scenario)
+  const lost = Math.min(penalisedViews, faultsTolerated(validators) + 1)
   // each charter orders the validators anew, and their round begins again
-  const views = (scenario.changes ? 2 * faulty.size : faultyInRow(faulty, validators)) + 2
+  const views = (scenario.changes ? 2 * faulty.size : faultyInRow(faulty, validators)) + 2 + lost
   const pausesMs = allowanceMs + (isTangled(scenario) ? begunPauseMs : 0)
   return Math.ceil(learningMs + views * Math.max(grownMs, ...timeoutsMs) + network.redialMs + 12 * hopMs + pausesMs)
 }

@@ -46,6 +46,7 @@ const geneses = new LRUCache<string, Genesis>({ max: 256 })
 
 interface Settings {
   readonly proposalRecords?: number | undefined
+  readonly clientRecords?: number
   /** The virtual millisecond at which the first bank's certificate ends. */
   readonly expiresAt?: number
   readonly bytesPerDay?: number
@@ -63,12 +64,13 @@ export function genesisOf(validators: number, timing: Timing, settings: Settings
 
 function newGenesis(validators: number, timing: Timing, settings: Settings): Genesis {
   const { proposalRecords = 32, expiresAt, bytesPerDay = 64_000_000_000, isGoverned } = settings
+  const { clientRecords = Math.min(8, proposalRecords) } = settings
   const root = certificateOf('authority')
   return createGenesis({
     name: 'simulated',
     time: epochMs - 10_000,
     timing: { ...timing, settlementMs: 1, paymentMs: 600_000 },
-    limits: { proposalRecords, clientRecords: Math.min(8, proposalRecords), clientBytesPerDay: bytesPerDay },
+    limits: { proposalRecords, clientRecords, clientBytesPerDay: bytesPerDay },
     authority: { publicKey: keyOf('authority').publicKey, fingerprint: sha256Hex(root) },
     roots: [root],
     ...(isGoverned && { governance }),

@@ -19,7 +19,7 @@ import { injectedOf } from '../../network/byzantine/injected.ts'
 import { epochMs, Scheduler } from '../../simulated/scheduler.ts'
 import { FaultInjector } from './faults.ts'
 import { Links } from './links.ts'
-import { boundOf, HealingTimeouts } from './liveness.ts'
+import { boundOf, faultyLeaders, HealingTimeouts } from './liveness.ts'
 import { Bank, banks, genesisOf, revocationOf } from './network.ts'
 import { type OwnAdversaries, watched } from './own-adversaries.ts'
 import { peersOf } from './peers.ts'
@@ -74,6 +74,8 @@ class Schedule implements World {
   #sieve: Sieve | undefined
   #phase: 'faults' | 'alone' | 'recovery' = 'faults'
   #isCaught = false
+  /** Views in which an honest validator has skipped a sound leader for a penalty, since the faults ended. */
+  readonly #penalisedViews = new Set<number>()
   /** Up to this view, the sides have come together again. */
   #joinedView = 0
 
@@ -149,7 +151,10 @@ class Schedule implements World {
       this.#isCaught = true
       return
     }
-    if (observed.type === 'reports') this.#checkOwnProposal(validator, observed.event)
+    if (observed.type === 'reports') {
+      this.#checkOwnProposal(validator, observed.event)
+      this.#notePenalty(validator, observed.event)
+    }
     const observation = { at: this.scheduler.now, node: validator.position, ...observed }
     for (const invariant of this.#invariants) {
       const text = invariant.observe(observation)
@@ -161,6 +166,12 @@ class Schedule implements World {
     // its clock may have jumped
     if (event.type === 'rejected' && validator.leads(event.view) && !event.reason.startsWith('its time'))
       this.failed(validator, `its own proposal is invalid: ${event.reason}`)
+  }
+
+  #notePenalty(validator: Validator, event: CoreEvent): void {
+    if (this.#phase !== 'recovery' || event.type !== 'skipped' || event.reason === 'silent') return
+    const leader = validator.listAt(event.view)[event.leader]!
+    if (!faultyLeaders(this.#scenario).has(leader)) this.#penalisedViews.add(event.view)
   }
 
   #trace({ position }: Validator, observed: Observed): void {
@@ -288,7 +299,7 @@ class Schedule implements World {
     }
     const runToBound = () => this.scheduler.run({ until: now + boundMs, isDone: isOver, eventsMax })
     let end = await runToBound()
-    boundMs = Math.max(boundMs, boundOf(this.#scenario, timeouts.ms))
+    boundMs = Math.max(boundMs, boundOf(this.#scenario, timeouts.ms, this.#penalisedViews.size))
     if (end === 'time') end = await runToBound()
     if (end === 'done') {
       const recoveryMs = Math.round(this.scheduler.now - now)

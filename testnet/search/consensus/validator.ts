@@ -3,8 +3,10 @@ import type { Observed } from '../../../consensus/invariants/invariant.ts'
 import type { Effect, HeldVotes, Message } from '../../../consensus/types.ts'
 import { viewTimeoutMs } from '../../../consensus/work.ts'
 import { codeOf, isSendersFault } from '../../../node/common/runtime/faults.ts'
+import type { Database } from '../../../node/common/storage/database.ts'
 import { newestVotesKey } from '../../../node/common/storage/keys.ts'
 import { type Home, openHome } from '../../../node/validator/home.ts'
+import type { StoredBlock } from '../../../node/validator/replica/chain-store.ts'
 import type { InjectedMachineFor } from '../../../node/validator/replica/fault-injection.ts'
 import { allowRejoin, decodeHeldVotes } from '../../../node/validator/replica/journal.ts'
 import { type Peers, Replica } from '../../../node/validator/replica/replica.ts'
@@ -17,7 +19,7 @@ import { epochOfView } from '../../../proto/views.ts'
 import type { FetchRequest, FetchResponse } from '../../../proto/wire/validator-messages.ts'
 import { worldFiles } from '../../simulated/files.ts'
 import { storeIn } from '../../simulated/replaced/level-database.ts'
-import type { Life, Scheduler } from '../../simulated/scheduler.ts'
+import type { Life, Party, Scheduler } from '../../simulated/scheduler.ts'
 import type { End, Links } from './links.ts'
 import { nodeKeyOf } from './network.ts'
 
@@ -89,10 +91,15 @@ export class Validator implements End {
 
   // Processes
 
+  /** Its machine. */
+  get party(): Party {
+    return this.#world.scheduler.party(this.#folder)
+  }
+
   /** Starts from what the store holds. */
   start(): void {
     if (this.life) return
-    const life = this.#world.scheduler.party(this.#folder).start()
+    const life = this.party.start()
     this.life = life
     const fail = (error: unknown): void => this.#world.failed(this, error)
     life.onError = fail
@@ -151,7 +158,7 @@ export class Validator implements End {
   /** Sets the clock forward or back. */
   jumpClock(ms: number): void {
     this.#clockMs += ms
-    this.#world.scheduler.party(this.#folder).setClock(this.#clockMs)
+    this.party.setClock(this.#clockMs)
   }
 
   /** From this height on the process leaves out the last record of each block. */
@@ -263,6 +270,15 @@ export class Validator implements End {
   /** The charters that its last process knew. */
   get epochs(): Epochs | undefined {
     return this.#home?.epochs
+  }
+
+  storedBlock(height: number): StoredBlock {
+    return this.#home!.chain.mustHave(height)
+  }
+
+  /** What is on its disk at this moment. */
+  get storedRows(): Database {
+    return storeIn(this.#folder)!.rows.snapshot('written')
   }
 
   get isListed(): boolean {

@@ -12,8 +12,8 @@ import { type Attachment, File, worldFiles } from '../files.ts'
 import { currentLife, currentScheduler, type Life } from '../scheduler.ts'
 import { resolve } from './path.ts'
 
-/** Milliseconds that a write takes until it is on the disk, or handed to the system. */
-const writeMs = { synced: 1.5, unsynced: 0.05 }
+/** Milliseconds until a write without a sync is handed to the system. */
+const unsyncedMs = 0.05
 
 /** What keeps a disk from being written. */
 export type DiskFault = 'disk_full' | 'store_write_failed'
@@ -162,7 +162,7 @@ class OpenDatabase implements LevelDatabase {
     const scheduler = currentScheduler()!
     const joined = this.#waiting.splice(0)
     const batch = { ops: joined.flatMap(({ ops }) => ops), sync: joined.some(({ sync }) => sync) }
-    const endsAt = Math.max(scheduler.now, this.#stored.stalledUntil) + (batch.sync ? writeMs.synced : writeMs.unsynced)
+    const endsAt = Math.max(scheduler.now, this.#stored.stalledUntil) + (batch.sync ? scheduler.syncMs : unsyncedMs)
     this.#underWay = batch
     scheduler.after(endsAt - scheduler.now, this.#life, () => {
       this.#underWay = undefined

@@ -9,17 +9,27 @@ import type { Field } from '../field.ts'
 import type { Recorder } from '../recorder.ts'
 import type { LinkBook } from './link-book.ts'
 
-export interface FaultContext {
-  readonly manifest: Manifest
-  readonly field: Field
+export type Processes = Pick<
+  Field,
+  'validators' | 'resolve' | 'leader' | 'start' | 'kill' | 'restart' | 'pause' | 'resume' | 'setClock' | 'untilState'
+>
+
+/** What a run of consensus alone has too. A fault that needs no more works in both scopes. */
+export interface SharedContext {
+  readonly field: Processes
   readonly links: LinkBook
-  readonly disks: Disks
   readonly recorder: Recorder
   readonly random: SeededRandom
-  readonly market: Market
-  readonly purchases: PurchaseLoad
   readonly progress: (line: string) => void
   readonly signal: AbortSignal
+}
+
+export interface FaultContext extends SharedContext {
+  readonly manifest: Manifest
+  readonly field: Field
+  readonly disks: Disks
+  readonly market: Market
+  readonly purchases: PurchaseLoad
   /** Copies of stores, by validator, that `oldSnapshot` puts back. */
   readonly snapshots: Map<string, Snapshot>
   /** Validators that an experiment leaves without their votes. */
@@ -39,7 +49,10 @@ export class Skipped extends Error {}
 
 export type ActionOf<Name extends ActionName> = Extract<Action, { action: Name }>
 
-export type Begin<Name extends ActionName> = (context: FaultContext, action: ActionOf<Name>) => Promise<Begun>
+export type Begin<Name extends ActionName, Context = FaultContext> = (
+  context: Context,
+  action: ActionOf<Name>,
+) => Promise<Begun>
 
 /** The `end` of a momentary fault. */
 export const nothingToEnd = async (): Promise<void> => {}

@@ -5,7 +5,7 @@ import type { Action, ActionName, Fault } from '../../file/manifest.ts'
 import { type Stretch, stretchesOf } from '../schedule.ts'
 import * as certificates from './certificates.ts'
 import * as clocks from './clocks.ts'
-import { type Begin, type Begun, type FaultContext, Skipped } from './fault.ts'
+import { type Begin, type Begun, type FaultContext, type SharedContext, Skipped } from './fault.ts'
 import * as floods from './floods.ts'
 import * as links from './links.ts'
 import * as moves from './moves.ts'
@@ -49,16 +49,21 @@ export const targetsOf = (action: Action): readonly string[] => ('nodes' in acti
  * Begins and ends each fault on schedule. Resolves when the phase is over and all faults have ended. Throws the
  * signal's reason.
  */
-export async function runFaults(context: FaultContext, faults: readonly Fault[], phaseMs: number): Promise<void> {
+export async function runFaults<Context extends SharedContext>(
+  context: Context,
+  faults: readonly Fault[],
+  phaseMs: number,
+  begin: (context: Context, action: Action) => Promise<Begun>,
+): Promise<void> {
   const start = performance.now()
-  const skipped = new Set<number>()
+  const phase: Phase = { start, phaseMs, skipped: new Set(), begin: action => begin(context, action) }
   // A fault's next repetition waits until the previous one has ended, however long that takes.
   const turns = new Map<number, Promise<void>>()
   for (const stretch of stretchesOf(faults, phaseMs)) {
     const before = turns.get(stretch.fault) ?? Promise.resolve()
     turns.set(
       stretch.fault,
-      before.then(() => runStretch(context, faults[stretch.fault]!, stretch, { start, phaseMs, skipped })),
+      before.then(() => runStretch(context, faults[stretch.fault]!, stretch, phase)),
     )
   }
   const all = Promise.all(turns.values())
@@ -67,11 +72,19 @@ export async function runFaults(context: FaultContext, faults: readonly Fault[],
   await all
 }
 
+interface Phase {
+  readonly start: number
+  readonly phaseMs: number
+  /** The places of the faults that this engine cannot inject. */
+  readonly skipped: Set<number>
+  begin(action: Action): Promise<Begun>
+}
+
 async function runStretch(
-  context: FaultContext,
+  context: SharedContext,
   fault: Fault,
   { fault: place, from, to }: Stretch,
-  { start, phaseMs, skipped }: { readonly start: number; readonly phaseMs: number; readonly skipped: Set<number> },
+  { start, phaseMs, skipped, begin }: Phase,
 ): Promise<void> {
   const { recorder, progress, signal } = context
   if (skipped.has(place)) return
@@ -82,7 +95,7 @@ async function runStretch(
   let begun: Begun
   try {
     if (isTooLate) throw new Skipped('the phase was over before it could begin again')
-    begun = await beginFault(context, fault)
+    begun = await begin(fault)
   } catch (error) {
     if (!(error instanceof Skipped)) throw failure(error, `${action} could not begin`)
     skipped.add(place)
@@ -92,7 +105,7 @@ async function runStretch(
   }
   const { nodes, text, end } = begun
   progress(`fault: ${text}`)
-  // Date the fault from when it was requested, because part of it may act before `beginFault` returns.
+  // Date the fault from when it was requested, because part of it may act before `begin` returns.
   recorder.see({ type: 'fault', fault: place, action, edge: 'begins', nodes, text }, began)
   await whenPassed(start, to, signal).catch(() => {})
   try {

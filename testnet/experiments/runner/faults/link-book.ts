@@ -1,6 +1,16 @@
 // Tracks the link rules of all active faults, and combines them into one rule for each direction.
 import type { RelayClient } from '../../../network/relay/client.ts'
 import { type Direction, directionsOf, type LinkRule, type LinkRules } from '../../../network/relay/rules.ts'
+import type { Manifest } from '../../file/manifest.ts'
+
+type Relay = Pick<RelayClient, 'reset'> & { set(rules: readonly LinkRule[]): Promise<unknown> }
+
+/** Returns what every link does without any fault; undefined if it only passes bytes on. */
+export function baseRules({ network: { delay, jitter, kilobytesPerSecond } }: Manifest): LinkRules | undefined {
+  const late = { delayMs: delay, jitterMs: jitter }
+  if (kilobytesPerSecond !== undefined) return { ...late, bytesPerSecond: kilobytesPerSecond * 1_000 }
+  return delay + jitter > 0 ? late : undefined
+}
 
 const keyOf = ({ from, to }: Direction): string => `${from} ${to}`
 
@@ -27,14 +37,14 @@ export function combined(a: LinkRules, b: LinkRules): LinkRules {
 
 /** Does nothing without a relay: then there is one validator, or the experiment leaves the links alone. */
 export class LinkBook {
-  readonly #relay: RelayClient | undefined
+  readonly #relay: Relay | undefined
   readonly #directions: readonly Direction[]
   readonly #asked = new Map<object, readonly LinkRule[]>()
   /** The rules that the relay has now, as JSON by direction, so that only changes are sent. */
   #holding = new Map<string, string>()
   #turn: Promise<void> = Promise.resolve()
 
-  constructor(relay: RelayClient | undefined, validators: readonly string[]) {
+  constructor(relay: Relay | undefined, validators: readonly string[]) {
     this.#relay = relay
     this.#directions = directionsOf(validators)
   }

@@ -9,7 +9,7 @@ import {
   ruleAll,
 } from '../../../network/relay/rules.ts'
 import { pause } from '../../../shared/waiting.ts'
-import { type ActionOf, type Begin, type Begun, type FaultContext, named, nothingToEnd, repeating } from './fault.ts'
+import { type ActionOf, type Begin, type Begun, named, nothingToEnd, repeating, type SharedContext } from './fault.ts'
 
 type Links = ActionOf<'delay'>['links']
 
@@ -19,7 +19,7 @@ function directionsAt(validators: readonly string[], nodes: readonly string[]): 
   return [...directionsBetween(nodes, others), ...directionsOf(nodes)]
 }
 
-async function directionsIn({ field }: FaultContext, links: Links): Promise<{ of: Direction[]; nodes: string[] }> {
+async function directionsIn({ field }: SharedContext, links: Links): Promise<{ of: Direction[]; nodes: string[] }> {
   const { validators } = field
   if (links === 'all') return { of: directionsOf(validators), nodes: [...validators] }
   if ('of' in links) {
@@ -32,7 +32,7 @@ async function directionsIn({ field }: FaultContext, links: Links): Promise<{ of
 
 /** Rules that hold until the fault ends. */
 async function held(
-  { links }: FaultContext,
+  { links }: SharedContext,
   rules: readonly LinkRule[],
   nodes: readonly string[],
   text: string,
@@ -42,33 +42,33 @@ async function held(
   return { nodes, text, end: () => links.put(token, []) }
 }
 
-async function onLinks(context: FaultContext, links: Links, rules: LinkRules, what: string): Promise<Begun> {
+async function onLinks(context: SharedContext, links: Links, rules: LinkRules, what: string): Promise<Begun> {
   const { of, nodes } = await directionsIn(context, links)
   return held(context, ruleAll(of, rules), nodes, `${what} on links of ${named(nodes)}`)
 }
 
-export const delay: Begin<'delay'> = (context, { links, by, jitter }) =>
+export const delay: Begin<'delay', SharedContext> = (context, { links, by, jitter }) =>
   onLinks(context, links, { delayMs: by, jitterMs: jitter }, `${by} ms longer, ± ${jitter} ms,`)
 
-export const throttle: Begin<'throttle'> = (context, { links, kilobytesPerSecond }) =>
+export const throttle: Begin<'throttle', SharedContext> = (context, { links, kilobytesPerSecond }) =>
   onLinks(context, links, { bytesPerSecond: kilobytesPerSecond * 1_000 }, `${kilobytesPerSecond} kB/s`)
 
-export const loss: Begin<'loss'> = (context, { links, rate }) =>
+export const loss: Begin<'loss', SharedContext> = (context, { links, rate }) =>
   onLinks(context, links, { lossRate: rate }, `${Math.round(rate * 100)} % of the packets lost and sent again`)
 
-export const halfOpen: Begin<'halfOpen'> = (context, { links }) =>
+export const halfOpen: Begin<'halfOpen', SharedContext> = (context, { links }) =>
   onLinks(context, links, { stalled: true }, 'open, but nothing comes through,')
 
-export const flap: Begin<'flap'> = (context, { links, down, up }) =>
+export const flap: Begin<'flap', SharedContext> = (context, { links, down, up }) =>
   onLinks(context, links, { flap: { downMs: down, upMs: up } }, `${down} ms down, ${up} ms up,`)
 
-export const reset: Begin<'reset'> = async (context, action) => {
+export const reset: Begin<'reset', SharedContext> = async (context, action) => {
   const { of, nodes } = await directionsIn(context, action.links)
   const connections = await context.links.reset(of)
   return { nodes, text: `${connections} connections of ${named(nodes)} reset`, end: nothingToEnd }
 }
 
-export const cut: Begin<'cut'> = async (context, action) => {
+export const cut: Begin<'cut', SharedContext> = async (context, action) => {
   const [from, to] = [await context.field.resolve(action.from), await context.field.resolve(action.to)]
   const directions = from.flatMap(one => to.filter(other => other !== one).map(other => ({ from: one, to: other })))
   const text = `nothing comes from ${named(from)} to ${named(to)}`
@@ -77,7 +77,7 @@ export const cut: Begin<'cut'> = async (context, action) => {
 
 const cutOnly = (rules: readonly LinkRule[]): LinkRule[] => rules.filter(({ rules: { cut: isCut } }) => isCut)
 
-export const partition: Begin<'partition'> = async (context, action) => {
+export const partition: Begin<'partition', SharedContext> = async (context, action) => {
   const { validators } = context.field
   const resolved = await Promise.all(action.groups.map(group => context.field.resolve(group)))
   // If one group names `leader`, remove the current leader from the other groups.
@@ -93,11 +93,11 @@ export const partition: Begin<'partition'> = async (context, action) => {
 const isolated = (validators: readonly string[], nodes: readonly string[]): LinkRule[] =>
   ruleAll(directionsAt(validators, nodes), { cut: true })
 
-export const isolate: Begin<'isolate'> = async (context, { nodes }) => {
+export const isolate: Begin<'isolate', SharedContext> = async (context, { nodes }) => {
   return held(context, isolated(context.field.validators, nodes), nodes, `${named(nodes)} cut off`)
 }
 
-export const bridge: Begin<'bridge'> = async (context, action) => {
+export const bridge: Begin<'bridge', SharedContext> = async (context, action) => {
   const { field } = context
   const via = await field.resolve(action.via)
   const [left, right] = await Promise.all(action.sides.map(side => field.resolve(side)))
@@ -111,7 +111,7 @@ export const bridge: Begin<'bridge'> = async (context, action) => {
   return held(context, ruleAll(between, { cut: true }), [...left!, ...via, ...right!], text)
 }
 
-export const followLeader: Begin<'followLeader'> = async (context, { looksEvery }) => {
+export const followLeader: Begin<'followLeader', SharedContext> = async (context, { looksEvery }) => {
   const { field, links, signal } = context
   const token = {}
   const stop = repeating(signal, async ended => {

@@ -6,7 +6,17 @@ import { pauseActor, resumeActor } from '../../../network/control.ts'
 import { processesUntil } from '../../../network/process-table.ts'
 import type { Launch } from '../../../network/start-process.ts'
 import { forAll, pause as pauseFor } from '../../../shared/waiting.ts'
-import { type ActionOf, type Begin, type Begun, type FaultContext, named, nothingToEnd, repeating } from './fault.ts'
+import { votingLimitMs } from '../healing.ts'
+import {
+  type ActionOf,
+  type Begin,
+  type Begun,
+  type FaultContext,
+  named,
+  nothingToEnd,
+  repeating,
+  type SharedContext,
+} from './fault.ts'
 import { disturbPackets, endBetweenSteps, needLimits, type PacketFault } from './machine.ts'
 
 const run = promisify(execFile)
@@ -15,16 +25,15 @@ const run = promisify(execFile)
  * `killAtBoundary` ends a process within this many writes and sends. A busy process makes them within the limit, in
  * milliseconds.
  */
-const boundariesMax = 50
-const boundaryLimitMs = 2_000
+export const boundaries = { most: 50, limitMs: 2_000 }
 
 /**
  * The period in which `slowCpu` pauses and resumes a process, in milliseconds: long enough for signals to arrive, and
  * short compared with a timeout.
  */
-const turnMs = 50
+export const slowTurnMs = 50
 
-export const kill: Begin<'kill'> = async ({ field }, { nodes }) => {
+export const kill: Begin<'kill', SharedContext> = async ({ field }, { nodes }) => {
   await forAll(nodes, name => field.kill(name))
   return { nodes, text: `kill -9 of ${named(nodes)}`, end: () => forAll(nodes, name => field.start(name)) }
 }
@@ -32,9 +41,9 @@ export const kill: Begin<'kill'> = async ({ field }, { nodes }) => {
 export const killAtBoundary: Begin<'killAtBoundary'> = async ({ field, random }, { nodes }) => {
   for (const name of nodes) {
     const pid = field.pid(name)
-    if (pid !== undefined) endBetweenSteps(pid, random.integer(0, boundariesMax))
+    if (pid !== undefined) endBetweenSteps(pid, random.integer(0, boundaries.most))
   }
-  await processesUntil(() => !nodes.some(name => field.isRunning(name)), boundaryLimitMs)
+  await processesUntil(() => !nodes.some(name => field.isRunning(name)), boundaries.limitMs)
   // Kill the processes that have not reached their boundary yet. Otherwise they would die long after the fault.
   await forAll(
     nodes.filter(name => field.isRunning(name)),
@@ -47,7 +56,7 @@ export const killAtBoundary: Begin<'killAtBoundary'> = async ({ field, random },
   }
 }
 
-export const pause: Begin<'pause'> = async ({ field }, { nodes }) => {
+export const pause: Begin<'pause', SharedContext> = async ({ field }, { nodes }) => {
   await forAll(nodes, name => field.pause(name))
   return {
     nodes,
@@ -56,19 +65,30 @@ export const pause: Begin<'pause'> = async ({ field }, { nodes }) => {
   }
 }
 
-export const restart: Begin<'restart'> = async ({ field }, { nodes, rolling }) => {
-  if (rolling) for (const name of nodes) await field.restart(name)
+/** The states in which a validator does all that it will do without an operator. */
+const settledStates = ['voting', 'standby', 'leaving', 'retired', 'suspended', 'halted']
+
+/** A validator is ready before it votes. If the next one stopped then, two would be out at once. */
+async function restartInTurn(field: SharedContext['field'], names: readonly string[]): Promise<void> {
+  for (const name of names) {
+    const refusal = await field.restart(name)
+    if (!refusal && field.validators.includes(name)) await field.untilState(name, settledStates, votingLimitMs)
+  }
+}
+
+export const restart: Begin<'restart', SharedContext> = async ({ field }, { nodes, rolling }) => {
+  if (rolling) await restartInTurn(field, nodes)
   else await forAll(nodes, name => field.restart(name))
   return { nodes, text: `${named(nodes)} restarted${rolling ? ', one after the other' : ''}`, end: nothingToEnd }
 }
 
 export const slowCpu: Begin<'slowCpu'> = async ({ field, signal }, { nodes, share }) => {
-  const onMs = Math.max(1, Math.round(turnMs * share))
+  const onMs = Math.max(1, Math.round(slowTurnMs * share))
   const turn = async (name: string, ended: AbortSignal): Promise<void> => {
     // a dead process is not slowed down; it may be back in the next turn
     if (field.isRunning(name)) {
       await pauseActor(field.actor(name)).catch(() => {})
-      await pauseFor(turnMs - onMs, ended)
+      await pauseFor(slowTurnMs - onMs, ended)
       if (!field.keptPaused.has(name)) await resumeActor(field.actor(name)).catch(() => {})
     }
     await pauseFor(onMs, ended)

@@ -1,0 +1,239 @@
+// The validators of an experiment on consensus alone: the real replicas that a search of consensus runs too. The cluster
+// starts and stops them for the faults, and records what they do in the history.
+import { adversaries, isAdversaryName } from '../../../consensus/adversaries/index.ts'
+import type { Observed } from '../../../consensus/invariants/invariant.ts'
+import type { CoreEvent } from '../../../consensus/types.ts'
+import { KeyedMutex } from '../../../node/common/runtime/mutex.ts'
+import type { InjectedMachineFor } from '../../../node/validator/replica/fault-injection.ts'
+import type { Peers } from '../../../node/validator/replica/replica.ts'
+import { leaderOf, quorumOf } from '../../../proto/chain.ts'
+import { defaultLimits, type Genesis } from '../../../proto/genesis.ts'
+import type { EngineOptions } from '../../experiments/engine.ts'
+import type { Manifest } from '../../experiments/file/manifest.ts'
+import { misbehaviourOf } from '../../experiments/file/misbehaviour.ts'
+import { geographyOf } from '../../experiments/file/regions.ts'
+import { foundersOf } from '../../experiments/file/validators.ts'
+import type { Seen } from '../../experiments/history.ts'
+import type { Processes } from '../../experiments/runner/faults/fault.ts'
+import type { Recorder } from '../../experiments/runner/recorder.ts'
+import { beginningLater, customAdversary } from '../../network/byzantine/custom.ts'
+import { injectedOf } from '../../network/byzantine/injected.ts'
+import type { ClockShift } from '../../network/clock/clock.ts'
+import { localTiming } from '../../network/create.ts'
+import type { Links } from '../../search/consensus/links.ts'
+import { genesisOf } from '../../search/consensus/network.ts'
+import { Validator, type World } from '../../search/consensus/validator.ts'
+import { holdsWithin } from '../../shared/waiting.ts'
+import { currentScheduler, type Scheduler } from '../scheduler.ts'
+import { Lines } from './lines.ts'
+import { nameAt, networkOf } from './peers.ts'
+
+/** Starting and stopping take a few writes. This limit is reached only by a process that another fault holds up. */
+const turnLimitMs = 15_000
+
+const noVerdicts = { '11': 0, '01': 0, '10': 0, '00': 0 }
+
+export class Cluster implements Processes {
+  readonly validators: readonly string[]
+  readonly nodes: readonly Validator[]
+  readonly genesis: Genesis
+  readonly lines: Lines
+  /** When the fault phase began, by `performance.now`. */
+  faultsBeganAt = Infinity
+  /** Called with the records of each block that an honest validator makes final. */
+  onFinal: (records: readonly string[]) => void = () => {}
+  /** Processes between `pause` and `resume`. */
+  readonly keptPaused = new Set<string>()
+  readonly #manifest: Manifest
+  readonly #recorder: Recorder
+  readonly #scheduler: Scheduler = currentScheduler()!
+  readonly #turns = new KeyedMutex<string>()
+  readonly #recorded = new Set<string>()
+
+  constructor(manifest: Manifest, options: EngineOptions, recorder: Recorder) {
+    const { validators: count, timeout: timeoutMs } = manifest.network
+    const { idleMs, driftMs } = localTiming(count)
+    this.#manifest = manifest
+    this.#recorder = recorder
+    this.validators = foundersOf(manifest)
+    const { proposalRecords, clientRecords } = defaultLimits
+    this.genesis = genesisOf(
+      count,
+      { timeoutMs, idleMs, driftMs },
+      { proposalRecords, clientRecords, isGoverned: true },
+    )
+    const cluster = this
+    let network: ((own: Validator) => Peers) | undefined
+    const world: World = {
+      scheduler: this.#scheduler,
+      genesis: this.genesis,
+      get validators(): readonly Validator[] {
+        return cluster.nodes
+      },
+      get links(): Links {
+        return cluster.lines.links
+      },
+      peersOf: own => network!(own),
+      connects: () => true,
+      observe: (node, observed) => this.#observe(node, observed),
+      failed: (node, error) => this.#failed(node, error),
+    }
+    this.nodes = this.validators.map(
+      (name, index) => new Validator(world, index, { index, injected: this.#adversaryOf(name, options) }),
+    )
+    this.lines = new Lines(this.#scheduler, this.nodes, this.validators, geographyOf(manifest))
+    network = networkOf(world)
+  }
+
+  #adversaryOf(name: string, { seed, adversaryCode = {} }: EngineOptions): InjectedMachineFor | undefined {
+    const { byzantine } = this.#manifest.network
+    if (!byzantine[name]) return undefined
+    const { name: shipped, file, from, options } = misbehaviourOf(byzantine[name])
+    const wrap = shipped ? adversaries[shipped] : customAdversary(adversaryCode[file!]!, options)
+    const hasBegun = (): boolean => performance.now() >= this.faultsBeganAt + from!
+    const others = Object.keys(byzantine).filter(other => other !== name)
+    const accomplices = new Set(others.map(other => this.validators.indexOf(other)))
+    return injectedOf(from === undefined ? wrap : beginningLater(wrap, hasBegun), seed, accomplices)
+  }
+
+  node(name: string): Validator {
+    return this.nodes[this.validators.indexOf(name)]!
+  }
+
+  isHonest = (name: string): boolean => !(name in this.#manifest.network.byzantine)
+
+  // What faults do
+
+  async leader(): Promise<string> {
+    return nameAt(leaderOf(Math.max(...this.nodes.map(({ view }) => view)), this.nodes.length))
+  }
+
+  async resolve(targets: readonly string[]): Promise<string[]> {
+    const leader = await this.leader()
+    const namesOf = (target: string): readonly string[] =>
+      target === 'validators' || target === 'all' ? this.validators : [target === 'leader' ? leader : target]
+    return [...new Set(targets.flatMap(namesOf))]
+  }
+
+  #life(node: string, state: Extract<Seen, { type: 'life' }>['state']): void {
+    this.#recorder.see({ type: 'life', node, state, code: undefined })
+  }
+
+  async start(name: string): Promise<undefined> {
+    await this.#turns.run(name, () => this.#start(name))
+  }
+
+  async #start(name: string): Promise<void> {
+    const node = this.node(name)
+    if (node.life) return
+    this.#life(name, 'starts')
+    node.start()
+    await holdsWithin(turnLimitMs, 10, () => node.replica !== undefined || !node.life)
+  }
+
+  kill(name: string, losesPower = false): Promise<void> {
+    return this.#turns.run(name, async () => this.#end(name, losesPower))
+  }
+
+  #end(name: string, losesPower: boolean): void {
+    this.keptPaused.delete(name)
+    this.node(name).crash(losesPower)
+  }
+
+  /** Lets a validator finish its writes, and ends it. */
+  async #stop(name: string): Promise<void> {
+    const { life, replica } = this.node(name)
+    let hasStopped = !replica
+    const stopped = (): void => {
+      hasStopped = true
+    }
+    life?.resume()
+    if (replica) this.#scheduler.after(0, life, () => void replica.stop().then(stopped))
+    await holdsWithin(turnLimitMs, 10, () => hasStopped || !life?.isAlive)
+    this.#end(name, false)
+  }
+
+  async restart(name: string): Promise<undefined> {
+    await this.#turns.run(name, () => this.#stop(name).then(() => this.#start(name)))
+  }
+
+  async pause(name: string): Promise<void> {
+    const { life } = this.node(name)
+    if (!life || this.keptPaused.has(name)) return
+    this.keptPaused.add(name)
+    life.suspend()
+    this.#life(name, 'paused')
+  }
+
+  async resume(name: string): Promise<void> {
+    if (!this.keptPaused.delete(name)) return
+    this.node(name).life?.resume()
+    this.#life(name, 'resumed')
+  }
+
+  setClock(name: string, { offsetMs = 0, driftRate = 0 }: ClockShift): void {
+    this.node(name).party.setClock(offsetMs, driftRate)
+  }
+
+  /** Returns the word that `/status` would have, as far as faults and reports need it. */
+  stateOf(name: string): string {
+    const node = this.node(name)
+    const linked = this.nodes.filter(peer => this.lines.links.isUp(node, peer)).length
+    if (node.signing === 'may') return linked + 1 >= quorumOf(this.nodes.length) ? 'voting' : 'stalled'
+    return { stopped: 'halted', down: 'dead', suspended: 'suspended' }[node.signing] ?? 'following'
+  }
+
+  async untilState(name: string, states: readonly string[], limitMs: number): Promise<string | undefined> {
+    return (await holdsWithin(limitMs, 100, () => states.includes(this.stateOf(name)))) ? this.stateOf(name) : undefined
+  }
+
+  // What the history gets
+
+  #once(key: string, seen: Seen): void {
+    if (this.#recorded.size < this.#recorded.add(key).size) this.#recorder.see(seen)
+  }
+
+  #observe(validator: Validator, observed: Observed): void {
+    const node = nameAt(validator.position)
+    if (observed.type === 'restarts') this.#life(node, 'ready')
+    else if (observed.type === 'crashes') this.#life(node, 'ends')
+    else if (observed.type === 'reports') this.#reported(node, observed.event)
+    else if (observed.type === 'finalizes') {
+      const { digest, header, records } = observed.final.block
+      const { height, view, parent, time } = header
+      const { stateRoot, verdictRoot } = validator.storedBlock(height)
+      const block = { height, view, digest, parent, stateRoot, verdictRoot, time, records, verdicts: noVerdicts }
+      this.#recorder.see({ type: 'final', node, ...block })
+      if (this.isHonest(node)) this.onFinal(records)
+    } else if (!this.isHonest(node)) return
+    else if (observed.type === 'accuses') {
+      const accused = nameAt(observed.validator)
+      this.#once(`${node} accuses ${accused}`, { type: 'accused', node: accused, by: node })
+    } else if (observed.type === 'votes' && observed.vote.kind !== 'finalize') {
+      const { view, kind, digest, outcome } = observed.vote
+      this.#recorder.see({ type: 'signed', node, view, kind, digest, outcome })
+    }
+  }
+
+  #reported(node: string, event: CoreEvent): void {
+    if (event.type === 'maySign') this.#life(node, 'votes')
+    else if (event.type === 'suspended') this.#life(node, 'suspended')
+    else if (event.type === 'timeoutChanged') this.#recorder.see({ type: 'timeout', node, timeoutMs: event.timeoutMs })
+    else if (!this.isHonest(node)) return
+    else if (event.type === 'skipped') {
+      const { view, leader, reason } = event
+      this.#once(`skipped ${view}`, { type: 'skipped', node, view, leader: nameAt(leader), reason })
+    } else if (event.type === 'split')
+      this.#recorder.see({ type: 'bug', node, text: 'a finalization contradicts its final chain', shows: 'I1' })
+    else if (event.type === 'outcomeDiffers')
+      this.#recorder.see({ type: 'bug', node, text: 'a certified block has another outcome here' })
+  }
+
+  /** An adversary that ships may break its own node. One from a file is reported, because its author wants to know. */
+  #failed({ position }: Validator, error: unknown): void {
+    const node = nameAt(position)
+    const entry = this.#manifest.network.byzantine[node]
+    if (entry && isAdversaryName(misbehaviourOf(entry).name ?? '')) return
+    this.#once(`${node} failed`, { type: 'bug', node, text: error instanceof Error ? error.message : String(error) })
+  }
+}
