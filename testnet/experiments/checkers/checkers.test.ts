@@ -5,6 +5,7 @@ import { firstViewOf } from '../../../proto/views.ts'
 import { plausibleRun } from '../../testing/experiments.ts'
 import type { InvariantId } from '../file/manifest.ts'
 import type { HistoryEvent, Run, Seen } from '../history.ts'
+import { recoveryOf } from './healing.ts'
 import { check } from './index.ts'
 import { sameTrace } from './trace.ts'
 
@@ -497,6 +498,30 @@ describe('the checkers', () => {
       { type: 'phase', at: 70_000, phase: 'ends' },
     ]
     expect(brokenIn({ ...good, history })).toEqual(['I9'])
+  })
+
+  test('name the lost stores that have halted the ledger', () => {
+    const evidenceOf = (...nodes: string[]) => {
+      const history: Run['history'] = [
+        ...nodes.map(node => ({ type: 'life', at: 0, node, state: 'suspended', code: undefined }) as const),
+        { type: 'invoke', client: 'probe-1', record: 'r', tokens: [], at: 0, call: 1 },
+        { type: 'phase', at: 10_000, phase: 'healed' },
+        { type: 'phase', at: 70_000, phase: 'ends' },
+      ]
+      return check({ ...good, history }).find(({ invariant }) => invariant === 'I9')!.evidence[0]
+    }
+    expect(evidenceOf('v1', 'v2', 'v3')).toMatch(/^v1, v2, v3 lost their stores, and 7 validators bear only 2/)
+    expect(evidenceOf('v1', 'v2')).toMatch(/^no verdict came/)
+  })
+
+  test('allow one more timeout for each view that a penalty takes from a living leader, up to f + 1', () => {
+    const boundWith = (views: number, reason: 'slow' | 'silent') => {
+      const skip = { type: 'skipped', at: 15_000, node: 'v1', leader: 'v3', reason } as const
+      const skips = Array.from({ length: views }, (_, view) => ({ ...skip, view }))
+      return recoveryOf({ ...good, history: [...later(15_000, 3_000)(good.history), ...skips] })!.boundMs
+    }
+    const more = [boundWith(1, 'slow'), boundWith(9, 'slow'), boundWith(9, 'silent')]
+    expect(more.map(ms => (ms - boundWith(0, 'slow')) / good.timeoutMs)).toEqual([1, 3, 0])
   })
 
   test('do not pass over a store that cannot be read', () => {

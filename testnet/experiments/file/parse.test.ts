@@ -99,8 +99,8 @@ expect: {verdicts: {01: 3, 11: 4}}
       'keys that are like none',
       'network: {peers: 4, x: 1}',
       [
-        '1:11 network.peers: is no key that is known here (one of validators, banks, auditors, rules, timeout, delay, jitter, kilobytesPerSecond, regions, roundTrips, bandwidth, processors, tokenLife, paymentTime, bytesPerDay, byzantine)',
-        '1:21 network.x: is no key that is known here (one of validators, banks, auditors, rules, timeout, delay, jitter, kilobytesPerSecond, regions, roundTrips, bandwidth, processors, tokenLife, paymentTime, bytesPerDay, byzantine)',
+        '1:11 network.peers: is no key that is known here (one of scope, validators, banks, auditors, rules, timeout, delay, jitter, kilobytesPerSecond, regions, roundTrips, bandwidth, processors, syncTime, tokenLife, paymentTime, bytesPerDay, byzantine)',
+        '1:21 network.x: is no key that is known here (one of scope, validators, banks, auditors, rules, timeout, delay, jitter, kilobytesPerSecond, regions, roundTrips, bandwidth, processors, syncTime, tokenLife, paymentTime, bytesPerDay, byzantine)',
       ],
     ],
     [

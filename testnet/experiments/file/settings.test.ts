@@ -26,7 +26,7 @@ describe('parameterPath', () => {
 
   it.each([
     ['validator', 'did you mean validators?'],
-    ['network', expect.stringMatching(/^one of validators, .*twoVendors, warmUp/)],
+    ['network', expect.stringMatching(/^one of scope, validators, .*twoVendors, warmUp/)],
     ['network.byzantine', expect.stringMatching(/^one of /)],
     ['faults[0].delay', expect.stringMatching(/^one of /)],
   ])('%s is none', (name, hint) => {

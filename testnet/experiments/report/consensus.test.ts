@@ -9,8 +9,16 @@ import { warningsOf } from './text.ts'
 
 const zeroTime = 1_000_000
 const run = plausibleRun()
-const final = (height: number, at: number, tookMs = 150) =>
-  ({ type: 'final', node: 'v1', height, at, time: zeroTime + at - tookMs }) as HistoryEvent
+const final = (height: number, at: number, tookMs = 150, view = height) =>
+  ({
+    type: 'final',
+    node: 'v1',
+    height,
+    view,
+    records: [`r${height}`],
+    at,
+    time: zeroTime + at - tookMs,
+  }) as HistoryEvent
 const healed: HistoryEvent = { type: 'phase', phase: 'healed', at: 1_000 }
 const figuresOf = (...history: HistoryEvent[]) => consensusOf({ ...run, zeroTime, history })
 
@@ -47,6 +55,30 @@ test("finality leaves out the blocks whose leader's clock may be wrong", () => {
     text: '',
   }
   expect(figuresOf(final(1, 100, 50), skew, final(2, 200, 190))?.finality).toMatchObject({ count: 1, max: 50 })
+})
+
+test('finality has a mean, and leaves out the blocks that a validator missed while it was away', () => {
+  const life = (state: string, at: number) => ({ type: 'life', node: 'v1', state, at }) as HistoryEvent
+  const away = [life('ends', 150), life('ready', 600)]
+  const missed = [final(2, 700, 580), final(3, 700, 400)]
+  const history = [final(1, 100, 50), ...away, ...missed, final(4, 800, 100), final(5, 900, 60)]
+  expect(figuresOf(...history)?.finality).toMatchObject({ count: 3, mean: 70, p50: 60, max: 100 })
+})
+
+test('failed, skipped and slow views are counted by leader, and a pause without records is not slow', () => {
+  const verdict = (height: number, latencyMs: number) =>
+    ({ type: 'verdict', record: `r${height}`, latencyMs, at: 0 }) as HistoryEvent
+  const skipped = { type: 'skipped', view: 6, at: 0 } as HistoryEvent
+  const blocks = [final(1, 100), final(2, 1_200, 50, 3), final(3, 1_900, 50, 4), final(4, 9_000, 50, 5)]
+  const history = [...blocks, final(5, 9_100, 50, 7), verdict(2, 1_050), verdict(3, 2_000), verdict(4, 50), skipped]
+  const validators = ['v1', 'v2', 'v3', 'v4']
+  expect(consensusOf({ ...run, validators, timeoutMs: 1_000, zeroTime, history })).toMatchObject({
+    longestStallMs: 1_050,
+    leaders: [
+      { leader: 'v1', views: 1, failed: 0, skipped: 0, slow: 1, lostMs: 700 },
+      { leader: 'v3', views: 2, failed: 1, skipped: 1, slow: 0, lostMs: 1_050 },
+    ],
+  })
 })
 
 test('a report says when probes count in its figures, and when regions had no effect', () => {

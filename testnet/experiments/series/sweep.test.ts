@@ -31,6 +31,8 @@ const measured = (change: Partial<Measures>): RunResult => ({
     blockPeriodMs: 104,
     finalityMs: 155,
     verdictP50: 207,
+    finalityMeanMs: 160.5,
+    verdictMeanMs: 310,
     messagesPerBlock: 27,
     bytesPerBlock: 5_000,
     traceHash: 'abc',
@@ -70,13 +72,24 @@ describe('a sweep', () => {
     expect(swept('validators=4,7', () => ({})).outcome).toBe('pass')
   })
 
+  it('draws an unknown run as a cross, and no line through it', () => {
+    const stuck = { outcome: 'unknown', tokensPerSecond: 0 } as const
+    const unsure = swept('rate=10,20,40', value => (value === '40' ? stuck : { tokensPerSecond: Number(value) }))
+    for (const chart of [curveChart(unsure).get('latency-throughput')!, sweepCharts(unsure).get('sweep-throughput')!]) {
+      expect(chart).toContain('×: outcome unknown')
+      expect(chart).toMatch(/<path [^>]*d="M[^"]*M/)
+      expect(chart).toMatch(/d="M[\d.]+,[\d.]+L[\d.]+,[\d.]+"/)
+      expect(chart).not.toMatch(/d="M[\d.]+,[\d.]+L[\d.]+,[\d.]+L/)
+    }
+  })
+
   it('is a table for others to read', () => {
     const lines = runsCsv(report).trimEnd().split('\n')
     expect(lines[0]).toBe(
-      'network.validators,seed,outcome,purchases_due,purchases_sent,purchases_delivered,purchases_declined,latency_p50_ms,latency_p99_ms,tokens_per_s,recovery_ms,recovery_bound_ms,trace_hash,block_period_ms,finality_ms,verdict_p50_ms,messages_per_block,bytes_per_block',
+      'network.validators,seed,outcome,purchases_due,purchases_sent,purchases_delivered,purchases_declined,latency_p50_ms,latency_p99_ms,tokens_per_s,recovery_ms,recovery_bound_ms,trace_hash,block_period_ms,finality_ms,verdict_p50_ms,messages_per_block,bytes_per_block,finality_mean_ms,verdict_mean_ms',
     )
-    expect(lines[4]).toBe('7,1,pass,30,29,25,4,20,90,143.857,400,3000,abc,104,155,207,27,5000')
-    expect(lines[8]).toBe('10,2,fail,30,29,25,4,20,90,102,,3000,abc,104,155,207,27,5000')
+    expect(lines[4]).toBe('7,1,pass,30,29,25,4,20,90,143.857,400,3000,abc,104,155,207,27,5000,160.5,310')
+    expect(lines[8]).toBe('10,2,fail,30,29,25,4,20,90,102,,3000,abc,104,155,207,27,5000,160.5,310')
   })
 
   it('is charts with a dot for each run, and a page that needs nothing else', () => {
@@ -86,7 +99,7 @@ describe('a sweep', () => {
       expect(chart).not.toMatch(/NaN|undefined/)
     }
     // nine runs each, recovery with eight; three medians in each line; one entry of the legend for each line
-    expect(charts.map(chart => chart.match(/<circle/g)!.length)).toEqual([13, 13, 13, 8 + 6 + 2, 13, 13, 13, 13, 13])
+    expect(charts.map(chart => chart.match(/<circle/g)!.length)).toEqual([13, 13, 13, 8 + 6 + 2, ...Array(7).fill(13)])
     const page = runsPage(report, charts)
     expect(charts.filter(chart => !page.includes(chart))).toEqual([])
     expect(page).toContain('I1 &lt;broken&gt;')
@@ -122,7 +135,10 @@ describe('a sweep', () => {
       recoveryBoundMs: null,
     }))
     for (const word of ['silent', 'twin', 'forger']) expect(words.get('sweep-throughput')).toContain(`>${word}</text>`)
-    expect([...words.keys()].filter(name => /recovery|finality/.test(name))).toEqual(['sweep-finality'])
+    expect([...words.keys()].filter(name => /recovery|finality/.test(name))).toEqual([
+      'sweep-finality',
+      'sweep-finality-mean',
+    ])
   })
 
   it('says in short what did not pass, and how to repeat it', () => {

@@ -1,5 +1,6 @@
 // The engine of `network.scope: consensus`: validators without libp2p, HTTP or other parties, under the phases and faults
 // of an experiment. It runs inside a simulated world, and records the same kind of history as the other engine.
+import { setMaxListeners } from 'node:events'
 import { networkLimits } from '../../../node/common/p2p/limits.ts'
 import { ChainStore } from '../../../node/validator/replica/chain-store.ts'
 import type { Engine } from '../../experiments/engine.ts'
@@ -19,6 +20,8 @@ import { Cluster } from './cluster.ts'
 import { beginInCluster, type ClusterContext } from './faults.ts'
 
 const sampleEveryMs = 500
+/** From this size on a virtual second takes seconds, so the run reports each. */
+const slowFromValidators = 40
 /** How long the end of a run waits for open records, and for validators to catch up. Only a failing run waits this long. */
 const drainLimitMs = 90_000
 
@@ -28,6 +31,8 @@ const baseLinks = {}
 export const consensusEngine: Engine = async (manifest, options) => {
   const { network } = manifest
   const { seed, progress, signal } = options
+  // Every fault that waits adds a listener to the signal.
+  setMaxListeners(0, signal)
   const recorder = new Recorder()
   const field = new Cluster(manifest, options, recorder)
   const links = new LinkBook(field.lines, field.validators)
@@ -100,8 +105,10 @@ async function conduct(context: ClusterContext, { load, phases, faults }: Manife
   recorder.see({ type: 'phase', phase: 'settled' })
 }
 
-async function sample({ field, recorder }: ClusterContext, until: AbortSignal): Promise<void> {
-  while (!until.aborted) {
+async function sample({ field, recorder, progress }: ClusterContext, until: AbortSignal): Promise<void> {
+  for (let ms = 0; !until.aborted; ms += sampleEveryMs) {
+    if (field.nodes.length >= slowFromValidators && ms > 0 && ms % 1_000 === 0)
+      progress(`${ms / 1_000} s: height ${Math.max(...field.nodes.map(({ height }) => height))}`)
     for (const node of field.validators) {
       const { height, view, replica } = field.node(node)
       const sizes = { rssBytes: undefined, descriptors: undefined, pending: replica?.mempool.size }
