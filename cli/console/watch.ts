@@ -69,7 +69,7 @@ function wordsOf(event: NodeEvent): string | undefined {
     case 'view_timed_out':
       return `${text(event.leader)} led a view that timed out${event.held === undefined ? '' : `: ${text(event.held)}`}`
     case 'leader_skipped':
-      return `${text(event.leader)} is silent, and skipped as leader`
+      return `${text(event.leader)} is skipped as leader: ${text(event.reason ?? 'silent')}`
     case 'proposal_rejected':
       return `a proposal of ${text(event.leader)} was rejected: ${text(event.reason)}`
     case 'equivocation':

@@ -93,6 +93,8 @@ test(
     }
     const ends = await Promise.all(survivors.map(endsOfItsViews))
     expect(ends.flat()).toEqual(Array(5 * survivors.length).fill('leader_skipped'))
+    const { skippedLeaders } = await network.get<{ skippedLeaders: unknown }>(survivors[0]!, '/status')
+    expect(skippedLeaders).toEqual([{ name: dead, reason: 'silent' }])
     await network.restart(dead!)
     await load.stop()
     await network.agreedBlocks(names)

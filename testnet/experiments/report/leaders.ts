@@ -33,8 +33,9 @@ export function stepsOf(run: Run, until: number): Step[] {
 export function leadersOf(run: Run, steps: readonly Step[]): LeaderFigures[] {
   const epochs = [...eventsOf(run, 'epoch')]
   const skipped = new Set([...eventsOf(run, 'skipped')].map(({ view }) => view))
+  const names = [...run.validators, ...epochs.flatMap(({ validators }) => validators)]
   const figures = new Map(
-    run.validators.map(leader => [leader, { leader, views: 0, failed: 0, skipped: 0, slow: 0, lostMs: 0 }]),
+    names.map(leader => [leader, { leader, views: 0, failed: 0, skipped: 0, slow: 0, lostMs: 0 }]),
   )
   const figuresAt = (view: number) => {
     const { validators } = epochs.find(({ epoch }) => epoch === epochOfView(view)) ?? run

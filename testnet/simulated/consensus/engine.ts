@@ -97,7 +97,7 @@ async function conduct(context: ClusterContext, { load, phases, faults }: Manife
   progress('no more records; what is open is finished')
   loading.abort()
   // I9 needs a record that waits after the faults, however low the rate is.
-  client.submitOne()
+  if (client.openRecords === 0) client.submitOne()
   const heights = (): number[] => field.validators.filter(field.isHonest).map(name => field.node(name).height)
   await holdsWithin(drainLimitMs, 100, () => client.openRecords === 0 && new Set(heights()).size <= 1)
   if (client.openRecords > 0) recorder.see({ type: 'unfinished', what: `${client.openRecords} records stay open` })
