@@ -133,7 +133,8 @@ function drawPanel(
     marginTop,
     marginRight: 24,
     marginBottom: 48,
-    marginLeft: 76,
+    // Millions need room beside the axis label.
+    marginLeft: rows.some(({ y }) => y >= 1_000_000) ? 100 : 76,
     color: { domain: [...colours.keys()], range: [...colours.values()] },
     x: {
       label: xLabel,
