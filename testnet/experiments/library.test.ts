@@ -66,7 +66,14 @@ test('every dishonest client and vendor of channels is tried', () => {
 
 test('most experiments run as they are on both engines', () => {
   const partly = shipped.filter(({ manifest }) => enginesFor(manifest).length < 2).map(({ reference }) => reference)
-  expect(partly).toEqual(['bad-calls', 'bad-leader', 'kill-at-boundary', 'many-validators', 'scarce-machine', 'takeovers'])
+  expect(partly).toEqual([
+    'bad-calls',
+    'bad-leader',
+    'kill-at-boundary',
+    'many-validators',
+    'scarce-machine',
+    'takeovers',
+  ])
 })
 
 test.for(['attack-51', 'late-voter'])('%s has the same adversaries in a copy in another folder', async name => {
