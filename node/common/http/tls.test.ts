@@ -39,3 +39,33 @@ test('SIGHUP takes no key of another algorithm, and the metric shows the end of 
   await expectInUse('new')
   expect(fs.readFileSync('docs/operating/monitoring/alerts.yml', 'utf8')).toContain(metric)
 })
+
+test.each([
+  [20, 'expired on'],
+  [-1, 'is not valid before'],
+])('a certificate that is out of date on day %i starts with a warning, and replaces no other', async (day, fault) => {
+  const folder = fs.mkdtempSync(path.join(os.tmpdir(), 'mupib-tls-'))
+  const [server, log] = [Fastify(), { info: vi.fn(), warn: vi.fn() }]
+  onTestFinished(() => server.close().then(() => fs.rmSync(folder, { recursive: true })))
+  const [tls, good, bad] = [10, 90, 15].map(days => writeTlsFiles(folder, `days-${days}`, { days }))
+  const hangUpWith = files => {
+    for (const name of ['cert', 'key']) fs.copyFileSync(files[name], tls[name])
+    process.emit('SIGHUP')
+  }
+  const today = Date.now()
+  const then = today + day * 86_400_000
+  const clock = vi.spyOn(Date, 'now').mockReturnValue(then)
+  onTestFinished(() => clock.mockRestore())
+  const { https } = await listenAsService(server, { host: '127.0.0.1', port: 0, tls }, log)
+  expect(log.warn.mock.calls).toEqual([[{ event: 'tls_out_of_date' }, expect.stringContaining(fault)]])
+
+  clock.mockReturnValue(today)
+  hangUpWith(good)
+  clock.mockReturnValue(then)
+  hangUpWith(bad)
+  expect(log.warn).toHaveBeenCalledWith({ event: 'tls_not_reloaded' }, expect.stringContaining(fault))
+  const socket = connect({ host: '127.0.0.1', port: Number(new URL(https).port), ca: fs.readFileSync(good.cert) })
+  await once(socket, 'secureConnect')
+  expect(socket.getPeerCertificate().subject.CN).toBe('days-90')
+  socket.destroy()
+})

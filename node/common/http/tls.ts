@@ -28,7 +28,17 @@ interface TlsPair {
 /** A standby listens anew when it takes over, and a failed renewal must not end it then. */
 const lastUsable = new WeakMap<TlsFiles, TlsPair>()
 
-/** Returns the contents of the files, as Node's servers take them. Throws `bad_config` or `permission`. */
+/** Says why clients refuse a certificate at this time; undefined if they do not. */
+function dateFaultOf({ cert }: TlsPair): string | undefined {
+  const { validFrom, validTo } = new X509Certificate(cert)
+  if (Date.now() > Date.parse(validTo)) return `expired on ${validTo}`
+  return Date.now() < Date.parse(validFrom) ? `is not valid before ${validFrom}` : undefined
+}
+
+/**
+ * Returns the contents of the files, as Node's servers take them. A service may start with a certificate that is out
+ * of date, but not change to one. Throws `bad_config` or `permission`.
+ */
 export function readTls(files: TlsFiles): TlsPair {
   const pair = { cert: readTextFile(files.cert, 'the TLS certificate'), key: readTextFile(files.key, 'the TLS key') }
   try {
@@ -45,6 +55,9 @@ export function readTls(files: TlsFiles): TlsPair {
       cause,
     })
   }
+  const last = lastUsable.get(files)
+  const fault = last && last.cert !== pair.cert && dateFaultOf(pair)
+  if (fault) throw new MupibError('bad_config', `${files.cert} ${fault}`)
   lastUsable.set(files, pair)
   return pair
 }
@@ -72,9 +85,15 @@ function readTlsOrLast(files: TlsFiles, log: ServerLog): TlsPair {
 
 /**
  * Has a TLS or HTTPS server read its files again on every SIGHUP, until it closes. Open connections go on. If the new
- * files are unusable, the server warns and keeps the certificate that it has.
+ * files are unusable, the server warns and keeps the certificate that it has. Also warns, now and after each SIGHUP,
+ * if the certificate in use is out of date.
  */
 export function reloadOnHangUp(server: Server, files: TlsFiles, log: ServerLog): void {
+  const warnIfOutOfDate = (): void => {
+    const pair = lastUsable.get(files)
+    const fault = pair && dateFaultOf(pair)
+    if (fault) log.warn({ event: 'tls_out_of_date' }, `clients refuse the TLS certificate in use: it ${fault}`)
+  }
   const reload = (): void => {
     try {
       server.setSecureContext(readTls(files))
@@ -82,7 +101,9 @@ export function reloadOnHangUp(server: Server, files: TlsFiles, log: ServerLog):
     } catch (error) {
       warnNotReloaded(log, error)
     }
+    warnIfOutOfDate()
   }
+  warnIfOutOfDate()
   process.on('SIGHUP', reload)
   server.once('close', () => process.off('SIGHUP', reload))
 }
