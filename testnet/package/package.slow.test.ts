@@ -167,7 +167,10 @@ test('from npm pack, it has no tests, runs the libraries that we test, and works
   const [{ filename, files }] = JSON.parse(
     await run(repository, 'npm', 'pack', '--json', '--ignore-scripts=false', '--foreground-scripts=false'),
   )
-  expect(files.map(file => file.path).filter(file => /\.(test|fixture|bench)\.|\/testing\//.test(file))).toEqual([])
+  expect(files.map(file => file.path).filter(file => /\.(test|fixture|bench)\.|\/testing\//.test(file))).toEqual([
+    // the manual has operators run it
+    'docs/operating/monitoring/alerts.test.yml',
+  ])
   const project = await install('from-tarball', path.join(repository, filename), ...commonJsTools)
   const locked = Object.entries(JSON.parse(fs.readFileSync(path.join(root, 'package-lock.json'), 'utf8')).packages)
   const tested = locked.map(([place, { name = place.split('node_modules/').at(-1), version }]) => `${name}@${version}`)
