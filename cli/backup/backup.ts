@@ -6,6 +6,7 @@ import { basename, dirname, isAbsolute, join, normalize, relative, resolve, sep 
 import { readFormerKeys } from '../../node/bank/home.ts'
 import { ownService, wholeStoreMs } from '../../node/common/http/client.ts'
 import {
+  channelsFolder,
   fetchedCertificateFile,
   identityOf,
   openPartyHome,
@@ -67,8 +68,19 @@ export async function backUpParty(dir: string, to: string): Promise<BackupMade> 
     })
     return { name: home.name, role: home.role, folder: join(target, place), running, leftOut }
   } catch (error) {
-    throw toMupibError(error)
+    const failure = toMupibError(error)
+    if (!isTargetFull(failure, home)) throw failure
+    throw new MupibError('disk_full', `no space left for the backup ${target}`, {
+      hint: 'only the backup has failed: free some space there, or name another disk, and repeat',
+      cause: failure,
+    })
   }
+}
+
+/** Opening a stopped party's store writes to that party's disk. So may a service, whose errors arrive without a cause. */
+function isTargetFull({ code, cause, fields }: MupibError, home: PartyHome): boolean {
+  const isOfSource = fields.location === home.store || fields.location === channelsFolder(home)
+  return code === 'disk_full' && cause !== undefined && !isOfSource
 }
 
 /** Lets a copy use the state in its own folder, where the original's config names other places. */
