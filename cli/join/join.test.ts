@@ -1,4 +1,5 @@
-import * as fs from 'node:fs'
+import fs from 'node:fs'
+import { syncBuiltinESMExports } from 'node:module'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { askingAt } from '../../node/common/party/renewal.ts'
 import { readIdentity } from '../../node/common/runtime/network-files.ts'
@@ -78,6 +79,29 @@ it('join leaves other folders alone, keeps its key, and needs the hash of genesi
   expect(await join('user', 'ann')).toMatchObject({ publicKey })
   expect(await join('vendor', 'ann')).toEqual(refusal('usage'))
   expect(await join('user', 'ann', '--replace', 'bob')).toEqual(refusal('conflict'))
+})
+
+it('join on a read-only mount says which addresses to enter by hand, and passes once they are there', async () => {
+  const { join, file, world } = await joiningWorld()
+  await join('user', 'ann')
+  const services = file('ann/services.json')
+  const current = fs.readFileSync(services)
+  fs.writeFileSync(services, '{}')
+  const { openSync } = fs
+  const readOnly = vi.spyOn(fs, 'openSync').mockImplementation((name, flags, mode) => {
+    if (flags !== 'wx' || !name.startsWith(file('ann'))) return openSync(name, flags, mode)
+    throw Object.assign(new Error('read-only file system'), { code: 'EROFS', path: name })
+  })
+  syncBuiltinESMExports()
+  onTestFinished(() => {
+    readOnly.mockRestore()
+    syncBuiltinESMExports()
+  })
+  const { error } = await join('user', 'ann')
+  expect(error).toMatchObject({ code: 'permission', message: `not permitted: ${services}` })
+  expect(error.hint).toMatch(new RegExp(`by hand: .*${world.urlOf('bank')}`))
+  fs.writeFileSync(services, current)
+  expect(await join('user', 'ann')).toMatchObject({ state: 'unpaid' })
 })
 
 it("only the certified bank's fresh answer is believed, also after it has changed its key", async () => {

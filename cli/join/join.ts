@@ -6,9 +6,11 @@
 //   certificate.pem   follows once the applicant is admitted
 import { readdirSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
+import { isDeepStrictEqual } from 'node:util'
 import { isLoopback } from '../../node/common/http/listening.ts'
 import { readCertificateFile } from '../../node/common/party/party-home.ts'
 import { askingAt } from '../../node/common/party/renewal.ts'
+import { toMupibError } from '../../node/common/runtime/errors.ts'
 import {
   besideFile,
   createKeyFile,
@@ -169,11 +171,18 @@ const wishFor = (asked: Asked, present: Certificate | undefined, ofKey: string):
 function writeServices(file: string, bank: string, origin: string, { services }: Joined): void {
   const before = statOf(file) ? (readJson(file, 'bad_config') as object) : {}
   const listed = services[bank]
-  writeJson(file, {
-    ...before,
-    ...services,
-    [bank]: Array.isArray(listed) ? [...new Set([origin, ...listed])] : origin,
-  })
+  const fetched = { ...services, [bank]: Array.isArray(listed) ? [...new Set([origin, ...listed])] : origin }
+  const after = { ...before, ...fetched }
+  if (isDeepStrictEqual(before, after)) return
+  try {
+    writeJson(file, after)
+  } catch (cause) {
+    if (toMupibError(cause).code !== 'permission') throw cause
+    throw new MupibError('permission', `not permitted: ${resolve(file)}`, {
+      hint: `if it is on a read-only mount, put these addresses into it by hand: ${toJson(fetched)}`,
+      cause,
+    })
+  }
 }
 
 function writeConfig(folder: string, role: CustomerRole, { bank, genesis }: KnownBank, { auditors }: Joined): void {
