@@ -32,6 +32,23 @@ afterEach(() => fs.rmSync(dir, { recursive: true, force: true }))
 const withCode = (code: string) => expect.objectContaining({ code })
 
 describe('files', () => {
+  it('that are replaced keep their readers under any umask, unless they are secret', () => {
+    const [certificate, key, fresh] = ['certificate.pem', 'key.json', 'new'].map(name => path.join(dir, name))
+    for (const file of [certificate, key]) {
+      fs.writeFileSync(file, 'old')
+      fs.chmodSync(file, 0o644)
+    }
+    const umask = process.umask(0o077)
+    try {
+      writeAtomic(certificate, 'new')
+      writeAtomic(key, 'new', 0o600)
+      writeAtomic(fresh, 'new')
+    } finally {
+      process.umask(umask)
+    }
+    expect([certificate, key, fresh].map(file => fs.statSync(file).mode & 0o777)).toEqual([0o644, 0o600, 0o600])
+  })
+
   it('that are written once replace nothing, not even a numbered copy beside them', () => {
     const file = path.join(dir, 'backup')
     fs.writeFileSync(`${file}.${process.pid}`, 'older')

@@ -2,6 +2,7 @@
 // errors.
 import { randomBytes } from 'node:crypto'
 import {
+  chmodSync,
   closeSync,
   fsyncSync,
   linkSync,
@@ -12,6 +13,7 @@ import {
   rmdirSync,
   rmSync,
   type Stats,
+  statSync,
   writeSync,
 } from 'node:fs'
 import { readdir, stat } from 'node:fs/promises'
@@ -141,9 +143,17 @@ export function genesisFileOf(dir: string): string {
     : join(dir, 'genesis.json')
 }
 
-/** Writes a file completely or not at all: first beside it, synced, then renamed. */
-export function writeAtomic(file: string, content: string | Uint8Array, mode = 0o644): void {
-  writeBeside(file, content, mode, renameSync)
+/**
+ * Writes a file completely or not at all: first beside it, synced, then renamed. Without a `mode` the file is
+ * public, and the umask takes no right to read from the file that it replaces: a service of another user may need it.
+ */
+export function writeAtomic(file: string, content: string | Uint8Array, mode?: number): void {
+  writeBeside(file, content, mode ?? 0o644, (from, to) => {
+    const readers = mode === undefined ? (statOf(to)?.mode ?? 0) & 0o044 : 0
+    const made = statSync(from).mode
+    if (readers & ~made) chmodSync(from, made | readers)
+    renameSync(from, to)
+  })
 }
 
 function writeBeside(
