@@ -282,7 +282,7 @@ export async function renew(
   const { role } = certificate
   const file = options.out ?? join(home.folder, `${name}-${certificate.facts.fingerprint.slice(0, 12)}.pem`)
   writeAtomic(file, certificateToPem(certificate))
-  const afterwards = `put it in the place of the ${role}'s certificate.pem, and start the ${role} again`
+  const afterwards = `put it in the place of the ${role}'s certificate.pem; a running ${role} takes it by itself`
   return { name, role, certificate: certificate.facts.fingerprint, file, ...decided(decision), afterwards }
 }
 
