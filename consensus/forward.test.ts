@@ -1,6 +1,7 @@
 // Rule 4d. The core is validator 0 of four, and validator 2 leads view 2.
 import { expect, test } from 'vitest'
 import { isWanted } from './queries.ts'
+import { viewOf } from './state.ts'
 import { child, defaultTiming, genesis, Lone, only, vote } from './testing/lone.ts'
 import type { Effect } from './types.ts'
 
@@ -35,4 +36,34 @@ test('a node that may not sign sends it too', () => {
   const lone = new Lone({ mayNotSignYet: true })
   lone.certificate('notarize', one)
   expect(receivers(lone.wait(waitMs))).toEqual([1, 3])
+})
+
+test('a Finalize that came before the notarization counts', () => {
+  const lone = new Lone()
+  lone.propose(one)
+  lone.vote(1, 'finalize', one)
+  lone.certificate('notarize', one)
+  expect(receivers(lone.wait(waitMs))).toEqual([3])
+})
+
+test('a Finalize stands for the notarizations of earlier views, and not for later ones', () => {
+  const lone = new Lone()
+  const two = child(one, 2)
+  for (const block of [one, two]) {
+    lone.propose(block)
+    lone.certificate('notarize', block)
+  }
+  // Validator 1 is owed both, 2 only the second, and 3 only the first.
+  lone.vote(1, 'finalize', one)
+  lone.vote(3, 'finalize', two)
+  const sent = only(lone.wait(waitMs), 'send').map(({ to, message }) => `view ${viewOf(message)} to ${to}`)
+  expect(sent).toEqual(['view 2 to 1', 'view 2 to 2'])
+})
+
+test('a Finalize for a final view does not make its signer heard (rule 5a)', () => {
+  const lone = new Lone()
+  lone.propose(one)
+  lone.certificate('notarize', one, [0, 1, 2])
+  for (const signer of [1, 2, 3]) lone.vote(signer, 'finalize', one)
+  expect([...lone.core.heard.keys()]).toEqual([1, 2])
 })
