@@ -87,6 +87,18 @@ describe('rule 5d: penalties', () => {
     expect(play(12, view => view === 4 && stall).penalised).toEqual([])
   })
 
+  test.each([
+    ['four validators', {}, 1],
+    ['three validators, of which none may be skipped', { validators: 3 }, 0],
+    ['a node that may not sign', { mayNotSignYet: true }, 0],
+  ])('a penalty is announced only if it can apply: %s', (_, options, expected) => {
+    const lone = new Lone(options)
+    lone.work(1)
+    lone.wait(timeoutMs)
+    const events = eventsIn(lone.certificate('nullify', 1, lone.others()))
+    expect(events.filter(({ type }) => type === 'penalised')).toHaveLength(expected)
+  })
+
   test('a node that was behind blames nobody', () => {
     const { lone } = play(5, () => undefined)
     lone.wait(timeoutMs)
