@@ -515,13 +515,15 @@ describe('the checkers', () => {
   })
 
   test('allow one more timeout for each view that a penalty takes from a living leader, up to f + 1', () => {
-    const boundWith = (views: number, reason: 'slow' | 'silent') => {
+    const boundWith = (views: number, reason: 'slow' | 'silent', first = 1_000) => {
       const skip = { type: 'skipped', at: 15_000, node: 'v1', leader: 'v3', reason } as const
-      const skips = Array.from({ length: views }, (_, view) => ({ ...skip, view }))
+      const skips = Array.from({ length: views }, (_, index) => ({ ...skip, view: first + index }))
       return recoveryOf({ ...good, history: [...later(15_000, 3_000)(good.history), ...skips] })!.boundMs
     }
     const more = [boundWith(1, 'slow'), boundWith(9, 'slow'), boundWith(9, 'silent')]
     expect(more.map(ms => (ms - boundWith(0, 'slow')) / good.timeoutMs)).toEqual([1, 3, 0])
+    // These views were decided before a record began to wait.
+    expect(boundWith(9, 'slow', 1)).toBe(boundWith(0, 'slow'))
   })
 
   test('do not pass over a store that cannot be read', () => {

@@ -124,9 +124,12 @@ function recoveryFrom(run: Run, healedAt: number): Recovery | undefined {
   const epochs = new Map([healedAt, next].map(at => epochAt(run, at)).map(one => [one.epoch, one.validators]))
   const dead = deadLeaders(run, healedAt)
   const rows = [...epochs.values()].map(validators => longestRow(validators, dead))
-  // The faults may have made living leaders look slow (rules 5d and 5e).
+  // The faults may have made living leaders look slow (rules 5d and 5e). A view that was decided before the wait began has
+  // cost the record nothing.
+  const decidedView = firstFinals(run).findLast(({ at }) => at < since)?.view ?? 0
   const penalised = [...eventsOf(run, 'skipped')].filter(
-    ({ at, leader, reason }) => at >= healedAt && at < next && reason !== 'silent' && !dead.has(leader),
+    ({ at, view, leader, reason }) =>
+      at >= healedAt && at < next && view > decidedView && reason !== 'silent' && !dead.has(leader),
   )
   const lost = Math.min(penalised.length, faultsTolerated(epochAt(run, healedAt).validators.length) + 1)
   const boundMs = verdictBoundMs(run, healedAt, sum(rows) + lost)
