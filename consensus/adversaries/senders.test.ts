@@ -133,7 +133,8 @@ describe('bad leaders', () => {
     const lonely = new Lonely(nonProposer)
     lonely.nullify(12)
     expect(proposalsOf(lonely)).toEqual([])
-    expect(lonely.ownVotes().filter(({ vote }) => vote.kind === 'nullify' && vote.view <= 12)).toHaveLength(3 * 12)
+    const nullified = lonely.ownVotes().filter(({ vote }) => vote.kind === 'nullify' && vote.view <= 12)
+    expect(new Set(nullified.map(({ to, vote }) => `${to} ${vote.view}`)).size).toBe(3 * 12)
   })
 
   test('the late proposer sends its proposal shortly before the timeout', () => {
