@@ -21,6 +21,7 @@ import { type Experiment, findExperiment, portableText, shippedExperiments } fro
 import type { Measures, RunResult } from './measures.ts'
 import { traceFile } from './messages/trace-events.ts'
 import { checkTraceable, compared, readRecorded } from './replay.ts'
+import { warningsOf } from './report/text.ts'
 import type { ExperimentReport } from './report.ts'
 import type { PartResult, Wanted } from './runner/endurance.ts'
 import { seedsReport } from './seeds.ts'
@@ -67,6 +68,8 @@ async function runOnce(experiment: Experiment, options: RunOptions, output: Outp
     folder,
     report: await runAlone(trial, folder, output, signal),
   }))
+  // The text for people has the warnings, and the JSON does not.
+  if (output.json) for (const warning of warningsOf(report)) output.progress(`warning: ${warning}`)
   output.progress(`the report is ${path.join(folder, 'report.html')}`)
   output.result(report, () => reportText(report, folder))
   endWith(report.outcome)

@@ -9,7 +9,7 @@ import { runFiles } from './folder.ts'
 import type { Experiment } from './library.ts'
 import type { Measures, RunsReport } from './measures.ts'
 import type { ReplayReport } from './replay.ts'
-import { countText, loadText, probesNote, warningsOf } from './report/text.ts'
+import { countText, loadText, probesNote, shortRunNote, slowestRecovery, warningsOf } from './report/text.ts'
 import type { ExperimentReport, LeaderFigures, Percentiles } from './report.ts'
 import type { SeedsReport } from './seeds.ts'
 import { type Quantities, quantities } from './series/quantities.ts'
@@ -51,7 +51,7 @@ export const listText = (experiments: readonly ListedExperiment[]): string =>
 const percentilesText = ({ mean, p50, p99, max, count }: Percentiles): string =>
   `${mean === undefined ? '' : `mean ${mean} ms, `}p50 ${rounded(p50)} ms, p99 ${rounded(p99)} ms, longest ${rounded(max)} ms, of ${count}`
 
-function recoveryText({ recovery }: ExperimentReport): string | undefined {
+function recoveryText(recovery: ExperimentReport['recovery']): string | undefined {
   if (!recovery) return undefined
   const allowed = `${rounded(recovery.boundMs)} ms allowed`
   return recovery.ms === undefined ? `no verdict came, ${allowed}` : `${rounded(recovery.ms)} ms, ${allowed}`
@@ -123,7 +123,9 @@ export function reportText(report: ExperimentReport, folder: string | undefined)
       ['with a wait', waiting && percentilesText(waiting)],
       ['verdict after', verdictLatency && percentilesText(verdictLatency)],
       ...consensusPairs(report),
-      ['after the faults', recoveryText(report)],
+      ['note', shortRunNote(report)],
+      ['after links healed', recoveryText(slowestRecovery(report.faults))],
+      ['after the fault phase', recoveryText(report.recovery)],
       ['not given', skippedText(report)],
       ['trace', traceHash],
       ['diagram', folder && report.diagram && path.join(folder, runFiles.diagram)],

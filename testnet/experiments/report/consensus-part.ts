@@ -3,18 +3,26 @@ import { escapeText } from '../../shared/drawing.ts'
 import { hasProbes } from '../file/scope.ts'
 import type { ExperimentReport, Percentiles } from '../report.ts'
 import { tableOf, tile } from './parts.ts'
-import { countText, probesNote, timeText } from './text.ts'
+import { countText, probesNote, shortRunNote, timeText } from './text.ts'
 
 const spreadText = ({ mean, p99 }: Percentiles): string =>
   `${mean === undefined ? '' : `mean ${timeText(mean)}, `}99th percentile ${timeText(p99)}`
 
-export function consensusPart({ consensus, verdictLatency, manifest, isByHand }: ExperimentReport): string {
+/** Says why the page has no table of leaders, because a leader just below the threshold still delays verdicts. */
+function noLeadersNote({ consensus, manifest }: ExperimentReport): string | undefined {
+  if (consensus?.leaders?.length !== 0 || !consensus.longestStallMs) return undefined
+  return `No view failed or was skipped, and none was slow, which takes a wait of half a timeout (${timeText(manifest.network.timeout / 2)}). The longest wait was ${timeText(consensus.longestStallMs)}.`
+}
+
+export function consensusPart(report: ExperimentReport): string {
+  const { consensus, verdictLatency, manifest, isByHand } = report
   if (!consensus) return ''
   const { blocks, blockPeriodMs, finality, messagesPerBlock, bytesPerBlock = 0, kinds, leaders = [] } = consensus
   const tiles = [
     blockPeriodMs !== undefined && tile('Block period', timeText(blockPeriodMs), `mean of ${countText(blocks)} blocks`),
     finality && tile('Proposal to finality', timeText(finality.p50), spreadText(finality)),
-    verdictLatency && tile('Verdict, median', timeText(verdictLatency.p50), spreadText(verdictLatency)),
+    verdictLatency &&
+      tile('Verdict, median of the whole run', timeText(verdictLatency.p50), spreadText(verdictLatency)),
     messagesPerBlock !== undefined &&
       tile('Messages for each block', countText(messagesPerBlock), `${countText(bytesPerBlock)} bytes`),
   ]
@@ -31,7 +39,8 @@ export function consensusPart({ consensus, verdictLatency, manifest, isByHand }:
     { head: 'Slow', cell: ({ slow }) => countText(slow), isNumber: true },
     { head: 'Records waited', cell: ({ lostMs }) => timeText(lostMs), isNumber: true },
   ])
-  const note = hasProbes(manifest) && !isByHand ? `<p class="note">${escapeText(probesNote)}</p>` : ''
+  const notes = [noLeadersNote(report), shortRunNote(report), hasProbes(manifest) && !isByHand && probesNote]
+  const note = notes.map(text => (text ? `<p class="note">${escapeText(text)}</p>` : '')).join('')
   return `<section><h2>Consensus</h2><dl class="tiles">${tiles.filter(Boolean).join('\n')}</dl>
 ${leaders.length > 0 ? byLeader : ''}${kinds.length > 0 ? table : ''}${note}</section>`
 }

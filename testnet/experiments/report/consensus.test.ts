@@ -2,6 +2,7 @@
 import { expect, test } from 'vitest'
 import { plausibleManifest, plausibleRun } from '../../testing/experiments.ts'
 import type { HistoryEvent } from '../history.ts'
+import { reportText } from '../summary.ts'
 import { buildReport } from './build.ts'
 import { consensusOf } from './consensus.ts'
 import { consensusPart } from './consensus-part.ts'
@@ -42,6 +43,26 @@ test('blocks before the load do not count, and a stall at the end of the faults 
     bytesPerBlock: 2_000,
   })
   expect(figuresOf(final(1, -500), healed)).toBeUndefined()
+})
+
+test('the block period includes a stall before the first block, but not its ordinary time to finality', () => {
+  const submitted = { type: 'invoke', record: 'r1', at: 0 } as HistoryEvent
+  const periodFrom = (at: number) =>
+    figuresOf(submitted, final(1, at), final(2, at + 200), final(3, at + 400))?.blockPeriodMs
+  expect([periodFrom(300), periodFrom(5_600)]).toEqual([200, 2_000])
+})
+
+test('a report says what a short run adds to the traffic, and why it lists no leader', () => {
+  const report = buildReport(plausibleManifest, run, '')
+  const withFigures = (figures: object) => ({
+    ...report,
+    consensus: { ...report.consensus!, messagesPerBlock: 30, ...figures },
+  })
+  for (const show of [consensusPart, one => reportText(one, undefined)] as (typeof consensusPart)[])
+    expect([5, 20].map(blocks => show(withFigures({ blocks })).includes('still under way'))).toEqual([true, false])
+  expect(consensusPart(withFigures({ leaders: [], longestStallMs: 180 }))).toContain('The longest wait was 180 ms')
+  expect(consensusPart(withFigures({ leaders: [{ leader: 'v4' }], longestStallMs: 900 }))).not.toContain('longest wait')
+  expect(consensusPart(report)).toContain('Verdict, median of the whole run')
 })
 
 test("finality leaves out the blocks whose leader's clock may be wrong", () => {

@@ -9,12 +9,13 @@ import { finalities, percentilesOf } from './series.ts'
 
 /**
  * Returns the mean time between two blocks. It includes the wait for the first block after `until`, so that a stall at
- * the end of the faults counts too.
+ * the end of the faults counts too. `stalledMs` is a stall before the first block, and 0 if there was none.
  */
-function blockPeriodOf(blocks: readonly EventOf<'final'>[], until: number): number | undefined {
+function blockPeriodOf(blocks: readonly EventOf<'final'>[], until: number, stalledMs: number): number | undefined {
   const [first, last] = [blocks[0], blocks.find(({ at }) => at > until) ?? blocks.at(-1)]
-  if (!first || !last || last.height <= first.height) return undefined
-  return rounded((last.at - first.at) / (last.height - first.height))
+  if (!first || !last) return undefined
+  const periods = last.height - first.height + (stalledMs > 0 ? 1 : 0)
+  return periods > 0 ? rounded((last.at - first.at + stalledMs) / periods) : undefined
 }
 
 /** Covers the time from the first payment to the end of all faults. Returns undefined if no block became final in it. */
@@ -29,9 +30,11 @@ export function consensusOf(run: Run): ConsensusFigures | undefined {
   const perBlock = (unit: 'messages' | 'bytes'): number | undefined =>
     counted && rounded(sum(kinds.map(([, total]) => total[unit])) / blocks)
   const steps = stepsOf(run, until)
+  // A first block that comes within a timeout has only taken its time to finality, which is no period.
+  const firstWaitMs = Math.min(steps[0]?.waitedMs ?? 0, finals[0]!.at)
   return {
     blocks,
-    blockPeriodMs: blockPeriodOf(finals, until),
+    blockPeriodMs: blockPeriodOf(finals, until, firstWaitMs >= run.timeoutMs ? firstWaitMs : 0),
     finality: percentilesOf(finalities(run, honestFinals(run).filter(isWithin)).map(({ ms }) => ms)),
     messagesPerBlock: perBlock('messages'),
     bytesPerBlock: perBlock('bytes'),

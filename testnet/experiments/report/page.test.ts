@@ -12,6 +12,7 @@ import { chromium, chromiumFlags, chromiumNote } from '../../../cli/testing/brow
 import { plausibleManifest, plausibleRun } from '../../testing/experiments.ts'
 import type { HistoryEvent } from '../history.ts'
 import type { ExperimentReport } from '../report.ts'
+import { reportText } from '../summary.ts'
 import { buildReport } from './build.ts'
 import { reportPage } from './page.ts'
 import { timeText } from './text.ts'
@@ -99,6 +100,12 @@ describe('the page', () => {
     const html = reportPage({ ...report, faults: [...leaders, isolate!] })
     const cells = ['>v2, v5, v2<', '>kill v2, kill v5, kill v2<', '>68 ms of 2.00 s allowed<']
     expect(cells.filter(cell => !html.includes(cell))).toEqual([])
+  })
+
+  test('headlines the recovery from a parting apart from the one after the fault phase', () => {
+    expect(page).toContain('<dt>Verdict after links healed</dt><dd>68 ms<')
+    expect(page).toContain(`<dt>Verdict after the fault phase</dt><dd>${timeText(report.recovery!.ms!)}<`)
+    expect(reportText(report, undefined)).toMatch(/after links healed +6[78].*\nafter the fault phase /)
   })
 
   test('names no address and holds no script', () => {

@@ -3,11 +3,12 @@ import { geographyLines } from '../../network/relay/geography.ts'
 import { escapeText } from '../../shared/drawing.ts'
 import { environmentText } from '../../shared/environment.ts'
 import { groupBy, sum } from '../../shared/lists.ts'
+import type { Recovery } from '../checkers/healing.ts'
 import { misbehaviourText } from '../file/misbehaviour.ts'
 import { geographyOf } from '../file/regions.ts'
 import { isConsensusAlone } from '../file/scope.ts'
 import type { ExperimentReport, Percentiles, ReportedFault } from '../report.ts'
-import { amountText, countText, digestText, loadText, roleText, timeText, warningsOf } from './text.ts'
+import { amountText, countText, digestText, loadText, roleText, slowestRecovery, timeText, warningsOf } from './text.ts'
 
 const marks = { pass: '✓', fail: '✗', unknown: '?' } as const
 const outcomeNames = { pass: 'Pass', fail: 'Fail', unknown: 'Unknown' } as const
@@ -60,12 +61,12 @@ ${manifest.about === '' ? '' : `<p class="about">${e(manifest.about)}</p>`}
 export const tile = (name: string, value: string, more: string): string =>
   `<div><dt>${e(name)}</dt><dd>${e(value)}<small>${e(more)}</small></dd></div>`
 
-function recoveryTile({ recovery }: ExperimentReport): string {
+function recoveryTile(name: string, recovery: Recovery | undefined): string {
   if (!recovery) return ''
   const { ms, boundMs } = recovery
   const share = ms === undefined ? 100 : Math.min(100, (ms / boundMs) * 100)
   const bar = `<span class="bar"><span style="width:${Math.round(share)}%"></span></span>`
-  return `<div><dt>Verdict after healing</dt><dd>${ms === undefined ? 'none' : timeText(ms)}<small>of ${timeText(boundMs)} allowed</small>${bar}</dd></div>`
+  return `<div><dt>${e(name)}</dt><dd>${ms === undefined ? 'none' : timeText(ms)}<small>of ${timeText(boundMs)} allowed</small>${bar}</dd></div>`
 }
 
 /** What matters most, in figures. */
@@ -83,7 +84,8 @@ export function tilesPart(report: ExperimentReport): string {
 ${tile('Rules that hold', `${holding} of ${tested.length}`, idle === 0 ? 'all were put to the test' : `${idle} not put to the test`)}
 ${decided}
 ${latency ? tile('Purchase, median', timeText(latency.p50), `99th percentile ${timeText(latency.p99)}`) : ''}
-${recoveryTile(report)}
+${recoveryTile('Verdict after links healed', slowestRecovery(report.faults))}
+${recoveryTile('Verdict after the fault phase', report.recovery)}
 ${load ? tile('Purchases delivered', countText(load.delivered), `of ${countText(load.offered)}, ${countText(waiting?.count ?? 0)} waited`) : ''}
 </dl>`
 }
@@ -102,8 +104,7 @@ function eachOf(times: FaultTimes, of: (fault: ReportedFault) => string): string
 
 /** Describes the recovery after cut links, and its bound. For a repeated fault, takes the slowest recovery. */
 function mendedText(times: FaultTimes): string {
-  const known = times.flatMap(({ recovery }) => (recovery ? [recovery] : []))
-  const [slowest] = known.toSorted((a, b) => (b.ms ?? Number.POSITIVE_INFINITY) - (a.ms ?? Number.POSITIVE_INFINITY))
+  const slowest = slowestRecovery(times)
   if (!slowest) return '–'
   return `${slowest.ms === undefined ? 'none' : timeText(slowest.ms)} of ${timeText(slowest.boundMs)} allowed`
 }

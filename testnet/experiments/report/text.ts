@@ -1,7 +1,8 @@
 // Numbers and times as the page says them.
+import type { Recovery } from '../checkers/healing.ts'
 import { misbehaviourText } from '../file/misbehaviour.ts'
 import { placedParties } from '../file/regions.ts'
-import type { ExperimentReport, PurchaseCounts } from '../report.ts'
+import type { ExperimentReport, PurchaseCounts, ReportedFault } from '../report.ts'
 
 const number = new Intl.NumberFormat('en')
 
@@ -35,9 +36,24 @@ export function loadText({ offered, sent, delivered, declined, unanswered }: Pur
   return `${countText(offered)} purchases due, ${countText(sent)} sent: ${answers}`
 }
 
+/** Returns the slowest recovery after those of the faults that cut links and ended within the fault phase. */
+export const slowestRecovery = (faults: readonly ReportedFault[]): Recovery | undefined =>
+  faults
+    .flatMap(({ recovery }) => recovery ?? [])
+    .toSorted((a, b) => (b.ms ?? Number.POSITIVE_INFINITY) - (a.ms ?? Number.POSITIVE_INFINITY))[0]
+
 /** Stands beside the figures of consensus of a run that has probes. */
 export const probesNote =
   'Probes count in the figures of consensus: their records add gossip, and blocks where the network would be idle. Set load.probes to 0 to leave them out.'
+
+/** Below so many final blocks, one block that is still under way can add more than 5 % to the traffic of each. */
+const fewBlocks = 20
+
+/** Returns what stands beside the traffic of a short run. */
+export function shortRunNote({ consensus }: ExperimentReport): string | undefined {
+  if (!consensus?.messagesPerBlock || consensus.blocks >= fewBlocks) return undefined
+  return `Messages and bytes include the blocks still under way at the end, but are divided by only ${consensus.blocks} final ones. Run longer to see what one block costs.`
+}
 
 /** If a smaller share of the scheduled purchases was sent, the report warns that the load was not reached. */
 const sentShareMin = 0.95
