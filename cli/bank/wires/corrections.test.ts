@@ -340,3 +340,38 @@ it('BW14: a sum of 0.3.0 that names one payout has paid its whole batch', async 
   await asOfFormat6()
   expect(await last()).toMatchObject({ bookedAs: 'paid', to: [kiosk.id, shop.id] })
 })
+
+it.for(['cancelled', 'paid'])(
+  'BW5: a debit without ids waits if it has the sum of a batch that is %s, and --against charges the payees',
+  async state => {
+    const { cli, book, decide, batch, balances, books, states, expectSameAfterRestore } = await withBatch()
+    if (state === 'cancelled') await decide('cancel-payout', 'a')
+    else await book(sumOf(-800, `${batch}-1`))
+    await book(sumOf(-800), { amount: -799 })
+    const waiting = await cli('unmatched')
+    expect(waiting).toMatchObject([{ amount: '-800', reason: 'maybe_payout', candidates: [batch] }])
+    await expectSameAfterRestore()
+    await decide('assign', waiting[0].id, '--against', 'a')
+    expect([await balances(), await states()]).toEqual([{}, ['paid', 'paid']])
+    expect((await books()).realAccount.steps).toMatchObject({
+      ownEntries: '-799',
+      losses: state === 'paid' ? '-800' : '0',
+    })
+    await expectSameAfterRestore()
+  },
+)
+
+it('BW5: a payout that leaves again without its id waits, also after a later batch', async () => {
+  const { cli, book, batch, kiosk, reference, payOut } = await withBatch()
+  await book(sumOf(-800, `${batch}-1`), { amount: 900, text: reference('shop') })
+  await payOut('b')
+  await book({ amount: -500, iban: payeeIban }, { amount: -300, iban: 'BE68539007547034' })
+  expect(await cli('unmatched')).toMatchObject([{ reason: 'maybe_payout', candidates: [kiosk.id] }])
+})
+
+it("BW16: a batch's sum that names a clearing account waits, and keeps the batch from being cancelled", async () => {
+  const { cli, book, refused, batch } = await withBatch()
+  await book({ amount: -800, iban: 'BE68539007547034' })
+  expect(await cli('unmatched')).toMatchObject([{ reason: 'maybe_payout', candidates: [batch] }])
+  expect(await refused('cancel-payout', 'a', '--yes')).toMatchObject({ reason: 'maybe_paid' })
+})

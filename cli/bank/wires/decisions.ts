@@ -61,6 +61,7 @@ export function readDecisions(file: string, { network, name }: BankHome): KeptDe
       corrects: row.boolean('corrects', false) || undefined,
       subjectPrint,
       targetPrint,
+      isOfRepeat: row.boolean('isOfRepeat', false) || undefined,
     }
   })
   if (!fields.has('imports')) return { decisions }

@@ -441,3 +441,78 @@ it('BW12: a wire that waits gets no texts that may be those of an equal one whic
   await cli('import', day(11, 0, [to('kiosk', 5), to('alice', 5)]))
   expect([await balances(), await reasons()]).toEqual([{ alice: 5, kiosk: 5 }, []])
 })
+
+it.for(['the next day', 'a period'])(
+  'BW12: entries that add up to zero wait if they come again under another day, in a statement of %s',
+  async kind => {
+    const { cli, day, to, balances, reasons, books } = await withFiles()
+    const [first, even] = [to('kiosk', 1, { date: '2027-01-11' }), [to('alice', 5), { amount: -5, text: 'rent' }]]
+    await cli('import', day(11, 0, [first, ...even]))
+    if (kind === 'a period') await cli('import', day(13, 0, [first, ...even, to('shop', 2)], { from: '2027-01-11' }))
+    else await cli('import', day(12, 1, []), day(13, 1, [...even, to('shop', 2)]))
+    expect([await balances(), await reasons()]).toEqual([
+      { alice: 5, kiosk: 1, shop: 2 },
+      ['5 maybe_repeat', '-5 maybe_repeat'],
+    ])
+    await books()
+  },
+)
+
+it('BW12: an account that is swept each day books the credits of different customers at once', async () => {
+  const { cli, day, to, balances, reasons } = await withFiles()
+  const sweep = { amount: -5, text: 'sweep' }
+  await cli('import', day(11, 0, [to('alice', 5), sweep]), day(12, 0, [to('kiosk', 5), sweep]))
+  expect([await balances(), await reasons()]).toEqual([{ alice: 5, kiosk: 5 }, []])
+})
+
+it("BW17: a restore that lacks the first of two equal wires does not make the other the operator's own", async () => {
+  const { cli, day, to, decide, balances, reasons, putBack, decisions, books } = await withFiles()
+  const even = [to('alice', 5), { amount: -5, text: 'rent' }]
+  const [noon, evening] = [day(11, 0, [to('kiosk', 1), ...even]), day(11, 1, even)]
+  await cli('import', noon)
+  await cli('import', evening)
+  for (const { id } of await cli('unmatched')) await decide('assign', id, '--own')
+  putBack()
+  await cli('import', evening, noon, decisions)
+  expect([await balances(), await reasons()]).toEqual([{ alice: 5, kiosk: 1 }, []])
+  putBack()
+  await cli('import', evening, decisions)
+  expect(await reasons()).toEqual(['5 maybe_repeat'])
+  await decide('assign', (await cli('unmatched'))[0].id, 'alice')
+  expect(await balances()).toEqual({ alice: 5 })
+  await books()
+})
+
+it('BW11: a detail of a booked sum does not take the place of an equal credit beside it', async () => {
+  const { cli, day, to, balances, reasons } = await withFiles()
+  const one = to('alice', 1)
+  await cli('import', day(11, 0, [{ amount: 3, details: [], batch: { id: '', count: 2 } }, one]))
+  await cli('import', day(11, 0, [{ amount: 3, details: [one, to('kiosk', 2)] }, one]))
+  expect([await balances(), await reasons()]).toEqual([{ alice: 2, kiosk: 2 }, []])
+})
+
+it('BW17: a decision of 0.3.0 is not applied to the entry that a refused copy has at its position', async () => {
+  const { cli, day, decide, refusal, putBack, decisions } = await withFiles()
+  const [a, b] = ['a', 'b'].map(text => ({ amount: 5, text }))
+  const [noon, evening] = [day(11, 0, [a], { id: 'same' }), day(11, 0, [b, a], { id: 'same' })]
+  await cli('import', evening)
+  await decide('assign', (await cli('unmatched'))[0].id, 'alice')
+  const {
+    imports,
+    decisions: [{ subjectPrint, ...decision }],
+    ...rest
+  } = JSON.parse(fs.readFileSync(decisions, 'utf8'))
+  fs.writeFileSync(decisions, JSON.stringify({ ...rest, decisions: [decision] }))
+  putBack()
+  expect((await refusal('import', noon, evening, decisions)).message).toContain(`${noon} and ${evening}`)
+  await cli('import', evening, decisions)
+  await cli('import', noon, evening, decisions)
+  expect(await cli('unmatched')).toMatchObject([{ text: 'a' }])
+})
+
+it('an archive whose files claim the same bytes is refused', async () => {
+  const { keep, text } = await withFiles()
+  const archive = zipOf({ 'a.xml': text(11, 0, []), 'b.xml': text(12, 0, []) })
+  archive.writeUInt32LE(archive.length, archive.indexOf('PK\x01\x02', 0, 'latin1') + 20)
+  expect(() => readStatements(keep(archive))).toThrow('damaged')
+})

@@ -1,6 +1,7 @@
 // Books kept statements, batches and decisions on an old copy of the store, in the order in which the lost store had them.
 import type { WireOperations } from '../../../node/bank/wires/operations.ts'
-import { type Batch, copyName, type Decision } from '../../../node/bank/wires/wire.ts'
+import { groupsOf } from '../../../node/bank/wires/overlap.ts'
+import { type Batch, copyName, type Decision, fingerprintOf, statementName } from '../../../node/bank/wires/wire.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import type { Booker, Leniency, Pages } from './booker.ts'
 import type { KeptDecisions } from './decisions.ts'
@@ -34,6 +35,28 @@ function importedAfter({ imports, statements }: Kept, decisions: number): { list
   return { listed: [...new Set(due.flatMap(({ copy }) => (byCopy.has(copy) ? [byCopy.get(copy)!] : [])))], standIns }
 }
 
+/**
+ * A decision of 0.3.0 names its wire only by statement and position. Throws `conflict` if several copies of that statement
+ * differ there, and nothing says which of them was booked.
+ */
+async function checkCopies(bank: WireOperations, { statements, decisions, imports = [] }: Kept): Promise<void> {
+  const copiesByName = groupsOf(statements.flat(), ({ head }) => statementName(head))
+  const listed = new Set(imports.map(({ copy }) => copy))
+  for (const id of decisions.flatMap(({ subject, target, subjectPrint }) => (subjectPrint ? [] : [subject, target]))) {
+    const [name = '', position] = id.split('-')
+    const copies = copiesByName.get(name) ?? []
+    if (copies.length < 2 || copies.every(({ head }) => listed.has(copyName(head)))) continue
+    const cited = copies.map(({ wires }) => wires.find(wire => wire.position === position))
+    if (new Set(cited.map(wire => wire && fingerprintOf(wire))).size === 1) continue
+    if ((await bank.list({ statement: name })).wires.length > 0) continue
+    const files = copies.map(({ file }) => file).join(' and ')
+    throw new MupibError('conflict', `a decision is about ${id}, which is not the same entry in ${files}`, {
+      hint: 'nothing was decided: repeat the command with only that copy which was imported first, and import the others afterwards',
+      reason: 'changed_statement',
+    })
+  }
+}
+
 /** Gives the error of a statement the advice that fits a restore. */
 export const stoppedAt = ({ code, message, fields, hint }: MupibError): MupibError =>
   new MupibError(code, `the restore has stopped at ${message}`, {
@@ -52,6 +75,7 @@ export async function restore(
   leniency: Leniency,
   skipsMissing: boolean,
 ) {
+  await checkCopies(bank, kept)
   const restored: Restored = { batches: 0, decisions: 0, skipped: [] }
   const left = new Set(kept.statements)
   const misfits = new Map<Pages, MupibError>()

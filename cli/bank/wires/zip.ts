@@ -45,7 +45,7 @@ function directoryOf(archive: Buffer): Entry[] {
   const end = archive.lastIndexOf(endOfDirectory, undefined, 'latin1')
   if (end < 0) throw new Error('it has no directory')
   let at = archive.readUInt32LE(end + 16)
-  return Array.from({ length: archive.readUInt16LE(end + 10) }, () => {
+  const entries = Array.from({ length: archive.readUInt16LE(end + 10) }, () => {
     const record = archive.subarray(at)
     const [short, long] = [(from: number) => record.readUInt16LE(from), (from: number) => record.readUInt32LE(from)]
     if (long(0) !== 0x02014b50) throw new Error('its directory is damaged')
@@ -53,6 +53,9 @@ function directoryOf(archive: Buffer): Entry[] {
     const name = record.toString('utf8', 46, 46 + short(28))
     return { name, method: short(10), crc: long(16), packed: long(20), size: long(24), offset: long(42) }
   })
+  // Files that share their bytes would have the reader inflate the whole archive once for each.
+  if (entries.reduce((sum, { packed }) => sum + packed, 0) > archive.length) throw new Error('its files overlap')
+  return entries
 }
 
 function unpacked(archive: Buffer, { method, crc, packed, size, offset }: Entry): Buffer {

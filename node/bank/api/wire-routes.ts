@@ -77,7 +77,13 @@ const decision = object(
     subject: field,
     target: field,
   },
-  { except: list(field, wireLimits.batchPayouts), corrects: flag, subjectPrint: field, targetPrint: field },
+  {
+    except: list(field, wireLimits.batchPayouts),
+    corrects: flag,
+    subjectPrint: field,
+    targetPrint: field,
+    isOfRepeat: flag,
+  },
 )
 
 /** For each operation: whether it books, what it does, and its body. */

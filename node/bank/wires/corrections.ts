@@ -3,7 +3,7 @@
 import { MupibError } from '../../../proto/errors.ts'
 import type { AccountId } from '../accounts/accounts.ts'
 import type { WireDraft } from './draft.ts'
-import { bookWire, deliver, endWait, mayPay, occasionOf, payoutIdOf } from './matching.ts'
+import { bookWire, deliver, endWait, occasionOf, payoutIdOf } from './matching.ts'
 import type { Booking, StoredPayout, StoredWire } from './store.ts'
 import { sumOf } from './wire.ts'
 
@@ -31,14 +31,17 @@ export function bookingOf({ store, ids }: Reader, wire: StoredWire): Booking | u
 export const isTakenForOwn = (reader: Reader, wire: StoredWire): boolean =>
   wire.decision === undefined && wire.amount.startsWith('-') && bookingOf(reader, wire)?.as === 'own'
 
-/** Returns the debits that were taken for the operator's own, and may have paid one of these payouts of a batch. */
-export async function ownDebitsLike(draft: WireDraft, payouts: readonly StoredPayout[]): Promise<StoredWire[]> {
-  if (payouts.length === 0) return []
-  const since = new Date(draft.store.batch(payouts[0]!.batch)!.time).toISOString().slice(0, 10)
+/** Returns the debits that were taken for the operator's own since the day of a batch, and may have paid it. */
+export async function ownDebitsLike(
+  draft: WireDraft,
+  batch: string,
+  isLike: (debit: StoredWire) => boolean,
+): Promise<StoredWire[]> {
+  const since = new Date(draft.store.batch(batch)!.time).toISOString().slice(0, 10)
   const found: StoredWire[] = []
   for await (const stored of draft.store.wiresAround(since)) {
     const wire = stored.amount.startsWith('-') && (stored.date || since) >= since && draft.store.wire(stored.id)!
-    if (wire && isTakenForOwn(draft, wire) && payouts.some(payout => mayPay(draft, wire, payout))) found.push(wire)
+    if (wire && isTakenForOwn(draft, wire) && isLike(wire)) found.push(wire)
   }
   return found
 }

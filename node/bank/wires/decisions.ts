@@ -19,10 +19,12 @@ import {
   mayPay,
   namedIn,
   occasionOf,
+  payoutsSummingTo,
   retryPayoutWires,
   reverse,
 } from './matching.ts'
 import { payableOf } from './payouts.ts'
+import { debitMatcher } from './recent-batches.ts'
 import { citedWire } from './replay.ts'
 import { isPending, type StoredPayout, type StoredWire } from './store.ts'
 import { type Decision, fingerprintOf, isSameChoice, realAccountOf, sumOf } from './wire.ts'
@@ -63,6 +65,7 @@ export async function decide(context: Context, request: DecisionRequest): Promis
   const [subjectPrint, targetPrint] = [subject, target]
     .map(id => context.wires.wire(id))
     .map(wire => wire && fingerprintOf(wire))
+  const isOfRepeat = (action === 'own' && context.wires.wire(subject)?.doubt === 'maybe_repeat') || undefined
   await draft.loadPending()
   const isApplied = !skips && (await apply(draft, request))
   if (!isApplied && !isRestored) {
@@ -73,7 +76,7 @@ export async function decide(context: Context, request: DecisionRequest): Promis
       'nothing was changed; see "mupib bank unmatched --all", and add --correct to book it anew',
     )
   }
-  draft.add(draft.store.putDecision(isRestored ? decision : { ...decision, subjectPrint, targetPrint }))
+  draft.add(draft.store.putDecision(isRestored ? decision : { ...decision, subjectPrint, targetPrint, isOfRepeat }))
   draft.update({ decisions: number })
   if (isRestored) await dropSuspicions(draft)
   await draft.write()
@@ -134,12 +137,17 @@ async function cancel(draft: WireDraft, { decision, isRestored, knowsGap }: Deci
 async function checkUnpaid(draft: WireDraft, payouts: readonly StoredPayout[], knowsGap = false): Promise<void> {
   checkImportFinished(draft.context)
   const { batch } = payouts[0]!
+  // The draft has cancelled the payouts already, and the sums that count are those from before.
+  const recentLike = debitMatcher(draft.context.wires, draft.position)
+  const isLike = (debit: StoredWire): boolean =>
+    payouts.some(payout => mayPay(draft, debit, payout)) || recentLike(debit).includes(batch)
   const waiting = (await draft.store.urgent()).filter(wire => {
     const named = namedIn(draft.ids, wire)
-    const isFor = ({ id }: StoredPayout): boolean => !named || wire.isSum || named === id || named === batch
-    return wire.reason && !wire.isReturn && payouts.some(payout => isFor(payout) && mayPay(draft, wire, payout))
+    const isFor = ({ id }: StoredPayout): boolean => wire.isSum || named === id || named === batch
+    const mayHavePaid = named ? payouts.some(payout => isFor(payout) && mayPay(draft, wire, payout)) : isLike(wire)
+    return wire.reason && !wire.isReturn && mayHavePaid
   })
-  const [debit] = waiting.length > 0 ? waiting : await ownDebitsLike(draft, payouts)
+  const [debit] = waiting.length > 0 ? waiting : await ownDebitsLike(draft, batch, isLike)
   if (debit)
     throw new MupibError(
       'conflict',
@@ -190,7 +198,15 @@ async function decideWire(draft: WireDraft, { decision, isRestored }: DecisionRe
   draft.noteWithdrawn(found)
   const wire = { ...(await makeWait(draft, found)), decision: number }
   const amount = BigInt(wire.amount)
-  if (action === 'send_back') sendBack(draft, wire)
+  // Without the file that this wire has repeated, a restore has booked the money only once, and must not take that away.
+  if (isRestored && decision.isOfRepeat && !found.doubt && booking?.as !== 'own')
+    draft.putWire({
+      ...wire,
+      doubt: 'maybe_repeat',
+      reason: 'maybe_repeat',
+      rivals: 'a wire that this restore may lack',
+    })
+  else if (action === 'send_back') sendBack(draft, wire)
   else if (action === 'against') await setAgainst(draft, wire, decision, isRestored)
   else if (action === 'assign') assign(draft, wire, target, isRestored)
   else {
@@ -251,6 +267,23 @@ function pendingOf({ store }: WireDraft, { target, except = [] }: Decision): Sto
   return payouts
 }
 
+/** Returns the payouts that add up to a debit, also cancelled or paid ones. A decision of 0.3.0 means only pending ones. */
+function exactlyPaidBy(
+  { store }: WireDraft,
+  debit: StoredWire,
+  decision: Decision,
+  isRestored: boolean,
+): readonly StoredPayout[] | undefined {
+  const { target, except = [], subjectPrint } = decision
+  if (debit.doubt === 'maybe_repeat' || (isRestored && !subjectPrint)) return undefined
+  const all = payoutsNamed(store, target)
+  const named = all.filter(({ id }) => !except.includes(id))
+  const payouts = payoutsSummingTo(-BigInt(debit.amount), named)
+  // A credit that was sent back twice has no account to charge.
+  const isValid = all.length - named.length === except.length && payouts?.every(of => isPending(of) || of.account)
+  return isValid ? payouts : undefined
+}
+
 /** Says what a debit was for: it has undone a credit, or paid a payout or a batch. */
 async function setAgainst(draft: WireDraft, debit: StoredWire, decision: Decision, isRestored: boolean): Promise<void> {
   const { target, targetPrint } = decision
@@ -262,7 +295,7 @@ async function setAgainst(draft: WireDraft, debit: StoredWire, decision: Decisio
     reverse(draft, debit, credit)
     return
   }
-  const payouts = pendingOf(draft, decision)
+  const payouts = exactlyPaidBy(draft, debit, decision, isRestored) ?? pendingOf(draft, decision)
   const lacking = sumOf(payouts) + BigInt(debit.amount)
   if (lacking > 0n && !isRestored) {
     const equal = payouts.filter(({ amount }) => BigInt(amount) === lacking).map(({ id }) => id)

@@ -8,6 +8,7 @@ import { type AccountId, type WireKind, wireEvent } from '../accounts/accounts.t
 import type { BooksDraft } from '../accounts/books-draft.ts'
 import { depositsMax } from '../accounts/cash.ts'
 import type { Context } from '../context.ts'
+import { type DebitMatcher, debitMatcher } from './recent-batches.ts'
 import {
   isPending,
   type Position,
@@ -16,7 +17,7 @@ import {
   type WireStore,
   waitsForAccount,
 } from './store.ts'
-import { PayoutIds } from './wire.ts'
+import { PayoutIds, type Wire } from './wire.ts'
 
 export class WireDraft {
   readonly context: Context
@@ -33,6 +34,7 @@ export class WireDraft {
   readonly #payouts = new Map<string, StoredPayout>()
   readonly #time = Date.now()
   #pending: readonly StoredPayout[] = []
+  #matcher: DebitMatcher | undefined
   #position: Position
 
   constructor(context: Context) {
@@ -73,6 +75,13 @@ export class WireDraft {
   async loadPending(): Promise<void> {
     const stored = (await this.context.wires.pendingPayouts()).filter(({ id }) => !this.#payouts.has(id))
     this.#pending = [...stored, ...this.#payouts.values()].filter(isPending)
+    this.#matcher = undefined
+  }
+
+  /** Returns the ids of the recent batches and payouts that have exactly a debit's amount, in whichever state they are. */
+  recentLike(debit: Wire): string[] {
+    this.#matcher ??= debitMatcher(this.store, this.#position)
+    return this.#matcher(debit)
   }
 
   putPayout(payout: StoredPayout): void {

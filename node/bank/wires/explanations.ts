@@ -3,6 +3,7 @@ import type { Context } from '../context.ts'
 import { bookingOf } from './corrections.ts'
 import { mayPay, namedIn } from './matching.ts'
 import { groupsOf } from './overlap.ts'
+import { type DebitMatcher, debitMatcher } from './recent-batches.ts'
 import type { Booking, StoredPayout, StoredWire } from './store.ts'
 import { PayoutIds, sumOf } from './wire.ts'
 
@@ -70,8 +71,13 @@ function resembled({ reference, text, note }: StoredWire, ends: ReadonlyMap<stri
   return [...new Set([...joined].flatMap((_, at) => ends.get(joined.slice(at, at + endChars)) ?? []))]
 }
 
-/** Returns the payouts and batches of exactly a debit's amount, or else all batches of which it may have paid a part. */
-function payable(context: Context, debit: StoredWire, batches: ReadonlyMap<string, StoredPayout[]>): string[] {
+/** Returns the payouts and batches of exactly a debit's amount, or else all batches of which it may have paid a part. Pending ones come first. */
+function payable(
+  context: Context,
+  debit: StoredWire,
+  batches: ReadonlyMap<string, StoredPayout[]>,
+  recentLike: DebitMatcher,
+): string[] {
   const named = namedIn(new PayoutIds(context.home), debit)
   const possible = [...batches].filter(([id, payouts]) =>
     named
@@ -85,7 +91,8 @@ function payable(context: Context, debit: StoredWire, batches: ReadonlyMap<strin
           .filter(payout => `-${payout.amount}` === debit.amount && mayPay({ context }, debit, payout))
           .map(payout => payout.id),
   )
-  return (exact.length > 0 ? exact : possible.map(([id]) => id)).slice(0, 10)
+  const likely = exact.length > 0 ? exact : possible.map(([id]) => id)
+  return [...new Set([...likely, ...(named ? [] : recentLike(debit))])].slice(0, 10)
 }
 
 /** Explains waiting wires, with their candidates. */
@@ -95,8 +102,13 @@ export async function explainWaiting(context: Context, wires: readonly StoredWir
   const isDebit = ({ amount }: StoredWire): boolean => amount.startsWith('-')
   const ends = wires.some(isStray) ? await referencesByEnd(context) : new Map<string, string>()
   const batches = groupsOf(wires.some(isDebit) ? await context.wires.pendingPayouts() : [], ({ batch }) => batch)
+  const recentLike = wires.some(isDebit) ? debitMatcher(context.wires, context.wires.position()) : () => []
   return explain(context, wires).map(wire => ({
     ...wire,
-    candidates: isDebit(wire) ? payable(context, wire, batches) : isStray(wire) ? resembled(wire, ends) : [],
+    candidates: isDebit(wire)
+      ? payable(context, wire, batches, recentLike)
+      : isStray(wire)
+        ? resembled(wire, ends)
+        : [],
   }))
 }

@@ -5,7 +5,8 @@
 //    by a debit to its IBAN or for several payouts. What the real bank marks as a fee never pays, returns or undoes anything.
 // BW3 A returned payout credits its payee once, with what has come back.
 // BW4 A reversed credit is taken from whoever has got it. What the account lacks is the operator's loss, until it has money.
-// BW5 Any other debit is the operator's own. It waits instead if it may be a customer's, or may be pending payouts.
+// BW5 Any other debit is the operator's own. It waits instead if it may be a customer's, may be pending payouts, or has
+//    the amount of a recent batch or payout.
 // Senders choose a credit's texts and its EndToEndId, and a reversal repeats them. So these alone never charge anybody.
 import { paymentReferencesIn } from '../../../proto/joining/payment-reference.ts'
 import type { AccountId } from '../accounts/accounts.ts'
@@ -147,7 +148,8 @@ function bookDebit(draft: WireDraft, wire: StoredWire): Outcome {
   const id = namedIn(ids, wire)
   if (!id) {
     if (store.reversible(wire.paymentReference, amount)) return 'returned'
-    if (draft.pending.some(payout => mayPay(draft, wire, payout))) return 'maybe_payout'
+    if (draft.pending.some(payout => mayPay(draft, wire, payout)) || draft.recentLike(wire).length > 0)
+      return 'maybe_payout'
     draft.addOwn(-amount)
     endWait(draft, wire, { as: 'own' })
     return undefined
@@ -169,7 +171,7 @@ function bookDebit(draft: WireDraft, wire: StoredWire): Outcome {
 }
 
 /** Finds what one debit for a whole batch has paid: its pending payouts, the cancelled ones too, or all of them again. */
-const payoutsSummingTo = (amount: bigint, batch: readonly StoredPayout[]): readonly StoredPayout[] | undefined =>
+export const payoutsSummingTo = (amount: bigint, batch: readonly StoredPayout[]): readonly StoredPayout[] | undefined =>
   [batch.filter(isPending), batch.filter(({ isDebited }) => !isDebited), batch].find(
     payouts => sumOf(payouts) === amount,
   )

@@ -49,8 +49,14 @@ async function historyOf(context: Context, { heads, from, to }: HistoryRequest) 
   const all = isBooked
     ? []
     : (await wires.statements()).filter(of => of.account === account && of.name !== resumed?.name)
-  // Wires of the last booked day may come again under a later one, so a statement that does not simply continue is compared with them.
-  const since = heads[0]!.opening === chain.balance || from < chain.day ? from : chain.day
+  // Wires of the last booked day may come again under a later one, so every statement is compared with them.
+  const lastDay =
+    all
+      .flatMap(of => (of.wires > 0 ? [of.to ?? of.closingDate] : []))
+      .sort()
+      .at(-1) ?? from
+  const since = [from, chain.day, lastDay].sort()[0]!
+  const until = heads[0]!.opening === chain.balance && to < chain.day ? chain.day : to
   return {
     ...chain,
     head: chain.head?.account === account ? chain.head : undefined,
@@ -59,7 +65,7 @@ async function historyOf(context: Context, { heads, from, to }: HistoryRequest) 
     unfinished: resumed ? undefined : unfinishedOf(context),
     version: position.version ?? 0,
     firstDay: all.map(of => of.from || of.openingDate).sort()[0] ?? '',
-    statements: all.filter(of => (of.to ?? of.closingDate) >= since && (of.from ?? '') <= to),
+    statements: all.filter(of => (of.to ?? of.closingDate) >= since && (of.from ?? '') <= until),
   }
 }
 

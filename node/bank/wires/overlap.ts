@@ -71,7 +71,7 @@ function addsTo(wire: Wire, other: Wire): boolean {
 const contentKey = (wire: Wire): string => `${paymentReferenceOf(wire)} ${contentOf(wire)}`
 /** From the strongest to the weakest. An empty key pairs nothing. */
 const wireKeys: readonly ((wire: Wire) => string)[] = [
-  wire => `${contentKey(wire)} ${wire.bankReference} ${wire.isSum} ${wire.batchId}`,
+  wire => `${contentKey(wire)} ${wire.bankReference} ${wire.isSum} ${wire.batchId} ${wire.position.includes('.')}`,
   wire => (/\w/.test(contentKey(wire)) ? contentKey(wire) : ''),
   paymentReferenceOf,
 ]

@@ -12,10 +12,11 @@ import { noAccountError } from '../errors.ts'
 import { asWaiting, bookingOf, isDependent, makeWait, ownDebitsLike } from './corrections.ts'
 import { collectArrears, WireDraft } from './draft.ts'
 import { checkImportFinished, releaseWaiting } from './imports.ts'
-import { endWait, retryPayoutWires } from './matching.ts'
+import { endWait, mayPay, retryPayoutWires } from './matching.ts'
+import { recentBatchIds } from './recent-batches.ts'
 import { sentBackBy } from './replay.ts'
 import { isPending, type Payee, type StoredBatch, type StoredWire } from './store.ts'
-import { type Batch, batchDigest, type PayoutOrder, realAccountOf } from './wire.ts'
+import { type Batch, batchDigest, type PayoutOrder, realAccountOf, wireLimits } from './wire.ts'
 
 /** The largest SEPA transfer, in cents. */
 const transferMax = 99_999_999_999n
@@ -225,11 +226,15 @@ export async function bookBatch(
   if (reviewed.entry > context.accounts.lastEntry() || reviewed.decision > position.decisions)
     throw changedError('the store')
   draft.add(store.putBatch({ ...batch, name, reviewed, since, toNewIbans }))
-  draft.update({ batches: number, lastBatch: id })
+  const earlierBatches = recentBatchIds(position).slice(0, wireLimits.recentBatches - 1)
+  draft.update({ batches: number, lastBatch: id, earlierBatches })
   if (!planned) {
     await retryPayoutWires(draft)
     // The statements were booked without this batch, so its debit may have passed for the operator's own.
-    for (const debit of await ownDebitsLike(draft, store.payoutsOf(id)!.filter(isPending)))
+    const pending = store.payoutsOf(id)!.filter(isPending)
+    const isLike = (debit: StoredWire): boolean =>
+      pending.some(payout => mayPay(draft, debit, payout)) || draft.recentLike(debit).length > 0
+    for (const debit of await ownDebitsLike(draft, id, isLike))
       draft.putWire({ ...(await makeWait(draft, debit)), reason: 'maybe_payout' })
   }
   await draft.write()

@@ -136,21 +136,23 @@ class Placer {
       if (!reading || reading.repeats.size === 0) continue
       // Booked wires that add up to zero fit both ways: as a repeat, and as more wires of the same kind.
       const isInDoubt = continues && reading.isNewest && (start > 0 || !reading.isExact)
-      return this.#placed(isInDoubt ? { ...plain, rivals: rivalsOf(reading) } : reading)
+      return this.#placed(this.#doubtingMoved(isInDoubt ? { ...plain, rivals: rivalsOf(reading) } : reading))
     }
     if (continues) {
       const alike = this.#pair(pool).repeats
       const mayOverlap = starts.length > 0 || (alike.size > 0 && totalOf([...alike.keys()]) === 0n)
-      return this.#placed(mayOverlap ? { ...plain, rivals: this.#lookalikes(pool) } : plain)
+      return this.#placed(this.#doubtingMoved(mayOverlap ? { ...plain, rivals: this.#lookalikes(pool) } : plain))
     }
     const pairings = [this.#pair(this.#between(pool)), this.#pair(pool)]
     const confirmed = pairings.map(pairing => this.#read(pairing)).find(of => of && this.#isConfirmed(of, pool))
-    if (confirmed) return this.#placed(confirmed)
+    if (confirmed) return this.#placed(this.#doubtingMoved(confirmed))
     // Unless a balance says where it begins, what looks booked on its first day may be a second payment of the same kind.
     const doubted =
       starts[0] === 0 ? pairings[1]! : doubting(pairings[0]!, line => line.day === from && !this.#known.has(line))
     const second = this.#read(doubted)
-    return second ? this.#placed(second) : this.#forced(doubted, this.#closingDate < day ? 'older' : 'gap')
+    return second
+      ? this.#placed(this.#doubtingMoved(second))
+      : this.#forced(doubted, this.#closingDate < day ? 'older' : 'gap')
   }
 
   /** The lines of a page that is booked are repeats, so they get their twins before an equal line of another page can. */
@@ -213,6 +215,23 @@ class Placer {
       if (twin && !repeats.has(line)) rivals.set(line, twin.wire.id)
     }
     return rivals
+  }
+
+  /** BW12. If the real bank moves booked entries that add up to zero to another day, no balance shows that they repeat. */
+  #doubtingMoved(reading: Reading): Reading {
+    const starts = this.#booked.flatMap(({ before }, at) => (before === this.#opening ? [at] : []))
+    if (starts.length === 0) return reading
+    const paired = new Set(reading.repeats.values())
+    const undated = <T extends Line>(line: T): T => ({ ...line, day: '' })
+    const fresh = new Map(this.#lines.filter(line => !reading.repeats.has(line)).map(line => [undated(line), line]))
+    for (const start of new Set([starts[0], starts.at(-1)])) {
+      const left = this.#booked.slice(start).filter(({ wire }) => !paired.has(wire.id))
+      const moved = pair([...fresh.keys()], left.map(undated))
+      if (moved.repeats.size === 0 || totalOf([...moved.repeats.keys()]) !== 0n) continue
+      const rivals = [...rivalsOf(moved, 'a wire of another day')].map(([line, id]) => [fresh.get(line)!, id] as const)
+      return { ...reading, rivals: new Map([...rivals, ...reading.rivals]) }
+    }
+    return reading
   }
 
   /** Makes the statement the newest, whatever lies before it. */
@@ -285,8 +304,8 @@ class Placer {
   }
 }
 
-const rivalsOf = ({ repeats, rivals }: Pairing): Map<Line, string> =>
-  new Map([...rivals, ...[...repeats].map(([line, id]) => [line, id || 'a wire of the same day'] as const)])
+const rivalsOf = ({ repeats, rivals }: Pairing, unnamed = 'a wire of the same day'): Map<Line, string> =>
+  new Map([...rivals, ...[...repeats].map(([line, id]) => [line, id || unnamed] as const)])
 
 /** Turns some repeats into doubts. */
 function doubting(pairing: Pairing, isDoubted: (line: Line) => boolean): Pairing {

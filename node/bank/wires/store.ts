@@ -177,6 +177,8 @@ export interface Position {
   readonly decisions: number
   readonly batches: number
   readonly lastBatch?: string
+  /** The ids of the few batches before it, the newest first. */
+  readonly earlierBatches?: readonly string[]
 }
 
 const text = codec.json<string>()

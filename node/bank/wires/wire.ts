@@ -17,6 +17,8 @@ export const wireLimits = {
   fieldChars: 140,
   /** Payouts in one batch. Others wait for the next. */
   batchPayouts: 10_000,
+  /** The newest batches, with which the bank compares a debit without ids even if they are paid or cancelled. */
+  recentBatches: 10,
   /** Rows in one page of the waiting wires. */
   pageWires: 1_000,
   /** Details that are kept of a sum to which they do not add up. */
@@ -189,6 +191,8 @@ export interface Decision {
   /** The bank adds the `fingerprintOf` the wires that it names. Decisions of 0.3.0 lack them. */
   readonly subjectPrint?: string | undefined
   readonly targetPrint?: string | undefined
+  /** The bank sets it if `own` says that a `maybe_repeat` wire does repeat another. */
+  readonly isOfRepeat?: boolean | undefined
 }
 
 /** Returns the bank's real account with its currency. Throws `bad_config` if the bank lacks either. */
