@@ -95,13 +95,18 @@ it('BW6: a statement that does not continue the last one books nothing', async (
       message: expect.stringContaining(cause),
     })
 
-  const [second, third] = [6, 7].map(day => ({ id: `day ${day}`, date: `2027-01-0${day}`, opening: 0, entries }))
+  const [second, third] = [6, 7].map(day => ({
+    id: `day ${day}`,
+    date: `2027-01-0${day}`,
+    opening: 0,
+    entries: [{ amount: day, text: reference('alice') }, { amount: -day }],
+  }))
   fs.writeFileSync(
     file('two.xml'),
     camtOf([third, { ...second, iban: payeeIban, closing: 1 }, { ...second, sequence: 9 }]),
   )
   await cli('import', file('two.xml'), '--ignore-numbers')
-  expect(await balances()).toEqual({ alice: 15 })
+  expect(await balances()).toEqual({ alice: 18 })
 })
 
 it('BW6: a request without a placement has to continue the last statement, and may not begin with a booked day', async () => {

@@ -40,7 +40,7 @@ export interface Placed {
   /** Goes with the first page that is not booked yet. */
   readonly gap: Gap | undefined
   readonly details: readonly Details[]
-  /** True if no wire repeats a booked one or comes late. */
+  /** True if no wire comes late, or may repeat a booked one of its day. The statement's number then has to follow the last. */
   readonly isPlain: boolean
   /** Set if it can be booked only once the operator has accepted this gap. */
   readonly misfit?: { readonly reason: 'gap' | 'older'; readonly gap: Gap }
@@ -141,7 +141,8 @@ class Placer {
     if (continues) {
       const alike = this.#pair(pool).repeats
       const mayOverlap = starts.length > 0 || (alike.size > 0 && totalOf([...alike.keys()]) === 0n)
-      return this.#placed(this.#doubtingMoved(mayOverlap ? { ...plain, rivals: this.#lookalikes(pool) } : plain))
+      const reading = mayOverlap ? { ...plain, rivals: this.#lookalikes(pool) } : plain
+      return { ...this.#placed(this.#doubtingMoved(reading)), isPlain: reading.rivals.size === 0 }
     }
     const pairings = [this.#pair(this.#between(pool)), this.#pair(pool)]
     const confirmed = pairings.map(pairing => this.#read(pairing)).find(of => of && this.#isConfirmed(of, pool))
