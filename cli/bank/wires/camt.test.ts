@@ -83,7 +83,7 @@ it('reads amounts in any decimal form, prefixes of namespaces, UTF-16, and a ret
 it('reads a declared code page, and says what to do with an undeclared one or a folder', async () => {
   const text = camt([{ amount: 1, name: 'Müßig' }])
   expect(await entriesOf(Buffer.from(text.replace('UTF-8', 'ISO-8859-1'), 'latin1'))).toMatchObject([{ name: 'Müßig' }])
-  expect((await dryRun(Buffer.from(text, 'latin1'))).error.hint).toBe('get the file again, as XML in UTF-8')
+  expect((await dryRun(Buffer.from(text, 'latin1'))).error.hint).toMatch(/encoding="ISO-8859-15".*get the file again/)
   expect((await run('bank', 'import', folder, '--dry-run')).errors).toContain('is a folder')
 })
 

@@ -129,7 +129,7 @@ it('BW14: a credit moves to another account only with --correct, and what is spe
   expect((await attempt('books', '--no-json')).output).toContain(`decision 2 has corrected ${credit.id}: own`)
   await expectSameAfterRestore()
   await cli('debit', 'kiosk', '50')
-  await decide('assign', credit.id, 'alice', '--correct')
+  expect((await decide('assign', credit.id, 'alice', '--correct')).losses).toEqual([{ name: 'kiosk', amount: '50' }])
   expect([await balances(), (await books()).realAccount.arrears]).toEqual([
     { alice: 70 },
     [{ name: 'kiosk', amount: '50' }],
@@ -199,6 +199,29 @@ it('BW13: a payout that is pending across a gap is cancelled only with a confirm
   expect([await states(), await balances()]).toEqual([['paid', 'cancelled'], { shop: 300 }])
   expect((await books()).realAccount).toMatchObject({ gaps: [], arrears: [] })
   await expectSameAfterRestore()
+})
+
+it('BW13: a late debit without ids leads the operator to --against, also if the gap was set against its batch', async () => {
+  const { cli, attempt, write, file, decide, batch, states, backUp, expectSameAfterRestore } = await withBatch()
+  const putBack = backUp()
+  const late = write([sumOf(-800), { amount: 9 }])
+  const next = write([])
+  const { gaps } = await cli('import', next, '--accept-gap', '--decisions', file('decisions.json'))
+  await decide('assign', gaps[0].id, '--against', 'a')
+  expect((await attempt('import', late, '--no-json')).output).toMatch(/2 payouts .* pending again.*--against BATCH/)
+  const [debit, credit] = await cli('unmatched')
+  expect(debit).toMatchObject({ reason: 'late', candidates: [batch] })
+  expect(debit.advice).toMatch(/--against PAYOUT\|BATCH.*Only otherwise "assign ID --own"/)
+  expect(credit.advice).toContain('by hand, "assign ID --own"')
+  await decide('assign', debit.id, '--against', 'a')
+  const assigned = await attempt('assign', credit.id, 'alice', '--decisions', file('decisions.json'), '--no-json')
+  expect(assigned.output.trim()).toBe(`${credit.id} is booked on the account`)
+  expect(await states()).toEqual(['paid', 'paid'])
+  await expectSameAfterRestore()
+  putBack()
+  const { output } = await attempt('import', late, next, file('decisions.json'), '--no-json')
+  expect(output).toMatch(/[1-9] decisions/)
+  expect(output).not.toMatch(/recorded gap|of which|pending again/)
 })
 
 it('BW3: neither the return of a cancelled payout nor the cancellation of a returned one credits it again', async () => {

@@ -14,6 +14,7 @@ import type { Output } from '../../terminal/output.ts'
 import { outputFile, writeOutput } from '../../terminal/output-paths.ts'
 import { accountOf } from '../arguments.ts'
 import { withBooks } from '../lazy.ts'
+import { moneyIn } from '../money.ts'
 
 export interface DecisionOptions {
   readonly decisions: string
@@ -83,14 +84,14 @@ export async function keepDecisions(output: Output, bank: WireOperations, file: 
   )
 }
 
-/** Has the bank book a decision, and then writes the file of all decisions. Returns false if it was decided before. */
+/** Has the bank book a decision, and then writes the file of all decisions. */
 export async function record(
   output: Output,
   bank: WireOperations,
   path: string,
   choice: Choice,
   knowsGap = false,
-): Promise<boolean> {
+): ReturnType<WireOperations['decide']> {
   const home = openBankHome(output.dir)
   const file = outputFile(path)
   const kept = statOf(file) ? readDecisions(file, home).decisions : []
@@ -102,14 +103,14 @@ export async function record(
   const decision = { number: stored.length + 1, time: Date.now(), ...choice }
   const hint = (): string => `it may be booked all the same: repeat the command, which also completes ${file}`
   return underWay(output, hint, async () => {
-    const { isNew } = await bank.decide({ decision, isRestored: false, knowsGap })
+    const outcome = await bank.decide({ decision, isRestored: false, knowsGap })
     await keepDecisions(output, bank, file)
-    return isNew
+    return outcome
   })
 }
 
 const outcomes: Readonly<Record<Exclude<Decision['action'], 'gap'>, string>> = {
-  assign: 'is booked on the account; an applicant gets it when its account opens',
+  assign: 'is booked on the account',
   own: 'counts as your own',
   against: 'is settled',
   send_back: 'goes back to its sender with the next batch: mupib bank payout',
@@ -133,11 +134,12 @@ export async function decideOn(
   targetOf: (bank: BooksOperations) => Promise<string> | string = () => '',
 ): Promise<void> {
   const file = outputFile(options.decisions)
+  const money = await moneyIn(output.dir)
   if (action === 'cancel') await confirm(output, `Is it certain that the real bank will not carry out ${given}?`)
   await withBooks(output, options, async bank => {
     const subject = action === 'cancel' ? await idOf(output, bank, given) : given
     const choice = { action, subject, target: await targetOf(bank), except: options.except, corrects: options.correct }
-    const isNew = await record(output, bank.wires, file, choice, output.yes).catch(async error => {
+    const { isNew, reason, losses } = await record(output, bank.wires, file, choice, output.yes).catch(async error => {
       if (error?.code !== 'refused' || error.fields.reason !== 'gap' || process.stdin.isTTY !== true) throw error
       await confirm(output, `The ${error.message}. Has the real bank told you that it was not?`)
       return record(output, bank.wires, file, choice, true)
@@ -145,8 +147,13 @@ export async function decideOn(
     const rest = options.except
       ? '; cancel the payouts that you have left out if they were rejected: mupib bank cancel-payout ID'
       : ''
-    output.result({ id: subject, action, repeated: !isNew, file }, () =>
-      isNew ? `${given} ${outcomes[action]}${rest}` : 'nothing has moved: this was decided before',
+    const outcome = reason === 'applicant' ? 'goes to the applicant when its account opens' : outcomes[action]
+    const lost = losses.map(
+      ({ name, amount }) =>
+        `\n${name} lacks ${money(amount)} of it, which is your loss until that account has money again`,
+    )
+    output.result({ id: subject, action, repeated: !isNew, file, ...(losses.length > 0 && { losses }) }, () =>
+      isNew ? `${given} ${outcome}${rest}${lost.join('')}` : 'nothing has moved: this was decided before',
     )
   })
 }

@@ -1,6 +1,7 @@
 // `bank import`: reads and checks all its files first, and only then has the bank book them.
 import { type BankHome, openBankHome } from '../../../node/bank/home.ts'
 import type { WireOperations } from '../../../node/bank/wires/operations.ts'
+import type { StoredGap } from '../../../node/bank/wires/store.ts'
 import { type Batch, type Gap, realAccountOf } from '../../../node/bank/wires/wire.ts'
 import { currencyIn } from '../../../node/common/party/currency-note.ts'
 import { underWay } from '../../../node/common/runtime/interrupt.ts'
@@ -153,11 +154,12 @@ class GapJudge {
     const isDecided = decisions.some(({ action, subject }) => action === 'gap' && subject === gap.id)
     if (!isDecided && !(skipMissing && reason === 'gap')) {
       if (!acceptGap || this.accepted.length > 0) return false
-      this.#hasRecorded = await record(this.#output, this.#bank, file!, {
+      const { isNew } = await record(this.#output, this.#bank, file!, {
         action: 'gap',
         subject: gap.id,
         target: `${gap.from}/${gap.to}`,
       })
+      this.#hasRecorded = isNew
     }
     this.accepted.push(gap)
     return true
@@ -168,6 +170,16 @@ class GapJudge {
     if (this.#hasRecorded) await keepDecisions(this.#output, this.#bank, this.#options.decisions!)
   }
 }
+
+/** Returns those payouts that were declared paid within these gaps, and are pending now. */
+async function pendingAgainOf(bank: WireOperations, gaps: readonly StoredGap[]): Promise<string[]> {
+  const declared = new Set(gaps.flatMap(({ paid = [] }) => paid))
+  if (declared.size === 0) return []
+  return (await bank.payouts({})).payouts.map(({ id }) => id).filter(id => declared.has(id))
+}
+
+const pendingAgainText = ({ length }: readonly string[]): string =>
+  `${length} payouts that you had set against a gap are pending again. Do not cancel them: "mupib bank assign ID --against BATCH" with their debit, or with the gap if that is still missing`
 
 async function bookFiles(
   output: Output,
@@ -186,25 +198,32 @@ async function bookFiles(
     ignoresNumbers: options.ignoreNumbers === true,
     acceptsGap: (misfit: Misfit) => judge.accepts(misfit),
   }
+  const before = await bank.realAccount()
   await booker.addNotifications(notifications)
   const { restored, misfits } = isRestore
     ? await restore(bank, booker, { ...files, statements }, leniency, skipMissing)
     : { restored: undefined, misfits: await booker.bookAll(statements, leniency) }
   await judge.finish()
+  const pendingAgain = await pendingAgainOf(bank, before.gaps)
   for (const error of misfits.values()) {
     const { code, message, fields, hint } = error
     const others = booker.results.some(({ repeated }) => !repeated) ? '; the statements that fit are booked' : ''
-    if (!isRestore) throw new MupibError(code, message + others, { ...fields, hint: hint! })
+    const again = pendingAgain.length > 0 ? `; ${pendingAgainText(pendingAgain)}` : ''
+    if (!isRestore) throw new MupibError(code, message + others + again, { ...fields, hint: hint! })
     if (fields.reason !== 'older') throw stoppedAt(error)
     leftOut.push(message)
   }
+  // A restore also books the late statements of the gaps that it has accepted.
+  const { gaps: open } = await bank.realAccount()
+  const gaps = judge.accepted.filter(({ id }) => !isRestore || open.some(gap => gap.id === id))
   return {
     ...sumsOf(statements.flat()),
     statements: booker.results,
     ...((notifications.length > 0 || booker.split > 0) && {
       details: { notifications: notifications.length, split: booker.split },
     }),
-    ...(judge.accepted.length > 0 && { gaps: judge.accepted }),
+    ...(gaps.length > 0 && { gaps }),
+    ...(pendingAgain.length > 0 && { pendingAgain }),
     ...(restored && { restored: { ...restored, leftOut } }),
   }
 }
@@ -219,9 +238,11 @@ export async function importFiles(output: Output, names: readonly string[], opti
   const result = await withBooks(output, options, ({ wires: bank }) =>
     underWay(output, hint, () => bookFiles(output, bank, files, currency, options)),
   )
-  output.result(result, ({ statements, details, gaps = [], restored }) => {
+  output.result(result, ({ statements, details, gaps = [], pendingAgain, restored }) => {
     const lines = statements.map(({ id, date, closingBalance, booked, waiting, repeated }) => {
-      const what = repeated ? 'has nothing new' : `has ${booked} entries booked, of which ${waiting} wait`
+      // The decisions of a restore have settled wires since they were counted.
+      const waits = restored ? '' : `, of which ${waiting} wait`
+      const what = repeated ? 'has nothing new' : `has ${booked} entries booked${waits}`
       return `statement ${id} ${what}; closing balance ${formatAmount(closingBalance, currency)} on ${date}`
     })
     if (details)
@@ -234,6 +255,7 @@ export async function importFiles(output: Output, names: readonly string[], opti
       lines.push(`booked ${restored.batches} batches and ${restored.decisions} decisions that the store lacked`)
     for (const cause of restored?.skipped ?? []) lines.push(`skipped what is missing in ${cause}`)
     for (const cause of restored?.leftOut ?? []) lines.push(`left out ${cause}`)
+    if (pendingAgain) lines.push(pendingAgainText(pendingAgain))
     if (details || statements.some(({ waiting }) => waiting > 0)) lines.push('see what waits: mupib bank unmatched')
     return lines.map(printableLine).join('\n')
   })

@@ -209,6 +209,17 @@ it('spells the name of a sender for SEPA, and warns of payees that a SEPA bank m
   expect(notices).toContainEqual(expect.stringContaining('(João) is outside SEPA'))
 })
 
+it('warns of an address that a SEPA bank may refuse', async () => {
+  const { cli } = await bankWithRealAccount()
+  const name = (street, town) =>
+    cli('iban', 'shop', payeeIban, '--holder', 'Shop', '--street', street, '--town', town, '--country', 'FR')
+  expect((await name('Rue de l’Église', 'Orléans')).warnings).toEqual([
+    expect.stringContaining(`--street "Rue de l'Eglise"`),
+    expect.stringContaining('--town "Orleans"'),
+  ])
+  expect((await name("Rue de l'Eglise", 'Orleans')).warnings).toEqual([])
+})
+
 it('a restore follows a replaced key, and can go on without an account that never opens again', async () => {
   const { cli, book, payOut, decide, refusal, file, balances, books, backUp, open } = await bankWithRealAccount()
   const putBack = backUp()
@@ -361,7 +372,10 @@ it('a payout beyond the EEA warns until both sides have an address, and its file
     'UBSWCHZH80A',
   )
   const address = { street: 'Gasse', building: '1', town: 'Zürich', country: 'CH' }
-  expect(await cli(...swiss, '--reserve', '0')).toMatchObject({ address, warnings: [] })
+  expect(await cli(...swiss, '--reserve', '0')).toMatchObject({
+    address,
+    warnings: [expect.stringContaining('"Zurich"')],
+  })
   configure({ address: { town: 'Köln', country: 'DE' } })
   expect(await notices()).not.toContain('address')
   await payOut('a')

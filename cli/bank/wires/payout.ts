@@ -65,6 +65,11 @@ export async function setIban(
     const warnings = iban ? payeeWarnings(own.iban, own.currency, payee).map(warning => `this IBAN ${warning}`) : []
     if (own.currency.code === 'EUR' && sepaName(holder) !== holder)
       warnings.push(`if your real bank takes only SEPA's characters, name the holder "${sepaName(holder)}"`)
+    for (const part of ['street', 'building', 'postcode', 'town'] as const) {
+      const text = payee.address?.[part]
+      if (own.currency.code === 'EUR' && text && sepaName(text) !== text)
+        warnings.push(`if your real bank takes only SEPA's characters, write --${part} "${sepaName(text)}"`)
+    }
     output.result(
       { role, name, iban, holder, address: payee.address, bic: payee.bic, reserve: payee.reserve, warnings },
       () => {

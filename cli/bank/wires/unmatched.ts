@@ -26,8 +26,11 @@ const advice: Readonly<Record<WaitReason, string>> = {
   payout_differs: askBank,
   maybe_payout: askBank,
   maybe_repeat: 'ask your real bank whether it is a second payment. If so, assign it; if not, "assign ID --own"',
-  late: 'if you have booked it by hand, "assign ID --own". If not, assign it, or set a debit --against its payouts',
+  late: 'if you have deposited this credit by hand, "assign ID --own". If not, assign it',
 }
+/** A late statement makes the payouts of its gap pending again. After `--own` they could be cancelled, and paid twice. */
+const lateDebit =
+  'ask your real bank what this debit was. If it has paid payouts, "assign ID --against PAYOUT|BATCH", even if you have set the gap against them. If it has undone a credit, "assign ID --against CREDIT". Only otherwise "assign ID --own"'
 
 async function pagesOf(page: (last: Explained | undefined) => Promise<{ wires: Explained[] }>): Promise<Explained[]> {
   const all: Explained[] = []
@@ -60,7 +63,7 @@ function rowOf(wire: Explained) {
     why,
     candidates,
     mayRepeat: reason && rivals,
-    advice: reason && advice[reason],
+    advice: reason === 'late' && amount.startsWith('-') ? lateDebit : reason && advice[reason],
     ...(parts && { parts }),
   }
   return { id, date, amount, reason, name, iban, reference, text, note, endToEndId, bankReference, ...booking }

@@ -124,7 +124,11 @@ export function* piecesOf(source: Source): Generator<string> {
   } catch (error) {
     // The decoder's hint is for spreadsheets.
     if (error instanceof MupibError && error.fields.line)
-      throw unreadable(file, error.message, 'get the file again, as XML in UTF-8')
+      throw unreadable(
+        file,
+        error.message,
+        'if its first line declares the wrong encoding, correct that, such as to encoding="ISO-8859-15"; or get the file again, as XML in UTF-8',
+      )
     throw error
   }
 }

@@ -88,7 +88,7 @@ const decision = object(
 
 /** For each operation: whether it books, what it does, and its body. */
 const routes: Record<keyof WireOperations, readonly ['books' | 'reads', string, object]> = {
-  realAccount: ['reads', "the bank's real account, its currency, and its last statement", object({})],
+  realAccount: ['reads', "the bank's real account, its currency, its last statement, and its gaps", object({})],
   history: [
     'reads',
     'the booked statements that a new one may overlap',

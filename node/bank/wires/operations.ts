@@ -75,6 +75,18 @@ async function importsOf({ wires }: Context) {
   return all.map(of => ({ copy: copyName(of), from: of.openingDate, to: of.closingDate, decisions: of.decisions ?? 0 }))
 }
 
+/** Books a decision. Also returns why its wire still waits, and what the accounts could not cover. */
+async function outcomeOf(context: Context, request: DecisionRequest) {
+  const { accounts, wires } = context
+  const before = new Map((await wires.arrears()).map(({ account, amount }) => [account, amount]))
+  const isNew = await decide(context, request)
+  const losses = (await wires.arrears()).flatMap(({ account, amount }) => {
+    const more = amount - (before.get(account) ?? 0n)
+    return more > 0n ? [{ name: accounts.account(account)!.name, amount: String(more) }] : []
+  })
+  return { isNew, reason: wires.wire(request.decision.subject)?.reason, losses }
+}
+
 /** `checkStore` throws if the store must not be changed. */
 export function wireOperations(context: Context, checkStore: () => void) {
   const { accounts, wires, home } = context
@@ -84,7 +96,10 @@ export function wireOperations(context: Context, checkStore: () => void) {
       return work()
     })
   return {
-    realAccount: async () => ({ ...realAccountOf(home), lastStatement: wires.position().last?.head }),
+    async realAccount() {
+      const { last, gaps = [] } = wires.position()
+      return { ...realAccountOf(home), lastStatement: last?.head, gaps }
+    },
     history: (request: HistoryRequest) => context.books.run(() => historyOf(context, request)),
     /** Returns a page of the wires of the statement with a name, or of all. */
     async list({ statement, after }: { statement?: string | undefined; after?: string | undefined }) {
@@ -101,7 +116,7 @@ export function wireOperations(context: Context, checkStore: () => void) {
       wires: await explainWaiting(context, await wires.waiting(after, wireLimits.pageWires)),
     }),
     decisions: async () => ({ decisions: await wires.decisionsAfter(0), imports: await importsOf(context) }),
-    decide: async (request: DecisionRequest) => ({ isNew: await change(() => decide(context, request)) }),
+    decide: (request: DecisionRequest) => change(() => outcomeOf(context, request)),
     setPayee: (order: PayeeOrder) => change(() => setPayee(context, order)),
     async planBatch(request: PlanRequest) {
       await change(() => collectArrears(context))
