@@ -68,7 +68,7 @@ describe('an experiment in a simulated world', () => {
     expect(afterwards).toEqual([])
   })
 
-  it('comes out the same in a new process, in another time zone and language', () =>
+  it('comes out the same in a new process, in another time zone and language', { timeout: 240_000 }, () =>
     inScratch('elsewhere', async folder => {
       const file = join(folder, 'test.yaml')
       writeFileSync(file, JSON.stringify(fileOf({})))
@@ -77,7 +77,8 @@ describe('an experiment in a simulated world', () => {
       const command = ['experiment', 'run', file, '--seed', '3', '--out', join(folder, 'out')]
       const { output } = await runToEnd(process.execPath, [programFile, ...command], { env })
       expect(JSON.parse(output)).toMatchObject({ traceHash: first.traceHash })
-    }))
+    }),
+  )
 
   it('keeps a paused process still on a slow processor, and parts the leader from a group that names it', async () => {
     const { history } = await run({

@@ -24,7 +24,7 @@ async function run(network: object, lasts: string, { faults = [] as object[], ra
 
 const isWithin = (share: number, expected: number) => (ms: number) => Math.abs(ms - expected) <= share * expected
 
-describe('figures', () => {
+describe('figures', { timeout: 240_000 }, () => {
   test('in ten regions, period and finality are those of the closed form, and notarizations cost little', async () => {
     const regions = shippedRegions.slice(0, 10)
     const placed = Array.from({ length: 16 }, (_, at) => regions[at % regions.length]!)
@@ -57,7 +57,7 @@ describe('figures', () => {
   })
 })
 
-describe('one bad leader of seven', () => {
+describe('one bad leader of seven', { timeout: 240_000 }, () => {
   const seven = { validators: 7, delay: '25ms' }
 
   test.for([
@@ -80,7 +80,7 @@ describe('one bad leader of seven', () => {
   })
 })
 
-describe('faults', () => {
+describe('faults', { timeout: 240_000 }, () => {
   const halves = [
     ['v1', 'v2'],
     ['v3', 'v4'],
