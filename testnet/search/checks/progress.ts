@@ -235,8 +235,15 @@ const forgeriesDelayNobody: Checker = run => {
       inquiry.broken(`the verdict on ${brief(record)} took ${Math.round(latencyMs)} ms`)
   }
   const finals = firstFinals(run).filter(({ at }) => at > (phaseAt(run, 'faults') ?? 0))
-  for (const [at, { view }] of finals.slice(1).entries())
-    if (view > finals[at]!.view + 1) inquiry.broken(`view ${view - 1} timed out`)
+  // Such records can make a leader look slow (rule 5d). Its views then have no block, but they end without a timeout.
+  const skipped = new Set(
+    [...eventsOf(run, 'skipped')].filter(({ reason }) => reason === 'slow').map(({ view }) => view),
+  )
+  for (const [index, next] of finals.slice(1).entries()) {
+    const last = finals[index]!
+    for (let view = last.view + 1; view < next.view; view++)
+      if (!skipped.has(view) || next.at - last.at >= run.timeoutMs) inquiry.broken(`view ${view} timed out`)
+  }
   return inquiry.finding()
 }
 
