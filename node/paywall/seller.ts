@@ -30,7 +30,7 @@ export function sellerOf(till: Till): Seller {
   throw new MupibError('usage', 'that is not an open till', { hint: 'const till = await openTill(FOLDER)' })
 }
 
-export const defaultTimeoutSeconds = 30
+const defaultTimeoutSeconds = 30
 
 const failureReasons = {
   pending: 'settlement_pending',
