@@ -113,5 +113,5 @@ const charteredError = (name: string, what: string, namesake?: Issued): MupibErr
   new MupibError('wrong_role', `${name} ${what}: only a charter can replace its key or remove it`, {
     hint: namesake
       ? `if you mean the ${namesake.certificate.role} of that name, revoke ${namesake.file}`
-      : 'see "A validator\'s key is stolen" and "Change the governors" in docs/operating/charters.md',
+      : 'see "A validator\'s key is stolen" and "Change the governors" in docs/operating/validators.md',
   })

@@ -313,7 +313,7 @@ tests:
           - exp_labels: { severity: critical, job: mupib, instance: bad }
             exp_annotations:
               summary: bad has seen a validator sign two conflicting messages; /evidence names it.
-              runbook_url: docs/operating/charters.md#a-validators-key-is-stolen
+              runbook_url: docs/operating/validators.md#a-validators-key-is-stolen
 
   - interval: 1m
     input_series:

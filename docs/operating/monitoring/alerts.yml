@@ -168,7 +168,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }} has seen a validator sign two conflicting messages; /evidence names it."
-          runbook_url: docs/operating/charters.md#a-validators-key-is-stolen
+          runbook_url: docs/operating/validators.md#a-validators-key-is-stolen
 
       - alert: MupibClientBudgetLow
         expr: max by (job, client) (mupib_client_budget_spent) > 0.8
