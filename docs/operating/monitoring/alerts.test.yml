@@ -130,7 +130,7 @@ tests:
           - exp_labels: { severity: warning, job: mupib, instance: bad, validator: v3 }
             exp_annotations:
               summary: bad does not reach the validator v3.
-              runbook_url: docs/operating/addresses.md#a-validator-moves
+              runbook_url: docs/operating/members.md#a-validator-moves
 
   - interval: 1m
     input_series:

@@ -70,7 +70,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} does not reach the validator {{ $labels.validator }}."
-          runbook_url: docs/operating/addresses.md#a-validator-moves
+          runbook_url: docs/operating/members.md#a-validator-moves
 
       - alert: MupibDiskFillsUp
         expr: predict_linear(mupib_disk_free_bytes[1d], 7 * 86400) < 0
