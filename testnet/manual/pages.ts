@@ -3,6 +3,7 @@ import { fileURLToPath } from 'node:url'
 import { createProgram } from '../../cli/main.ts'
 import { jsonSchemaText } from '../experiments/file/json-schema.ts'
 import { commandsPage } from './commands-page.ts'
+import { limitsPage } from './limits-page.ts'
 import { settingsPage } from './settings-page.ts'
 
 const referenceFile = (name: string): string => fileURLToPath(new URL(`../../docs/reference/${name}`, import.meta.url))
@@ -12,6 +13,7 @@ export async function generatedPages(): Promise<ReadonlyMap<string, string>> {
   return new Map([
     [referenceFile('commands.md'), commandsPage(await createProgram('all'))],
     [referenceFile('settings.md'), settingsPage()],
+    [referenceFile('limits.md'), limitsPage(fileURLToPath(new URL('../..', import.meta.url)))],
     [referenceFile('experiment.schema.json'), jsonSchemaText()],
   ])
 }
