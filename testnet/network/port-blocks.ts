@@ -1,5 +1,5 @@
 // Reserves blocks of ports, so that a network keeps a port while its process is down
-// (docs/design/tooling.md#processes-of-a-local-network).
+// (docs/design/simulator.md#processes-of-a-local-network).
 import { randomInt } from 'node:crypto'
 import type * as net from 'node:net'
 import { MupibError } from '../../proto/errors.ts'

@@ -1,5 +1,5 @@
 // One schedule in many timings: the same faults and load, with other keys, jitter and delays of packets and disks. A
-// change of the programs has much the same effect, so a single run says little about a race. See docs/design/tooling.md#a-seed-keeps-its-schedule-not-its-run.
+// change of the programs has much the same effect, so a single run says little about a race. See docs/design/simulator.md#a-seed-keeps-its-schedule-not-its-run.
 
 const timingStep = 100_000_000
 
