@@ -1,5 +1,5 @@
 // How final blocks, answers and records are encoded in a validator's store, and so in a snapshot. What follows from
-// other rows is left out, and put back when it is read (docs/design/storage.md#derived-data-is-not-stored).
+// other rows is left out, and put back when it is read (docs/design/ledger.md#derived-data-is-not-stored).
 import { concatBytes, Reader, Writer } from '../../../proto/bytes.ts'
 import { type Block, decodeBlock, encodeBlock } from '../../../proto/chain.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'
