@@ -1,5 +1,5 @@
 // A channel is doubted if it has no escrow and a revoked key of the bank has signed it. The signer may be a lost store,
-// or a thief, who checks neither money nor certificates. See docs/design/revocations.md#doubted-channels.
+// or a thief, who checks neither money nor certificates. See docs/design/recovery.md#doubted-channels.
 
 import { toHex } from '../../../proto/bytes.ts'
 import { channelEscrow } from '../../../proto/channel/terms.ts'
