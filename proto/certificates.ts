@@ -1,6 +1,6 @@
 // X.509 certificates (RFC 5280) with Ed25519 keys (RFC 8410). The authority is the root; under it are banks,
 // auditors, vendors, users and validators. An extension of our own holds the role, and the subject's OU repeats it
-// for people and openssl. This file reads them (docs/design/libraries.md#our-own-certificate-reader); issuing.ts writes them.
+// for people and openssl. This file reads them (docs/design/simulator.md#our-own-certificate-reader); issuing.ts writes them.
 
 import { bytesEqual, toHex, toLatin1 } from './bytes.ts'
 import { sha256Hex } from './crypto/hash.ts'

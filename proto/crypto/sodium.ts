@@ -1,5 +1,5 @@
 // The part of libsodium that we use, found without an import, so that verifiers also load in a browser.
-// docs/design/libraries.md#libsodium says why.
+// docs/design/simulator.md#libsodium says why.
 import { assert } from '../errors.ts'
 
 /** Results are written into the first arguments. Where libsodium would report a failure, these throw. */
