@@ -1,5 +1,6 @@
 import { execFileSync } from 'node:child_process'
 import { describe, expect, it } from 'vitest'
+import { headings } from './help-headings.ts'
 import { createProgram, groups } from './main.ts'
 import type { Command } from './terminal/program.ts'
 import { run } from './testing/in-process.ts'
@@ -33,6 +34,25 @@ describe('help', async () => {
       if (!isGroup) expect(help.slice(help.indexOf('\nExample'))).toContain(path)
     },
   )
+
+  it('has each command of a long list under exactly one heading of cli/help-headings.ts', () => {
+    const shown = (command: Command) =>
+      command.commands.filter(child => command.createHelp().visibleCommands(command).includes(child))
+    const long = withInner(program).filter(command => shown(command).length > 6)
+    expect(long.map(command => command.name())).toEqual(Object.keys(headings))
+    for (const command of long) {
+      const listed = Object.values(headings[command.name()]).join(' ').split(' ')
+      expect(shown(command).map(child => child.name())).toEqual(listed)
+      const printed = helpOf(command).match(/^\S.*(?=:$)/gm)
+      const expected = [...Object.keys(headings[command.name()]), 'Help']
+      expect(printed.filter(heading => !/Options|Example/.test(heading))).toEqual(expected)
+    }
+  })
+
+  it('has the same headings while no group is loaded', async () => {
+    const outline = (command: Command) => helpOf(command).match(/^ {0,2}\w+/gm)
+    expect(outline(await createProgram(''))).toEqual(outline(program))
+  })
 
   it('shows each group as the group describes itself', () => {
     for (const { name, description } of groups) {

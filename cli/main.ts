@@ -8,6 +8,7 @@ import { version } from '../node/common/runtime/version.ts'
 import { MupibError } from '../proto/errors.ts'
 import { printable } from '../proto/formatting.ts'
 import { refuseOldNetwork } from './compat/old-network.ts'
+import { sortUnderHeadings } from './help-headings.ts'
 import { addCompletionCommand } from './terminal/completion.ts'
 import { defaultDir } from './terminal/output.ts'
 import { Command, defaultDirOf } from './terminal/program.ts'
@@ -19,7 +20,7 @@ interface Group {
   add(program: Command): Promise<void>
 }
 
-/** All groups, in the order of the help. The descriptions are those of the groups themselves. */
+/** All groups, with the descriptions that they give themselves. help-headings.ts has their order in the help. */
 export const groups: readonly Group[] = [
   {
     name: 'testnet',
@@ -38,7 +39,7 @@ export const groups: readonly Group[] = [
   },
   {
     name: 'bank',
-    description: 'accounts and tokens: issue, publish, take back',
+    description: 'a bank: run it, keep accounts, book transfers, pay out, issue tokens',
     add: async program => (await import('./bank/commands.ts')).addBankCommands(program),
   },
   {
@@ -176,6 +177,7 @@ export async function createProgram(wanted: string | 'all'): Promise<Command> {
     if (wanted === 'all' || wanted === group.name) await group.add(program)
     else program.command(group.name).description(group.description)
   }
+  for (const command of [program, ...program.commands]) sortUnderHeadings(command)
   program.hook('preAction', (_, command) => checkNetworksOf(command as Command))
   suspensionErrors(program)
   return program

@@ -20,7 +20,9 @@ const argumentsModule = () => import('./arguments.ts')
 
 /** Adds `bank` with its subcommands. */
 export function addBankCommands(program: Command): void {
-  const bank = program.command('bank').description('accounts and tokens: issue, publish, take back')
+  const bank = program
+    .command('bank')
+    .description('a bank: run it, keep accounts, book transfers, pay out, issue tokens')
   bank
     .command('serve')
     .description('run the bank until Ctrl-C')

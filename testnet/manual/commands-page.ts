@@ -75,23 +75,37 @@ function commandItem(command: Command, described: Map<string, string>): string {
   return [`- **${code(usage)}**: ${escaped(command.description())}`, ...lines].join('\n  - ')
 }
 
+/** Returns the commands under each heading of their help. A list without headings has the one heading ''. */
+const byHeading = (commands: Command[]): [string, Command[]][] =>
+  [...new Set(commands.map(command => command.helpGroup()))].map(heading => [
+    heading.slice(0, -1),
+    commands.filter(command => command.helpGroup() === heading),
+  ])
+
 function groupBlocks(group: Command): string[] {
   const described = new Map<string, string>()
-  const below = descendants(group)
-  const items = (below.length === 0 ? [group] : below).map(command => commandItem(command, described))
-  return [`## ${group.name()}`, items.join('\n')]
+  const listOf = (commands: Command[]): string =>
+    commands
+      .flatMap(command => [command, ...descendants(command)])
+      .map(command => commandItem(command, described))
+      .join('\n')
+  const lists = byHeading(visibleChildren(group)).flatMap(([heading, commands]) =>
+    heading === '' ? [listOf(commands)] : [`#### ${heading}`, listOf(commands)],
+  )
+  return [`### ${group.name()}`, ...(lists.length === 0 ? [listOf([group])] : lists)]
 }
 
 /** Returns the page for a program with all of its groups loaded. */
 export function commandsPage(program: Command): string {
-  const groups = visibleChildren(program)
+  const parts = byHeading(visibleChildren(program))
+  const link = (group: Command): string => `[${group.name()}](#${group.name()})`
   const exits = Object.entries(exitMeanings).map(([name, meaning]) => [
     String(exitCodes[name as keyof typeof exitCodes]),
     meaning,
   ])
   return page("a command's help, or testnet/manual/commands-page.ts", [
     '# Commands',
-    groups.map(group => `[${group.name()}](#${group.name()})`).join(' · '),
+    parts.map(([heading, groups]) => `- ${heading}: ${groups.map(link).join(' · ')}`).join('\n'),
     '`mupib help COMMAND` adds examples. These options come with `mupib` itself:',
     visibleOptions(program)
       .map(option => `- ${optionLine(option)}`)
@@ -99,6 +113,6 @@ export function commandsPage(program: Command): string {
     table(['exit code', 'meaning'], exits),
     '## Files',
     fileRules,
-    ...groups.flatMap(groupBlocks),
+    ...parts.flatMap(([heading, groups]) => [`## ${heading}`, ...groups.flatMap(groupBlocks)]),
   ])
 }
