@@ -156,6 +156,7 @@ function addLedgerRoutes(server: FastifyInstance, operations: AuditorOperations)
     }),
     request => operations.proof(request.params.serial, request.query.payload),
   )
+  // Limit: Somebody who replays an operator's `auditor flush` within five minutes makes the auditor flush again.
   server.post(
     '/flush',
     described('sends what is queued to the ledger, for one user or all', report, {

@@ -1,5 +1,14 @@
 // Makes the refusal of a booking final. A refused caller gives up. So the bank must not book a replay of that request,
 // or a delayed earlier attempt, once the money is there, not even after a restart (docs/reference/signed-http.md).
+//
+// Limit: A request that a bank has refused can succeed if somebody replays it within five minutes, and the bank has no
+// note of the refusal. The bank stores none if it refused before it looked at its books, as when the caller's clock is
+// far ahead. It keeps the refusals that it does not store only in memory, and forgets them at a restart, or once it has
+// refused 4,096 other callers.
+//
+// Limit: A bank that was restored from an older store has lost its notes of refusals, so a replay of a refused request
+// can succeed within five minutes. For a deposit or a debit, that also needs an operator's clock that was ahead of the
+// bank's. A replayed withdrawal succeeds too if the recovered bank cannot read the publication of the original.
 
 import type { FastifyReply, FastifyRequest } from 'fastify'
 import { toHex } from '../../../proto/bytes.ts'
