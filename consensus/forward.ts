@@ -1,4 +1,19 @@
 // Rule 4d: who is sent a notarization, and when. Sending each to everybody costs n³ signatures for a block.
+//
+// A notarization has about 2n/3 signatures. Its receiver has almost always made its own from the same votes, and its
+// Finalize vote says so. Standbys get no forwarded notarizations, because they have the votes and proposals.
+//
+// Why liveness holds: let δ be the longest delay of a message. The paper forwards notarizations so that all honest
+// validators enter a view within δ of the first. Here an honest leader still does. Its proposal carries the
+// notarization, so all have voted within 2δ, and the view is notarized within 3δ, as in the paper. If the leader is
+// faulty or has no work, all enter within T/4 + δ, and the view ends at most that much later. A validator also forwards
+// a notarization whose view it already knows to be final, because finalizations are not passed on.
+//
+// Limit: Validators do not pass finalizations on. If one validator has nullified a view and a Byzantine one withholds
+// its vote, the others may learn that the block is final only with the next block, or after two or three timeouts.
+//
+// Limit: A validator that a faulty leader has left out learns of the block up to a quarter of the view timeout later.
+// Nullifications are sent to everybody, so a failed or skipped view costs n³ signatures on the wire.
 import type { QuorumCertificate, Vote } from '../proto/chain.ts'
 import { type Core, leaderAt, type Turn } from './state.ts'
 

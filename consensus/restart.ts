@@ -1,4 +1,15 @@
 // Rule 8: what a core restores from its journal, when it may sign after a start, and what it resends.
+//
+// The core of each epoch asks for held votes anew (11c), which costs one round trip. Indices and keys change with the
+// list, so votes of an earlier epoch say nothing about this one. A validator that has lost its store replays old
+// epochs, gets no quorum of answers there, and so catches up without signing in them again. If all its lost votes were
+// in an ended epoch, it is not suspended, because nothing that it signs can contradict them. The question also keeps
+// the first leader from proposing before a quorum has switched.
+//
+// An epoch's only validator is a quorum alone, so with a lost or old store it would finalize a second chain (11f). It
+// therefore asks the other nodes for their newest certificates, and signs once all have answered or 5 seconds have
+// passed. While a standby is down, its start takes that much longer. If it reaches nobody it still signs, so after the
+// loss of its store it must start from a later snapshot.
 import type { Block, Proposal, QuorumCertificate, Vote } from '../proto/chain.ts'
 import { epochOfView, firstViewOf } from '../proto/views.ts'
 import { sealOf } from './boundary.ts'

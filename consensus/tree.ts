@@ -1,4 +1,12 @@
 // The tree of blocks above the final tip: which are fetched, executed, committed (rule 7) and dropped.
+//
+// A validator that is far behind forgets old views (7c), because each vote takes longer the more views it holds, and it
+// might never catch up. That is safe: it signs only within 128 views of its current one, and its journal keeps its own
+// votes. No block is forgotten by everybody, because at least f+1 honest validators have voted for it. The validator
+// has to fetch the forgotten blocks again, which `mupib bench sync-live` measures.
+//
+// Limit: The chain of blocks that are not final is kept in memory, and only honest leaders slow its growth (S8). An
+// attacker who controls the links, one validator and one member can add a full block every few views.
 import type { Block, QuorumCertificate } from '../proto/chain.ts'
 import { type Digest, zeroDigest } from '../proto/crypto/hash.ts'
 import { endEpoch } from './boundary.ts'

@@ -1,6 +1,13 @@
 // The history tree: a Merkle tree over the final chain, one leaf for each block. A block's outcome commits to the
 // root over all earlier blocks, so the certificate of any block proves them all. The tree only grows, and is stored
 // as the subtrees that each new leaf completes.
+//
+// Any number of blocks can become final under one certificate, so a proof through their headers would have no maximum
+// length. A Merkle path takes a few hundred bytes. It also lets a validator fetch a long chain in pieces, from any
+// peer, and verify each piece as it arrives. The tree costs two hashes and about 64 bytes for each block.
+//
+// Limit: A proof from a validator that is still catching up has two steps instead of one. Such proofs work only for the
+// first 2³¹ blocks, which take 250 days at a hundred blocks a second.
 import { bytesOfHex } from './bytes.ts'
 import type { Digest } from './crypto/hash.ts'
 import { leafHash, merkleRoot, nodeHash } from './crypto/merkle.ts'

@@ -1,5 +1,7 @@
 // Each epoch has its own range of views. Every vote signs its view, so the view names the list of validators, and no vote
 // can be replayed in another epoch.
+//
+// Limit: Each epoch owns 2⁴⁰ views, so a network has at most 8,192 epochs.
 
 const viewsPerEpoch = 2 ** 40
 

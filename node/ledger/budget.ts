@@ -5,6 +5,9 @@
 //    knows beforehand; a client's last block may exceed the budget.
 // E9 The budget of a dead certificate does not refill. Its records still get their refusals, but a revocation puts an
 //    end to them.
+//
+// Budgets count the validators of genesis, not the present ones. Their number enters the state root, which a program
+// that knows no charters must compute alike.
 import type { Digest } from '../../proto/crypto/hash.ts'
 import { countedBytes, type SignedRecord } from '../../proto/records.ts'
 import { recordCost } from './cost.ts'

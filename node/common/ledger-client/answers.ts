@@ -1,5 +1,8 @@
 // Which certified answers a member may act on. Whoever collects the keys of an ended epoch can certify anything in its
 // name, so only a certificate of the present validators counts.
+//
+// A verdict of the old validators that arrives after the charter is therefore asked for again, after pauses of up to 5
+// s. A till that a channel's client shows such a certificate asks the bank instead.
 import { provedBlock, provedRecord, recordOf, verifyAnswer } from '../../../proto/answer.ts'
 import { bytesEqual } from '../../../proto/bytes.ts'
 import type { Epochs } from '../../../proto/charter/epochs.ts'

@@ -1,6 +1,9 @@
 // Reads a file in LevelDB's log format (write-ahead logs and MANIFEST; LevelDB doc/log_format.md) and verifies every
 // byte. LevelDB itself silently drops damaged records of a write-ahead log; here, only what a power loss leaves
 // behind is accepted.
+//
+// Limit: A member can craft a record so that a power loss during its write looks like damage to LevelDB's log. That
+// validator must then empty its store and catch up.
 import { crc32c, prefixWithCrc32c, unmaskCrc32c } from './crc32c.ts'
 import { corruptFile } from './errors.ts'
 
