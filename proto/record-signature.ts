@@ -4,6 +4,12 @@
 //
 //   alone    signature (64)
 //   shared   signature (64) ‖ path to the root (32 each) ‖ place (1) ‖ 128 + number of records (1)
+//
+// Checking the auditor's signature is otherwise the most expensive step of a token block, and a busy auditor has many
+// blocks ready at once. Records share a signature if a client submits them in one turn of its event loop, so none waits
+// for others. A record that shares with 31 others is 162 bytes longer, and the auditor still signs each record when it
+// stores it. One large record for many users would save another tenth of a validator's time, but every rule about
+// numbers, refusals and proofs would then have to hold for parts of records.
 import { bytesOfHex, concatBytes } from './bytes.ts'
 import type { Digest } from './crypto/hash.ts'
 import { type SignatureCheck, type SigningKey, sign, signatureBytes, verify } from './crypto/keys.ts'

@@ -1,5 +1,9 @@
 // Tokens (eq. 1 of the first paper) and payments with them (eq. 2), as the ledger sees them. Tokens issued together
 // share a group; each token adds its index and the bank's signature.
+//
+// The tokens of a block nearly always share the group's 136 bytes, so a token takes only 69. Its published hash covers
+// the group's digest, the index and the signature. That hash is the ledger's most frequent operation, and takes two
+// SHA-256 blocks instead of five. A forged token with other fields needs a group of its own.
 import { bytesEqual, bytesOfHex, type Reader, Writer } from './bytes.ts'
 import { type Digest, digestOf, domainPrefix, hashParts, sha256, sha256Hex } from './crypto/hash.ts'
 import { type SigningKey, sign, signatureBytes, verify } from './crypto/keys.ts'

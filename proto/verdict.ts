@@ -1,5 +1,11 @@
 // The certified answers: a Merkle leaf for each record of a block, and below a token block's leaf one for each
 // payment, with the verdict on each of its tokens. The tokens of a payment share a leaf to keep hashing cheap.
+//
+// A leaf for each token would cost every validator two or three more hashes per token, and parties deliver, redeem and
+// dispute whole payments anyway.
+//
+// Limit: The tokens of a payment share one certified leaf, so a proof about one token reveals the others in its
+// payment.
 import { Reader, Writer } from './bytes.ts'
 import { type Digest, domainPrefix } from './crypto/hash.ts'
 import { signatureBytes } from './crypto/keys.ts'

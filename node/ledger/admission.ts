@@ -6,6 +6,10 @@
 // A4 Other bytes under a used number: refused, and evidence against the signer. (A refused record uses up no number.)
 // A5 Does not name the last record of its sequence: refused, like everything that follows a refused record.
 // A6 Breaks a rule of its own kind: refused.
+//
+// Rule A5 gives a refusal (`previous_mismatch`) instead of making the proposal invalid. A leader may propose records k
+// and k + 1 together, and only execution shows whether k is accepted. Two bad records could otherwise stop one honest
+// leader after another. The price is that the state keeps the digests of refused records forever.
 import { bytesOfHex } from '../../proto/bytes.ts'
 import { ruleVersions } from '../../proto/charter/charter.ts'
 import { type Digest, zeroDigest } from '../../proto/crypto/hash.ts'

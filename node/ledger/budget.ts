@@ -8,6 +8,9 @@
 //
 // Budgets count the validators of genesis, not the present ones. Their number enters the state root, which a program
 // that knows no charters must compute alike.
+//
+// The last block may exceed the budget because the size of an answer is known only after execution. Without E9, a thief
+// could collect certified refusals for years. Budgets cost one write of a state row for each client in a block.
 import type { Digest } from '../../proto/crypto/hash.ts'
 import { countedBytes, type SignedRecord } from '../../proto/records.ts'
 import { recordCost } from './cost.ts'

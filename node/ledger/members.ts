@@ -1,6 +1,9 @@
 // Who may sign records: members and their certificates in the ledger's state, from genesis and the authority's
 // records. A record of the authority takes effect at the next height, so a whole block is judged by one set of
 // members.
+//
+// An admission carries the member's whole certificate, because evidence needs it and a guilty member would not show it.
+// Validators check only its fingerprint.
 import { bytesEqual } from '../../proto/bytes.ts'
 import type { NamedKey } from '../../proto/charter/charter.ts'
 import type { Digest } from '../../proto/crypto/hash.ts'

@@ -3,6 +3,18 @@
 //
 // A handover lasts from a seal until the next epoch has a final block. Meanwhile the nodes of both epochs work together,
 // each under the peer id that it had before, so that nobody loses a peer before a quorum has the seal.
+//
+// What another node gets depends on where the charters in this node's store list its key:
+// - in the present epoch, or during a handover in the epoch before: everything;
+// - otherwise in an ended epoch: certificates, and the blocks and records up to the end of its last epoch, so that a
+//   validator that was down during the change finds out that it is retired;
+// - in no charter, but as `/p2p/ID` in peers.json: the newest certificates and own votes, when its link comes up. A
+//   node that has missed the replacement of all its peers needs somebody to ask. It checks the answers against genesis,
+//   epoch by epoch, so the peers file needs no trust.
+//
+// A validator with a second key (`nextKey`) signs with it from the seal on. It connects under that key only once the
+// handover has ended, and closes all its connections to do so. Until then it keeps asking for the epoch's first
+// finalization, because peers that have one no longer write to its old key.
 import { bytesEqual } from '../../proto/bytes.ts'
 import type { Epoch } from '../../proto/charter/approval.ts'
 import type { Epochs } from '../../proto/charter/epochs.ts'

@@ -4,6 +4,9 @@
 //
 // The orders may be too many for memory. The auditor stores the span of time that remains, and reopens more whenever a
 // reply makes room.
+//
+// Limit: A bank can keep its auditor busy by reporting lost stores, and a member can keep a till busy with old news of
+// channels. Other work goes on in between.
 import { setTimeout as pause } from 'node:timers/promises'
 import { MupibError } from '../../../proto/errors.ts'
 import { FieldReader } from '../../../proto/field-reader.ts'

@@ -1,5 +1,8 @@
 // The people behind the keys, according to their certificates: their names, and the keys that a newer one has
 // replaced.
+//
+// A certificate lists the earlier keys in the X.509 extension 1.3.6.1.4.1.32473.17.2. See
+// docs/design/ledger.md#a-new-key-does-not-make-a-new-user.
 import { toHex } from '../../../proto/bytes.ts'
 import type { Certificate } from '../../../proto/certificates.ts'
 import { MupibError } from '../../../proto/errors.ts'

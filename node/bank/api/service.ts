@@ -1,4 +1,7 @@
 // The bank's HTTP API. Parties use their own accounts. A route without `access` is for the operator alone.
+//
+// Limit: While the ledger stands still, requests for withdrawals, returns and channel openings stay open at the bank.
+// Some 3,000 of them keep all users out, but not tills and auditors.
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import { bytesEqual, bytesOfHex, fromHex, toHex } from '../../../proto/bytes.ts'
 import { MupibError } from '../../../proto/errors.ts'

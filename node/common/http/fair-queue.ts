@@ -1,5 +1,11 @@
 // Decides who is next when several wait for the same resource: whoever has had the least of it (start-time fair queuing,
 // Goyal et al. 1996). More requests or more channels gain a caller nothing.
+//
+// Limit: A service shares its time by key, so colluding callers have a share each. With 32 keys, they delayed a small
+// request by up to 3.5 s. While 16 users send bodies that are slow to parse, a vendor's calls take twice as long.
+//
+// Limit: If a service's process is suspended, it counts that time as the work of one caller, who may then wait a few
+// seconds.
 import { setImmediate as nextRound } from 'node:timers/promises'
 import { createLru } from '../runtime/lru.ts'
 import { Budget } from './shares.ts'

@@ -2,6 +2,8 @@
 // once f+1 of them say that they have sent everything up to there, so a validator that omits something changes
 // nothing. If they stay too far apart for that, it follows all the others as well. One that is too far
 // ahead of them or of the follower is stopped, and following starts anew when its report is used up.
+//
+// Limit: A validator can change the order in which a client hears of the records of one block.
 import { MupibError } from '../../../proto/errors.ts'
 import type { RecordKind } from '../../../proto/records.ts'
 import { type ClientFrame, encodeClientFrame, type RecordAnswer } from '../../../proto/wire/client-messages.ts'

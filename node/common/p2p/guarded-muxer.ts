@@ -1,6 +1,10 @@
 // yamux trusts its peer: it collects a frame of any length before it looks at the stream's window, answers every ping
 // although nobody reads the answers, and handles frames as fast as they come. All that happens below our protocols and
 // their limits.
+//
+// Limit: Each connection to a validator can hold 4 MB in an unfinished frame. When all together hold 64 MiB, the
+// validator cuts the largest, so an attacker with 32 keys can have an honest client cut off. Each member can also hold
+// 5 MB in unfinished requests, so some 40 members can make a validator use more than 400 MiB.
 import type { MessageStream, SecuredConnection, StreamMuxerFactory } from '@libp2p/interface'
 import { networkLimits } from './limits.ts'
 import { limitNegotiation } from './negotiation.ts'

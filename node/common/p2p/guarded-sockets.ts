@@ -1,4 +1,7 @@
 // Limits on a TCP connection below Noise, where its peer may still be a stranger.
+//
+// A peer that sends byte by byte is cut off. Once 256 handshakes are unfinished, a new connection replaces the oldest
+// one from an address that has more of them, or is refused.
 import type { Socket } from 'node:net'
 import type { MultiaddrConnection } from '@libp2p/interface'
 import { networkLimits } from './limits.ts'

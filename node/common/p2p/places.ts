@@ -1,4 +1,8 @@
 // Limits how many clients a host has, so that they cannot use up its file descriptors.
+//
+// Limit: A validator takes 2,048 connected members, or an eighth of its limit on open files if that is less. Further
+// members stay out until one is revoked; validators and the authority still get in. A till's port for channels has the
+// same limit for users, who can still close their channels at the bank.
 import { networkLimits } from './limits.ts'
 
 /**

@@ -1,5 +1,25 @@
 // Keeps each peer to a share of this thread's time. A peer can send any number of valid messages that cost more here
 // than there, so counting its mistakes is not enough.
+//
+// What happens beyond a share depends on the protocol:
+//
+//   votes and proposals             the link is not read for a while
+//   fetches, a client's requests    the next one waits
+//   HTTP pages                      the next one waits; all readers together have one share
+//   announced records               announcements are not followed for a while
+//   useless records for a block     that block's fetch pauses
+//   gossip                          the stream is cut
+//   useless records in gossip       the peer's gossip is ignored for a while
+//   yamux frames, at fixed prices   reading pauses, and new streams cut the connection
+//
+// Shares add up, so rounds.ts limits all peers but validators together. negotiation.ts and guarded-sockets.ts limit a
+// stranger before its handshake ends.
+//
+// Limit: A validator's shares of time do not interrupt work. One expensive answer delays others by up to half a second,
+// and a block of widely scattered tokens by a second. A peer that floods every protocol has a share of each.
+//
+// Limit: A validator estimates a peer's work as if it checked 10,000 signatures a second. A much slower machine is
+// protected less, and can lose half a core to one peer.
 import { setTimeout as pause } from 'node:timers/promises'
 import { createLru } from '../runtime/lru.ts'
 import { networkLimits } from './limits.ts'

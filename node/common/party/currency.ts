@@ -1,6 +1,9 @@
 // Finds the currency in which people read and write amounts. Banks name it in their certificates, so it reaches every
 // party with genesis or with the news of members. Tills and auditors add up the money of all banks, so there is one
 // currency for a network: where banks name different ones, amounts stay in minor units.
+//
+// A certificate (X.509 extension 1.3.6.1.4.1.32473.17.3) carries the authority's word, and needs no change of any
+// encoding. So a bank cannot change by itself what `19.99EUR` in a price list means.
 import { parseCertificate } from '../../../proto/certificates.ts'
 import type { Genesis } from '../../../proto/genesis.ts'
 import { type Currency, currencyText, formatAmount } from '../../../proto/money.ts'

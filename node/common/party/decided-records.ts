@@ -1,4 +1,10 @@
 // Fetches decided records: many, retrying until a validator has them, or one with its answer.
+//
+// A validator that has pruned a record still answers with its certified leaf, without the payments. That proves the
+// record decided, and the client asks all validators and standbys for the rest. If none has it, a lookup fails with
+// `pruned`, and a submission logs `archive_needed` and waits. A party that took a pruned record for an unknown one
+// could sign another in its place, or give up money that it is owed. Trust needs only leaves, so an auditor follows
+// pruned validators as it follows archives.
 import { setTimeout } from 'node:timers/promises'
 import type { Digest } from '../../../proto/crypto/hash.ts'
 import { MupibError } from '../../../proto/errors.ts'

@@ -2,6 +2,9 @@
 // Somebody who has tokens issued and returned, channels opened and closed, or tokens checked that a bank never published,
 // all day long pays nothing for it and would otherwise use up everybody's part. What is counted here must be no less
 // than what the ledger charges, or validators would refuse vendors' claims as well.
+//
+// An eighth of the budget is reserved for vendors' claims, at some 5 KB each, and one vendor may use half of that. The
+// counts survive a restart and a renewal, but not the loss of the store.
 
 import { MupibError } from '../../../proto/errors.ts'
 import type { Genesis } from '../../../proto/genesis.ts'

@@ -1,5 +1,13 @@
 // services.json: the addresses of a network's services by name: {"bank": "http://127.0.0.1:4100", "auditor":
 // "http://…"}. A service with a standby has a list of addresses. Looked at for every call, so that a service that moved is found.
+//
+// Limit: 200 new connections at once delay a bank, an auditor or a till by up to 0.6 s, and 200 replies in tiny chunks
+// delay a till about as long. Open connections cost under 40 MB, but 1,700 that send refused bodies byte by byte cost
+// 180 MB.
+//
+// Limit: A dozen users with many open requests can limit every other user of a service to 8 requests and 64 KiB, and
+// some 140 can keep all users out. A till can still have 128 requests and 2 MiB open there, or less if other tills are
+// busy. A stranger with many addresses can likewise crowd out unsigned requests, such as `/status` and `/dismissals`.
 import { MupibError } from '../../../proto/errors.ts'
 import type { Role } from '../../../proto/records.ts'
 import type { Peer } from '../http/client.ts'

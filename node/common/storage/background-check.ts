@@ -5,6 +5,11 @@
 //   has compacted a table, no read returns until all of that table is verified.
 // - The folder `unverified` has a hard link to each table until the check has passed. After a crash, or after damage
 //   was found, the next opening verifies these links first, even if LevelDB has deleted the tables since.
+//
+// Every start verifies the newest 2 GiB of a store, and the service opens it after the first 64 MiB. Because of the
+// links, no file has to be written once damage is found, when the disk may take none. The service shares its thread
+// with the check for some seconds, and a compaction meanwhile can hold up one read for part of a second. A start after
+// a crash in those seconds waits for the whole check.
 import { existsSync, linkSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { statOf } from '../runtime/files.ts'

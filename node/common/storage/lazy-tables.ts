@@ -1,5 +1,10 @@
 // Verifies the blocks of LevelDB's tables only when their rows are wanted, so that opening a store with a long history
 // does not read all of it. A row's own checksum is not enough: a damaged key hides its row, or uncovers an older one.
+//
+// Every command opens the wallet, and would otherwise pay for all past payments. So a wallet verifies at once only
+// LevelDB's log and the blocks that may hold live rows; `historyRanges` in node/wallet/store.ts lists the rows that can
+// wait. Damage in those shows late, and a compaction may hide it. Once more than 2 MiB wait for a compaction in
+// LevelDB's two upper levels, one opening verifies the whole store and compacts it.
 import { closeSync, openSync, readSync } from 'node:fs'
 import { join } from 'node:path'
 import { toLatin1 } from '../../../proto/bytes.ts'

@@ -7,6 +7,12 @@
 // newer than an open snapshot, it can split the versions of a key between two files, and later return the older one for
 // good (google/leveldb#320). A batch reaches the files only once the next batch or a manual compaction has begun, so
 // those wait for `outdated`.
+//
+// These rules cost about 10 µs for each batch.
+//
+// Limit: A store shows a row only once it is on disk. So on a slow disk, a bank's list of a user's orders lacks those
+// that wait behind an earlier one, until the next `mupib user recover`. A user who asks an auditor about tokens waits
+// for the disk, and that time counts against the user's share.
 import type { Level } from 'level'
 import type { IterateOptions } from './database.ts'
 import type { LazyTables } from './lazy-tables.ts'

@@ -1,4 +1,8 @@
 // Chooses the records of one proposal (rule 2): every sequence in order, within the limits of a block. Pure.
+//
+// Limit: A block whose tokens all lie in different segments of the state (128 tokens each) takes two seconds to
+// execute, without any signature check. Honest leaders count the segments that a block reads (P6). Voters do not
+// enforce that count, because stored chains must stay valid.
 import type { Digest } from '../../../proto/crypto/hash.ts'
 import { limits } from '../../../proto/limits.ts'
 import {

@@ -1,4 +1,7 @@
 // A validator's read-only pages on loopback: status, metrics, blocks, tokens, charters, evidence and a stream of events.
+//
+// Limit: A validator's HTTP pages need no key, so one reader can keep others waiting. Consensus, `/status` and
+// `/metrics` are not affected.
 import type { ServerResponse } from 'node:http'
 import Fastify, { type FastifyInstance, type FastifyReply } from 'fastify'
 import { MupibError } from '../../../proto/errors.ts'

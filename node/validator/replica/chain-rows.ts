@@ -1,5 +1,13 @@
 // How final blocks, answers and records are encoded in a validator's store, and so in a snapshot. What follows from
-// other rows is left out, and put back when it is read (docs/design/ledger.md#derived-data-is-not-stored).
+// other rows is left out, and put back when it is read.
+//
+// Two things are left out, which would be a quarter of the store: the hashes of a final publication, which the state
+// holds too, and the leaves of a record whose tokens were all valid. A reader gets them rebuilt and verified. So an old
+// answer with 2,048 payments takes 5 ms instead of 0.3, from the asking client's share of time, and a publication takes
+// a read for every 128 tokens. A publication stays out of the value log until it is final.
+//
+// The state's payment digests, signatures and hashes of spent tokens could be derived too. But validators need them to
+// judge duplicates, and a block of duplicates would make them read thousands of old records before they vote.
 import { concatBytes, Reader, Writer } from '../../../proto/bytes.ts'
 import { type Block, decodeBlock, encodeBlock } from '../../../proto/chain.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'

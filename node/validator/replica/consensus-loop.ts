@@ -1,6 +1,9 @@
 // Feeds the consensus core and performs its effects. One turn takes all waiting inputs, steps, runs what needs
 // neither disk nor network (choosing and executing records), writes once with one sync, and only then sends. So
 // nothing is sent before it is on disk.
+//
+// Limit: While a validator writes a block, its answers lack that block. It buffers 4 MiB of each peer's messages
+// meanwhile, and cuts the link beyond that.
 
 import type { Effect, FinalBlock, Input, JournalEntry, Message } from '../../../consensus/types.ts'
 import type { Block, QuorumCertificate } from '../../../proto/chain.ts'

@@ -1,5 +1,8 @@
 // Proofs at the end of an epoch. They are all by that epoch's validators: a proof by the next ones would be of no use to
 // whoever has yet to learn who they are.
+//
+// A proof has at most two steps, and nobody stores a closing block. So the path from an earlier block to a closing
+// block is derived from the seal's own path.
 import { toHex } from '../../../proto/bytes.ts'
 import { encodeHeader, type QuorumCertificate } from '../../../proto/chain.ts'
 import { encodeCertifiedCharter, type Seal } from '../../../proto/charter/epochs.ts'

@@ -1,5 +1,9 @@
 // What `node snapshot`, `node restore` and `node prune` do with the store of a stopped validator or standby. Pruning is
 // a snapshot and its restore in one, so it checks everything that it keeps, and empties the value log.
+//
+// Deleting rows in place would free nothing in the value log, and little in LevelDB until much later. So pruning, like
+// a restore, builds a new store inside the old one's folder, and copies the node's votes, pending records and evidence
+// into it (node/common/storage/replacement.ts). The disk needs room for all that stays.
 import { bytesOfHex } from '../../../proto/bytes.ts'
 import { ruleVersions } from '../../../proto/charter/charter.ts'
 import { Epochs } from '../../../proto/charter/epochs.ts'

@@ -1,5 +1,10 @@
 // Builds a store from the rows of a snapshot (rows.ts), and trusts only genesis. It checks each row as it arrives,
 // and computes the rest of the store itself. Its memory grows by some 45 bytes for each row of the state tree.
+//
+// It reads the chunks of 4 MiB in order. A wrong row ends the restore at once, and the error names its chunk. A
+// snapshot cannot pass off a live row as pruned, because the certified rows show which others may be missing (kept.ts).
+// Keys of an ended epoch can certify a chain that leaves out the later charters. So a restore takes the newest
+// charter's digest, and then demands a certificate of that epoch.
 import { bytesEqual, bytesOfHex, concatBytes, Writer } from '../../../proto/bytes.ts'
 import { Epochs } from '../../../proto/charter/epochs.ts'
 import type { Finality } from '../../../proto/finality.ts'

@@ -1,6 +1,11 @@
 // Catches up with the ledger: fetches runs of final blocks, each with a proof that its last block is final, then
 // verifies, executes and stores them in order. Runs may have any length, because a certificate proves all blocks
 // before it. A run lies in one epoch and is proved by that epoch's validators, so a node goes from seal to seal.
+//
+// A node learns each list of validators from the seal before it, so it could not check a later certificate. It refuses
+// a run that goes on after a seal: closing blocks have valid certificates, but the next epoch puts other blocks at
+// their heights. Clients get the opposite. Once the present epoch has a final block, it proves every answer except a
+// charter (../replica/seal.ts), because a bank must not move money on the word of retired keys.
 import type { FinalBlock, Input } from '../../../consensus/types.ts'
 import { type Block, decodeBlock, type QuorumCertificate } from '../../../proto/chain.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'

@@ -1,5 +1,10 @@
 // Ends a service whose key was revoked or whose bank was removed. Validators hang up on it without a word, so it asks
 // the other banks and auditors, and believes only the ledger's proof. See docs/design/ledger.md#a-member-learns-of-its-dismissal-from-the-others.
+//
+// The route (`GET /dismissals/FINGERPRINT`) is open to anybody, because services refuse whatever a dead key signs.
+//
+// Limit: A member does not recognize the revocation of a renewed certificate that it has never heard of. Commands that
+// open the store themselves do not ask whether their key was revoked, and fail with `unreachable`.
 import { setMaxListeners } from 'node:events'
 import { fromHex } from '../../../../proto/bytes.ts'
 import { quorumOf } from '../../../../proto/chain.ts'
