@@ -1,5 +1,9 @@
 // The console's server: the page for anybody on this machine, its data only for whoever has the secret from the
 // printed address.
+//
+// The server listens on loopback, and draws a new secret at every start. It refuses other origins and host names, so no
+// website can reach it through the operator's browser. The page loads nothing from elsewhere, and never treats another
+// party's text as markup.
 import { randomBytes, timingSafeEqual } from 'node:crypto'
 import Fastify, { type FastifyInstance, type FastifyReply, type FastifyRequest } from 'fastify'
 import { boundConnections, checkSource, httpServerOptions } from '../../node/common/http/http-server.ts'

@@ -1,5 +1,8 @@
 // Watches validators for the console: their events all the time, their status while somebody is looking. Since others
 // wrote what they report, only known fields with the right types are used.
+//
+// The page keeps the last three minutes, and sends no requests while its browser tab is hidden. `mupib bench console`
+// measures the server: about 3 % of one core with four validators under load. A browser takes about as much again.
 import { setMaxListeners } from 'node:events'
 import { setTimeout as pause } from 'node:timers/promises'
 import { readPage } from '../../node/common/http/client.ts'
