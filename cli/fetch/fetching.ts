@@ -1,4 +1,8 @@
 // The work of `mupib fetch`. The body goes to stdout or a file as it arrives, and what was paid goes to stderr.
+//
+// It differs from curl in three ways. `-d @FILE` keeps the file's line breaks. The headers `Expect` and
+// `Transfer-Encoding` are left out. `--json` only chooses the output, and a call that seems to use it for sending JSON
+// fails with a hint before it pays.
 import { createWriteStream } from 'node:fs'
 import { Readable } from 'node:stream'
 import { buffer } from 'node:stream/consumers'

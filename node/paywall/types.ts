@@ -70,8 +70,12 @@ export interface Refund {
  * till.on('error', error => console.error('the till has stopped', error))
  */
 export interface TillEvents {
+  /** The auditor has approved a payment. A crash at that moment loses the event, but not the sale. */
   sale: [sale: Sale]
-  /** The till cannot go on, for example because its disk is full. It takes no more payments. */
+  /**
+   * The till cannot go on, for example because its disk is full. It takes no more payments. Without a listener, the
+   * process ends.
+   */
   error: [error: Error]
 }
 
@@ -87,7 +91,10 @@ export interface Till extends EventEmitter<TillEvents> {
   readonly name: string
   /** The network's name in x402. */
   readonly network: `mupib:${string}`
-  /** Moves money of a sale from the vendor's account to the buyer's. */
+  /**
+   * Moves money of a sale from the vendor's account to the buyer's, like `mupib vendor refund`. It needs the payment's
+   * whole digest, which `mupib vendor sales` prints with `--json` or `--follow`.
+   */
   refund(payment: string, options?: RefundOptions): Promise<Refund>
   /** Stops the till. Its next start resumes the sales that are open. */
   close(): Promise<void>
@@ -114,6 +121,7 @@ export type PriceFunction<Request> = (request: Request, body: Buffer) => Price |
  * paywall(till, { 'POST /render': { price: '1.99EUR', settleFirst: true, timeoutSeconds: 120 } })
  */
 export interface PricedRoute<Request> {
+  /** What a call costs. */
   readonly price: Price | PriceFunction<Request>
   /** Presents the payment before the handler runs. No work is wasted on a bad payment, but a failure is charged. */
   readonly settleFirst?: boolean
@@ -158,7 +166,7 @@ export type Prices<Request = IncomingMessage> = Readonly<
 export interface PaywallOptions {
   /** How long a handler may take before its payment expires. Default: 30. */
   readonly timeoutSeconds?: number | undefined
-  /** The longest body of a request with a price. Default: 8 MiB. */
+  /** The longest body of a request with a price; a longer one gets status 413. Default: 8 MiB. */
   readonly requestBytesMax?: number | undefined
   /** The longest response that is stored for repeats; a longer one counts as a stream. Default: 1 MiB. */
   readonly responseBytesMax?: number | undefined

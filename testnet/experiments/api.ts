@@ -18,17 +18,22 @@ import { seedMax, trialOf } from './trial.ts'
  * const options: ExperimentOptions = { seed: 7, set: { validators: 7 }, out: './seven' }
  */
 export interface ExperimentOptions {
-  /** Default `simulated`. */
+  /** Whether the programs run in a simulation or as processes. Default `simulated`. */
   readonly engine?: 'simulated' | 'real'
-  /** Default 1. */
+  /** Everything that is drawn at random follows from it. Default 1. */
   readonly seed?: number
   /** Other values for parts of the experiment, as `--set` takes them. */
   readonly set?: Readonly<Record<string, string | number | boolean>>
-  /** Your own checks, each under the words for what it demands. They appear among the report's `expectations`. */
+  /**
+   * Your own checks, each under the words for what it demands. They appear among the report's `expectations`. A check
+   * that throws has failed. `mupib experiment replay` does not repeat them.
+   */
   readonly checks?: Readonly<Record<string, Check>>
   /** A new or empty folder for the report's files. By default nothing is kept. */
   readonly out?: string
+  /** Gets each line of progress. */
   readonly progress?: (line: string) => void
+  /** Ends the run, which then throws the signal's reason. */
   readonly signal?: AbortSignal
 }
 
@@ -54,6 +59,8 @@ let lastRun: Promise<unknown> = Promise.resolve()
  * Runs an experiment: one that ships, a file, or an object with a file's keys. A failed run is a result too, so look at
  * `report.outcome`. Throws `bad_input` or `usage` for what cannot be run, and the signal's reason if that aborts.
  * The message names the first mistake of a file, and the error's `fields.problems` lists the others too.
+ *
+ * Runs in one process take turns. While a simulation runs, it takes every uncaught error of the process for its own.
  * @example
  * const { report } = await runExperiment('leader-crash', {
  *   checks: { 'nobody is accused': ({ history }) => history.every(event => event.type !== 'accused') },

@@ -1,33 +1,19 @@
 // An editor shows the doc comment of each export of the package, so each must have one, with an example.
-import * as fs from 'node:fs'
-import * as path from 'node:path'
 import { expect, test } from 'vitest'
-import { root } from '../../cli/built.js'
+import { declarationsOf, libraryPage, packageEntries } from './library-page.ts'
 
-const read = file => fs.readFileSync(path.join(root, file), 'utf8')
-const declaration = /(\/\*\*(?:(?!\*\/).)*\*\/\n)?^export (?:async )?(?:interface|type|function|class|const) (\w+)/gms
-const reexport = /^export (?:type )?(\*|\{[^}]*\}) from '(.*)'/gm
+test.for(packageEntries())('every export of %s has a doc comment with an example', ([, file]) => {
+  const declarations = [...declarationsOf(file)]
+  expect(declarations.length).toBeGreaterThan(2)
+  const bare = declarations.filter(([, { comment }]) => !/\w.*\n@example\n\S/s.test(comment))
+  expect(bare.map(([name]) => name)).toEqual([])
+})
 
-/** Returns the doc comment of each name that a file exports. */
-function commentsOf(file) {
-  const text = read(file)
-  const comments = new Map([...text.matchAll(declaration)].map(([, comment = '', name]) => [name, comment]))
-  for (const [, names, from] of text.matchAll(reexport)) {
-    const theirs = commentsOf(path.join(path.dirname(file), from))
-    if (names === '*') for (const [name, comment] of theirs) comments.set(name, comment)
-    else
-      for (const [, name, alias] of names.matchAll(/(?:type )?(\w+)(?: as (\w+))?/g))
-        comments.set(alias ?? name, theirs.get(name) ?? '')
-  }
-  return comments
-}
-
-const entries = Object.values(JSON.parse(read('package.json')).exports)
-  .filter(({ types }) => types !== undefined)
-  .map(({ types }) => types.replace('./dist/types/', '').replace('.d.ts', '.ts'))
-
-test.for(entries)('every export of %s has a doc comment with an example', entry => {
-  const comments = [...commentsOf(entry)]
-  expect(comments.length).toBeGreaterThan(2)
-  expect(comments.filter(([, comment]) => !/\w.*@example\s+\* \S/s.test(comment)).map(([name]) => name)).toEqual([])
+test('the page of the library explains every option', () => {
+  const options = libraryPage()
+    .split('\n### ')
+    .filter(section => /^\w*(Options|Limits|Route)\n/.test(section))
+    .flatMap(section => section.match(/^\| `.*/gm) ?? [])
+  expect(options).toContain('| `seed?` | `number` | Everything that is drawn at random follows from it. Default 1. |')
+  expect(options.filter(row => row.endsWith('|  |'))).toEqual([])
 })

@@ -138,13 +138,18 @@ export function readFetchLimits(core: WalletCore, options: FetchOptions | undefi
 }
 
 /**
- * Returns the scheme with which an x402 client pays from this wallet. Such a client has no idempotency keys, and decides
- * itself where it sends a payment.
+ * Returns the scheme with which an unmodified x402 client pays from this wallet, within `SpendingLimits`. Such a client
+ * has no idempotency keys, and decides itself where it sends a payment. The tokens of a failed call come back as with
+ * `wallet.fetch`.
+ *
+ * mupib speaks x402 version 2, and does not depend on its packages. `wallet.fetch` pays their servers, and `paywall`
+ * takes payments from their clients.
  * @example
  * const client = x402Client.fromConfig({
  *   schemes: [{ network: wallet.network, client: clientScheme(wallet, { maxPrice: 5 }) }],
  *   spendControls: { allowedAssets: [{ network: wallet.network, asset: 'minor' }] },
  * })
+ * const pay = wrapFetchWithPayment(fetch, client)
  */
 export function clientScheme(wallet: Wallet, limits: SpendingLimits): ClientScheme {
   const core = coreOf(wallet, 'clientScheme')

@@ -18,22 +18,29 @@ export interface SpendingLimits {
   readonly maxPrice: AmountInput
   /**
    * The most that all paid calls of this wallet may cost in any period of that length, across restarts. A call beyond
-   * it fails with `over_budget`.
+   * it fails with `over_budget`. A call counts for up to a minute longer than the period, and a month has 31 days. A
+   * tab's credit counts from when the wallet gives it until a close returns it.
    */
   readonly budget?: { readonly amount: AmountInput; readonly per: 'minute' | 'hour' | 'day' | 'week' | 'month' }
-  /** How much to withdraw from the account when the wallet runs out. Without it, the call fails with `insufficient_tokens`. */
+  /**
+   * How much to withdraw from the account when the wallet runs out; more, if one price needs it. Without it, the call
+   * fails with `insufficient_tokens`.
+   */
   readonly topUp?: AmountInput
 }
 
 /**
- * Options of `wallet.fetch`.
+ * Options of `wallet.fetch`, in addition to those of `SpendingLimits`.
  * @example
  * const pay = wallet.fetch({ maxPrice: 5, allowPlainHttp: true })
  */
 export interface FetchOptions extends SpendingLimits {
   /** Also pay servers other than this machine over `http:`. Whoever reads a payment on its way can take the response. */
   readonly allowPlainHttp?: boolean
-  /** Pay through a tab wherever the seller offers one. `maxPrice` then also caps a whole stream. */
+  /**
+   * Pay through a tab wherever the seller offers one. `maxPrice` then also caps a whole stream, and may have a part of
+   * a minor unit.
+   */
   readonly tab?: TabOptions | undefined
 }
 
@@ -82,8 +89,9 @@ export interface PaidRequestInit extends RequestInit {
 }
 
 /**
- * Like the global `fetch`, but pays if the server answers 402. It returns a paid redirect without following it, and
- * rejects with a `MupibError` if it cannot pay.
+ * Like the global `fetch`, but pays if the server answers 402. It sends a request twice, first without a payment, so it
+ * holds the body in memory. It returns a paid redirect without following it. After an unpaid redirect, it pays only for
+ * a GET or HEAD on the same server. It rejects with a `MupibError` if it cannot pay.
  * @example
  * const pay = wallet.fetch({ maxPrice: 5 })
  * const article = await (await pay(url)).text()
@@ -168,13 +176,14 @@ export interface ClientScheme {
 }
 
 /**
- * Options of `tabScheme`.
+ * Options of `tabScheme`, in addition to `maxPrice` and `budget` of `SpendingLimits`.
  * @example
  * const options: TabSchemeOptions = { sellers: 'https://api.example.com', maxPrice: 5, tab: { deposit: '5EUR' } }
  */
 export interface TabSchemeOptions extends Omit<SpendingLimits, 'topUp'> {
   /** The servers that may get a tab. The client does not tell a scheme which one has answered, so a 402 could name any. */
   readonly sellers: string | readonly string[]
+  /** What the wallet may put into tabs. */
   readonly tab: TabOptions
 }
 
