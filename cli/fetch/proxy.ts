@@ -1,5 +1,12 @@
 // `user proxy`: a server on loopback that passes requests on to one seller, and pays for them. Only a program that knows
 // the secret in its address can use it. No browser can, because a seller's page would read that secret.
+//
+// Each start draws a new secret, unless `--secret-file` keeps one. A request with `Origin` or `Sec-Fetch-Site`, or with
+// a `Host` other than loopback, gets 403. The program gets 502 if the seller does not answer. A stream that reaches a
+// limit breaks its connection, and the proxy logs the cause.
+//
+// Limit: `mupib user proxy` pays for all that it has passed to the program's connection. If the program stops reading
+// without hanging up, the system's buffers take a few more megabytes, which are paid for up to `--max-price`.
 import { randomBytes, timingSafeEqual } from 'node:crypto'
 import { once } from 'node:events'
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'

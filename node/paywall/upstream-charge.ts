@@ -1,4 +1,10 @@
 // Reads what an upstream says that a call with the price `upTo` has cost: `Mupib-Charge`, as a header or a trailer.
+//
+// The buyer never sees that field, and cannot send it. Its value is an amount such as `0.0003EUR`, `250micro` or `2`.
+// - A header that is no amount gives the buyer 502, free of charge.
+// - A trailer that is missing or is no amount adds nothing, and the proxy warns.
+// - With both, the call costs their sum if `Trailer: Mupib-Charge` has announced the trailer, and else the header's
+//   amount. An upstream should always announce it, because a proxy in between may drop a trailer.
 import type { IncomingMessage } from 'node:http'
 import type { Readable } from 'node:stream'
 import type { Charges } from './tabs/charges.ts'

@@ -1,5 +1,26 @@
 // What seller and buyer say about tabs: in the three headers of x402, and in JSON at the tab's address.
-// Amounts are in micros. docs/reference/tabs.md shows the messages.
+// Amounts are in micros.
+//
+// The headers are those of any paid call (../x402/headers.ts).
+// - PAYMENT-REQUIRED has an entry of the scheme `batch-settlement` and the asset `micro`. Its `amount` is the price,
+//   the maximum or the rate. Its `extra` is {kind, certificate, bank, item, address, coversSiblings}; see `TabTerms`.
+// - PAYMENT-SIGNATURE repeats `amount` and `extra.kind`, and has {"voucher": BASE64} as its payload; see voucher.ts.
+// - PAYMENT-RESPONSE has the charge as `extra.chargedAmount`, unless the response is a stream whose cost is still open.
+//   A refusal has status 402 and a `TabRefusal` in `extra.reason`. With `new_run`, it also has `extra.run`.
+//
+// The buyer posts all other messages as JSON to `address`, which is relative to the call's URL.
+// - {type: "offer", certificate, terms, client} gets {vendor}: the till's signature on the terms, which the buyer takes
+//   to the bank.
+// - {type: "opening", channel, answer} gets {}, once the till has checked the ledger's answer.
+// - {type: "voucher", voucher} gets {refusal} if the till refuses it. Otherwise the reply depends on its purpose:
+//   - `resume`: {run, books: {spent, reserved, lastCall}}.
+//   - `raise`, `last`: {}. The stream goes on up to the new maximum, and after `last` is cut there.
+//   - `end`: {charged, isCut}, or {isOpen: true} after ten seconds.
+//   - `close`: {}, once the till has stored its claim. This message also has `joint`, the buyer's signature on a joint
+//     close at 0.
+//
+// A till accepts only terms within `tabLimits`. It has room for 7,200 tabs and channels, or for fewer while it has a
+// channel with a shorter dispute window (docs/design/channels.md).
 import type { Digest } from '../crypto/hash.ts'
 import { FieldReader } from '../field-reader.ts'
 import { limits } from '../limits.ts'

@@ -1,4 +1,11 @@
 // `--per-token`: charges a call for the tokens that an unmodified LLM server reports. usage.ts counts them.
+//
+// OpenAI's streams have a usage only on request. So the proxy sets `stream_options.include_usage` on streamed
+// completions, and withholds the extra event unless the buyer has asked for it. It answers 400 if such a request is no
+// JSON, or its `stream` is no boolean. An answer with `Mupib-Charge` costs that amount instead of its tokens.
+//
+// A buyer's stop also stops the upstream, and costs an estimate of the request even if no output has come. A call that
+// ends in any other way without usage or output is free.
 import type { IncomingMessage } from 'node:http'
 import { pipeline, type Readable, Transform } from 'node:stream'
 import { createBrotliDecompress, createUnzip } from 'node:zlib'

@@ -1,5 +1,8 @@
 // Counts the tokens of one call to an LLM server, from the `usage` in its answer. It knows OpenAI's chat, completions,
 // embeddings and responses, and Anthropic's messages. Where the final `usage` is missing, it estimates from the text.
+//
+// The estimate counts each event with output as at least one token. It uses the server's early count of the input where
+// there is one.
 import { JsonScanner, type Scalar } from './json-scanner.ts'
 
 export interface Tokens {

@@ -1,5 +1,7 @@
 // The tab's address, at which buyers open, raise and close tabs. It is on the application's own port. Every message there
 // proves itself by a signature, and none reaches the till's own HTTP service.
+//
+// Limit: A paywall does not limit the rate of messages to a tab's address, and each costs it a few signature checks.
 import type { IncomingMessage } from 'node:http'
 import { fromHex, toHex } from '../../../proto/bytes.ts'
 import { decodeTerms } from '../../../proto/channel/terms.ts'

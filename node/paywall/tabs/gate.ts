@@ -1,5 +1,10 @@
 // Stands between a handler and the connection. It lets the body of a response pass only as far as the buyer has paid, and
 // notices when the handler ends it.
+//
+// A metered body must not be compressed, so the paywall turns compressing middleware off. It replaces a byte order mark
+// at the beginning of an event stream with empty lines, so that both sides count the first event. It turns nginx's
+// buffering off with `X-Accel-Buffering`. Plain JSON counts as one event however long it is, so the till warns if a
+// route with `perEvent` answers with it.
 import type { ServerResponse } from 'node:http'
 import { createMeter, isEventStream, type Meter } from '../../../proto/tabs/meter.ts'
 import type { TabPrice } from '../../../proto/tabs/price.ts'

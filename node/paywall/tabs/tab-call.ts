@@ -5,6 +5,8 @@
 // TC4 With upTo, a call costs what its handler has charged. After an early end, the handler still has its time to charge.
 // TC5 It costs the maximum only if the buyer has ended it after receiving a part of the body, and a charge is still due
 //     when that time is over. Otherwise a buyer could read an answer, and leave just before its charge.
+//
+// Limit: A seller can charge a call on a tab, and then withhold its response.
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { toHex } from '../../../proto/bytes.ts'
 import { MupibError } from '../../../proto/errors.ts'

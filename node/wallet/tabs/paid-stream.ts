@@ -1,5 +1,9 @@
 // The body of a response whose cost is known only at its end. The application reads it like any other. For a metered
 // stream, the wallet pays at most one window beyond what the application has read.
+//
+// A whole stream costs exactly what the wallet has counted. If the `Content-Length` of a download with `perMiB` shows
+// that it exceeds `maxPrice`, the call fails at once, and costs its first window at most. A range (status 206) runs up
+// to `maxPrice` all the same, because a player asks for all the rest of a film.
 import { MupibError } from '../../../proto/errors.ts'
 import { createMeter, type Meter } from '../../../proto/tabs/meter.ts'
 import { isMetered } from '../../../proto/tabs/price.ts'

@@ -5,6 +5,10 @@
 // TB3 The buyer counts no more for a call than the maximum that it has signed, and that much while it knows no better.
 // TB4 After a restart, the buyer counts all that it may have spent, until the till says less.
 // TB5 A settlement above the buyer's own sum, rounded up once, shows that the seller has taken unused credit.
+//
+// Limit: A wallet cannot notice a seller who takes credit that was in doubt. That is all unused credit of a tab after a
+// crash of the wallet, and the maximum of a call whose charge the wallet never heard. A seller that cuts a metered
+// stream can charge the stream's whole window, and can do so at every call.
 import type { ChannelTerms } from '../../../proto/channel/terms.ts'
 import { micro, unitsFor } from '../../../proto/tabs/price.ts'
 import { tabLimits } from '../../../proto/tabs/wire.ts'

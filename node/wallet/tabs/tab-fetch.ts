@@ -1,5 +1,11 @@
 // Pays for a request through a tab. It remembers prices, so that later calls need no 402 first. It signs another voucher
 // for a request only if the seller has refused the last one, and never after a lost response.
+//
+// With `coversSiblings`, a remembered price also holds for the paths beside it. Behind a proxy that rewrites URLs, the
+// wallet needs the 402 each time.
+//
+// Limit: A call on a tab can be paid and run twice if a proxy repeats its request across a restart of the till. The
+// till refuses the repeat, and the wallet takes that refusal for the first answer and signs a new voucher.
 import { MupibError } from '../../../proto/errors.ts'
 import { costOfBytes } from '../../../proto/tabs/meter.ts'
 import { formatMicros, formatPrice, isMetered } from '../../../proto/tabs/price.ts'

@@ -1,4 +1,8 @@
 // A wallet's tabs, as its user sees them.
+//
+// In JSON, a tab's row has "kind": "tab", and `spent` in minor units with a fraction. A wallet that was killed, or has
+// missed a charge, knows only a range. The table then shows both ends, and JSON has the upper one as `spentMax`. The
+// first call on that tab after the wallet's next start narrows the range.
 import { channelEscrow } from '../../../proto/channel/terms.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'
 import { micro } from '../../../proto/tabs/price.ts'

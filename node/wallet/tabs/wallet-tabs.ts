@@ -1,5 +1,14 @@
 // A wallet's tabs: finds one for each call, opens the next before money or time runs out, closes those that it has left,
 // and checks what their sellers have claimed. They are in the wallet's channel store. See docs/reference/tabs.md.
+//
+// A call waits while the maxima of open calls fill the deposits or the budget. It fails if no call to that server ends
+// for a minute, or for the seller's timeout if that is longer. A wallet that is short of budget first closes its idle
+// tabs, which returns their unused credit. A stream begins on a tab with at least 15 minutes left, unless no fresh one
+// can open.
+//
+// Limit: A dishonest vendor can take the unused credit of several tabs before the wallet sees its first claim. A wallet
+// has a tab for each origin, and more than one while it replaces a tab or old ones still carry streams. `tab.total`
+// bounds the loss.
 import { bytesEqual } from '../../../proto/bytes.ts'
 import { channelEscrow } from '../../../proto/channel/terms.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'

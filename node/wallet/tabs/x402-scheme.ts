@@ -1,4 +1,7 @@
 // Lets x402's own clients pay fixed prices through a tab. They show a scheme no body, so it cannot follow a stream.
+//
+// Limit: `tabScheme` cannot see which server has sent a 402. Any server that its client calls can therefore get
+// vouchers for the listed sellers.
 import { MupibError } from '../../../proto/errors.ts'
 import { formatPrice } from '../../../proto/tabs/price.ts'
 import {
@@ -31,7 +34,12 @@ function originsOf(sellers: TabSchemeOptions['sellers'] | undefined): string[] {
 }
 
 /**
- * Returns the scheme with which an x402 client pays fixed prices through a tab. Throws `usage`, `bad_input`.
+ * Returns the scheme with which an x402 client pays fixed prices through a tab. That client asks for a 402 before each
+ * call, and cannot pay `upTo`, `perEvent` or `perMiB`. Throws `usage`, `bad_input`.
+ *
+ * Call only the servers in `sellers` with such a client. It does not tell a scheme which server has answered, so any
+ * other server could pass a listed seller's 402 on, and use the voucher itself. The client also follows a redirect with
+ * the same voucher. If that leads to another priced path, the first is paid once, and you get the 402 of the second.
  * @example
  * const scheme = tabScheme(wallet, { sellers: 'https://api.example.com', maxPrice: 5, tab: { deposit: '5EUR' } })
  * const client = x402Client.fromConfig({
