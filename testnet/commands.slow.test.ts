@@ -14,8 +14,8 @@ import { dayModel, generateTrace } from './load/trace/model.ts'
 import { formatTrace } from './load/trace/trace.ts'
 import { stopNetwork } from './network/control.ts'
 import { defaultVendors, networkExists, openNetwork } from './network/folders.ts'
-import { processesUnder, programFile } from './network/process-table.ts'
-import { runProgram } from './shared/run-program.ts'
+import { processesUnder } from './network/process-table.ts'
+import { programFile, runProgram } from './shared/run-program.ts'
 import { failureLimitMs, within } from './testing/networks.ts'
 
 let home: string

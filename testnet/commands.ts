@@ -10,7 +10,7 @@ import { parseCurrency } from '../proto/money.ts'
 import { trustModels } from '../proto/records.ts'
 import { addReportCommand } from './experiments/report/commands.ts'
 import { addFaultCommands } from './faults-commands.ts'
-import { addReplayCommands } from './load/replay/commands.ts'
+import { addPrograms } from './hidden-commands.ts'
 import { addTraceCommand } from './load/trace/commands.ts'
 import { killActor, pauseActor, restartActor, resumeActor, stopNetwork } from './network/control.ts'
 import {
@@ -24,12 +24,12 @@ import {
 import { addGenerate } from './network/generate-command.ts'
 import type { NetworkReport, RunningNetwork, UpOptions } from './network/network.ts'
 import { listProcesses, processesOf } from './network/process-table.ts'
-import { addPrograms } from './network/programs.ts'
 import { parseBandwidth, parseRegions } from './network/relay/geography.ts'
 import { shippedRegions } from './network/relay/round-trips.ts'
 import { endText } from './network/start-process.ts'
 import { currentLeader } from './network/status.ts'
 import { addValidatorCommands } from './network/validator-commands.ts'
+import { addReplayCommands } from './replay-commands.ts'
 import { addStatusCommands } from './status-commands.ts'
 
 const networkOf = (output: Output): NetworkFiles => openNetwork(output.dir)
@@ -142,7 +142,7 @@ function addUpAndDown(testnet: Command): void {
     .description('stop every process of the network; safe to repeat')
     .examples('mupib testnet down --dir /tmp/seven')
     .does(async output => {
-      const { reapAbandoned } = await import('./shared/scratch.ts')
+      const { reapAbandoned } = await import('./network/scratch.ts')
       const { killStrays } = await import('./network/strays.ts')
       await reapAbandoned()
       const endings: ReadonlyMap<string, string> = networkExists(output.dir)

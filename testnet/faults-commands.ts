@@ -7,7 +7,7 @@ import { MupibError } from '../proto/errors.ts'
 import { setClock } from './network/clock/clock.ts'
 import { actorNamed, type NetworkFiles, openNetwork } from './network/folders.ts'
 import type { RelayClient } from './network/relay/client.ts'
-import { type Direction, directionsBetween, directionsOf, partitionRules } from './network/relay/rules.ts'
+import { directionsBetween, directionsOf, partitionRules } from './network/relay/rules.ts'
 
 const hourMs = 3_600_000
 
@@ -86,7 +86,7 @@ function addDelay(testnet: Command): void {
       const relay = await relayOf(network)
       const { link } = options
       const directions = link ? directionsBetween([link[0]], [link[1]]) : directionsOf(network.names.validators)
-      await addDelayTo(relay, directions, delayMs, options.jitter)
+      await relay.setDelay(directions, delayMs, options.jitter)
       const result = { delayMs, jitterMs: options.jitter, links: link ? [link] : 'all' }
       output.result(result, () =>
         pairs([
@@ -96,22 +96,6 @@ function addDelay(testnet: Command): void {
         ]),
       )
     })
-}
-
-/** Sets the delay of these directions, and keeps their other rules. */
-export async function addDelayTo(
-  relay: RelayClient,
-  directions: readonly Direction[],
-  delayMs: number,
-  jitterMs: number,
-): Promise<void> {
-  const links = await relay.links()
-  const rulesOf = ({ from, to }: Direction) => links.find(link => link.from === from && link.to === to)?.rules ?? {}
-  const changes = directions.map(direction => {
-    const { delayMs: _delay, jitterMs: _jitter, ...others } = rulesOf(direction)
-    return { ...direction, rules: delayMs === 0 ? others : { ...others, delayMs, jitterMs } }
-  })
-  await relay.set(changes)
 }
 
 const shiftMsMax = 1e12

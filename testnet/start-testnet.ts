@@ -52,7 +52,7 @@ export async function startTestnet(options: TestnetOptions = {}): Promise<Testne
   const [{ upNetwork }, { openMarket, openUser }, { openScratch }, { createVendor }, { abandon }] = await Promise.all([
     import('./network/network.ts'),
     import('./load/market.ts'),
-    import('./shared/scratch.ts'),
+    import('./network/scratch.ts'),
     import('../cli/till/create.ts'),
     import('../node/common/runtime/shut-down.ts'),
   ])

@@ -24,7 +24,7 @@ import { openWalletHome } from '../node/wallet/home.ts'
 import { startWorld } from '../node/wallet/tabs/testing/bar.ts'
 import { toHex } from '../proto/bytes.ts'
 import { type PaywallProcess, startPaywall } from './bench/load/paywall-process.ts'
-import { programFile } from './network/process-table.ts'
+import { programFile } from './shared/run-program.ts'
 
 const timeout = 180_000
 const MiB = 1024 * 1024

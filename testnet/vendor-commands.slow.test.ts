@@ -17,7 +17,7 @@ import { encodeHeader, headerNames, readPaymentResponse } from '../proto/x402/he
 import { clientScheme } from '../x402.ts'
 import { startPaywall } from './bench/load/paywall-process.ts'
 import { type RunningNetwork, upNetwork } from './network/network.ts'
-import { programFile } from './network/process-table.ts'
+import { programFile } from './shared/run-program.ts'
 
 const folder = fs.mkdtempSync(join(tmpdir(), 'vendor-'))
 const dir = join(folder, 'net')

@@ -2,7 +2,7 @@
 import { writeFileSync } from 'node:fs'
 import * as path from 'node:path'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { inScratch } from '../shared/scratch.ts'
+import { inScratch } from '../network/scratch.ts'
 import { onCometbft } from './cometbft.ts'
 
 test('a node that does not start is not waited for', ({ signal }) =>

@@ -7,7 +7,7 @@ import { manifestSchema } from '../experiments/file/manifest.ts'
 import { realEngine } from '../experiments/runner/engine.ts'
 import { simulatedEngine } from '../experiments/simulated-engine.ts'
 import type { Progress } from '../network/network.ts'
-import { inScratch } from '../shared/scratch.ts'
+import { inScratch } from '../network/scratch.ts'
 import type { BenchRow } from './row.ts'
 
 const sizes = [4, 7, 10, 13]

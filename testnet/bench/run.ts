@@ -25,7 +25,7 @@ const benches: Readonly<Record<string, Bench>> = {
   locks: async (_options, ...run) => (await import('./locks.ts')).benchLocks(...run),
   channel: async (...run) => (await import('./channel.ts')).benchChannel(...run),
   claims: async (...run) => (await import('./claims.ts')).benchClaims(...run),
-  postgres: async (...run) => (await import('../postgres/bench.ts')).benchPostgres(...run),
+  postgres: async (...run) => (await import('./postgres.ts')).benchPostgres(...run),
   crypto: async ({ seconds }) => (await import('./crypto.ts')).benchCrypto(Math.min(seconds, 5)),
 }
 

@@ -19,8 +19,8 @@ import { killActor, restartActor } from '../network/control.ts'
 import { actorNamed } from '../network/folders.ts'
 import { type RunningNetwork, upNetwork } from '../network/network.ts'
 import { RelayClient } from '../network/relay/client.ts'
+import { openScratch, type Scratch } from '../network/scratch.ts'
 import { runProgram } from '../shared/run-program.ts'
-import { openScratch, type Scratch } from '../shared/scratch.ts'
 import { openNetworkConsole } from './open.ts'
 
 /** Starts a proxy for a validator that changes one byte of every finality certificate. */

@@ -6,7 +6,6 @@ import type { Now } from '../../cli/console/api.ts'
 import { Mutex } from '../../node/common/runtime/mutex.ts'
 import { shutDown } from '../../node/common/runtime/shut-down.ts'
 import { MupibError } from '../../proto/errors.ts'
-import { addDelayTo } from '../faults-commands.ts'
 import { setClock } from '../network/clock/clock.ts'
 import { killActor, pauseActor, restartActor, resumeActor } from '../network/control.ts'
 import { actorNamed, type NetworkFiles, openNetwork } from '../network/folders.ts'
@@ -120,8 +119,8 @@ export class Controls {
         const all = this.#network.validators.map(({ name }) => name)
         const relay = RelayClient.byHand(this.#network)
         // A new delay replaces the previous one on all links, because the steps record only one delay at a time.
-        await addDelayTo(relay, directionsOf(all), some.length === 0 ? ms : 0, 0)
-        if (some.length > 0) await addDelayTo(relay, directionsBetween(some, all), ms, 0)
+        await relay.setDelay(directionsOf(all), some.length === 0 ? ms : 0, 0)
+        if (some.length > 0) await relay.setDelay(directionsBetween(some, all), ms, 0)
         const links = some.length === 0 ? 'all' : { of: some }
         return steps.begin('delay', `${names || 'all links'} ${ms} ms late`, { delay: { links, by: `${ms}ms` } })
       }

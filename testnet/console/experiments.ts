@@ -10,7 +10,7 @@ import * as z from 'zod'
 import { MupibError } from '../../proto/errors.ts'
 import { createFolder, defaultParent, runFiles } from '../experiments/folder.ts'
 import { shippedExperiments, shippedNames } from '../experiments/library.ts'
-import { programFile } from '../network/process-table.ts'
+import { programFile } from '../shared/run-program.ts'
 
 /** A run that is in progress, has left a report, or has failed. */
 export interface ExperimentRun {

@@ -4,7 +4,7 @@ import * as path from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { run as runHere } from '../../cli/testing/in-process.ts'
 import { runExperiment } from '../../experiments.ts'
-import { openScratch } from '../shared/scratch.ts'
+import { openScratch } from '../network/scratch.ts'
 
 const liar = { file: 'mupib/testnet/experiments/library/splitter.ts', from: '100ms' }
 const split = {

@@ -82,7 +82,7 @@ export async function runExperiment(
   const work = async (): Promise<ExperimentResult> => {
     const [{ recordInto, runTrial }, { inScratch }] = await Promise.all([
       import('./run.ts'),
-      import('../shared/scratch.ts'),
+      import('../network/scratch.ts'),
     ])
     const own = { progress, signal, checks, isRepeated: false }
     const { run, report } = await (out === undefined

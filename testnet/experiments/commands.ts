@@ -225,7 +225,7 @@ function addReplay(group: Command): void {
       const recorded = readRecorded(name)
       const keepsMessages = trace !== undefined
       if (keepsMessages) checkTraceable(recorded, trace)
-      const [{ inScratch }, { recordInto }] = await Promise.all([import('../shared/scratch.ts'), import('./run.ts')])
+      const [{ inScratch }, { recordInto }] = await Promise.all([import('../network/scratch.ts'), import('./run.ts')])
       await interruptible(async signal => {
         const progress = (line: string): void => output.progress(line)
         const again = (folder: string) =>

@@ -38,3 +38,20 @@ export interface EngineRun extends Run {
  * history.
  */
 export type Engine = (manifest: Manifest, options: EngineOptions) => Promise<EngineRun>
+
+interface SimulatedOptions extends EngineOptions {
+  /**
+   * A separate seed for the randomness of the machine and its processes. Defaults to the seed of the load and the
+   * faults.
+   */
+  readonly worldSeed?: number
+  /** The run is aborted after this many events, which catches endless loops. */
+  readonly eventsMax?: number
+  /** Gets the engine's progress and the logs of all processes as they happen, each line with its virtual time. */
+  readonly trace?: ((line: string) => void) | undefined
+}
+
+/** What the simulated build exports. Callers load that build by the path of its entry point, and never import it. */
+export interface SimulatedBuild {
+  runSimulated(manifest: Manifest, options: SimulatedOptions): Promise<EngineRun>
+}

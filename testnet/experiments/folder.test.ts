@@ -3,7 +3,7 @@ import * as fs from 'node:fs'
 import * as path from 'node:path'
 import { expect, test } from 'vitest'
 import { MupibError } from '../../proto/errors.ts'
-import { inScratch } from '../shared/scratch.ts'
+import { inScratch } from '../network/scratch.ts'
 import { inFolder } from './folder.ts'
 
 test.each([

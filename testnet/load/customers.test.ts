@@ -2,7 +2,7 @@ import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { createNetwork } from '../network/create.ts'
-import { inScratch } from '../shared/scratch.ts'
+import { inScratch } from '../network/scratch.ts'
 import { openCustomers } from './customers.ts'
 
 test('creates many users in batches, and no more after a failure', () =>

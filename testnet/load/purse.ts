@@ -8,7 +8,7 @@ import { MupibError } from '../../proto/errors.ts'
 import { type HolderPayment, type PaymentHeading, paymentDigest } from '../../proto/payment/payment.ts'
 import type { LooseToken } from '../../proto/token.ts'
 import { groupDigest, signPayload, signToken } from '../../proto/token.ts'
-import { tokensSpentAgain } from './trace/double-spend.ts'
+import { tokensSpentAgain } from '../paper/double-spend.ts'
 import type { Behaviour } from './trace/trace.ts'
 
 /** A signed payment with its digest. */

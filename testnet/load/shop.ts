@@ -1,7 +1,7 @@
 // Runs the purchases of all users: as fast as they are answered, or each when it is due.
 import { setMaxListeners } from 'node:events'
-import { asUser } from '../experiments/runner/links/placement.ts'
 import { forAll, pause } from '../shared/waiting.ts'
+import { asUser } from './placement.ts'
 import type { Outcome, Shopper } from './shopper.ts'
 import type { Purchase } from './trace/trace.ts'
 

@@ -19,8 +19,8 @@ import { keyOf } from '../../proto/testing/fixtures.ts'
 import { killActor, restartActor } from '../network/control.ts'
 import { editConfig } from '../network/folders.ts'
 import { upNetwork } from '../network/network.ts'
-import { programFile } from '../network/process-table.ts'
 import { PostgresServer, postgresPrograms } from '../postgres/server.ts'
+import { programFile } from '../shared/run-program.ts'
 
 const page = fs.readFileSync(path.join(root, 'docs/operating/daily-round.md'), 'utf8')
 

@@ -4,8 +4,8 @@ import * as path from 'node:path'
 import { expect, test } from 'vitest'
 import { root } from '../../cli/built.js'
 import { processesUnder } from '../network/process-table.ts'
+import { inScratch } from '../network/scratch.ts'
 import { runToEnd } from '../shared/run-program.ts'
-import { inScratch } from '../shared/scratch.ts'
 
 const timeout = 300_000
 const read = file => fs.readFileSync(path.join(root, file), 'utf8')

@@ -2,10 +2,10 @@ import { cpSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { runProgram } from '../shared/run-program.ts'
-import { inScratch } from '../shared/scratch.ts'
 import { failureLimitMs } from '../testing/networks.ts'
 import { openAccounts } from './accounts.ts'
 import { upNetwork } from './network.ts'
+import { inScratch } from './scratch.ts'
 
 test('an auditor with a new key keeps its account, and can reconcile it', { timeout: failureLimitMs }, () =>
   inScratch('accounts', async folder => {

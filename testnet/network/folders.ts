@@ -141,7 +141,8 @@ function validatorAt(root: string, name: string, { byzantine, seed }: Required<N
 }
 
 /**
- * Returns the actor of a user that runs its channels in a process of its own (testnet/load/channels/client-process.ts).
+ * Returns the actor of a user that runs its channels in a process of its own
+ * (testnet/experiments/load/channels/client-process.ts).
  */
 export function clientActor({ dir }: Pick<NetworkFiles, 'dir'>, name: string): Actor {
   const folder = path.join('users', name)

@@ -11,11 +11,10 @@ import { readMember } from '../../cli/key/member-file.ts'
 import { version } from '../../node/common/runtime/version.ts'
 import { newestRules } from '../../proto/charter/charter.ts'
 import { parseGenesis } from '../../proto/genesis.ts'
-import { runProgram } from '../shared/run-program.ts'
+import { programFile, runProgram } from '../shared/run-program.ts'
 import { failureLimitMs } from '../testing/networks.ts'
 import { foundersOn, generateNetwork } from './generate.ts'
 import { heapFlags } from './heap-flags.ts'
-import { programFile } from './process-table.ts'
 
 let home: string
 beforeEach(() => {

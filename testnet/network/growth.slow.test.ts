@@ -12,7 +12,7 @@ import { formatKey } from '../../node/common/storage/format.ts'
 import { openLevelDatabase } from '../../node/common/storage/level-database.ts'
 import { bytesOfHex } from '../../proto/bytes.ts'
 import { genesisHash } from '../../proto/genesis.ts'
-import { openScratch } from '../shared/scratch.ts'
+import { openScratch } from './scratch.ts'
 
 const calls = 300
 const users = ['ann', 'bob']

@@ -12,13 +12,12 @@ import { openLevelDatabase } from '../../node/common/storage/level-database.ts'
 import { eventually } from '../../node/testing/waiting.ts'
 import { bytesOfHex, toHex } from '../../proto/bytes.ts'
 import { genesisHash } from '../../proto/genesis.ts'
-import { runToEnd } from '../shared/run-program.ts'
-import { openScratch } from '../shared/scratch.ts'
+import { programFile, runToEnd } from '../shared/run-program.ts'
 import { failureLimitMs } from '../testing/networks.ts'
 import { clockArguments, setClock } from './clock/clock.ts'
 import { killUnder, restartActor, stopActor } from './control.ts'
 import { upNetwork } from './network.ts'
-import { programFile } from './process-table.ts'
+import { openScratch } from './scratch.ts'
 
 const timeout = 4 * failureLimitMs
 let scratch

@@ -1,9 +1,9 @@
 // Logs of several processes as one: in order, and readable for people and for scripts.
 import * as fs from 'node:fs'
 import { expect, test } from 'vitest'
-import { inScratch } from '../shared/scratch.ts'
 import { clientActor } from './folders.ts'
 import { inOrder, type LogLine, logLineJson, logLineText, readLogs } from './logs.ts'
+import { inScratch } from './scratch.ts'
 
 const at = (process: string, second: number, event: string) => ({
   process,

@@ -3,15 +3,11 @@
 import { execFileSync, spawnSync } from 'node:child_process'
 import * as fs from 'node:fs'
 import * as path from 'node:path'
-import { fileURLToPath } from 'node:url'
 import { defaultDir } from '../../cli/terminal/output.ts'
 import { isAlive, procFields } from '../../node/common/runtime/run-file.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { holdsWithin } from '../shared/waiting.ts'
 import type { Actor } from './folders.ts'
-
-/** The program that every process of a network runs. */
-export const programFile: string = fileURLToPath(new URL('../../cli/mupib.js', import.meta.url))
 
 export interface ProcessEntry {
   readonly pid: number

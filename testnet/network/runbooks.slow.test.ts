@@ -5,9 +5,9 @@ import { afterAll, beforeAll, expect, it } from 'vitest'
 import { run } from '../../cli/testing/in-process.ts'
 import { type StartedNode, startNode } from '../../cli/testing/programs.ts'
 import { eventually } from '../../node/testing/waiting.ts'
-import { openScratch } from '../shared/scratch.ts'
 import { editConfig } from './folders.ts'
 import { releasePorts, reservePorts } from './port-blocks.ts'
+import { openScratch } from './scratch.ts'
 
 let scratch: Awaited<ReturnType<typeof openScratch>>
 let ports: number[]

@@ -7,11 +7,12 @@ import { following } from '../../node/common/runtime/deadline.ts'
 import { toMupibError } from '../../node/common/runtime/errors.ts'
 import { type RunInfo, readRunFile } from '../../node/common/runtime/run-file.ts'
 import { type ErrorCode, MupibError } from '../../proto/errors.ts'
+import { programFile } from '../shared/run-program.ts'
 import { clockArguments } from './clock/clock.ts'
 import type { Actor } from './folders.ts'
 import { heapFlags } from './heap-flags.ts'
 import { errorInLog, lastLogLines } from './logs.ts'
-import { programFile, signalProcess } from './process-table.ts'
+import { signalProcess } from './process-table.ts'
 
 export interface StartedProcess {
   readonly actor: Actor

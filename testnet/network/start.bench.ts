@@ -11,10 +11,10 @@ import type { Put } from '../../node/common/storage/database.ts'
 import { openLevelDatabase } from '../../node/common/storage/level-database.ts'
 import { bytesOfHex } from '../../proto/bytes.ts'
 import { genesisHash } from '../../proto/genesis.ts'
-import { inScratch } from '../shared/scratch.ts'
 import { stopActor } from './control.ts'
 import type { Actor, NetworkFiles } from './folders.ts'
 import { upNetwork } from './network.ts'
+import { inScratch } from './scratch.ts'
 import { startProcess } from './start-process.ts'
 
 const sizes = [64, Number(process.argv[2] ?? 1_024)]

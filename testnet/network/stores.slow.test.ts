@@ -5,11 +5,10 @@ import { afterAll, afterEach, beforeAll, expect, test } from 'vitest'
 import { openLevelDatabase } from '../../node/common/storage/level-database.ts'
 import { bytesOfHex } from '../../proto/bytes.ts'
 import { genesisHash } from '../../proto/genesis.ts'
-import { type ProgramResult, runToEnd } from '../shared/run-program.ts'
+import { type ProgramResult, programFile, runToEnd } from '../shared/run-program.ts'
 import { failureLimitMs, type Load, TestNetwork, within } from '../testing/networks.ts'
 import { stopActor } from './control.ts'
 import type { Actor } from './folders.ts'
-import { programFile } from './process-table.ts'
 
 const names = ['v1', 'v2', 'v3', 'v4']
 

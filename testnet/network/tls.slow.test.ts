@@ -9,12 +9,12 @@ import { mupib } from '../../cli/testing/programs.ts'
 import { readRunFile } from '../../node/common/runtime/run-file.ts'
 import { eventually } from '../../node/testing/waiting.ts'
 import { openMarket, openUser } from '../load/market.ts'
-import { openScratch } from '../shared/scratch.ts'
 import { failureLimitMs } from '../testing/networks.ts'
 import { pauseActor, restartActor, resumeActor } from './control.ts'
 import { editConfig } from './folders.ts'
 import { upNetwork } from './network.ts'
 import { processesOf } from './process-table.ts'
+import { openScratch } from './scratch.ts'
 
 let scratch
 let network

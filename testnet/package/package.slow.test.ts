@@ -4,8 +4,8 @@ import * as path from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { root } from '../../cli/built.js'
 import { processesUnder } from '../network/process-table.ts'
+import { openScratch } from '../network/scratch.ts'
 import { runToEnd } from '../shared/run-program.ts'
-import { openScratch } from '../shared/scratch.ts'
 
 const timeout = 900_000
 let scratch

@@ -16,7 +16,7 @@ import { zeroDigest } from '../../proto/crypto/hash.ts'
 import type { TrustTerms } from '../../proto/records.ts'
 import { applyBlock, initialTrust, type TrustState } from '../../proto/trust/trust.ts'
 import type { TokenVerdict, TransactionVerdict } from '../../proto/verdict.ts'
-import { spentAgainCount } from '../load/trace/double-spend.ts'
+import { spentAgainCount } from './double-spend.ts'
 
 /** A purchase as the account keeps it. */
 export interface AccountPurchase {

@@ -9,7 +9,7 @@ import { killUnder, pauseActor, restartActor, resumeActor, stopActor } from '../
 import { editConfig } from '../network/folders.ts'
 import { upNetwork } from '../network/network.ts'
 import { processesOf } from '../network/process-table.ts'
-import { openScratch } from '../shared/scratch.ts'
+import { openScratch } from '../network/scratch.ts'
 import { failureLimitMs } from '../testing/networks.ts'
 import { PostgresServer, postgresPrograms } from './server.ts'
 import { addSecondMachine, asStandby } from './standbys.ts'

@@ -4,7 +4,7 @@ import { pathToFileURL } from 'node:url'
 import { Option } from 'commander'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { Command } from '../../cli/terminal/program.ts'
-import { openScratch } from '../shared/scratch.ts'
+import { openScratch } from '../network/scratch.ts'
 import { addTo, commandEntries, missingFrom, packageEntries } from './interfaces.ts'
 
 async function fileWith(name: string, text: string) {

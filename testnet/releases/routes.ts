@@ -5,7 +5,7 @@ import * as fs from 'node:fs'
 import * as os from 'node:os'
 import * as path from 'node:path'
 import { MupibError } from '../../proto/errors.ts'
-import { programFile } from '../network/process-table.ts'
+import { programFile } from '../shared/run-program.ts'
 
 const preload = new URL('routes-preload.js', import.meta.url).href
 

@@ -8,7 +8,7 @@ import { blockLimitsOf, executeBlock } from '../../node/ledger/execute.ts'
 import { initialState } from '../../node/ledger/members.ts'
 import { openHome } from '../../node/validator/home.ts'
 import { decodeRecord } from '../../proto/records.ts'
-import { openScratch } from '../shared/scratch.ts'
+import { openScratch } from '../network/scratch.ts'
 import { archiveOf, runTool } from './stored-network.ts'
 
 it('I14: executes the chain that 7235c2e stored, and gets the same roots in every block', async () => {

@@ -16,7 +16,7 @@ import { decodeRecord } from '../../proto/records.ts'
 import { keyOf } from '../../proto/testing/fixtures.ts'
 import { extendOffline } from '../bench/load/offline-ledger.ts'
 import { type Actor, type NetworkFiles, openNetwork } from '../network/folders.ts'
-import { openScratch } from '../shared/scratch.ts'
+import { openScratch } from '../network/scratch.ts'
 import { archiveOf, runTool } from './stored-network.ts'
 
 const elevenYearsMs = 11 * 365 * 86_400_000

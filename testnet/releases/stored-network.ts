@@ -4,9 +4,8 @@ import * as path from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { MupibError } from '../../proto/errors.ts'
 import { type RunningNetwork, upNetwork } from '../network/network.ts'
-import { programFile } from '../network/process-table.ts'
-import { runToEnd } from '../shared/run-program.ts'
-import { openScratch } from '../shared/scratch.ts'
+import { openScratch } from '../network/scratch.ts'
+import { programFile, runToEnd } from '../shared/run-program.ts'
 import { type Answer, CommandLine } from './command-line.ts'
 
 const archives = fileURLToPath(new URL('networks', import.meta.url))

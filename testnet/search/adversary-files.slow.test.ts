@@ -3,7 +3,7 @@ import * as fs from 'node:fs'
 import * as path from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { run } from '../../cli/testing/in-process.ts'
-import { openScratch } from '../shared/scratch.ts'
+import { openScratch } from '../network/scratch.ts'
 import { prepare, runSeed } from './seeds.ts'
 
 let scratch

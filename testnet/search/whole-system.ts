@@ -1,5 +1,5 @@
 // Schedules of the whole system: a seed draws an experiment, the programs run it in a simulated world, and every rule is checked.
-import type { EngineRun } from '../experiments/engine.ts'
+import type { EngineRun, SimulatedBuild } from '../experiments/engine.ts'
 import type { Manifest } from '../experiments/file/manifest.ts'
 import { nodesOf } from '../experiments/file/validators.ts'
 import { loadSimulated } from '../simulated/build.ts'
@@ -53,14 +53,11 @@ export async function runWholeSchedule(seed: number, options?: WholeOptions): Pr
 
 /** Simulates an experiment, and holds the run against every rule of the search. */
 async function runChecked(manifest: Manifest, seed: number, { bug, print }: WholeOptions = {}): Promise<WholeResult> {
-  const { runSimulated } = await loadSimulated<typeof import('../simulated/experiment.ts')>(
-    'testnet/simulated/experiment.ts',
-    [
-      ...(bug === undefined ? [] : patchesOf(plantedBugs)),
-      ...(manifest.network.bytesPerDay ? shortDays : []),
-      ...(isTight(scheduleSeedOf(seed), manifest) ? tightLimits : []),
-    ],
-  )
+  const { runSimulated } = await loadSimulated<SimulatedBuild>('testnet/simulated/experiment.ts', [
+    ...(bug === undefined ? [] : patchesOf(plantedBugs)),
+    ...(manifest.network.bytesPerDay ? shortDays : []),
+    ...(isTight(scheduleSeedOf(seed), manifest) ? tightLimits : []),
+  ])
   const reached = plant(bug)
   const { signal } = new AbortController()
   const seeds = { seed: scheduleSeedOf(seed), worldSeed: seed }

@@ -1,7 +1,10 @@
 // Runs `mupib …`, or another program, as a process of its own and gives what it printed.
 import { type SpawnOptions, spawn } from 'node:child_process'
+import { fileURLToPath } from 'node:url'
 import { MupibError } from '../../proto/errors.ts'
-import { programFile } from '../network/process-table.ts'
+
+/** The program that every process of a network runs. */
+export const programFile: string = fileURLToPath(new URL('../../cli/mupib.js', import.meta.url))
 
 export interface ProgramResult {
   readonly exitCode: number | null

@@ -45,7 +45,7 @@ const forOurs: Readonly<Record<string, string>> = {
   'testnet/experiments/runner/disks.ts': 'disks.ts',
   'testnet/experiments/runner/faults/machine.ts': 'faults/machine.ts',
   'testnet/experiments/runner/faults/takeovers.ts': 'faults/takeovers.ts',
-  'testnet/experiments/runner/links/placement.ts': 'links/placement.ts',
+  'testnet/load/placement.ts': 'links/placement.ts',
   'testnet/experiments/runner/links/traffic.ts': 'links/traffic.ts',
   'testnet/experiments/runner/store-files.ts': 'store-files.ts',
   'testnet/experiments/simulated-engine.ts': 'no-simulation.ts',

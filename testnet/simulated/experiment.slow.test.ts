@@ -9,9 +9,8 @@ import { check } from '../experiments/checkers/index.ts'
 import type { Engine, EngineRun } from '../experiments/engine.ts'
 import { actionNames, manifestSchema } from '../experiments/file/manifest.ts'
 import { simulatedEngine } from '../experiments/simulated-engine.ts'
-import { programFile } from '../network/process-table.ts'
-import { runToEnd } from '../shared/run-program.ts'
-import { inScratch } from '../shared/scratch.ts'
+import { inScratch } from '../network/scratch.ts'
+import { programFile, runToEnd } from '../shared/run-program.ts'
 import { loadSimulated } from './build.ts'
 
 const options = { folder: '', progress: () => {}, signal: new AbortController().signal }

@@ -2,8 +2,7 @@
 // Consensus alone has an engine of its own.
 
 import { toJson } from '../../proto/formatting.ts'
-import type { EngineOptions, EngineRun } from '../experiments/engine.ts'
-import type { Manifest } from '../experiments/file/manifest.ts'
+import type { EngineRun, SimulatedBuild } from '../experiments/engine.ts'
 import { isConsensusAlone } from '../experiments/file/scope.ts'
 import { MessageLog } from '../experiments/messages/messages.ts'
 import { realEngine } from '../experiments/runner/engine.ts'
@@ -17,20 +16,8 @@ import { currentLife, Scheduler } from './scheduler.ts'
 /** The virtual milliseconds that a run may take beyond its phases before it is aborted. */
 const othersMs = 240_000
 
-interface SimulatedOptions extends EngineOptions {
-  /**
-   * A separate seed for the randomness of the machine and its processes. Defaults to the seed of the load and the
-   * faults.
-   */
-  readonly worldSeed?: number
-  /** The run is aborted after this many events, which catches endless loops. */
-  readonly eventsMax?: number
-  /** Gets the engine's progress and the logs of all processes as they happen, each line with its virtual time. */
-  readonly trace?: ((line: string) => void) | undefined
-}
-
 /** Runs an experiment. The same manifest and seed give the same history and trace hash everywhere. Throws as the engine. */
-export const runSimulated = async (manifest: Manifest, options: SimulatedOptions): Promise<EngineRun> => {
+export const runSimulated: SimulatedBuild['runSimulated'] = async (manifest, options) => {
   const { signal } = options
   const { processors, syncTime } = manifest.network
   // Validators alone use no streams, so the scheduler need not wait for any.

@@ -16,8 +16,8 @@ import { localTokenValue } from '../../network/create.ts'
 import type { Actor } from '../../network/folders.ts'
 import { type Progress, type RunningNetwork, type UpOptions, upNetwork } from '../../network/network.ts'
 import { cpuCounter, peakMemoryBytes } from '../../network/process-table.ts'
+import { openScratch } from '../../network/scratch.ts'
 import { sum } from '../../shared/lists.ts'
-import { openScratch } from '../../shared/scratch.ts'
 import { prepareUsers, spreadBlocks } from './prepare.ts'
 
 export interface BenchNetwork {

@@ -4,7 +4,7 @@ import { once } from 'node:events'
 import { existsSync, readFileSync } from 'node:fs'
 import { createInterface } from 'node:readline'
 import { MupibError } from '../../../proto/errors.ts'
-import { programFile } from '../../network/process-table.ts'
+import { programFile } from '../../shared/run-program.ts'
 
 export interface PaywallProcess {
   readonly url: string

@@ -3,16 +3,6 @@
 import { withStore } from '../../../node/bank/accounts/books.ts'
 import { openBankHome } from '../../../node/bank/home.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'
-import { booksAt, booksIn, type ChannelBooks, readChannelBooks } from '../../load/channels/book.ts'
-import { type SeenLine, seenFileOf } from '../../load/channels/client-process.ts'
-import {
-  type ChannelGroup,
-  type ChannelRates,
-  makeClient,
-  makeTill,
-  ratesOf,
-  tillName,
-} from '../../load/channels/parties.ts'
 import { tillOperator } from '../../load/market.ts'
 import { stopActor } from '../../network/control.ts'
 import { type Actor, actorNamed, clientActor, type NetworkFiles, withVendor } from '../../network/folders.ts'
@@ -20,6 +10,16 @@ import { jsonLines } from '../../network/logs.ts'
 import { type Progress, type RunningNetwork, startServices } from '../../network/network.ts'
 import type { StartedProcess } from '../../network/start-process.ts'
 import { holdsWithin } from '../../shared/waiting.ts'
+import { booksAt, booksIn, type ChannelBooks, readChannelBooks } from '../load/channels/book.ts'
+import { type SeenLine, seenFileOf } from '../load/channels/client-process.ts'
+import {
+  type ChannelGroup,
+  type ChannelRates,
+  makeClient,
+  makeTill,
+  ratesOf,
+  tillName,
+} from '../load/channels/parties.ts'
 import type { FaultContext } from './faults/fault.ts'
 import type { Field } from './field.ts'
 

@@ -10,7 +10,6 @@ import { readJson } from '../../../node/common/runtime/files.ts'
 import { KeyedMutex } from '../../../node/common/runtime/mutex.ts'
 import { readRunFile } from '../../../node/common/runtime/run-file.ts'
 import { type ErrorCode, MupibError } from '../../../proto/errors.ts'
-import { tillName } from '../../load/channels/parties.ts'
 import { introduceValidators } from '../../network/address-books.ts'
 import { type ClockShift, setClock } from '../../network/clock/clock.ts'
 import {
@@ -30,6 +29,7 @@ import { processesOf } from '../../network/process-table.ts'
 import { endText, type Launch, type StartedProcess } from '../../network/start-process.ts'
 import { runProgram } from '../../shared/run-program.ts'
 import { holdsWithin } from '../../shared/waiting.ts'
+import { tillName } from '../load/channels/parties.ts'
 import type { Recorder } from './recorder.ts'
 
 const statusLimitMs = 400

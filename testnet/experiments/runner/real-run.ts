@@ -1,6 +1,7 @@
 // What the parts of the real engine share during one run.
-import type { Probes } from '../../load/probes.ts'
+
 import type { RunningNetwork } from '../../network/network.ts'
+import type { Probes } from '../load/probes.ts'
 import type { FaultContext } from './faults/fault.ts'
 import type { Observer } from './observer.ts'
 

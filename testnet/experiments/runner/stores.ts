@@ -16,10 +16,10 @@ import { type Genesis, genesisHash } from '../../../proto/genesis.ts'
 import { decodeRecord, digestOfRecordBytes, type LedgerRecord } from '../../../proto/records.ts'
 import { verifyPayload } from '../../../proto/token.ts'
 import { decodeRecordVerdict, decodeTransactionVerdict, type TrustStep, type Verdict } from '../../../proto/verdict.ts'
-import { answerDigest } from '../../load/probes.ts'
-import { thiefClient } from '../../load/thief.ts'
 import type { Actor } from '../../network/folders.ts'
 import type { Seen } from '../history.ts'
+import { answerDigest } from '../load/probes.ts'
+import { thiefClient } from '../load/thief.ts'
 
 type StoreSeen = Extract<Seen, { type: 'store' }>
 

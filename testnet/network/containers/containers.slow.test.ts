@@ -7,10 +7,10 @@ import { parse, parseAllDocuments } from 'yaml'
 import { root } from '../../../cli/built.js'
 import { run } from '../../../cli/testing/in-process.ts'
 import { eventually } from '../../../node/testing/waiting.ts'
-import { openScratch } from '../../shared/scratch.ts'
 import { failureLimitMs } from '../../testing/networks.ts'
 import { foundersOn, generateNetwork } from '../generate.ts'
 import { heapFlags } from '../heap-flags.ts'
+import { openScratch } from '../scratch.ts'
 import { canRunContainers, Engine } from './testing/engine.ts'
 
 const members = ['v1', 'bank', 'auditor']

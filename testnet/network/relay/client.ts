@@ -52,6 +52,17 @@ export class RelayClient {
     await this.#call('PUT', '/links', rules)
   }
 
+  /** Sets the delay of these directions, and keeps their other rules. */
+  async setDelay(directions: readonly Direction[], delayMs: number, jitterMs: number): Promise<void> {
+    const links = await this.links()
+    const rulesOf = ({ from, to }: Direction) => links.find(link => link.from === from && link.to === to)?.rules ?? {}
+    const changes = directions.map(direction => {
+      const { delayMs: _delay, jitterMs: _jitter, ...others } = rulesOf(direction)
+      return { ...direction, rules: delayMs === 0 ? others : { ...others, delayMs, jitterMs } }
+    })
+    await this.set(changes)
+  }
+
   /** Makes the relay link exactly these nodes from now on. It has stored the ports of new links when this resolves. */
   async join(validators: readonly string[]): Promise<void> {
     await this.#call('PUT', '/validators', validators)

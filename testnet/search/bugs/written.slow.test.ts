@@ -4,7 +4,7 @@ import * as fs from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { expect, test } from 'vitest'
-import { inScratch } from '../../shared/scratch.ts'
+import { inScratch } from '../../network/scratch.ts'
 import { writtenBugs } from './written.ts'
 
 const root = fileURLToPath(new URL('../../..', import.meta.url))

@@ -11,8 +11,8 @@ import {
   stolenIn,
 } from '../../experiments/checkers/inquiry.ts'
 import type { Checker, Run } from '../../experiments/history.ts'
+import { thiefClient } from '../../experiments/load/thief.ts'
 import { floodClient } from '../../load/flood-records.ts'
-import { thiefClient } from '../../load/thief.ts'
 import { localTokenValue } from '../../network/create.ts'
 import { harmedIn, isAuditorHarmed } from './stores.ts'
 

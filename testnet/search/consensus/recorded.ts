@@ -9,8 +9,8 @@ export const scenarioFiles = (): string[] => fs.readdirSync(folder).map(name => 
 
 /** Runs the commands in a scenario's text, and returns the text with what the validators do now. */
 export async function replayScenario(text: string): Promise<string> {
-  const { replay } = await loadSimulated<typeof import('../../testing/consensus-scenarios.ts')>(
-    'testnet/testing/consensus-scenarios.ts',
+  const { replay } = await loadSimulated<typeof import('./testing/scenarios.ts')>(
+    'testnet/search/consensus/testing/scenarios.ts',
   )
   return replay(text)
 }

@@ -1,6 +1,6 @@
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { inScratch } from '../../shared/scratch.ts'
+import { inScratch } from '../../network/scratch.ts'
 import { knownSeeds } from '../planted-bugs.ts'
 import { retimed } from '../timings.ts'
 import { Progress } from './progress.ts'

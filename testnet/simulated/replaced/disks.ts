@@ -2,7 +2,7 @@
 import type { Field } from '../../experiments/runner/field.ts'
 import { pause } from '../../shared/waiting.ts'
 import { currentScheduler } from '../scheduler.ts'
-import { type DiskFault, type StoredDatabase, storeIn } from './level-database.ts'
+import { type DiskFault, type StoredDatabase, storeIn } from '../stores.ts'
 
 export const disksMissing = (): string | undefined => undefined
 

@@ -1,7 +1,7 @@
 // testnet/experiments/runner/store-files.ts of the simulated build: damages in-memory stores.
 import type { Damage, FileType } from '../../experiments/runner/store-files.ts'
 import type { SeededRandom } from '../../shared/random.ts'
-import { storeIn } from './level-database.ts'
+import { storeIn } from '../stores.ts'
 
 export const typesIn = (store: string): FileType[] => (storeIn(store) ? ['log', 'table', 'manifest', 'current'] : [])
 

@@ -1,9 +1,9 @@
 // The context in which faults run, and the interface of a fault: it begins, and can be ended.
 
 import type { Market } from '../../../load/market.ts'
-import type { PurchaseLoad } from '../../../load/purchase-load.ts'
 import type { SeededRandom } from '../../../shared/random.ts'
 import type { Action, ActionName, Manifest } from '../../file/manifest.ts'
+import type { PurchaseLoad } from '../../load/purchase-load.ts'
 import type { Disks } from '../disks.ts'
 import type { Field } from '../field.ts'
 import type { Recorder } from '../recorder.ts'

@@ -11,7 +11,7 @@ export async function openPostgres({ faults }: Manifest): Promise<{ url: string;
 }
 
 export const takeover: Begin<'takeover'> = async ({ field }, { nodes, by }) => {
-  const { beginTakeover } = await import('../../../postgres/takeover-fault.ts')
+  const { beginTakeover } = await import('./begin-takeover.ts')
   const ends = await Promise.all(nodes.map(name => beginTakeover(field, name, by)))
   const text = `${named(nodes)} ${by === 'kill' ? 'killed' : 'paused'}, and a standby takes over`
   return { nodes, text, end: () => forAll(ends, end => end()) }

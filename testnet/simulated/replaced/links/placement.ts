@@ -1,4 +1,4 @@
-// testnet/experiments/runner/links/placement.ts of the simulated build.
+// testnet/load/placement.ts of the simulated build.
 import { AsyncLocalStorage } from 'node:async_hooks'
 import * as path from 'node:path'
 import type { NetworkFiles } from '../../../network/folders.ts'

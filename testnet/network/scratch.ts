@@ -5,8 +5,8 @@ import * as fs from 'node:fs'
 import * as os from 'node:os'
 import * as path from 'node:path'
 import { moveAndRemove } from '../../node/common/runtime/own-folders.ts'
-import { killUnder } from '../network/control.ts'
-import { lockFolder, type Unlock, wasLocked } from '../network/folder-lock.ts'
+import { killUnder } from './control.ts'
+import { lockFolder, type Unlock, wasLocked } from './folder-lock.ts'
 
 const prefix = 'mupib-'
 

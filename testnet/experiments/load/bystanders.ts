@@ -2,15 +2,15 @@
 // theft can change their balances.
 import * as fs from 'node:fs'
 import * as path from 'node:path'
-import * as authority from '../../cli/authority/authority.ts'
-import { readIdentity } from '../../node/common/runtime/network-files.ts'
-import { openWalletHome } from '../../node/wallet/home.ts'
-import { WalletCore } from '../../node/wallet/wallet.ts'
-import { toHex } from '../../proto/bytes.ts'
-import type { SigningKey } from '../../proto/crypto/keys.ts'
-import type { Seen } from '../experiments/history.ts'
-import { openAccounts } from '../network/accounts.ts'
-import { createOutsider, type Market, openUser, statementAt } from './market.ts'
+import * as authority from '../../../cli/authority/authority.ts'
+import { readIdentity } from '../../../node/common/runtime/network-files.ts'
+import { openWalletHome } from '../../../node/wallet/home.ts'
+import { WalletCore } from '../../../node/wallet/wallet.ts'
+import { toHex } from '../../../proto/bytes.ts'
+import type { SigningKey } from '../../../proto/crypto/keys.ts'
+import { createOutsider, type Market, openUser, statementAt } from '../../load/market.ts'
+import { openAccounts } from '../../network/accounts.ts'
+import type { Seen } from '../history.ts'
 
 /** Their folders within the network's. */
 const folders = {

@@ -10,12 +10,12 @@ import { readGenesis } from '../../../node/common/runtime/network-files.ts'
 import { readValidatorConfig } from '../../../node/validator/config.ts'
 import type { ClientReply } from '../../../node/validator/replica/fault-injection.ts'
 import { MupibError } from '../../../proto/errors.ts'
-import { FloodRecords, floodClient } from '../../load/flood-records.ts'
-import { beginFileIn, openNetwork } from '../folders.ts'
-import { colluding } from './colluding.ts'
-import { type AdversaryOptions, beginningLater, customAdversary } from './custom.ts'
-import { injectedOf } from './injected.ts'
-import { laggingReplies, lyingReplies } from './replies.ts'
+import { colluding } from '../../network/byzantine/colluding.ts'
+import { type AdversaryOptions, beginningLater, customAdversary } from '../../network/byzantine/custom.ts'
+import { injectedOf } from '../../network/byzantine/injected.ts'
+import { laggingReplies, lyingReplies } from '../../network/byzantine/replies.ts'
+import { beginFileIn, openNetwork } from '../../network/folders.ts'
+import { FloodRecords, floodClient } from '../flood-records.ts'
 
 export interface ByzantineOptions {
   /** The name of a built-in adversary, or the path of a custom adversary's bundle. */

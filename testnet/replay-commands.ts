@@ -2,13 +2,13 @@
 
 import { fileURLToPath } from 'node:url'
 import { InvalidArgumentError, Option } from 'commander'
-import type { Output } from '../../../cli/terminal/output.ts'
-import { outputFolder } from '../../../cli/terminal/output-paths.ts'
-import type { Command } from '../../../cli/terminal/program.ts'
-import { interruptible } from '../../../node/common/runtime/interrupt.ts'
+import type { Output } from '../cli/terminal/output.ts'
+import { outputFolder } from '../cli/terminal/output-paths.ts'
+import type { Command } from '../cli/terminal/program.ts'
+import { interruptible } from '../node/common/runtime/interrupt.ts'
 
 /** The trace that ships: a day of 20 users at 5 vendors. */
-const shippedTrace: string = fileURLToPath(new URL('../traces/day.csv', import.meta.url))
+const shippedTrace: string = fileURLToPath(new URL('./load/traces/day.csv', import.meta.url))
 
 function positive(text: string): number {
   const value = Number(text)
@@ -55,10 +55,10 @@ export function addReplayCommands(testnet: Command): void {
     )
     .does(async (output, trace: string, options: RunOptions) => {
       const { proofs, speed, outcomes, prices } = options
-      const { checkOutputs } = await import('./outputs.ts')
+      const { checkOutputs } = await import('./load/replay/outputs.ts')
       checkOutputs(trace, output.dir, options)
       const chosen = { speed, prices, proofsDir: proofs, outcomesFile: outcomes, dir: output.dir }
-      const { replayFile } = await import('./replay-command.ts')
+      const { replayFile } = await import('./run-replay.ts')
       await interruptible(signal => replayFile(trace, chosen, output, signal))
     })
   testnet
@@ -66,7 +66,7 @@ export function addReplayCommands(testnet: Command): void {
     .description('start a network of its own, replay the shipped day of purchases, verify proofs, stop everything')
     .examples('mupib testnet demo')
     .does(async output => {
-      const { replayFile } = await import('./replay-command.ts')
+      const { replayFile } = await import('./run-replay.ts')
       await interruptible(signal => replayFile(shippedTrace, {}, withSummaryOnStderr(output), signal))
     })
 }

@@ -1,16 +1,16 @@
 // Reads how the bank accounts for channels at the end of a run.
-import { Books } from '../../../node/bank/accounts/books.ts'
-import { type StatementOfJson, wholeStatement } from '../../../node/bank/api/json.ts'
-import { booksOperations } from '../../../node/bank/api/operations.ts'
-import type { Context } from '../../../node/bank/context.ts'
-import { readCertificateFile } from '../../../node/common/party/party-home.ts'
-import { toMupibError } from '../../../node/common/runtime/errors.ts'
-import { toHex } from '../../../proto/bytes.ts'
-import type { Digest } from '../../../proto/crypto/hash.ts'
-import type { EventOf } from '../../experiments/checkers/inquiry.ts'
-import type { Seen } from '../../experiments/history.ts'
-import type { Actor } from '../../network/folders.ts'
-import { type Operator, statementAt } from '../market.ts'
+import { Books } from '../../../../node/bank/accounts/books.ts'
+import { type StatementOfJson, wholeStatement } from '../../../../node/bank/api/json.ts'
+import { booksOperations } from '../../../../node/bank/api/operations.ts'
+import type { Context } from '../../../../node/bank/context.ts'
+import { readCertificateFile } from '../../../../node/common/party/party-home.ts'
+import { toMupibError } from '../../../../node/common/runtime/errors.ts'
+import { toHex } from '../../../../proto/bytes.ts'
+import type { Digest } from '../../../../proto/crypto/hash.ts'
+import { type Operator, statementAt } from '../../../load/market.ts'
+import type { Actor } from '../../../network/folders.ts'
+import type { EventOf } from '../../checkers/inquiry.ts'
+import type { Seen } from '../../history.ts'
 
 type Status = Omit<EventOf<'channelStatus'>, 'type' | 'at'>
 

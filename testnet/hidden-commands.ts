@@ -1,11 +1,11 @@
 // Hidden commands that a local network runs besides its parties: the relay, adversaries and channel clients. Users do
 // not type them.
 import { Option } from 'commander'
-import { type Command, wholeNumber } from '../../cli/terminal/program.ts'
-import { dishonestVendors } from '../load/dishonest/index.ts'
-import type { DishonestVendorOptions } from '../load/dishonest/run-vendor.ts'
-import type { AdversaryOptions } from './byzantine/custom.ts'
-import type { ByzantineOptions } from './byzantine/run.ts'
+import { type Command, wholeNumber } from '../cli/terminal/program.ts'
+import { dishonestVendors } from './load/dishonest/index.ts'
+import type { ByzantineOptions } from './load/dishonest/run-validator.ts'
+import type { DishonestVendorOptions } from './load/dishonest/run-vendor.ts'
+import type { AdversaryOptions } from './network/byzantine/custom.ts'
 
 /** Adds the programs, hidden from help. */
 export function addPrograms(testnet: Command): void {
@@ -14,7 +14,7 @@ export function addPrograms(testnet: Command): void {
     .description('run the relay whose folder --dir names')
     .examples('mupib testnet relay --dir .mupib/relay')
     .does(async output => {
-      const { serveRelay } = await import('./relay/serve.ts')
+      const { serveRelay } = await import('./network/relay/serve.ts')
       await serveRelay(output.dir, line => output.progress(line))
     })
   testnet
@@ -28,7 +28,7 @@ export function addPrograms(testnet: Command): void {
     .option('--accomplices <names>', 'other validators that misbehave', text => text.split(','), [])
     .examples('mupib testnet byzantine --config .mupib/validators/v4/config.json --adversary forger --seed 1')
     .does(async (output, { config, ...options }: ByzantineOptions & { config: string }) => {
-      const { runByzantine } = await import('./byzantine/run.ts')
+      const { runByzantine } = await import('./load/dishonest/run-validator.ts')
       await runByzantine(config, options, line => output.progress(line))
     })
   testnet
@@ -39,7 +39,7 @@ export function addPrograms(testnet: Command): void {
     )
     .examples('mupib testnet dishonest-vendor --behaviour steals-word --dir .mupib/vendors/till')
     .does(async (output, { behaviour }: DishonestVendorOptions) => {
-      const { runDishonestVendor } = await import('../load/dishonest/run-vendor.ts')
+      const { runDishonestVendor } = await import('./load/dishonest/run-vendor.ts')
       await runDishonestVendor(output, behaviour)
     })
   // the second name is that of an earlier release
@@ -49,7 +49,7 @@ export function addPrograms(testnet: Command): void {
       .description("run a user's channels, as an experiment wants them")
       .examples(`mupib testnet ${name} --dir .mupib/users/client-1`)
       .does(async output => {
-        const { runChannelClient } = await import('../load/channels/client-process.ts')
+        const { runChannelClient } = await import('./experiments/load/channels/client-process.ts')
         await runChannelClient(output.dir)
       })
 }

@@ -1,8 +1,9 @@
 // The fault `takeover` of experiments: a bank or an auditor is killed or paused, and a standby serves in its place.
-import type { Field } from '../experiments/runner/field.ts'
-import { stopActor } from '../network/control.ts'
-import { startProcess } from '../network/start-process.ts'
-import { addSecondMachine, asStandby, untilOwner } from './standbys.ts'
+
+import { stopActor } from '../../../network/control.ts'
+import { startProcess } from '../../../network/start-process.ts'
+import { addSecondMachine, asStandby, untilOwner } from '../../../postgres/standbys.ts'
+import type { Field } from '../field.ts'
 
 /** A bound for failure only, in milliseconds. */
 const limitMs = 60_000

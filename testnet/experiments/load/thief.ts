@@ -1,13 +1,13 @@
 // An admitted auditor that puts payments into its own blocks although they name another one, to be the first to use
 // their tokens. It sees them as soon as a wallet has signed them.
-import { zeroDigest } from '../../proto/crypto/hash.ts'
-import type { Manifest } from '../experiments/file/manifest.ts'
-import type { NetworkFiles } from '../network/folders.ts'
-import { SeededRandom } from '../shared/random.ts'
-import { pause } from '../shared/waiting.ts'
-import { type GenesisClient, openGenesisClient, signBlock } from './genesis-client.ts'
-import { unlessBug } from './shopper.ts'
-import type { WalletShopper } from './wallet-shopper.ts'
+import { zeroDigest } from '../../../proto/crypto/hash.ts'
+import { type GenesisClient, openGenesisClient, signBlock } from '../../load/genesis-client.ts'
+import { unlessBug } from '../../load/shopper.ts'
+import type { WalletShopper } from '../../load/wallet-shopper.ts'
+import type { NetworkFiles } from '../../network/folders.ts'
+import { SeededRandom } from '../../shared/random.ts'
+import { pause } from '../../shared/waiting.ts'
+import type { Manifest } from '../file/manifest.ts'
 
 /** Name of an auditor in genesis that no process runs. */
 export const thiefClient = 'thief'

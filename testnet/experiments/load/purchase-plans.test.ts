@@ -1,7 +1,7 @@
 // What an experiment's users buy is what its file says.
 import { expect, test } from 'vitest'
+import type { Purchase } from '../../load/trace/trace.ts'
 import { plansOf } from './purchase-plans.ts'
-import type { Purchase } from './trace/trace.ts'
 
 const options = {
   vendors: ['news', 'music'],

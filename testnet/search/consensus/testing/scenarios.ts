@@ -1,19 +1,19 @@
 // Plays search/consensus/scenarios/*.txt: blocks of commands, each followed by `----` and by what validators did
 // meanwhile.
-import { type AdversaryName, adversaryNames } from '../../consensus/adversaries/index.ts'
-import type { Observed } from '../../consensus/invariants/invariant.ts'
-import type { Message } from '../../consensus/types.ts'
-import { MupibError } from '../../proto/errors.ts'
-import { type Genesis, genesisHash } from '../../proto/genesis.ts'
-import type { SignedRecord } from '../../proto/records.ts'
-import { injectedOf } from '../network/byzantine/injected.ts'
-import { Charters } from '../search/consensus/charters.ts'
-import { Links } from '../search/consensus/links.ts'
-import { Bank, banks, genesisOf } from '../search/consensus/network.ts'
-import { peersOf } from '../search/consensus/peers.ts'
-import { Validator, type World } from '../search/consensus/validator.ts'
-import { viewText, Words } from '../search/consensus/words.ts'
-import { Scheduler } from '../simulated/scheduler.ts'
+import { type AdversaryName, adversaryNames } from '../../../../consensus/adversaries/index.ts'
+import type { Observed } from '../../../../consensus/invariants/invariant.ts'
+import type { Message } from '../../../../consensus/types.ts'
+import { MupibError } from '../../../../proto/errors.ts'
+import { type Genesis, genesisHash } from '../../../../proto/genesis.ts'
+import type { SignedRecord } from '../../../../proto/records.ts'
+import { injectedOf } from '../../../network/byzantine/injected.ts'
+import { Scheduler } from '../../../simulated/scheduler.ts'
+import { Charters } from '../charters.ts'
+import { Links } from '../links.ts'
+import { Bank, banks, genesisOf } from '../network.ts'
+import { peersOf } from '../peers.ts'
+import { Validator, type World } from '../validator.ts'
+import { viewText, Words } from '../words.ts'
 
 type Options = ReadonlyMap<string, string>
 

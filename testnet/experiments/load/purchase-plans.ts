@@ -1,8 +1,9 @@
 // Draws the purchases of an experiment from a seed, at the rate and with the cheats of its file.
-import type { Manifest } from '../experiments/file/manifest.ts'
-import { SeededRandom } from '../shared/random.ts'
-import type { CustomerPlan } from './customers.ts'
-import type { Behaviour, Purchase } from './trace/trace.ts'
+
+import type { CustomerPlan } from '../../load/customers.ts'
+import type { Behaviour, Purchase } from '../../load/trace/trace.ts'
+import { SeededRandom } from '../../shared/random.ts'
+import type { Manifest } from '../file/manifest.ts'
 
 /** The part of an experiment's `load` that purchases follow. */
 type PurchaseRates = Pick<Manifest['load'], 'users' | 'rate' | 'tokens' | 'forgeries' | 'cheats'>

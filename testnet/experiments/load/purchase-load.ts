@@ -1,20 +1,20 @@
 // The purchases of an experiment: an open-loop load at the rate of its file, with the cheats that it names.
 
-import { rounded } from '../../cli/terminal/statistics.ts'
-import { atMost } from '../../node/common/runtime/timers.ts'
-import type { Manifest } from '../experiments/file/manifest.ts'
-import type { Seen } from '../experiments/history.ts'
-import { SeededRandom } from '../shared/random.ts'
-import type { CheatingShopper } from './cheating-shopper.ts'
-import { type CustomerPlan, closeAll, openCustomers } from './customers.ts'
-import { type Market, openUser } from './market.ts'
+import { rounded } from '../../../cli/terminal/statistics.ts'
+import { atMost } from '../../../node/common/runtime/timers.ts'
+import type { CheatingShopper } from '../../load/cheating-shopper.ts'
+import { type CustomerPlan, closeAll, openCustomers } from '../../load/customers.ts'
+import { type Market, openUser } from '../../load/market.ts'
+import { type RefundedSale, Refunder } from '../../load/refunder.ts'
+import { type Customer, shop } from '../../load/shop.ts'
+import type { Outcome, Shopper } from '../../load/shopper.ts'
+import { Swindler } from '../../load/swindler.ts'
+import { WalletShopper } from '../../load/wallet-shopper.ts'
+import { SeededRandom } from '../../shared/random.ts'
+import type { Manifest } from '../file/manifest.ts'
+import type { Seen } from '../history.ts'
 import { type PlanOptions, planOfNewUser, plansOf } from './purchase-plans.ts'
-import { type RefundedSale, Refunder } from './refunder.ts'
-import { type Customer, shop } from './shop.ts'
-import type { Outcome, Shopper } from './shopper.ts'
-import { Swindler } from './swindler.ts'
 import { Thief } from './thief.ts'
-import { WalletShopper } from './wallet-shopper.ts'
 
 export interface PurchaseLoadOptions extends Pick<PlanOptions, 'vendors' | 'newcomers' | 'seconds' | 'seed'> {
   readonly see: (seen: Seen) => void

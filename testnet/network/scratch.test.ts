@@ -4,7 +4,7 @@ import * as os from 'node:os'
 import * as path from 'node:path'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { runScript } from '../../node/testing/scripts.ts'
-import { lockFolder } from '../network/folder-lock.ts'
+import { lockFolder } from './folder-lock.ts'
 import { openScratch, reapAbandoned } from './scratch.ts'
 
 function useOwnTmpdir(): string {

@@ -1,9 +1,9 @@
 // Creates the parties of channels in a local network: a till, and clients with money and instructions.
-import { lockSuites } from '../../../proto/channel/terms.ts'
-import { openAccounts } from '../../network/accounts.ts'
-import { type Actor, type NetworkFiles, writeJson } from '../../network/folders.ts'
-import { makeVendor } from '../../network/vendors.ts'
-import { openMarket, openUser } from '../market.ts'
+import { lockSuites } from '../../../../proto/channel/terms.ts'
+import { openMarket, openUser } from '../../../load/market.ts'
+import { openAccounts } from '../../../network/accounts.ts'
+import { type Actor, type NetworkFiles, writeJson } from '../../../network/folders.ts'
+import { makeVendor } from '../../../network/vendors.ts'
 import type { ChannelOrder } from './channel-shopper.ts'
 import { orderFileOf } from './client-process.ts'
 
