@@ -28,21 +28,11 @@ function promtool(args: readonly string[], input?: string): void {
   expect(status, stdout + stderr).toBe(0)
 }
 
-test('every alert has a test, and links to a heading that exists', () => {
+test('every alert has a test, and links to a heading of the manual', () => {
   const alerts = alertsIn(read('alerts.yml'), '- alert')
   expect(alertsIn(read('alerts.test.yml'), 'alertname')).toEqual(alerts)
-  const links = [...read('alerts.yml').matchAll(/runbook_url: (.+)#(.+)/g)]
-  expect(links).toHaveLength(alerts.length)
-  for (const [, page, anchor] of links) {
-    const headings = [...fs.readFileSync(page!, 'utf8').matchAll(/^#+ (.+)$/gm)]
-    const anchors = headings.map(([, heading]) =>
-      heading!
-        .toLowerCase()
-        .replace(/[^\w -]/g, '')
-        .replaceAll(' ', '-'),
-    )
-    expect(anchors, page).toContain(anchor)
-  }
+  // manual/references.test.ts checks that the headings exist.
+  expect(read('alerts.yml').match(/runbook_url: docs\/.+\.md#.+/g)).toHaveLength(alerts.length)
 })
 
 test.skipIf(!hasPrometheus)('promtool accepts the configuration, and the rules pass their tests', () => {
