@@ -1,4 +1,8 @@
 // The Containerfile, and the commands, mounts and probes of compose.yaml and kubernetes.yaml, run in namespaces.
+//
+// The Containerfile's steps run on an overlay of this machine's root, and each party runs as process 1 in namespaces of
+// its own. No engine or kubelet takes part. Outside this test, `docker-compose config` has accepted compose.yaml, and a
+// kube-apiserver 1.34 has accepted kubernetes.yaml with strict validation and the Pod Security Standard `restricted`.
 import { execFileSync } from 'node:child_process'
 import * as fs from 'node:fs'
 import * as path from 'node:path'
