@@ -1,4 +1,8 @@
 // What the parties keep for a paid call. It prints the figures of docs/operating/disks.md.
+//
+// They count the keys, values and checksums of the rows that stay, after 300 calls with two tokens each by two users.
+// The page's other figures are for 3,000 such calls: a validator's store before pruning, and for PostgreSQL
+// `pg_total_relation_size('mupib_rows')` after `mupib postgres import`, with indexes and without the write-ahead log.
 import { once } from 'node:events'
 import { createServer } from 'node:http'
 import * as path from 'node:path'

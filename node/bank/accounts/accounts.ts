@@ -6,6 +6,8 @@
 // BA3 Only `cash` goes below zero, and not below -(2^63 - 1). An entry that would break this is refused.
 // BA4 An event is named by kind, scope and reference, and is booked once. Booking is idempotent; other content
 //    under the same name is a conflict.
+//
+// Limit: An auditor can fill a vendor's statement, and so the bank's disk, with transfers of the amount 0.
 
 import type { Digest } from '../../../proto/crypto/hash.ts'
 import { assert } from '../../../proto/errors.ts'

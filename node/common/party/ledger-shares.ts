@@ -5,6 +5,11 @@
 //
 // An eighth of the budget is reserved for vendors' claims, at some 5 KB each, and one vendor may use half of that. The
 // counts survive a restart and a renewal, but not the loss of the store.
+//
+// Limit: A user can exceed its share of an auditor's daily budget on the ledger by two token blocks.
+//
+// Limit: Two users together can use up the part of the daily budget that a bank or an auditor keeps for a vendor's
+// claims, so that the vendor's next claim is refused. They need some 70,000 channels in a day for each gigabyte of budget.
 
 import { MupibError } from '../../../proto/errors.ts'
 import type { Genesis } from '../../../proto/genesis.ts'

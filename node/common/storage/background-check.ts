@@ -10,6 +10,9 @@
 // links, no file has to be written once damage is found, when the disk may take none. The service shares its thread
 // with the check for some seconds, and a compaction meanwhile can hold up one read for part of a second. A start after
 // a crash in those seconds waits for the whole check.
+//
+// Limit: At its start, a service verifies only the newest 2 GiB of its store's files. In older files, it never uses a
+// damaged value, but a damaged key can hide its row.
 import { existsSync, linkSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { statOf } from '../runtime/files.ts'
