@@ -5,6 +5,15 @@
 //    are streams, which are presented on their status line, and calls that settle first.
 // PW4 A response leaves only once the auditor has approved its payment.
 // PW5 A buyer who has just wasted a handler's work has to settle first.
+//
+// For PW5, a payment also counts as declined if it arrives with less than half of the route's timeout left, and expires
+// before the auditor has approved it.
+//
+// Limit: A paywall remembers a declined buyer for ten minutes, and forgets it when the till restarts. That buyer can
+// then make a handler run once more without paying.
+//
+// Limit: A till that starts from an old copy of its store may run a handler again, for a payment whose deadline has not
+// passed.
 
 import { setTimeout as pause } from 'node:timers/promises'
 import { toHex } from '../../proto/bytes.ts'

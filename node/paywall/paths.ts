@@ -1,4 +1,8 @@
 // The ways in which servers read the path of a request. The paywall cannot know which of them the server behind it takes.
+//
+// Some paths are refused whatever their price: one that is encoded more than four times, and one that decodes to a
+// backslash, a control character or overlong UTF-8. So is a dot segment in a path with an encoded slash, repeated
+// encoding or bytes that are not UTF-8.
 
 import { isUtf8 } from 'node:buffer'
 import { MupibError } from '../../proto/errors.ts'

@@ -1,4 +1,8 @@
 // Which headers the reverse proxy passes on in each direction, and which it sets or rewrites.
+//
+// The proxy drops a client's own `Mupib-` headers, also on free paths, and the payment itself. It drops headers that
+// could lead a request past its price, and those that describe one connection. It rewrites a `Location` or
+// `Content-Location` within the upstream's address. A response without a `Date` gets one.
 
 import type { IncomingMessage } from 'node:http'
 import { MupibError } from '../../proto/errors.ts'

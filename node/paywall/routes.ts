@@ -1,5 +1,8 @@
 // Finds the route of a request. It tries every reading of the path, and refuses one that could reach a route with another
 // price.
+//
+// So `/api;v=1`, `/api%2Fa`, `/%2561pi`, `/users//ask` and `*` get `ambiguous_path` if another reading has a price, and
+// `/packages/@acme%2Fwidget` passes if none has.
 
 import { METHODS } from 'node:http'
 import { MupibError } from '../../proto/errors.ts'

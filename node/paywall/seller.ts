@@ -1,4 +1,7 @@
 // What stands behind the till that an application holds: its paid calls, its terms, and which prices it can ask.
+//
+// The highest price depends on the bank's largest token. The till asks for that at its start and once a minute, and
+// assumes denominations until the bank has answered.
 
 import { MupibError } from '../../proto/errors.ts'
 import { formatAmount, parseAmount } from '../../proto/money.ts'

@@ -3,6 +3,27 @@
 //   PAYMENT-SIGNATURE   buyer → seller, with the same request again: the terms that it accepts, and its payment
 //   PAYMENT-RESPONSE    seller → buyer: what became of the payment
 // Other implementations add fields of their own, so the readers here ignore what they do not know.
+//
+// - In PAYMENT-REQUIRED, `accepts` has the scheme `exact`, the network `mupib:` with 32 hex digits of its genesis hash,
+//   the asset `minor`, and the vendor as `payTo`. `extra` has the vendor's `certificate`, its `auditors` and the `item`
+//   (item.ts).
+// - In PAYMENT-SIGNATURE, `payload.payment` is the payment (payload.ts), with a secret that each repeat must bring.
+//   `extensions` echoes the server's.
+// - In PAYMENT-RESPONSE, `transaction` is the payment's digest. `extra` has the signed `receipt` and `authorization`,
+//   or a `reason`.
+//
+// A request with a payment gets one of these answers. `FailureReason` explains the values of `errorReason`.
+// - The handler's response, without an `errorReason`: the call is paid.
+// - 402 with `settlement_pending`, after ten seconds: send the same header again.
+// - 402 with `payment_declined`: `reason` says why the auditor has declined.
+// - 402 with new terms and `payment_refused`, for a reason such as `wrong_item` or `wrong_price`: make a new payment.
+// - The handler's error or 504, with `not_charged` and the reason `handler_failed` or `deadline_passed`: make a new
+//   payment.
+// - 402 with new terms and `not_charged`, for a repeat of such a call or of one that was `interrupted`: make a new
+//   payment.
+// - 410 with the error `response_gone`: the call is paid, but its response is not stored. Ask for a refund.
+// - 429 or 5xx without PAYMENT-RESPONSE: a gateway has answered, or the till is stopping or cannot decide. Send the
+//   same header again.
 
 import { fromBase64Briefly, toBase64, utf8Of } from '../bytes.ts'
 import type { Digest } from '../crypto/hash.ts'
