@@ -1,4 +1,7 @@
 // The page that a browser gets with status 402.
+//
+// It has a short script that keeps the URL's fragment, and takes the page out of the browser's history. Its link also
+// works without scripts.
 import { createHash } from 'node:crypto'
 
 interface Shown {

@@ -1,6 +1,10 @@
 // Lets people pay in a browser. The 402 page links to a wallet's page, which pays and sends the reader back with a pass
 // in the query. The paywall moves the pass into a cookie.
 // PW6 A pass opens only the page that its payment names, only to GET and HEAD, and only for the route's `passSeconds`.
+//
+// The reader comes back to `URL?mupib-pass=…`. The paywall sets an `HttpOnly` cookie, and redirects to the URL. If the
+// browser blocks cookies, the 402 page says so, and shows no link to pay. A pass does not open a page whose computed
+// price has risen, but stays good when a fixed price rises.
 
 import type { IncomingMessage } from 'node:http'
 import { sha256Hex } from '../../proto/crypto/hash.ts'

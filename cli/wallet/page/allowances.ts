@@ -1,5 +1,11 @@
 // Which payments need no click. An allowance is for one site and one vendor, because any site can show any vendor's
 // certificate. Each site has a daily budget of its own, so no site can use up another's.
+//
+// The wallet asks even at an allowed site if the reader comes from elsewhere, has tried to buy that page before, or has
+// not confirmed a payment there for three days. Purchases with a click count against the day's budget too.
+//
+// Limit: A browser does not tell the wallet's page of redirects. So whoever can put a link on a site that the reader
+// has allowed can make a click on it buy one page of that site, within its allowance.
 import type { WalletCore } from '../../../node/wallet/wallet.ts'
 import type { Session } from './session.ts'
 import { settings } from './settings.ts'

@@ -1,6 +1,11 @@
 // The wallet's clock, which the bundle has in place of `Date.now`. A device's clock may be minutes off, and then nobody
 // takes its payments. But the clock also guards the waits that prevent double spending (U3, U6), so no single party may
 // set it: two of bank, auditor and device have to agree.
+//
+// If no two agree, the wallet does not pay.
+//
+// Limit: Any two of bank, auditor and device can together set the clock of a browser's wallet, and so end the waits
+// that keep it from double spending.
 
 /** The network's time minus `performance.now()`. Unlike the device's clock, that does not jump while the wallet is open. */
 let originMs = performance.timeOrigin

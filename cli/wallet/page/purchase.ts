@@ -2,6 +2,10 @@
 // U20 The wallet pays only the terms that it has shown, and only for an item that names the URL.
 // U21 A page's payments are numbered, and each number is an idempotency key with one payment. The next one is signed only
 //    after a click, and once the last one is rejected or the site no longer takes its pass.
+//
+// So a page that two browser tabs buy is paid once, and the next visit finishes the payment of a tab that was closed.
+// If the page is missing or fails, its price is set aside until the payment's deadline. The wallet talks only to its
+// bank, its auditor and the site that it pays.
 import { CertificateChecks } from '../../../node/common/http/identity.ts'
 import { amountText } from '../../../node/common/party/currency.ts'
 import { deadline } from '../../../node/common/runtime/deadline.ts'

@@ -1,5 +1,11 @@
 // Opens the wallet for one action. Browser tabs take turns, and each action reads the store anew, so the check for an
 // old copy (U6) precedes every payment. No action waits for a person.
+//
+// After a restore of the browser's data, every payment needs a click for a day, or for as long as a forgotten pass
+// could last. A click can buy a page again that the lost data had paid for.
+//
+// Limit: A site that answers slowly keeps a browser's wallet waiting in all other browser tabs, until the reader closes
+// the tab of that site.
 import { setTimeout as pause } from 'node:timers/promises'
 import { exchangeWithOwner } from '../../../node/common/http/failover.ts'
 import { CertificateChecks } from '../../../node/common/http/identity.ts'
