@@ -1,6 +1,9 @@
 // What parties sign besides records; each statement is a message in figure 1 of the first paper: a vendor's
 // presentation (3), an auditor's authorization (5, 8) and transfer (4), a vendor's receipt (9). Each names the
 // payment by its digest and the signer by its certificate's fingerprint.
+//
+// Limit: No command checks a user's complaint about a vendor, or a vendor's about an auditor. `user history --json` and
+// `vendor sales` print the signed statements, and a program can check them with `verifyStatement`.
 import { bytesOfHex, Reader, toHex, Writer } from './bytes.ts'
 import { type Digest, digestOf } from './crypto/hash.ts'
 import { type SigningKey, sign, signatureBytes, verify } from './crypto/keys.ts'

@@ -1,6 +1,13 @@
 // The certificates that this authority issued. A name of a user or a vendor belongs to one person for good. The
 // certificate for a new key says which keys it replaces, so that auditors carry on the person's trust, and banks the
 // person's money.
+//
+// Limit: After a user has changed keys, and until the old key is revoked, an auditor that has not seen the new
+// certificate trusts the old key by that key's own γ. A bank's `policy` and a till's `trustFloor` take the new key for
+// a newcomer's until it has paid at the auditor.
+//
+// Limit: `mupib authority issue` asks for no proof that the applicant holds the private key. Whoever registers somebody
+// else's public key first forces its owner to make another.
 import { readdirSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { readCertificateFile } from '../../node/common/party/party-home.ts'

@@ -1,6 +1,17 @@
 // Which payments must wait for their verdict, however little is at risk (Q14). W and the limit in money bound what one
 // queue can cost the auditor in one block. The cases here would let a user cost more than that. Some of these payments
 // also get less room in their bank's limit (Q12).
+//
+// Limit: Each auditor gives a user credit before it hears what other auditors have let through, so a cheat can take
+// credit at all of them at once. A user who colludes with one auditor can spend tokens there first, and cost another
+// auditor as much as its limits allow.
+//
+// Limit: If a bank issues denominations, a cheat can cost each auditor the user's limit once more, by double spending
+// large tokens before the ledger has charged it for the first time.
+//
+// Limit: A large token that a bank's key has signed takes room in the auditor's limit for that bank until its verdict,
+// even if it was spent before. Once that key is revoked or has expired, its large tokens may take only half of the
+// limit. Their honest holders may then be declined, and have to return them to the bank.
 import type { PresentedPayment } from '../../../proto/payment/payment.ts'
 import { isLarge, type KnownBanks } from './token-value.ts'
 

@@ -1,5 +1,8 @@
 // The auditor's money at risk: paid for deliveries, but not verified or redeemed yet. For users it is limited in
 // proportion to their trust. A separate limit for each bank covers a bank that does not pay for its tokens.
+//
+// Limit: Tills and auditors add up the minor units of all banks. Nothing converts between currencies, so their totals
+// and limits mean little if the banks' currencies differ.
 
 import type { Members } from '../../../proto/payment/members.ts'
 import type { TokenVerdict } from '../../../proto/verdict.ts'

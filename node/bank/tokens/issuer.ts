@@ -1,5 +1,8 @@
 // Issues tokens for an account's money. An order is stored with its debit, then joins a publication with other
 // waiting orders. Whatever interrupts this, repeating the order leads to the same tokens, once.
+//
+// Limit: An outage of the ledger does not extend the life of tokens that were ordered before it and published after it.
+// After a very long outage, their owner pays for tokens that expire before they can be returned.
 
 import { bytesEqual, bytesOfHex, toHex } from '../../../proto/bytes.ts'
 import { ruleVersions } from '../../../proto/charter/charter.ts'
