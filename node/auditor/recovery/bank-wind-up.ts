@@ -1,6 +1,11 @@
 // `auditor wind-up`: brings the books into line with a removed bank's last statement. Orders that the statement shows
 // are booked as paid. Transfers that it lacks are paid at another bank only if the operator says so, because the
 // removed bank could have left out anything.
+//
+// Limit: A recovery without a removed bank's last statement presumes that bank's transfers paid, and `wind-up` corrects
+// this when the file turns up. The store does not record which transfers were only presumed paid, so `wind-up` assumes
+// it of all that were marked paid after the bank's removal. That wrongly includes the bank's last real confirmations if
+// a clock was ahead, and any doubted approval that the operator has confirmed.
 
 import type { Digest } from '../../../proto/crypto/hash.ts'
 import { MupibError } from '../../../proto/errors.ts'

@@ -1,6 +1,12 @@
 // Approvals that a vendor shows under a revoked or expired key, for payments that the auditor has given up. A lost store
 // may have signed them, but whoever has that key can sign more at any time. So they change neither the answer nor the
 // books until the operator has them paid (frozen-transfers.ts).
+//
+// A thief can sign an approval even for a declined payment. In a block it would get an honest user charged, and in the
+// books it would be a debt. So an honest vendor depends on the operator's belief, and the auditor pays it from its own
+// pocket. The auditor then signs a new approval, and a transfer dated more than five seconds after the payment's
+// deadline. That date tells a later recovery to leave the tokens alone. A signed mark would be plainer than a date, but
+// every bank and till would have to read a new kind of transfer.
 import { toHex } from '../../../proto/bytes.ts'
 import type { Certificate } from '../../../proto/certificates.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'

@@ -1,4 +1,7 @@
 // Checks that keep the auditor from contradicting an answer that an earlier store may have given.
+//
+// A payment dated before the auditor's start is answered only in a request signed after the start. Otherwise a replay
+// of the vendor's first request, which shows no authorization, could get a second and different answer.
 import { MupibError } from '../../../proto/errors.ts'
 import type { PresentedPayment } from '../../../proto/payment/payment.ts'
 import type { Presented } from '../authorization/payment-store.ts'

@@ -1,6 +1,23 @@
 // The last statement of a removed bank, which `mupib bank last-statement` writes. The file lies beside the auditor's
 // config, so it survives the loss of the store. Each transfer in it bears the auditor's signature, but nothing proves
 // that the list is complete.
+//
+// Nobody believes a bank's key after its end, and an earlier statement would miss the transfers that tills bring later.
+// So the file is unsigned, and must be dated after the end. The auditor believes it as far as it would believe the
+// bank:
+// - If the bank invents a transfer, that lacks the auditor's signature, so `wind-up` and a recovery refuse the file.
+//   Reconciling checks neither signatures nor the date.
+// - If the bank omits a transfer that it had confirmed, `wind-up` refuses `--pay`. This also catches most statements
+//   from an old copy.
+// - If the bank lists what a thief of the auditor's key has signed, `wind-up` leaves that to the operator, unless it is
+//   the vendor's share or is already booked.
+//
+// Limit: Nothing shows if a removed bank's last statement omits a paid transfer that the bank never confirmed to the
+// auditor, so `wind-up` tells the operator the sum before it pays again. If the statement lists an order that the bank
+// did not pay, the vendor stays unpaid.
+//
+// Limit: An auditor's recovery books every transfer in a removed bank's last statement, even one that a thief of the
+// auditor's key has signed. The operator has to remove a suspect file until the tills have brought their sales back.
 import { resolve } from 'node:path'
 import { toHex } from '../../../proto/bytes.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'

@@ -1,6 +1,16 @@
 // Handles payments that a lost store may have answered. If somebody shows what the auditor signed then, that answer
 // still holds. Otherwise the auditor gives the payment up: it declines it as `store_lost`, so that the holder can spend
 // the tokens again, without stating that the lost store had not approved it.
+//
+// The auditor submits the tokens of an approved sale if they are in no block yet. The bank pays each payment only once.
+// If it has already paid the vendor's share on the lost store's order, the auditor books that transfer. Any other
+// transfer may be a thief's, and shows as a difference in the books.
+//
+// A vendor that presents an earlier payment without an approval gets `store_lost` at once. If only the holder asks, the
+// tills get their time first (sales-window.ts). The auditor never puts freed tokens into a block, and still pays a
+// vendor that shows its approval later. So `store_lost` breaks no promise, and is no evidence against the auditor. Nor
+// does an auditor gain by pretending a loss: it frees tokens that it could have redeemed, and owes its vendors as much
+// as before.
 import { toHex } from '../../../proto/bytes.ts'
 import { type Certificate, certifiedKeys } from '../../../proto/certificates.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'

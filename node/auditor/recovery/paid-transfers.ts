@@ -1,5 +1,9 @@
 // Asks a bank for the transfers that it has carried out for this auditor. The bank keeps them with the auditor's
 // signature, so they survive the loss of the auditor's store.
+//
+// A transfer of nothing costs a thief nothing. So a paid transfer proves an approval only if it pays the vendor
+// something, and under a retired key only if it pays the whole share. A vendor that has not delivered yet gets the
+// approval only if it was paid, or if the payment consumed all its tokens. Otherwise it gets `store_lost`.
 
 import { toHex } from '../../../proto/bytes.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'

@@ -5,6 +5,10 @@
 // The orders may be too many for memory. The auditor stores the span of time that remains, and reopens more whenever a
 // reply makes room.
 //
+// The span begins five minutes before the bank's last entry, because clocks may differ by so much. A lying bank could
+// demand the whole history, so at most 100,000 repeated orders are open at once. Redemptions may exceed that by 20,000,
+// because they bring the money that refused transfers lack.
+//
 // Limit: A bank can keep its auditor busy by reporting lost stores, and a member can keep a till busy with old news of
 // channels. Other work goes on in between.
 import { setTimeout as pause } from 'node:timers/promises'

@@ -1,6 +1,10 @@
 // Finds out whether an auditor's store is an old copy or empty. Any of three things proves it: the ledger has blocks of
 // this auditor, a bank has paid transfers for it, or a till holds an authorization from it, that the store lacks. A
 // bank that is down does not keep the auditor from starting, and is asked until it answers.
+//
+// A till can stop the auditor in this way only with an authorization signed after the last recovery, and never in a run
+// that began with `--recover`. Until its bank has answered, the auditor frees no tokens of earlier payments. The
+// exception is a held payment, which blocks its user's later ones, and so may be declined as `store_lost`.
 
 import { MupibError } from '../../../proto/errors.ts'
 import { statementFromJson, statementJsonOf } from '../../../proto/payment/authorization.ts'

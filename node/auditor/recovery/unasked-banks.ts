@@ -1,6 +1,23 @@
 // Banks that have not told a recovery whom they have paid, because they were removed or the operator left them out. The
 // auditor may have had its account at one of them, and a vendor who was paid there can hide that and ask to be paid
 // again.
+//
+// An auditor without its store does not know which banks it has used, and a list in its config could be as old as the
+// store. So a recovery asks all banks, and fails if one is silent. The operator can leave a bank out with `--without`.
+// A removed bank is always left out, apart from its last statement (last-statement.ts). For a payment that such a bank
+// may have paid, the auditor goes by what the till shows:
+// - A transfer for that bank: the auditor orders it there again. If the transfer bears a retired key, the auditor signs
+//   it anew, and freezes it if a second bank is in doubt.
+// - The same, but the bank was removed: the auditor freezes the transfer if the last statement lacks it. Without a
+//   statement, it presumes the transfer paid.
+// - No transfer, or another one under a retired key: the auditor signs one for its present bank and freezes it, because
+//   a vendor could otherwise hide its transfers and be paid twice.
+//
+// A payment that is pending in an old copy is frozen too, and what no till brings back stays out of the books.
+//
+// A vendor could also hide an unpaid transfer, be paid at the present bank, and then take that transfer to the former
+// one. So the auditor first recalls its transfers at other banks, those dated up to five minutes after the loss. Those
+// banks then take them only from the auditor, so vendors depend on the auditor if such a bank loses its store.
 
 import { toHex } from '../../../proto/bytes.ts'
 import type { Member } from '../../../proto/payment/members.ts'

@@ -1,5 +1,16 @@
 // A channel is doubted if it has no escrow and a revoked key of the bank has signed it. The signer may be a lost store,
-// or a thief, who checks neither money nor certificates. See docs/design/recovery.md#doubted-channels.
+// or a thief, who checks neither money nor certificates.
+//
+// The ledger checks only the three signatures of an opening. So a thief could name any key that it holds as the client,
+// such as one that was lost years ago, and empty its owner's account. But dropping all such channels would cheat
+// vendors who have delivered to an honest user. The bank therefore charges the client only if the client's key has a
+// user's account, and is neither revoked nor replaced. It charges nothing under `--no-spending` or during a single
+// command. A doubted channel blocks no debit, and counts neither as a fault in the books nor towards the limits on
+// channels.
+//
+// Limit: The client of a doubted channel is rid of the debt if its key is revoked or replaced before it has paid. The
+// bank's operator then decides whether to pay the vendor, and the channel stays listed. A key that has merely expired
+// is still charged, because the bank does not hear of renewals.
 
 import { toHex } from '../../../proto/bytes.ts'
 import { channelEscrow } from '../../../proto/channel/terms.ts'

@@ -1,6 +1,8 @@
 // After a bank has lost its store, auditors present their token blocks again. An auditor that has ended does not, so
 // the operator has the bank redeem its blocks from the ledger. That money pays the auditor's vendors, and the bank can
 // again tell restored wallets which tokens are used.
+//
+// Finding those blocks means reading all token blocks, so the bank does it only on `bank redeem-ended`.
 
 import { MupibError } from '../../../proto/errors.ts'
 import { verifyPayload } from '../../../proto/token.ts'

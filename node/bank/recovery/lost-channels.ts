@@ -1,5 +1,7 @@
 // Restores channels that a lost store had signed. The ledger has their terms, but the old copy lacks their escrow. Such
 // a channel is "unbacked" until the bank has taken the money from its client.
+//
+// If the client's account lacks a lost deposit, the channel's payout waits until the operator has booked that again.
 import { toHex } from '../../../proto/bytes.ts'
 import { channelEscrow, verifyChannel } from '../../../proto/channel/terms.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'

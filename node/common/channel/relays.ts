@@ -1,6 +1,9 @@
 // How clients and vendors reach the ledger: through relays (banks and auditors), which submit what the parties have
 // signed. No relay is trusted. Every status comes with the validators' certificate, and is checked against genesis
 // and the charters.
+//
+// Limit: Until its revocation, the thief of a bank's or an auditor's key can hide that member's news of a closed
+// channel from a till. The till then depends on the other members to tell it in time.
 
 import { fromHex, toHex } from '../../../proto/bytes.ts'
 import { type ChannelClaim, encodeClaim } from '../../../proto/channel/claims.ts'

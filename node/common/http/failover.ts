@@ -1,5 +1,10 @@
 // Finds the owner among the addresses of a service that has a standby. Only the owner answers `GET /health` with 200.
 // An address proves nothing, since every reply is checked by its signature, and every request may be repeated.
+//
+// A paused owner accepts connections and never answers, and a live one may be far away or flooded. So a caller asks the
+// other addresses for their health when a request fails, and every second while it waits. It moves, and repeats the
+// request, if another address ranks above the first: 200 ranks highest, then 429, then silence, then any refusal. A
+// standby signs nothing, so no refusal of its own can pass for the party's.
 import { MupibError } from '../../../proto/errors.ts'
 import { following } from '../runtime/deadline.ts'
 import { exchange, type HttpReply, type HttpRequest, tlsHint } from './exchange.ts'

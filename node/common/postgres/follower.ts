@@ -2,6 +2,9 @@
 //
 // No two clocks are compared. The owner counts its lease from before it sends a renewal. A follower counts from after
 // it has first seen that renewal, and waits a little longer. Its takeover fails if there has been another renewal since.
+//
+// A standby fetches later batches four times a second, about 4 MiB at most with each query. After a timeout, the load
+// begins again with smaller pages. It takes over once the head has stood still for 5 % longer than the lease.
 import { randomUUID } from 'node:crypto'
 import { hostname } from 'node:os'
 import { setTimeout as pause } from 'node:timers/promises'

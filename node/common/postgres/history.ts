@@ -1,5 +1,8 @@
 // How far a copy of a store has come, and whether one copy holds all that another holds. Batch numbers alone cannot
 // tell: a database that was set back gives the same numbers to other batches.
+//
+// So the database and each cache remember the last 64 terms, each with a random id and the batch after which it began.
+// A process uses its cache only if the database's history contains the cache's whole history.
 
 /** The time during which one process owns a store. */
 export interface Term {

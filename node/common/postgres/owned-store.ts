@@ -1,5 +1,12 @@
 // The storage port on PostgreSQL, for the process that owns the store. A write goes to PostgreSQL, then to the cache,
 // and only then resolves; reads come from the cache. While PostgreSQL is away, writes wait and the lease lapses.
+//
+// The cache is not synced. An owner that finds it damaged ends, so that the standby serves.
+//
+// Every write renews the lease, and an idle owner renews it four times in `leaseMs`. Without a lease, a service refuses
+// requests, and cuts the connection instead of sending a reply. It also dials no validator, because a validator keeps
+// only the newest connection of a key. What a former owner still sends to validators or banks was stored before, so the
+// new owner would send the same.
 import { setTimeout as pause } from 'node:timers/promises'
 import { toLatin1 } from '../../../proto/bytes.ts'
 import { MupibError } from '../../../proto/errors.ts'

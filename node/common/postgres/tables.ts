@@ -1,5 +1,9 @@
 // All SQL: a party's rows in PostgreSQL, and its head, the one row that says how far they are and who owns them.
 // Several parties, also of different networks, can share the two tables.
+//
+// The head holds the number of the last batch and the owner's term. A write is one statement that raises the number if
+// term and number are still the writer's, so it can be repeated after a broken connection. A deletion leaves a marker
+// for 100,000 batches, and a cache that has missed more is loaded anew.
 import { MupibError } from '../../../proto/errors.ts'
 import { Connection, undefinedTable } from './connection.ts'
 import { lastTerm, type Position } from './history.ts'

@@ -1,5 +1,15 @@
 // Replays a till's closed sales to an auditor that may have a different record of them, because it has lost its store,
 // or because a thief of its key has answered in its place (VS8).
+//
+// A thief of an auditor's key can pass a sale on to the auditor, and tell the till that it was declined. So after each
+// revocation or lost store, the till goes once through the sales that it has refused. It marks those that the auditor
+// approved as `owed`, and keeps the approval and the transfer. It can safely do no more by itself. Presenting again
+// could queue tokens that the user has spent since. It cannot deliver, because it has signed a refusal and the wallet
+// has closed the payment. The vendor can give the money back with `vendor refund`, provided that the bank has redeemed
+// the tokens for this payment (BR2).
+//
+// Limit: No command notes that a vendor has made an owed sale good, so `auditor books --reconcile` goes on showing the
+// sale as a difference.
 import { toHex } from '../../../proto/bytes.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'
 import { MupibError, transientCodes } from '../../../proto/errors.ts'

@@ -1,6 +1,9 @@
 // Replays to a bank the transfers that auditors ordered for this vendor. A bank that was restored from an old copy of
 // its store has forgotten some. Auditors repeat their orders too, but an auditor may have been removed since, or may
 // prefer to keep the money.
+//
+// The till goes back to an hour before the bank's last entry, or to the beginning after `--recover`. If the bank lacks
+// the account or the money, the till keeps trying for a week.
 
 import type { Digest } from '../../../proto/crypto/hash.ts'
 import { MupibError, transientCodes } from '../../../proto/errors.ts'

@@ -1,4 +1,7 @@
 // Compares a bank's list of orders with the store, to find tokens that the account has paid for and the wallet lacks.
+//
+// `user recover` fetches them from the one bank that the wallet names, and lists former banks that have more. It does
+// not ask every bank, because any of them could then lure all users.
 import type { Digest } from '../../../proto/crypto/hash.ts'
 import type { MupibError } from '../../../proto/errors.ts'
 import { FieldReader } from '../../../proto/field-reader.ts'

@@ -1,4 +1,9 @@
 // Finds out whether the wallet's store was replaced by an old copy, before the wallet pays with tokens that are gone.
+//
+// Before its first payment or return after a start, and after a payment was declined for its tokens, the wallet asks:
+// - its auditor for the newest payment that bears the wallet's signature (`GET /payments/newest`);
+// - the auditor that it has left, until it has paid through the new one, waiting a second at most;
+// - its bank about its oldest 2,048 tokens, because auditors do not hear of returns, again waiting a second.
 import { MupibError, transientCodes } from '../../../proto/errors.ts'
 import { FieldReader } from '../../../proto/field-reader.ts'
 import { readSignedParts } from '../../../proto/payment/payment.ts'

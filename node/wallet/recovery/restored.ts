@@ -1,6 +1,13 @@
 // Checks tokens after a restore (U6). The wallet cannot know what the original did after it was copied, so it asks
 // auditor and bank. A token is free if no auditor has it in a payment, and the bank has neither refunded it nor paid
 // for it.
+//
+// Both answer `POST /tokens/state` with `unknown`, `queued` or `consumed`, for the caller's own tokens only. An auditor
+// that may still hear of lost payments says `unsure`. If the backup's auditor has ended, the wallet returns the tokens
+// to the bank.
+//
+// Limit: A wallet checks tokens only at the bank that its config names. Unchecked tokens of a former bank wait until
+// the config names that bank again.
 
 import { MupibError } from '../../../proto/errors.ts'
 import { serialText } from '../../../proto/payment/serial.ts'

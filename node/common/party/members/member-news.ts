@@ -1,5 +1,8 @@
 // Lets tills and wallets, which do not reach the ledger, learn about members, revocations and charters: their bank and
 // auditors pass on the authority's records. All of them are asked, so one can hide news only if the others do too.
+//
+// Limit: A till does not hear of a revocation that its bank and all its auditors withhold. A wallet waits 2 s for such
+// news, and then pays without it. If its auditor was removed, it depends on its bank alone.
 
 import { setTimeout as pause } from 'node:timers/promises'
 import { fromHex } from '../../../../proto/bytes.ts'
