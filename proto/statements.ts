@@ -2,6 +2,10 @@
 // presentation (3), an auditor's authorization (5, 8) and transfer (4), a vendor's receipt (9). Each names the
 // payment by its digest and the signer by its certificate's fingerprint.
 //
+// An honest vendor signs one presentation for a payment (eq. 2), so two prove double selling. Every field follows from
+// the payment, so even a till that has lost its store signs the same one again. The presentation covers the holder's
+// signature, so that an auditor cannot swap that and accuse the vendor of forgery.
+//
 // Limit: No command checks a user's complaint about a vendor, or a vendor's about an auditor. `user history --json` and
 // `vendor sales` print the signed statements, and a program can check them with `verifyStatement`.
 import { bytesOfHex, Reader, toHex, Writer } from './bytes.ts'

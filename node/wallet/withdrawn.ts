@@ -1,5 +1,10 @@
 // Checks the tokens received from a bank against the wallet's order: the proof against genesis, the publication against
 // the proof, and every token against its hash there and the bank's key.
+//
+// A thief of the bank's key could otherwise hand over unpublished tokens with a real proof. One such token would block
+// the wallet: as the oldest, it would go into every payment. So the bank sends the whole publication, which adds 64
+// characters to the reply for each of its tokens. Orders therefore share a publication only up to 64 KiB, about 2,000
+// tokens. A Merkle path would be shorter, but would cost every validator one more hash for each token.
 
 import { bytesEqual, bytesOfHex, fromHex } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
