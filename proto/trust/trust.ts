@@ -9,6 +9,20 @@
 // ends, because whole powers of r are held exactly, and with other powers x is irrational. (Among the powers of r and
 // 1, those with irrational quotients are linearly independent over the rationals. A rational x of the optimistic
 // model satisfies W·r^γ' − x·r^γ = (W − x)(W0 + 2), which is not 0, so both powers would be rational.)
+//
+// Where we depart from the paper:
+// - It prints W_{i−1} for W0. The functions then become negative: with the neutral model, W0 = 100 and five invalid
+//   tokens in each block, W would go 95 89 83 76 69 61 51 36 96. Its Proposition 1 needs a fixed W0 too.
+// - Its text rounds to "the highest integer that is lower than x", which would punish honest users. We follow its
+//   formula, ⌊x⌋. That takes at least one token for each bad block, which can erase the difference between the
+//   optimistic and the neutral model. `carry` rounds only once, and keeps them apart.
+// - It says that the pessimistic model blocks a cheat first. That holds for the number of invalid tokens, but not of
+//   blocks. If half of every block is invalid and W0 = 100, the pessimistic model blocks after 68 tokens in 8 blocks,
+//   the neutral one after 100 in 7, and the optimistic one after 105 in 3.
+// - It swaps the shapes: the optimistic function is concave, and the pessimistic one convex.
+//
+// `Math.exp` would not do: it differs between engines, and gives 1.9999999999999996 where x is 2. The first exact
+// calculation with a given W0 takes some milliseconds.
 import { assert } from '../errors.ts'
 import { limits } from '../limits.ts'
 import { roundings, type TrustTerms, trustModels } from '../records.ts'

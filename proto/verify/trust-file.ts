@@ -1,6 +1,9 @@
 // `mupib-trust/1`: shows how an auditor computed a user's block size W, from certified verdicts alone. The file has
 // every token block of the user, whichever auditor's, with the ledger's proof of γ before and after; the auditor's
 // first block shows its terms. Format 2 adds the charters, once for all blocks.
+//
+// Limit: An auditor can add 100,000 harmless blocks to a user's history, after which `verify` refuses that user's trust
+// file as too long.
 import { bytesEqual, bytesOfHex, toHex } from '../bytes.ts'
 import { decodeHeader } from '../chain.ts'
 import { type Epochs, epochsOf } from '../charter/epochs.ts'

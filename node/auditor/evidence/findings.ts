@@ -1,5 +1,7 @@
 // What an auditor noticed that may prove misconduct, stored as received, with statements and payments. accusations.ts
 // decides whether it proves anything.
+//
+// Limit: An auditor lists only about a megabyte of evidence about each party.
 
 import { toBase64 } from '../../../proto/bytes.ts'
 import { type Digest, sha256Hex } from '../../../proto/crypto/hash.ts'
