@@ -1,5 +1,8 @@
 // Builds the programs as plain JavaScript under .build/, so that a process starts without loading 2,000 files or a TypeScript loader.
 // A build is used only while every source has the size and time of change that it was built from: `node cli/build.js` makes it, editing unmakes it.
+//
+// A build works only in the folder where it was made. Builds are named by their content and the last four are kept, so
+// that a new one does not disturb running processes.
 import { createHash } from 'node:crypto'
 import * as fs from 'node:fs'
 import * as path from 'node:path'

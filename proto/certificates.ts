@@ -1,6 +1,12 @@
 // X.509 certificates (RFC 5280) with Ed25519 keys (RFC 8410). The authority is the root; under it are banks,
 // auditors, vendors, users and validators. An extension of our own holds the role, and the subject's OU repeats it
-// for people and openssl. This file reads them (docs/design/simulator.md#our-own-certificate-reader); issuing.ts writes them.
+// for people and openssl. This file reads them; issuing.ts writes them.
+//
+// The reader uses no library. It accepts only the form that the authority issues, and ignores unknown extensions that
+// are not critical. Every command reads certificates, and `@peculiar/x509` would take a quarter of the time of `user
+// pay`. Node's `X509Certificate` is missing in browsers, shows no extensions, and prefers PEM text hidden inside a
+// certificate to the certificate itself. A test flips every bit of a certificate, and compares whatever is still
+// accepted with OpenSSL.
 
 import { bytesEqual, toHex, toLatin1 } from './bytes.ts'
 import { sha256Hex } from './crypto/hash.ts'

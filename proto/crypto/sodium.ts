@@ -1,5 +1,13 @@
 // The part of libsodium that we use, found without an import, so that verifiers also load in a browser.
-// docs/design/simulator.md#libsodium says why.
+//
+// In Node, libsodium does Ed25519, X25519 and Noise's cipher. @noble/curves verifies and signs in browsers, and does
+// what libsodium lacks: BLS, and locks that hold only with the cofactor. libsodium signs and verifies twice as fast as
+// `node:crypto`. It agrees on a key more than ten times as fast, which matters because strangers can ask for
+// handshakes. We can also pin its version. OpenSSL's comes with Node, and its releases disagree about points of small
+// order, which could split a network.
+//
+// The library holds 25 MB of binaries, takes 20 ms to load, and needs glibc 2.33 or later. Before you upgrade it, run
+// keys.test.ts: a version that answers differently changes rule K5, and must not run beside this one.
 import { assert } from '../errors.ts'
 
 /** Results are written into the first arguments. Where libsodium would report a failure, these throw. */

@@ -1,4 +1,7 @@
 // Creates a network atomically: keys, certificates, genesis, and one folder for each process.
+//
+// The directory must be empty. The network is written into `.mupib-draft` and then moved into place, so `up` deletes
+// nothing but that draft.
 import * as fs from 'node:fs'
 import * as path from 'node:path'
 import { keepIssued } from '../../cli/authority/users.ts'

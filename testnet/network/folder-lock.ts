@@ -1,5 +1,8 @@
 // A lock that lets only one runner at a time work on a folder. If the lock is free, the last runner has exited or
 // released it.
+//
+// The lock is a LevelDB database in `.runner`, because Node has no file locks. Each run removes the temporary folders
+// of earlier runs that carry its marker and are not locked.
 import * as fs from 'node:fs'
 import * as path from 'node:path'
 import { Level } from 'level'

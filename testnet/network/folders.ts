@@ -44,7 +44,7 @@ export interface NetworkNames {
   /** Users pay through the first one by default. */
   readonly auditors: readonly string[]
   readonly vendors: readonly string[]
-  /** True where a relay stands between the validators: see docs/design/simulator.md#the-relay. */
+  /** True where a relay stands between the validators: see testnet/network/relay/relay.ts. */
   readonly relay?: boolean
   /** The validators' regions and bandwidth, which the relay applies. */
   readonly geography?: Geography | undefined

@@ -1,5 +1,6 @@
-// Reserves blocks of ports, so that a network keeps a port while its process is down
-// (docs/design/simulator.md#processes-of-a-local-network).
+// Reserves blocks of ports, so that a network keeps a port while its process is down.
+//
+// If a stopped network has lost a port all the same, `up` gives it new ones.
 import { randomInt } from 'node:crypto'
 import type * as net from 'node:net'
 import { MupibError } from '../../proto/errors.ts'

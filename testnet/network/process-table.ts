@@ -1,5 +1,12 @@
 // Finds a network's processes by their command line and working directory. Unlike a pid file, this never signals a
 // reused process id, and still finds a process whose files were deleted.
+//
+// Every process runs in its network's folder; one that was started by hand is found by its config file. Process ids are
+// reused, folders are renamed, terminals close, and `kill -9` cleans up nothing. Each of these would otherwise leave
+// validators running that no command knows about.
+//
+// Limit: Without `/proc`, as on macOS, a local network runs `ps` and `lsof` for each look at its processes. That path
+// has been tested only on Linux.
 import { execFileSync, spawnSync } from 'node:child_process'
 import * as fs from 'node:fs'
 import * as path from 'node:path'

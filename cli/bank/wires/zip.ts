@@ -1,4 +1,7 @@
 // Unpacks a ZIP archive in memory. It checks each file's sum, and never unpacks more than the archive has declared.
+//
+// It reads the archive's directory itself, without a library, because it has to refuse an archive by its unpacked size
+// before it unpacks anything. It reads neither ZIP64 nor encrypted archives; the operator unpacks those.
 import { crc32, inflateRawSync } from 'node:zlib'
 import { MupibError } from '../../../proto/errors.ts'
 

@@ -1,5 +1,8 @@
 // Spreads records among validators over gossipsub. Nothing depends on it: lost records are announced on the links and
 // fetched.
+//
+// package.json installs `@libp2p/gossipsub` 17 under its better known name, `@chainsafe/libp2p-gossipsub`. The last
+// version under that name, 14.1.2, silently delivers nothing with libp2p 3, and lacks the fix for CVE-2026-46679.
 
 import '../runtime/with-resolvers.ts'
 import { createHash } from 'node:crypto'

@@ -2,6 +2,8 @@
 // and the monotonic clock are not affected, as on a machine whose time is set wrongly. This is plain JavaScript,
 // because it runs before type stripping is set up. clock.json must be written in place, because the watcher would miss
 // a replaced file.
+//
+// This needs no system library, and no code in the programs themselves. File times stay true.
 import * as fs from 'node:fs'
 
 const file = new URL(import.meta.url).searchParams.get('file') ?? ''

@@ -1,5 +1,12 @@
 // A TCP proxy between the validators of a network. Each ordered pair (from, to) has a loopback port that forwards to
 // `to`'s own address. The rules for from → to apply to bytes in that direction, whichever validator dialled.
+//
+// The relay partitions a running network on any system, without root or containers, and the nodes stay as they are.
+// Banks and auditors connect directly. There is no relay with `--no-relay`, above 31 validators, or in the demo,
+// replays, crash runs and benchmarks. It makes a verdict take about a tenth longer, and a restart clears its rules.
+//
+// Limit: The relay of a local network cannot lose or reorder data, because TCP does not: the bytes of a cut link wait
+// until it heals. It buffers at most 4 MiB in each direction, or what a throttled line carries in 250 ms.
 import * as net from 'node:net'
 import { MupibError } from '../../../proto/errors.ts'
 import { Flow, type Lane, resetSocket, type Treatment, type Uplink } from './flow.ts'
