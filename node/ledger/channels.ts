@@ -20,6 +20,13 @@
 // C13 paid = unit × index, and returned = the rest of the escrow; together always unit × paymentsMax.
 // C14 Any bank or auditor can submit a channel record, so none can suppress a claim. A random nonce lets a claim that
 //    came too early come again as a new record.
+//
+// Limit: A dispute window begins at the time of the block with the close, but the vendor hears of the close only when
+// that block is final. An attacker who lets blocks be notarized but not finalized thus uses the window up.
+//
+// Limit: Outages shorter than two idle intervals (20 s by default) do not extend dispute windows. A block dated in the
+// middle of an outage splits it in two, and so takes another 20 s from the window. A Byzantine leader can cause that,
+// and so can stalled disks.
 
 import { toHex } from '../../proto/bytes.ts'
 import { type ChannelClaim, verifyClaim } from '../../proto/channel/claims.ts'

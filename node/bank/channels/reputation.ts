@@ -1,5 +1,9 @@
 // Checks evidence against the client of a channel and lowers its reputation, whoever brings the evidence, once for
 // each kind and channel.
+//
+// Limit: A bank ignores a client's misconduct in a channel if it hears of it after the client's key was replaced or
+// revoked. Conversely, whoever finds an expired key that was never replaced can sign misconduct with it, and the user's
+// next key inherits that reputation.
 import { bytesEqual, toHex } from '../../../proto/bytes.ts'
 import { decodeMisconduct, verifyMisconduct } from '../../../proto/channel/misconduct.ts'
 import { type ChannelTerms, channelDigest } from '../../../proto/channel/terms.ts'

@@ -1,6 +1,9 @@
 // Limits how many channels a client has, over all vendors. A client can end all its channels at once, and the vendors'
 // claims then queue at the same bank, auditors and ledger. A vendor whose claim misses the window loses its money to
 // the client.
+//
+// Limit: A bank limits each client's channels, but not their total. So some 130 users who close their channels in the
+// same second can make claims miss the window, and get back part of what they paid.
 import { toHex } from '../../../proto/bytes.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'
 import { MupibError } from '../../../proto/errors.ts'

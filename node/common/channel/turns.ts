@@ -1,5 +1,8 @@
 // Schedules the work of channels. `Turns` batches one channel's events: all that arrive during one turn make up the
 // next, so that they share one check and one synced write. `Pace` decides which channel has its turn next.
+//
+// While several clients pay, each gets at most a quarter of a till's time. A client alone may take all of it, or three
+// quarters if its locks take more than 50 ms (BLS). Claims never wait for their turn.
 import { setTimeout as pause } from 'node:timers/promises'
 import { FairOrder } from '../http/fair-queue.ts'
 import { TimeShares } from '../p2p/time-shares.ts'

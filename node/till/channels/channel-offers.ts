@@ -1,4 +1,10 @@
 // Which channels a vendor accepts, and how many. Without clock, store or network.
+//
+// Limit: A till's limit on channels assumes 20 claims a second and a window of at least a minute; the till measures
+// nothing. Against 30 colluding vendors, it made only 13 claims a second.
+//
+// Limit: A till stores 1,000 unopened offers of channels, 16 for each client, for up to ten minutes each. Some 140
+// users with unopened offers can keep others from opening channels.
 
 import { bytesEqual } from '../../../proto/bytes.ts'
 import {

@@ -1,5 +1,14 @@
 // A till's background work with relays (banks and auditors): it follows the news of its channels, has its claims
 // submitted, and reports evidence. Each task is retried, with pauses, until it succeeds or the relay is removed.
+//
+// A claim is offered to the relays in turn. If one is silent for a tenth of the window, or two seconds at most, the
+// next is asked as well.
+//
+// Limit: A till that was away for a whole dispute window goes on serving a settled channel until a bank or an auditor
+// tells it of the settlement. When a till decides whether it still has money to claim, and so may not start without
+// `channels`, it ignores that outages extend windows.
+//
+// Limit: A till with a new key may go on submitting a claim of the old key for a channel that is already settled.
 
 import type { ChannelClaim } from '../../../proto/channel/claims.ts'
 import type { Misconduct } from '../../../proto/channel/misconduct.ts'

@@ -1,5 +1,9 @@
 // A user's channels: opened at the bank, paid from over a stream to the vendor, closed on the ledger. They are stored
 // in the wallet's folder `channels`, separate from its tokens.
+//
+// The refusal of an opening may come from a thief, so `channel show` goes on asking about such a channel until it
+// expires. The wallet asks for revocations before it pays, and every ten seconds while it does. After an interruption,
+// `--rate` makes up for only one second, and for the units that may be paid ahead.
 
 import { bytesOfHex, toHex } from '../../../proto/bytes.ts'
 import { decodeHeader } from '../../../proto/chain.ts'
