@@ -1,5 +1,8 @@
 // Schedules in which the validators change while crashes, partitions and twins meet the end of an epoch. Some also upgrade
 // the rules, or prune and restore stores. Most have denominations and refunds.
+//
+// Every charter must become final, and I15 and I16 must hold. No validator gets a new key here, and no retired key
+// signs. The search of consensus has those cases, but without banks.
 import { Random } from '../../consensus/random.ts'
 import { faultsTolerated } from '../../proto/chain.ts'
 import { newestRules, ruleVersions } from '../../proto/charter/charter.ts'

@@ -1,5 +1,8 @@
 // Faults between clients of the ledger and some of the validators. Other faults hit all links of a client alike, and are
 // over before most of its timeouts.
+//
+// One honest validator is always spared. If nothing else is broken, auditors must get each verdict within 5 s of the
+// bound of I9.
 import { Random } from '../../consensus/random.ts'
 import { faultsTolerated } from '../../proto/chain.ts'
 import type { Action, Fault, Manifest } from '../experiments/file/manifest.ts'

@@ -1,5 +1,7 @@
 // Schedules whose faults last for minutes. Other schedules are over before most timeouts of the programs run out, and
 // before their pauses have grown.
+//
+// The load is too thin to fill a queue, and the simulated TCP does not back off.
 import { Random } from '../../consensus/random.ts'
 import { type Fault, isLossOf, type Manifest } from '../experiments/file/manifest.ts'
 import { isSlowRun } from './twists.ts'

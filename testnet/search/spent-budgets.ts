@@ -1,4 +1,6 @@
 // Schedules in which banks and auditors run out of their daily budgets (E8), and their customers out of their shares.
+//
+// A day lasts ten seconds here, so waits of hours and expiring tokens are not covered.
 import { Random } from '../../consensus/random.ts'
 import type { Fault, Manifest } from '../experiments/file/manifest.ts'
 import { change } from './bugs/change.ts'

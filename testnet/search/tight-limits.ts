@@ -1,5 +1,7 @@
 // Schedules in which the programs are built with tiny windows, pages and caches. No simulated load fills the real ones,
 // so what happens when they are full would never be tried. FoundationDB turns its knobs for the same reason.
+//
+// Quotas that refuse work keep their size, because one tight limit can hide another.
 import type { Manifest } from '../experiments/file/manifest.ts'
 import { change } from './bugs/change.ts'
 import { changesFrom } from './changes.ts'

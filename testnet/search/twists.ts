@@ -1,5 +1,22 @@
 // Twists: rare troubles of parties that some seeds add to a drawn schedule. A twist may change the schedule's times,
 // and remove faults that do not go with it.
+//
+// No seed draws these combinations. They would end as docs/operating/rare-combinations.md says, with some books out of
+// order:
+// - An auditor is removed on slow links, or while users restore their wallets.
+// - Users restore their wallets and change their bank.
+// - A wallet gets an old store while its bank's certificate has expired.
+// - A bank or an auditor loses both store and key, outside the ranges that are made for this.
+// - An auditor loses its store, and a vendor is revoked for good.
+//
+// No seed draws these either, and tests cover only some of them:
+// - An operator debits an account at a bank that then loses its store.
+// - An auditor and a till lose their stores together.
+// - A channel is at the second bank.
+// - A restored wallet has changed its bank or auditor since the backup.
+// - A thief of an auditor's key makes payments look approved, for a user to present at an honest till later (`bait`).
+//   Meanwhile the bank loses its store, or one block holds both a signed and an unsigned copy of such a payment.
+// - A new bank is dishonest, a vendor redirects, or a user chooses an absurd deadline.
 
 import { Random } from '../../consensus/random.ts'
 import { pauses } from '../../node/till/retries.ts'
@@ -169,7 +186,11 @@ export function withKeyAndStoreLost(seed: number, plain: Manifest): Manifest {
   return { ...rekeyed, load: { ...rekeyed.load, probes: 1 }, faults: [...rekeyed.faults, loss] }
 }
 
-/** From this seed on, schedules have `withBankLeft` in place of the twists. */
+/**
+ * From this seed on, schedules have `withBankLeft` in place of the twists. Nothing that the former bank has paid may be
+ * paid again, and an auditor with an intact store books nothing else as paid there. Not covered: the removed bank's
+ * tokens and channels, a hidden transfer that is cashed later, a false last statement, and `redeem-ended`.
+ */
 export const banksLeftFrom = 5_500_000
 
 /** From this seed on, the bank that was left is removed. */
@@ -235,7 +256,11 @@ const onceEach = (faults: readonly Fault[], withinMs: number): Fault[] =>
       .map(({ from, to }) => ({ ...fault, lasts: to - from || undefined, every: undefined })),
   )
 
-/** From this seed on, schedules have `withBankTheft` in place of the twists. */
+/**
+ * From this seed on, schedules have `withBankTheft` in place of the twists. After the runbook, idle customers must have
+ * exactly their money, and the thief's own customers no more than before. Not covered: a theft that the operator does
+ * not notice, and a thief who spends its tokens or deposits.
+ */
 export const bankTheftsFrom = 8_500_000
 
 /** A thief has the bank's key. The bank may lose its store meanwhile, or its next key soon afterwards. */
@@ -259,7 +284,12 @@ export function withBankTheft(seed: number, plain: Manifest): Manifest {
   return { ...robbed, phases: { ...robbed.phases, faults: faultsMs }, faults: [...faults, ...more] }
 }
 
-/** From this seed on, schedules have `withImpostor` in place of the twists. */
+/**
+ * From this seed on, schedules have `withImpostor` in place of the twists. Four requests in ten get a signed lie. After
+ * the runbook, all money must add up, except for the known losses (docs/reference/limits.md). Not covered: expiring
+ * tokens, other revocations and removals, users who change their bank or key, and a till that is restarted to repeat
+ * its reports.
+ */
 export const impostorsFrom = 9_000_000
 /** From this seed on, they have both. */
 export const impostorsAndTwistsFrom = 9_500_000

@@ -1,4 +1,8 @@
 // Schedules of the whole system: a seed draws an experiment, the programs run it in a simulated world, and every rule is checked.
+//
+// Usually one process dies again and again, often right after a message that overtook a write. One seed in twenty has
+// slow links, and mostly no theme. Every 23rd seed runs twice (I13). Processes have no memory of their own, and process
+// ids, file modes, terminals and garbage collection are not simulated. Wallets share one clock, which is never wrong.
 import type { EngineRun, SimulatedBuild } from '../experiments/engine.ts'
 import type { Manifest } from '../experiments/file/manifest.ts'
 import { nodesOf } from '../experiments/file/validators.ts'

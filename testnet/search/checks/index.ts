@@ -1,4 +1,17 @@
 // The rules that a search holds a run against: those of every experiment, and more that rely on how schedules are drawn.
+//
+// These mistakes break no rule, so a search does not find them:
+// - needless waits, the age of a final block, blocks that a validator keeps for ever, and work that grows with a
+//   backlog;
+// - a process that the system kills, or that exits with another code than those for bugs and stores, since it is simply
+//   restarted;
+// - a wrong balance of a cheat, of a user with an open order, or of one who restored a wallet while tokens expire;
+// - a ledger that refuses all records of the probes, and none of the auditors;
+// - anything that stays open after a bank or an auditor is revoked for good. That auditor's books and that bank's
+//   tokens are not counted;
+// - a bank that confirms a deposit or a redemption before writing it. Its transfers are checked, but only against
+//   auditors that answer within 100 ms and have lost no store, and not beside a stolen key. So a power loss of all
+//   parties is not covered.
 import { check } from '../../experiments/checkers/index.ts'
 import type { Finding, Run } from '../../experiments/history.ts'
 import { moneyCheckers } from './money.ts'

@@ -1,4 +1,11 @@
 // Adds changes of validators to a scenario, and faults that meet them. No list has more faulty validators than it tolerates.
+//
+// Charters add, remove, reorder and re-key validators, or replace all of them with standbys. Some have a rival for the
+// same epoch, or one that lacks its approval. Crashes, cuts and lost stores begin when a seal is first proposed.
+//
+// All charters must become final, each within the bound of I9. I15 requires one approved charter for each epoch, and
+// each final block to be of its epoch and proved by that list or a later one. I3 requires that no discarded block holds
+// a record. A schedule in which no seal was proposed during the faults counts as unknown.
 import { Random } from '../../../consensus/random.ts'
 import { faultsTolerated } from '../../../proto/chain.ts'
 import { faultyLeaders } from './liveness.ts'

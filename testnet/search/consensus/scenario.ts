@@ -1,4 +1,14 @@
 // What a consensus simulation plays: plain JSON, so that it can be stored, read and made smaller.
+//
+// A plain scenario has up to f validators that are faulty for good: they are adversaries, die, execute wrongly, have a
+// clock that is seconds off, or lose their store. It has up to eight temporary faults of any validators, and sometimes
+// links that take up to three view timeouts for good. Three banks send records. In half of the scenarios with a tangle,
+// a bank also loses its certificate or runs out of its budget. In half of the sieved ones, validators must run out of
+// work without a new record, which would hide that they are stuck.
+//
+// Some halts of consensus need a liar who times single finalizations. No scenario has one, so the search misses those
+// halts, and also the removal of rule 1c or 7b. The tests in consensus/ notice about twice as many removed statements
+// of the core as a short search does.
 import { adversaryNames } from '../../../consensus/adversaries/index.ts'
 import { Random } from '../../../consensus/random.ts'
 import type { Timing } from '../../../consensus/types.ts'

@@ -1,5 +1,12 @@
 // One schedule of consensus alone: validators run in virtual time under a scenario's faults until all of these end. Then a new record must become
 // final everywhere in time. Everything follows from the seed.
+//
+// I1, I5 and I7 are watched throughout. After a tangle, all validators must also run out of work. Every 97th seed runs
+// twice (I13), with real signatures. A schedule in which nothing became final during the faults counts as unknown.
+//
+// Two checks are stricter than in experiments. Validators that all skip a check still agree, so I1 also validates each
+// final block: its network, its time, its parent's outcome, and that no record occurs twice. And a validator that
+// rejoins breaks I7 as soon as it may sign in a view in which its lost store has signed.
 import { isAdversaryName } from '../../../consensus/adversaries/index.ts'
 import { createAgreement } from '../../../consensus/invariants/agreement.ts'
 import { createClosings, createEpochs } from '../../../consensus/invariants/epochs.ts'

@@ -1,5 +1,9 @@
 // Greedy minimisation of a failing schedule (delta debugging, Zeller and Hildebrandt 2002). It keeps every removal or
 // simplification after which the same rule still breaks.
+//
+// It removes faults, records, adversaries and validators, first in halves and finally one by one. It also shortens the
+// fault phase, and removes jitter, skews and loss rates. A smaller schedule counts if the same rule breaks first, under
+// the same seed or the next, and no more validators are faulty than the network tolerates.
 import { faultsTolerated } from '../../../proto/chain.ts'
 import { faultyLeaders } from './liveness.ts'
 import type { OwnAdversaries } from './own-adversaries.ts'

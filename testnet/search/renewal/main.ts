@@ -1,4 +1,7 @@
 // `npm run renew`: renews the seeds of planted bugs, the trace hashes and the recorded scenarios.
+//
+// It stores a seed that fails with the bug and passes without it. After an interrupt it goes on, unless a source has
+// changed.
 import { availableParallelism } from 'node:os'
 import * as path from 'node:path'
 import { buildFolder } from '../../../cli/built.js'
