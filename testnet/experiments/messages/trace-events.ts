@@ -1,5 +1,9 @@
 // Writes the messages of a run in the Trace Event format, which Perfetto and chrome://tracing open: a track for each
 // validator, and an arrow from the sending of each message of consensus to its arrival.
+//
+// The file's clock starts with the network, because viewers take no negative times. The diagram and the history count
+// from the first payment, which is the event `phase warmUp` here. Each event's argument `at` has its time on that
+// clock.
 import { brief } from '../checkers/inquiry.ts'
 import type { HistoryEvent, Run } from '../history.ts'
 import { type Delivery, kindText } from './messages.ts'

@@ -1,5 +1,8 @@
 // Chooses what a sequence diagram shows of a run that broke a rule of consensus: the messages and final blocks of the
 // views around the first violation, and which messages are evidence against their sender.
+//
+// It shows the views of the violation, and the one before and after, with at most 10 validators and 120 rows. For I9,
+// it shows the view in which the faults ended, or that of the first block which a validator lacks.
 import { leaderOf } from '../../../proto/chain.ts'
 import { epochOfView, firstViewOf } from '../../../proto/views.ts'
 import { agreement } from '../checkers/agreement.ts'
