@@ -6,7 +6,8 @@ import type { CoreConfig, Effect, Input, Restored } from '../types.ts'
 export { createMachine, type Machine }
 
 /**
- * What an adversary gets: its own keys, chance, and the means to run cores. Never the keys of others.
+ * What an adversary gets: its own keys, chance, and the means to run cores. Never the keys of others. `config.signer`
+ * has its keys, `config.self` its index, and `config.validators` the number of validators.
  * @example
  * const isFirst = ({ config }: WrapContext) => config.self === 0
  */
@@ -34,6 +35,10 @@ export type Wrap = (machine: Machine, context: WrapContext) => Machine
 /**
  * The default export of an adversary's file. It gets the settings that an experiment writes beside `file`, with times
  * in milliseconds. A search gives it none.
+ *
+ * Both engines bundle the file with its imports, and keep the bundle beside the report for `mupib experiment replay`.
+ * Apart from `mupib/experiments`, a path that begins with `mupib/` means a source file of this project, in imports and
+ * in `file`. `tsc` resolves such a path only in a checkout.
  * @example
  * const slow: Adversary<{ delay?: number }> = ({ delay = 300 }) => machine => withDelays(machine, () => delay)
  * export default slow
