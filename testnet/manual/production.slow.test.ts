@@ -177,6 +177,8 @@ it.skipIf(!canRun)(
     const refund = `cd /var/lib/mupib/shop
       mupib vendor refund "$(mupib vendor sales | jq -r '.[0].payment')" --vendor shop`
     expect(JSON.parse(await hosts.shop.type(refund, signal))).toMatchObject({ buyer: user, amount: '199' })
+    const status = 'mupib node status --config /var/lib/mupib/$NAME/config.json'
+    expect(await hosts.v1.type(status, signal)).toContain('"voting"')
     expect(await hosts.g1.type('cat g1/genesis.json', signal)).toContain('"governors"')
   },
 )

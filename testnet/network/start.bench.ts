@@ -3,8 +3,8 @@
 //
 //   npm run build && npx tsx testnet/network/start.bench.ts [MiB of the larger store]
 //
-// With 1 GiB, a till, an auditor, a bank or a validator is ready after 1.1 to 1.2 times the time that it takes with 64 MiB
-// (medians of five starts, on two busy cores, with the files in the system's cache).
+// With 1 GiB, a till, an auditor, a bank or a validator is ready after 1.1 to 1.2 times the time that it takes with
+// 64 MiB (medians of five starts, on two busy cores, with the files in the system's cache).
 import { randomBytes } from 'node:crypto'
 import * as fs from 'node:fs'
 import * as path from 'node:path'

@@ -9,7 +9,8 @@
 // Limit: A user can exceed its share of an auditor's daily budget on the ledger by two token blocks.
 //
 // Limit: Two users together can use up the part of the daily budget that a bank or an auditor keeps for a vendor's
-// claims, so that the vendor's next claim is refused. They need some 70,000 channels in a day for each gigabyte of budget.
+// claims, so that the vendor's next claim is refused. They need some 70,000 channels in a day for each gigabyte of
+// budget.
 
 import { MupibError } from '../../../proto/errors.ts'
 import type { Genesis } from '../../../proto/genesis.ts'
