@@ -4,7 +4,8 @@
 import type { SkipReason } from '../../consensus/types.ts'
 import type { ChannelState, SettledBy, Use, Verdict } from '../../proto/verdict.ts'
 import type { ClientBehaviour, VendorBehaviour } from '../load/dishonest/index.ts'
-import type { ActionName, InvariantId } from './file/manifest.ts'
+import type { InvariantId } from './file/invariants.ts'
+import type { ActionName } from './file/manifest.ts'
 
 /** The count of all tokens at the end of a run, from the wallets and the books of banks, auditors and vendors. */
 export interface MoneySeen {

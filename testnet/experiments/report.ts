@@ -1,4 +1,5 @@
 // The JSON report of a run: what was done, the results, and how to repeat it. The HTML page is built from this alone.
+// docs/reference/experiment-files.md shows the doc comments of `ExperimentReport` and `ConsensusFigures`.
 import type { Environment } from '../shared/environment.ts'
 import type { Recovery } from './checkers/healing.ts'
 import type { Manifest } from './file/manifest.ts'
@@ -47,10 +48,11 @@ export interface ConsensusFigures {
   readonly blockPeriodMs: number | undefined
   /** From a block's proposal until it is final, over all blocks and honest validators, in milliseconds. */
   readonly finality: Percentiles | undefined
-  /** What all validators together sent to each other; undefined for a network that was run by hand. */
+  /** Messages between validators for each final block; undefined for a network that was run by hand. */
   readonly messagesPerBlock: number | undefined
+  /** The bytes of those messages. */
   readonly bytesPerBlock: number | undefined
-  /** The same by kind of message, the most bytes first. */
+  /** Messages and bytes for each block by kind of message, the most bytes first. */
   readonly kinds: readonly { readonly kind: string; readonly messages: number; readonly bytes: number }[]
   /** The leaders with a failed, skipped or slow view. Reports of earlier versions lack this field and the next. */
   readonly leaders?: readonly LeaderFigures[]
@@ -127,32 +129,45 @@ export interface ViolationDiagram {
  * const broken = (report: ExperimentReport) => report.findings.filter(({ verdict }) => verdict === 'broken')
  */
 export interface ExperimentReport {
+  /** Always `mupib-experiment/1`. */
   readonly format: typeof reportFormat
+  /** `simulated` or `real`. */
   readonly engine: 'simulated' | 'real'
+  /** The seed from which the run drew its choices. */
   readonly seed: number
+  /** `pass`, `fail` or `unknown`. */
   readonly outcome: 'pass' | 'fail' | 'unknown'
-  /** Why it is not a pass; empty for one. */
+  /** Why the outcome is not `pass`; empty if it is. */
   readonly reasons: readonly string[]
+  /** The experiment, with its defaults filled in and its times in milliseconds. */
   readonly manifest: Manifest
   /** True for a network that a user runs by hand, which has no experiment file, and so no load, phases or faults. */
   readonly isByHand?: boolean
-  /** Repeats the run. */
+  /** The command that repeats the run. */
   readonly command: string
+  /** When a real run began, by the wall clock; undefined for a simulation. */
   readonly startedAt: string | undefined
+  /** How long the run lasted. */
   readonly durationMs: number
+  /** The machine and the program that made the run. */
   readonly environment: Environment
   /** For a simulation: a hash that is the same on every machine for the same seed. */
   readonly traceHash: string | undefined
+  /** The result of each rule: `holds`, `broken` or `idle`, with evidence. */
   readonly findings: readonly Finding[]
-  /** Of a simulation that broke a rule of consensus. */
+  /** The lanes and steps of `violation.svg`, if a simulation broke a rule of consensus. */
   readonly diagram?: ViolationDiagram | undefined
   /** Work that should have finished and did not. Reports of earlier versions lack this field. */
   readonly unfinished?: readonly string[]
+  /** Each expectation of the file, and whether it holds. */
   readonly expectations: readonly Expectation[]
+  /** When each phase began. */
   readonly phases: readonly { readonly phase: string; readonly atMs: number }[]
+  /** When each fault began and ended. One that cut links has a `recovery` of its own. */
   readonly faults: readonly ReportedFault[]
+  /** Each validator's states and heights over time. */
   readonly nodes: readonly ReportedNode[]
-  /** One value for each stretch of `everyMs`. */
+  /** Counts and latencies, with one value for each interval of `everyMs`. */
   readonly series: {
     readonly everyMs: number
     /** Purchases. */
@@ -169,24 +184,25 @@ export interface ExperimentReport {
     readonly verdictP50: readonly (number | undefined)[]
     readonly verdictP99: readonly (number | undefined)[]
   }
-  /** Purchases by outcome; undefined if the run had none. */
+  /** Purchases `offered`, `sent`, `delivered`, `declined` and `unanswered`; undefined if the run had none. */
   readonly load: PurchaseCounts | undefined
-  /** From when a purchase was due to its delivery, in milliseconds. */
+  /** Mean and percentiles of the time from when a purchase was due to its delivery, in milliseconds. */
   readonly latency: Percentiles | undefined
-  /** Of payments that were held back for a verdict. */
+  /** The same for the purchases that were held back for a verdict. */
   readonly waiting: Percentiles | undefined
-  /** From an auditor's submission of a token block to its verified verdict, in milliseconds. */
+  /** The same for the time from an auditor's submission of a token block to its verified verdict. */
   readonly verdictLatency: Percentiles | undefined
-  /** Undefined if no block became final. */
+  /** The figures of consensus; undefined if no block became final. */
   readonly consensus?: ConsensusFigures | undefined
   /** Tokens that purchases spent, by verdict: those of probes are left out. */
   readonly verdicts: Readonly<Record<string, number>>
+  /** Each auditor's loss, withholding and deficit. */
   readonly insurance: readonly {
     readonly auditor: string
     readonly loss: string
     readonly withheld: string
     readonly deficit: string
   }[]
-  /** From the end of all faults to the next verdict, and what was allowed (I9). */
+  /** The time from the end of all faults to the next verdict, and the longest that I9 allows. */
   readonly recovery: Recovery | undefined
 }

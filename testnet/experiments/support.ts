@@ -1,4 +1,4 @@
-// Which engine supports which fault. docs/reference/experiment-files.md has the same as a table.
+// Which engine supports which fault.
 import type { ActionName, Manifest } from './file/manifest.ts'
 import { isConsensusAlone } from './file/scope.ts'
 

@@ -3,6 +3,7 @@ import { fileURLToPath } from 'node:url'
 import { createProgram } from '../../cli/main.ts'
 import { jsonSchemaText } from '../experiments/file/json-schema.ts'
 import { commandsPage } from './commands-page.ts'
+import { experimentPage } from './experiment-page.ts'
 import { libraryPage } from './library-page.ts'
 import { limitsPage } from './limits-page.ts'
 import { settingsPage } from './settings-page.ts'
@@ -16,6 +17,7 @@ export async function generatedPages(): Promise<ReadonlyMap<string, string>> {
     [referenceFile('settings.md'), settingsPage()],
     [referenceFile('limits.md'), limitsPage(fileURLToPath(new URL('../..', import.meta.url)))],
     [referenceFile('library-types.md'), libraryPage()],
+    [referenceFile('experiment-files.md'), experimentPage()],
     [referenceFile('experiment.schema.json'), jsonSchemaText()],
   ])
 }

@@ -20,17 +20,8 @@
 
 import { Random } from '../../consensus/random.ts'
 import { pauses } from '../../node/till/retries.ts'
-import {
-  type Action,
-  auditorTricks,
-  bankTricks,
-  changesCertificate,
-  type Fault,
-  isLossOf,
-  type Manifest,
-  type Trick,
-  thiefLies,
-} from '../experiments/file/manifest.ts'
+import { auditorTricks, bankTricks, type Trick, thiefLies } from '../experiments/file/actions.ts'
+import { type Action, changesCertificate, type Fault, isLossOf, type Manifest } from '../experiments/file/manifest.ts'
 import { stretchesOf } from '../experiments/runner/schedule.ts'
 
 /** Each twist has its own stream of random numbers, and leaves out what earlier twists rule out. */

@@ -7,7 +7,7 @@ import type { Checker } from '../history.ts'
 import { brief, counted, eventsOf, Inquiry, soundOf } from './inquiry.ts'
 
 export const acknowledgedSurvive: Checker = run => {
-  const inquiry = new Inquiry('I3', 'every acknowledged verdict is read back unchanged from every honest node')
+  const inquiry = new Inquiry('I3')
   const answers = new Map<string, { readonly answer: string; readonly client: string }>()
   for (const { client, record, answer } of eventsOf(run, 'acknowledged')) {
     const before = answers.get(record)

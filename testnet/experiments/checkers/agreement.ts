@@ -4,7 +4,7 @@ import { brief, counted, type EventOf, honestFinals, Inquiry } from './inquiry.t
 
 /** Compares each block across the nodes that made it final. A block seen at one node only does not count as checked. */
 export const agreement: Checker = run => {
-  const inquiry = new Inquiry('I1', 'no two honest nodes make different blocks final at a height')
+  const inquiry = new Inquiry('I1')
   const first = new Map<number, EventOf<'final'>>()
   const chains = new Map<string, Map<number, string>>()
   for (const final of honestFinals(run)) {

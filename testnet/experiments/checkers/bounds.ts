@@ -44,7 +44,7 @@ function excessOf(sample: Sample, before: Sample | undefined): string | undefine
 
 /** Checks every sample from the start of the first flood to the end of the run, so growth after a flood counts too. */
 export const boundedUnderFlood: Checker = run => {
-  const inquiry = new Inquiry('I12', 'memory, descriptors and queues stay bounded while a flood is on')
+  const inquiry = new Inquiry('I12')
   const before = new Map<string, Sample>()
   const peaks = { rssBytes: 0, descriptors: 0, pending: 0 }
   let isFlooded = false

@@ -100,7 +100,7 @@ export const isBankRevoked = (run: Pick<Run, 'history'>): boolean => revokedIn(r
 
 /** Checks the losses of honest parties: in each channel, and by their balances over all their channels. */
 export const channelsFair: Checker = run => {
-  const inquiry = new Inquiry('F1', 'an honest party of a channel loses at most one unit')
+  const inquiry = new Inquiry('F1')
   const channels = channelsOf(run)
   const isRevoked = isBankRevoked(run)
   // The ledger cannot make a revoked bank release its escrow. A revoked bank with an old store has no books to check.

@@ -3,7 +3,7 @@ import type { Checker } from '../history.ts'
 import { eventsOf, Inquiry } from './inquiry.ts'
 
 export const damageNeverServed: Checker = run => {
-  const inquiry = new Inquiry('I10', 'corruption is detected or harmless, never served')
+  const inquiry = new Inquiry('I10')
   const counts = new Map<string, number>()
   for (const { node, file, found, text, at } of eventsOf(run, 'damage')) {
     inquiry.checked += 1

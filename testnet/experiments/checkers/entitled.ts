@@ -39,7 +39,7 @@ function checkRevokedPeople(inquiry: Inquiry, run: Run): void {
 }
 
 export const signersEntitled: Checker = run => {
-  const inquiry = new Inquiry('I8', 'whatever is final was signed by someone entitled at that height')
+  const inquiry = new Inquiry('I8')
   const heights = new Map(honestFinals(run).flatMap(({ height, records }) => records.map(record => [record, height])))
   let refused = 0
   const seen = new Set<string>()

@@ -5,7 +5,7 @@ import type { Checker, Place } from '../history.ts'
 import { brief, counted, eventsOf, honestFinals, Inquiry, soundOf } from './inquiry.ts'
 
 export const epochsFollow: Checker = run => {
-  const inquiry = new Inquiry('I15', 'each epoch has one charter, and its blocks end with the next one')
+  const inquiry = new Inquiry('I15')
   const charters = [...eventsOf(run, 'epoch')].filter(({ epoch }) => epoch > 0).sort((a, b) => a.height - b.height)
   if (charters.length === 0) return inquiry.finding()
   const placeOf = (height: number): Place => {
@@ -37,7 +37,7 @@ export const epochsFollow: Checker = run => {
  * stopped.
  */
 export const prunedEqualArchives: Checker = run => {
-  const inquiry = new Inquiry('I16', 'pruned and restored nodes have the roots and verdicts of archives')
+  const inquiry = new Inquiry('I16')
   const sound = soundOf(run)
   const stores = [...eventsOf(run, 'store')].filter(({ node }) => sound.includes(node))
   const archives = stores.filter(({ pruned, check }) => pruned === undefined && check === 'sound')

@@ -218,10 +218,7 @@ function judge(inquiry: Inquiry, run: Run, healedAt: number, { ms, boundMs }: Re
 }
 
 export const recoversAfterHealing: Checker = run => {
-  const inquiry = new Inquiry(
-    'I9',
-    'after healing the next verdict comes within (dead leaders in a row + 2) timeouts and the redial cap, and all nodes catch up',
-  )
+  const inquiry = new Inquiry('I9')
   const healedAt = phaseAt(run, 'healed')
   if (healedAt === undefined) return inquiry.finding()
   if (!hasQuorum(run))

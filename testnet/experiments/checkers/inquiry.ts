@@ -1,6 +1,6 @@
 // What all checkers share: counting observations, keeping the first few violations, and building a finding.
 
-import type { InvariantId } from '../file/manifest.ts'
+import { type InvariantId, invariants } from '../file/invariants.ts'
 import type { Finding, HistoryEvent, Place, Run, Seen } from '../history.ts'
 
 /** A finding lists this many violations, and only counts the rest. */
@@ -16,7 +16,8 @@ export class Inquiry {
   #place: Place | undefined
   checked = 0
 
-  constructor(invariant: InvariantId, rule: string) {
+  /** A check of the search passes its own wording of the part of the rule that it checks. */
+  constructor(invariant: InvariantId, rule: string = invariants[invariant][0]) {
     this.#invariant = invariant
     this.#rule = rule
   }

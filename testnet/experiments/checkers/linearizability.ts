@@ -96,7 +96,7 @@ const spendText = ({ record, verdict, fromMs, toMs }: Spend): string =>
   `${verdict ?? 'no answer'} by ${brief(record)} in ${Math.round(fromMs)}–${toMs === Infinity ? '…' : Math.round(toMs)} ms`
 
 export const spendsLinearizable: Checker = run => {
-  const inquiry = new Inquiry('L1', 'the spends of every token are linearizable')
+  const inquiry = new Inquiry('L1')
   let concurrent = 0
   const bySerial = spendsBySerial(run)
   for (const [serial, spends] of bySerial) {

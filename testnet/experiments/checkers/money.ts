@@ -5,7 +5,7 @@ import { checkChannelMoney } from './channels.ts'
 import { counted, eventsOf, Inquiry } from './inquiry.ts'
 
 export const moneyBalances: Checker = run => {
-  const inquiry = new Inquiry('I6', 'tokens issued are all accounted for, and the books agree')
+  const inquiry = new Inquiry('I6')
   for (const { money } of eventsOf(run, 'money')) {
     const { issued, held, queued, consumedUnredeemed, redeemed, takenBack, expiredUnspent, books } = money
     const found = held + queued + consumedUnredeemed + redeemed + takenBack + expiredUnspent

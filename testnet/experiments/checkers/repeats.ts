@@ -29,7 +29,7 @@ function checkAttempts(inquiry: Inquiry, record: string, attempts: readonly Atte
 }
 
 export const repeatedOnce: Checker = run => {
-  const inquiry = new Inquiry('I11', 'a repeated call has one effect and gets the same answer')
+  const inquiry = new Inquiry('I11')
   const returns = new Map([...eventsOf(run, 'return')].map(event => [event.call, event]))
   const calls = [...eventsOf(run, 'invoke')].map(invoked => ({ invoked, returned: returns.get(invoked.call) }))
   const attempts = groupBy(calls, ({ invoked }) => invoked.record)

@@ -25,7 +25,7 @@ function crashedNodes(run: Run): Set<string> {
 
 /** Compares stores that are at the same height; nothing is tested if no node crashed. */
 export const crashedEqualOthers: Checker = run => {
-  const inquiry = new Inquiry('I4', 'a node that crashed equals, byte for byte, one that did not')
+  const inquiry = new Inquiry('I4')
   const crashed = crashedNodes(run)
   const sound = new Set(soundOf(run))
   const byHeight = new Map<number, EventOf<'store'>[]>()
@@ -53,7 +53,7 @@ export const crashedEqualOthers: Checker = run => {
 
 /** Compares the roots after each final block, and those of the stores at the end. */
 export const equalStateRoots: Checker = run => {
-  const inquiry = new Inquiry('I5', 'state roots are equal at every height')
+  const inquiry = new Inquiry('I5')
   const honest = new Set(honestOf(run))
   const first = new Map<number, { readonly root: string; readonly node: string }>()
   const verdictRoots = new Map<number, string>()

@@ -8,7 +8,7 @@ interface Use {
 }
 
 export const tokensOnce: Checker = run => {
-  const inquiry = new Inquiry('I2', 'no token is consumed twice')
+  const inquiry = new Inquiry('I2')
   const uses = new Map<string, Use>()
   const twice = new Set<string>()
   const consume = (serial: string, record: string, who: string): void => {

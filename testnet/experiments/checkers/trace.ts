@@ -4,7 +4,7 @@ import { brief, Inquiry } from './inquiry.ts'
 
 /** Idle with fewer than two hashes. */
 export function sameTrace(hashes: readonly (string | undefined)[]): Finding {
-  const inquiry = new Inquiry('I13', 'the same seed gives the same trace')
+  const inquiry = new Inquiry('I13')
   const known = hashes.filter(hash => hash !== undefined)
   const [first] = known
   for (const hash of known.slice(1)) {

@@ -17,7 +17,7 @@ interface Signer {
 }
 
 export const votesOnce: Checker = run => {
-  const inquiry = new Inquiry('I7', 'no honest key signs two conflicting votes')
+  const inquiry = new Inquiry('I7')
   const signers = new Map(
     honestOf(run).map((name): [string, Signer] => [name, { votes: new Map(), view: 0, replacedAfter: undefined }]),
   )

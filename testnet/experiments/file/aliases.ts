@@ -1,7 +1,8 @@
 // Keeps experiment files and commands of the first release working. Its names are translated before the schema sees
 // them, so help, hints and docs know only today's.
+
+import { floodsBy } from './actions.ts'
 import type { Flaw } from './explain.ts'
-import { floodsBy } from './manifest.ts'
 import type { Path } from './schema.ts'
 
 type Mapping = Readonly<Record<string, unknown>>

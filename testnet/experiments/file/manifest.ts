@@ -1,233 +1,15 @@
-// The schema of an experiment file: the network, the load, timed faults and expectations. Both engines read it, and
-// docs/reference/experiment-files.md says which engine supports which fault. Times are milliseconds here, and have a
-// unit in the file ("250ms", "5s", "2m").
+// Each key of an experiment file, with its default and its meaning; those of single faults are in actions.ts. The
+// parser, the JSON Schema and docs/reference/experiment-files.md follow from these declarations.
 import * as z from 'zod'
-import { unitsMs } from '../../../cli/terminal/durations.ts'
 import { adversaryNames } from '../../../consensus/adversaries/index.ts'
 import { channelLimits } from '../../../node/common/channel/limits.ts'
 import { lockSuites } from '../../../proto/channel/terms.ts'
-import { newestRules } from '../../../proto/charter/charter.ts'
 import { limits } from '../../../proto/limits.ts'
 import { dishonestClients, dishonestVendors } from '../../load/dishonest/index.ts'
 import { bandwidthForm, bandwidthPattern } from '../../network/relay/geography.ts'
-
-/** A time, rounded to so many parts of a millisecond. */
-const durationIn = (parts: number) =>
-  z
-    .string()
-    .regex(/^\d+(\.\d+)?(ms|s|m|h)$/, 'a time with its unit, such as 250ms, 5s or 2m')
-    .transform(text => {
-      const [, count, unit] = /^([\d.]+)(\w+)$/.exec(text)!
-      return Math.round(Number(count) * unitsMs[unit!]! * parts) / parts
-    })
-    .describe('time')
-
-const duration = durationIn(1)
-
-/** A time that may be negative, such as a clock's skew. */
-const signedDuration = z
-  .string()
-  .regex(/^[+-]?\d+(\.\d+)?(ms|s|m|h)$/, 'a time with sign and unit, such as +5s or -300ms')
-  .transform(text => {
-    const [, sign, count, unit] = /^([+-]?)([\d.]+)(\w+)$/.exec(text)!
-    return Math.round(Number(count) * unitsMs[unit!]!) * (sign === '-' ? -1 : 1)
-  })
-  .describe('signed time')
-
-const share = z.number().min(0).max(1)
-
-/** v1 … v31, bank, bank-2, auditor, auditor-2 …, vendor-1 …, till, client-1 …; `leader` is the leader of the moment, `validators` and `all` stand for many. */
-const target = z
-  .string()
-  .regex(/^(v\d+|bank(-2)?|auditor(-\d+)?|vendor-\d+|till|client-\d+|leader|validators|all)$/, 'a process, such as v1')
-const validator = z.string().regex(/^(v\d+|leader)$/, 'a validator, such as v1, or leader')
-const targets = z.union([target.transform(name => [name]), z.array(target).min(1)])
-const validators = z.union([validator.transform(name => [name]), z.array(validator).min(1)])
-
-const member = z.string().regex(/^(bank(-2)?|auditor(-\d+)?)$/, 'a bank or an auditor')
-const numberedValidator = z.string().regex(/^v\d+$/, 'a validator, such as v5')
-const namedValidators = z.union([numberedValidator.transform(name => [name]), z.array(numberedValidator)])
-const rules = z.number().int().min(1).max(newestRules)
-
-/** Selects links between validators, in both directions: all links, those of some validators, or that of one pair. */
-const links = z
-  .union([
-    z.literal('all'),
-    z.strictObject({ of: validators }),
-    z.strictObject({ between: z.tuple([validator, validator]) }),
-  ])
-  .default('all')
-
-const party = (names: RegExp, others: string) =>
-  z.strictObject({
-    member: z.string().regex(names, `bank, bank-2, auditor, auditor-2, or ${others}, such as vendor-1`),
-  })
-
-const storeLoss = z.strictObject({
-  nodes: targets,
-  rejoin: z.boolean().default(true),
-  /** An auditor recovers without asking this bank. */
-  without: z.enum(['bank', 'bank-2']).optional(),
-})
-
-/** For a fault that has no options. */
-const plain = z.strictObject({}).transform(() => ({}))
-
-/** What each sender can flood with. */
-export const floodsBy = {
-  auditor: ['records', 'forgeries', 'claims', 'garbage'],
-  user: ['requests'],
-  stranger: ['connections', 'identities', 'requests'],
-} as const
-
-/**
- * How a thief misuses an auditor's key: its token block holds a payment before the auditor's block does, an earlier
- * payment, a payment without its signature, or made-up tokens.
- */
-export const auditorTricks = ['ahead', 'again', 'unsigned', 'madeUp'] as const
-
-/**
- * How a thief misuses a bank's key: as the operator, it books deposits and debits or orders tokens; as the bank, it
- * signs publications, returns, or channels without escrow.
- */
-export const bankTricks = ['deposit', 'debit', 'issue', 'mint', 'refund', 'channel'] as const
-
-const thiefTricks = [...auditorTricks, ...bankTricks] as const
-export type Trick = (typeof thiefTricks)[number]
-
-/** A thief answers a request with an error, with the reply to an earlier one, with a made-up yes, or with a made-up no. */
-export const thiefLies = ['refuse', 'repeat', 'confirm', 'deny'] as const
-
-/** The actions by name. Each fault has exactly one. */
-const actions = {
-  // network
-  delay: z.strictObject({ links, by: duration, jitter: duration.default(0) }),
-  throttle: z.strictObject({ links, kilobytesPerSecond: z.number().int().min(1) }),
-  /** The rate is capped, because a higher one amounts to a cut link, which is a fault of its own. */
-  loss: z.strictObject({ links, rate: z.number().min(0).max(0.9) }),
-  reset: z.strictObject({ links }),
-  halfOpen: z.strictObject({ links }),
-  flap: z.strictObject({ links, down: duration, up: duration }),
-  /** One direction only. */
-  cut: z.strictObject({ from: validators, to: validators }),
-  /** Splits the validators into groups. A validator in no group is isolated. */
-  partition: z.strictObject({ groups: z.array(z.array(validator)).min(1) }),
-  isolate: z.strictObject({ nodes: validators }),
-  /** Cuts two sides off from each other. The validators in `via` still reach both. */
-  bridge: z.strictObject({ via: validators, sides: z.tuple([z.array(validator), z.array(validator)]) }),
-  /**
-   * Isolates the current leader, and looks up the leader again at an interval. The file calls that interval `every`;
-   * here it is `looksEvery`, because every fault has an `every` of its own.
-   */
-  followLeader: z
-    .strictObject({ every: duration.default(500) })
-    .transform(({ every }): { readonly looksEvery: number } => ({ looksEvery: every })),
-  /** Each packet to or from these processes, HTTP or not, breaks its connection with this probability. `peers` limits it to packets to or from those. */
-  lostCalls: z.strictObject({ nodes: targets, peers: targets.optional(), rate: share }),
-  /** Delays each packet to or from these processes by up to `by`. */
-  slowCalls: z.strictObject({ nodes: targets, peers: targets.optional(), by: duration }),
-  // processes
-  kill: z.strictObject({ nodes: targets }),
-  /** Kills a process at a write or a send that the seed chooses. */
-  killAtBoundary: z.strictObject({ nodes: targets }),
-  pause: z.strictObject({ nodes: targets }),
-  /** Stops processes gracefully and starts them again: all at once, or one after the other if `rolling`. */
-  restart: z.strictObject({ nodes: targets, rolling: z.boolean().default(false) }),
-  /** A standby serves in the place of a bank or an auditor, until the fault ends. */
-  takeover: z.strictObject({
-    nodes: z.union([member.transform(name => [name]), z.array(member).min(1)]),
-    by: z.enum(['kill', 'pause']).default('kill'),
-  }),
-  slowCpu: z.strictObject({ nodes: targets, share: share.default(0.2) }),
-  littleHeap: z.strictObject({ nodes: targets, megabytes: z.number().int().min(16) }),
-  noDescriptors: z.strictObject({ nodes: targets, limit: z.number().int().min(16) }),
-  // disks
-  powerLoss: z.strictObject({ nodes: targets }),
-  tornTail: z.strictObject({ nodes: validators }),
-  flipBit: z.strictObject({
-    nodes: validators,
-    file: z.enum(['any', 'log', 'table', 'manifest', 'current']).default('any'),
-  }),
-  diskFull: z.strictObject({ nodes: targets }),
-  ioError: z.strictObject({ nodes: targets }),
-  /** Delays each write by up to `by`, while the process keeps running. */
-  slowDisk: z.strictObject({ nodes: targets, by: duration }),
-  oldSnapshot: storeLoss,
-  wipe: storeLoss,
-  /** Tills delete the transfers that they have received so far, so they cannot show them in a recovery. */
-  hideTransfers: plain,
-  restartWallets: plain,
-  failWallets: plain,
-  oldWallet: plain,
-  /** Users back up their wallets when the fault begins, and restore them when it ends. */
-  restoreWallets: plain,
-  // clocks
-  clockSkew: z.strictObject({ nodes: targets, by: signedDuration }),
-  clockJump: z.strictObject({ nodes: targets, by: signedDuration }),
-  /** Makes clocks run fast or slow: at a rate of 0.01, a clock gains 10 ms each second. */
-  clockDrift: z.strictObject({ nodes: targets, rate: z.number().min(-0.5).max(0.5) }),
-  // parties
-  flood: z.strictObject({
-    by: z.enum(['auditor', 'user', 'stranger']),
-    /** Defaults to the sender's first kind in `floodsBy`. */
-    what: z.enum([...new Set(Object.values(floodsBy).flat())]).optional(),
-    perSecond: z.number().int().min(1).default(200),
-    /** Claims are signed with this member's key, and spend its budget. */
-    signer: z.enum(['bank', 'auditor', 'probe-1']).optional(),
-  }),
-  revoke: party(
-    /^((bank|auditor)(-2)?|flooder|vendor-\d+|till|client-\d+|user-1)$/,
-    'a vendor, the till, a client or user-1',
-  ),
-  /** Gives the member a new certificate for the same key, and restarts it. */
-  renew: party(/^((bank|auditor)(-2)?|vendor-\d+|till|client-\d+)$/, 'a vendor, the till or a client').extend({
-    /** How long the new certificate is valid; a month by default. */
-    validFor: duration.optional(),
-  }),
-  /** The member is admitted with a new key, and started again with it. */
-  admit: party(/^((bank|auditor)(-2)?|vendor-\d+|user-1)$/, 'a vendor or user-1'),
-  /** A thief uses the key of a bank or an auditor. When the fault ends, the key is revoked and replaced. */
-  stealKey: z.strictObject({
-    member: z.enum(['bank', 'bank-2', 'auditor', 'auditor-2']),
-    /** The thief ignores tricks that do not fit the member's role. */
-    tricks: z.array(z.enum(thiefTricks)).default([...thiefTricks]),
-    /** A vendor brings an auditor approvals and transfers that the thief has signed. */
-    accomplice: z.boolean().default(false),
-    /** The thief makes payments look approved, and a user takes them to an honest till after the revocation. */
-    bait: z.boolean().default(false),
-    /** The thief gets the calls to the member, and answers some of them itself. */
-    lies: z.array(z.enum(thiefLies)).default([]),
-    /** How long the thief still intercepts calls after the member has restarted with its new key. */
-    lingers: duration.optional(),
-  }),
-  /** The party switches to the other bank, and back when the fault ends. */
-  changeBank: z.strictObject({
-    party: z.string().regex(/^(users|auditor(-\d+)?|vendor-\d+|till)$/, 'users, an auditor, a vendor or the till'),
-  }),
-  /** Honest users switch to the next auditor, and back when the fault ends. */
-  changeAuditor: plain,
-  /** Honest users have no money at their banks until the fault ends. */
-  emptyAccounts: plain,
-  /** The authority ends a membership for good. Customers of a removed bank switch to the first bank. */
-  remove: z.strictObject({
-    member: z.enum(['bank-2', 'auditor-2', 'auditor-3', 'auditor-4']),
-    /** When auditors get a bank's last statement: at its removal, or after all faults. Left out, they never do. */
-    lastStatement: z.enum(['early', 'late']).optional(),
-  }),
-  /** An auditor that genesis does not know is admitted, gets an account, and starts for the first time. */
-  join: z.strictObject({ member: z.enum(['auditor-2', 'auditor-3', 'auditor-4']) }),
-  // epochs, pruning and snapshots
-  /** Submits one charter. Added validators run as standbys from the warm-up on, and removed ones never return. */
-  changeValidators: z.strictObject({
-    add: namedValidators.default([]),
-    remove: namedValidators.default([]),
-    rules: rules.optional(),
-  }),
-  /** Stops each node, prunes the tokens that expired more than `keep` ago, and restarts it. */
-  prune: z.strictObject({ nodes: namedValidators, keep: duration }),
-  /** Restores each node's ledger from a snapshot of `from`. The node keeps its own journal. */
-  restore: z.strictObject({ nodes: namedValidators, from: numberedValidator, keep: duration.optional() }),
-} as const
+import { actions } from './actions.ts'
+import { invariantIds } from './invariants.ts'
+import { duration, durationIn, flag, named, optional, rules, share, whole } from './values.ts'
 
 export type ActionName = keyof typeof actions
 export const actionNames = Object.keys(actions) as readonly ActionName[]
@@ -245,268 +27,204 @@ export type Fault = {
   readonly every: number | undefined
 } & Action
 
-const faultFields = { at: duration.default(0), for: duration.optional(), every: duration.optional() }
-
 const fault = z
   .strictObject({
-    ...faultFields,
+    at: duration.prefault('0s').describe('When the fault begins, counted from the beginning of the fault phase.'),
+    for: optional(duration, 'How long it lasts.', 'an event is over at once, and a state lasts until the phase ends'),
+    every: optional(duration, 'How often it begins again: only once it has ended, and not after the phase.', 'never'),
     ...(Object.fromEntries(Object.entries(actions).map(([name, schema]) => [name, schema.optional()])) as {
       [Name in ActionName]: z.ZodOptional<(typeof actions)[Name]>
     }),
   })
   .transform((given, context): Fault => {
-    const named = actionNames.filter(name => given[name] !== undefined)
-    if (named.length !== 1)
+    const names = actionNames.filter(name => given[name] !== undefined)
+    if (names.length !== 1)
       context.addIssue({
         code: 'custom',
-        message: `one of ${actionNames.join(', ')}; ${named.length === 0 ? 'none is named' : `not ${named.length}`}`,
+        message: `one of ${actionNames.join(', ')}; ${names.length === 0 ? 'none is named' : `not ${names.length}`}`,
       })
-    const [name] = named
+    const [name] = names
     const { at, for: lasts, every } = given
     return { at, lasts, every, action: name, ...given[name!] } as Fault
   })
 
-const adversary = z.enum([...adversaryNames] as [string, ...string[]])
-const byzantine = z
-  .record(
-    z.string().regex(/^v\d+$/, 'a validator, such as v4'),
-    z.union([
-      adversary,
-      z
-        .object({
-          name: adversary.optional(),
-          /**
-           * An alternative to `name`: a module whose default export builds the adversary from the other keys of this
-           * entry.
-           */
-          file: z.string().min(1).optional(),
-          /** The validator is honest until this time in the fault phase. By default it misbehaves from the start. */
-          from: duration.optional(),
-        })
-        .catchall(z.union([duration, z.string(), z.number(), z.boolean()])),
-    ]),
-  )
-  .default({})
-
-const region = z.string().regex(/^[a-z][a-z0-9-]*$/, 'a region, such as us-east-1')
-const resident = z
-  .string()
-  .regex(
-    /^(v\d+|bank(-2)?|auditor(-\d+)?|vendor-\d+|till|client-\d+|users|user-\d+)$/,
-    'a party, such as v1, bank or users',
-  )
-
-const network = z
-  .strictObject({
-    /** `consensus` runs the validators alone, in a simulation. Left out, the whole system runs. */
-    scope: z.enum(['system', 'consensus']).optional(),
-    validators: z.number().int().min(1).max(limits.validators).default(4),
-    /** Every party has an account at each bank, and uses one bank as its own. */
-    banks: z.number().int().min(1).max(2).default(1),
-    auditors: z.number().int().min(1).max(4).default(1),
-    /** The version of the rules in genesis. Left out, the newest. */
-    rules: rules.optional(),
-    /** The view timeout. */
-    timeout: duration.default(1_000),
-    /** The delay and jitter of every link, apart from faults. */
-    delay: duration.default(0),
-    jitter: duration.default(0),
-    /** The bandwidth of every link, apart from faults; unlimited by default. */
-    kilobytesPerSecond: z.number().int().min(1).optional(),
-    /** Regions, or each region with its parties. Validators that are not named are dealt out over the regions in turn. */
-    regions: z.union([z.array(region).min(1), z.record(region, z.array(resident))]).optional(),
-    /** Round trips from region to region. They add to those that ship, and take precedence. */
-    roundTrips: z.record(region, z.record(region, duration)).optional(),
-    /** What each validator can send to all others together; unlimited by default. */
-    bandwidth: z.string().regex(bandwidthPattern, bandwidthForm).optional(),
-    /**
-     * In a simulation, the number of processors that all processes share. By default, computing takes no virtual time.
-     */
-    processors: z.number().int().min(1).max(128).optional(),
-    /** In a simulation, how long a synced write takes. Left out, 1.5 ms. */
-    syncTime: durationIn(1_000).optional(),
-    /** How long tokens can be spent; they expire after twice that time, and the bank keeps the money after three times. Left out, weeks. */
-    tokenLife: duration.optional(),
-    /**
-     * The longest deadline that a payment may have. A party that has lost its store waits this long for payments that
-     * it may have forgotten.
-     */
-    paymentTime: duration.default(600_000),
-    /** What the records of one certificate may add to the ledger in a day (E8). Left out, 64 GB. */
-    bytesPerDay: z.number().int().min(1).max(limits.clientBytesPerDay).optional(),
-    /** Validators that are adversaries from the start, and what they do. */
-    byzantine,
+const adversary = z.enum([...adversaryNames] as [string, ...string[]]).meta({ title: 'adversary' })
+const misbehaviour = z
+  .object({
+    name: optional(adversary, 'An adversary that ships.'),
+    file: optional(z.string().min(1), 'Or a module whose default export builds one from the other keys of this entry.'),
+    from: optional(duration, 'The validator is honest until this time in the fault phase.', 'it is never honest'),
   })
-  .prefault({})
+  .catchall(z.union([duration, z.string(), z.number(), z.boolean()]))
+
+const region = named(/^[a-z][a-z0-9-]*$/, 'a region, such as us-east-1')
+const resident = named(
+  /^(v\d+|bank(-2)?|auditor(-\d+)?|vendor-\d+|till|client-\d+|users|user-\d+)$/,
+  'a party, such as v1, bank or users',
+)
+
+const network = z.strictObject({
+  scope: optional(z.enum(['system', 'consensus']), '`consensus` simulates the validators alone.', '`system`'),
+  validators: whole(1, limits.validators).default(4).describe('How many validators genesis names.'),
+  banks: whole(1, 2).default(1).describe('Every party has an account at each bank, and uses one bank as its own.'),
+  auditors: whole(1, 4).default(1).describe('How many auditors genesis names.'),
+  rules: optional(rules, "The version of the ledger's rules in genesis. Version 1 has no governors.", 'the newest'),
+  timeout: duration.prefault('1s').describe('The view timeout.'),
+  delay: duration.prefault('0ms').describe('The delay of every link between validators, before any fault.'),
+  jitter: duration.prefault('0ms').describe('How much that delay varies.'),
+  kilobytesPerSecond: optional(whole(1), 'What each link between validators carries.', 'no limit'),
+  regions: optional(
+    z.union([z.array(region).min(1), z.record(region, z.array(resident))]),
+    'The regions, or each region with its parties. A validator that is not named goes to the region with the fewest.',
+  ),
+  roundTrips: optional(
+    z.record(region, z.record(region, duration)),
+    'Round trips from region to region, which add to those that ship and override them. A time for one direction holds for both, unless the other has its own. Within a region of your own it is 0 unless given. `regions` must list each region.',
+  ),
+  bandwidth: optional(
+    named(bandwidthPattern, bandwidthForm),
+    'What each validator can send to all other validators together.',
+    'no limit',
+  ),
+  processors: optional(whole(1, 128), 'Simulated processors, which all processes share.', 'computing takes no time'),
+  syncTime: optional(durationIn(1_000), 'How long a synced write takes in a simulation.', '`1.5ms`'),
+  tokenLife: optional(
+    duration,
+    'How long tokens can be spent. They expire after twice that time, and the bank keeps their money after three times.',
+    'weeks',
+  ),
+  paymentTime: duration
+    .prefault('10m')
+    .describe('The longest deadline of a payment. A party that has lost its store waits this long for forgotten ones.'),
+  bytesPerDay: optional(
+    whole(1, limits.clientBytesPerDay),
+    'What the records of one certificate may add to the ledger in a day (E8).',
+    '64 GB',
+  ),
+  byzantine: z
+    .record(named(/^v\d+$/, 'a validator, such as v4'), z.union([adversary, misbehaviour]))
+    .prefault({})
+    .describe("For each validator that misbehaves, its adversary's name, or a map with `name` or `file`."),
+})
 
 const behaviours = <Name extends string>(dishonest: Readonly<Record<Name, unknown>>) =>
   z.enum<readonly ('honest' | Name)[]>(['honest', ...(Object.keys(dishonest) as Name[])])
+const suite = z.enum(Object.keys(lockSuites) as [keyof typeof lockSuites])
 
-/** Clients that pay one vendor, the till, unit by unit through channels. */
 const channels = z.strictObject({
-  /** Clients, each with one channel at a time. */
-  count: z.number().int().min(1).max(32).default(3),
-  /** More clients, honest ones, which keep the till busy with BLS locks. */
-  crowd: z.number().int().min(0).max(64).default(0),
-  /** How many channels each client opens, one after the other. */
-  each: z.number().int().min(1).max(8).default(1),
-  /** Payments per second of each client. */
-  rate: z.number().positive().max(100).default(10),
-  /** Payments of a channel, at most. */
-  payments: z.number().int().min(2).max(10_000).default(20),
-  /** How many payments a client may make before their units arrive. It risks that many units. */
-  ahead: z.number().int().min(1).max(channelLimits.ahead).default(1),
-  /** Money of one payment, in minor units. */
-  unit: z.number().int().min(1).max(1_000_000).default(5),
-  suite: z.enum(Object.keys(lockSuites) as [keyof typeof lockSuites]).default('schnorr'),
-  /** How long the till may answer a close of the client. */
-  window: duration.default(2_000),
-  /** The time from agreeing on a channel to its expiry. */
-  lasts: duration.default(30_000),
-  client: behaviours(dishonestClients).default('honest'),
-  vendor: behaviours(dishonestVendors).default('honest'),
+  count: whole(1, 32).default(3).describe('How many clients there are. Each has one channel at a time.'),
+  crowd: whole(0, 64).default(0).describe('Further honest clients, which keep the till busy with BLS locks.'),
+  each: whole(1, 8).default(1).describe('How many channels each client opens, one after the other.'),
+  rate: z.number().positive().max(100).default(10).describe('Payments per second of each client.'),
+  payments: whole(2, 10_000).default(20).describe('The most payments in a channel.'),
+  ahead: whole(1, channelLimits.ahead).default(1).describe('Payments that a client risks before their units arrive.'),
+  unit: whole(1, 1_000_000).default(5).describe('The amount of one payment, in minor units.'),
+  suite: suite.default('schnorr').describe('The kind of lock.'),
+  window: duration.prefault('2s').describe('The dispute window. If the ledger stalls for longer, `closes-old` wins.'),
+  lasts: duration.prefault('30s').describe('The time from agreeing on a channel to its expiry.'),
+  client: behaviours(dishonestClients).default('honest').describe('How the clients behave.'),
+  vendor: behaviours(dishonestVendors).default('honest').describe('How the till behaves.'),
 })
 
-const load = z
-  .strictObject({
-    users: z.number().int().min(1).max(200).default(4),
-    vendors: z.number().int().min(1).max(16).default(2),
-    /** Payments per second, of all users together. */
-    rate: z.number().positive().max(2_000).default(10),
-    /** Tokens of a payment, at most. */
-    tokens: z.number().int().min(1).max(limits.paymentTokens).default(3),
-    /**
-     * Users start with enough tokens for this time, and then order more. By default they have enough for the whole run.
-     */
-    stock: duration.optional(),
-    /** How long a payment may be presented: by default longer than a service takes to restart. */
-    deadline: duration.default(20_000),
-    /** W0 of the auditors. */
-    blockSize: z.number().int().min(1).max(1_024).default(20),
-    /** Share of the payments that cheat, by what they do. */
-    cheats: z
-      .strictObject({
-        doubleSpend: share.default(0),
-        altered: share.default(0),
-        forged: share.default(0),
-        /** The vendor presents the payment twice. */
-        doubleSelling: share.default(0),
-        /** The same tokens at two vendors, through two auditors, at once. */
-        twoVendors: share.default(0),
-      })
-      .prefault({}),
-    /** Forged tokens in a forged payment, at most; left out, one. Each names a publication of its own. */
-    forgeries: z
-      .number()
-      .int()
-      .min(1)
-      .max(limits.blockGroups - 1)
-      .optional(),
-    /**
-     * Share of the purchases after which the user returns a token to the bank. A cheating user returns one that it has
-     * spent.
-     */
-    returns: share.default(0),
-    /** Share of the honest payments that another auditor intercepts and puts into its own token blocks. */
-    thefts: share.default(0),
-    /** Share of the honest purchases at a vendor that signs a refusal, and presents the payment all the same. */
-    swindles: share.default(0),
-    /** Banks issue tokens of their base value times a power of two, and users pay with a mix of them. */
-    denominations: z.boolean().default(false),
-    /** Share of the delivered purchases of honest users that their vendor refunds, whole or in part. */
-    refunds: share.default(0),
-    /**
-     * Token blocks per second from probes: clients that submit directly to the ledger and record its answers. 0 for
-     * none.
-     */
-    probes: z.number().min(0).max(100).default(4),
-    /** Left out, there are none. */
-    channels: channels.optional(),
-  })
-  .prefault({})
+const rarely = share.default(0)
 
-export const invariantIds = [
-  'I1',
-  'I2',
-  'I3',
-  'I4',
-  'I5',
-  'I6',
-  'I7',
-  'I8',
-  'I9',
-  'I10',
-  'I11',
-  'I12',
-  'I13',
-  'I15',
-  'I16',
-  'L1',
-  'F1',
-] as const
-/** I1 to I16 as docs/reference/experiment-files.md lists them; L1: the spends of every token are linearizable; F1: channels are fair. */
-export type InvariantId = (typeof invariantIds)[number]
+const cheats = z.strictObject({
+  doubleSpend: rarely.describe('The user pays with tokens that are spent.'),
+  altered: rarely.describe('The user pays with altered tokens.'),
+  forged: rarely.describe('The user pays with made-up tokens.'),
+  doubleSelling: rarely.describe('The vendor presents the payment twice.'),
+  twoVendors: rarely.describe('The user gives the same tokens to two vendors at once, through two auditors.'),
+})
 
-const expect = z
-  .strictObject({
-    /** Invariants that this experiment is made to break: it passes if the checker reports them. */
-    broken: z.array(z.enum(invariantIds)).default([]),
-    /** Invariants that depend on those in `broken`, and may or may not break with them. */
-    mayBreak: z.array(z.enum(invariantIds)).optional(),
-    /** The minimum number of tokens with each verdict. */
-    verdicts: z.partialRecord(z.enum(['11', '01', '10', '00']), z.number().int().min(0)).default({}),
-    /**
-     * Whether the ledger stalls in the fault phase: it decides nothing for longer than f dead leaders can explain,
-     * which is (f + 2) view timeouts plus the redial cap.
-     */
-    stalls: z.boolean().optional(),
-    /** The minimum number of delivered payments. */
-    delivered: z.number().int().min(0).optional(),
-    /** The longest time allowed from the end of the faults to the next verdict. */
-    recoversIn: duration.optional(),
-    /** The minimum ratio of tokens decided per second during the faults to tokens spent per second before them. */
-    rateKept: share.optional(),
-    /** Minimum counts over all channels. */
-    channels: z
-      .strictObject({
-        /** Settled channels, by who closed them. */
-        settled: z.partialRecord(z.enum(['joint', 'vendor', 'client', 'expiry']), z.number().int().min(1)).default({}),
-        /** Channels that the client closed at an earlier payment than the till then proved. */
-        contested: z.number().int().min(1).optional(),
-        /** Refusals, by error code. */
-        refused: z
-          .record(z.string().regex(/^[a-z_]+$/, 'a code, such as bad_proof'), z.number().int().min(1))
-          .default({}),
-        /** Units that arrived. */
-        served: z.number().int().min(1).optional(),
-        /** The exact reputation that every client must have at the bank in the end. */
-        reputation: z.number().int().min(0).max(100).optional(),
-      })
-      .optional(),
-  })
-  .prefault({})
+const load = z.strictObject({
+  users: whole(1, 200).default(4).describe('How many users buy.'),
+  vendors: whole(1, 16).default(2).describe('How many vendors sell.'),
+  rate: z.number().positive().max(2_000).default(10).describe('Payments per second, of all users together.'),
+  tokens: whole(1, limits.paymentTokens).default(3).describe('The most tokens in a payment.'),
+  stock: optional(
+    duration,
+    "How long users' first tokens last. They order more when a third is left.",
+    'the whole run',
+  ),
+  // The default is longer than a service takes to restart.
+  deadline: duration.prefault('20s').describe('How long a payment may be presented.'),
+  blockSize: whole(1, 1_024).default(20).describe('W0, the block size that auditors give a new user.'),
+  cheats: cheats.prefault({}).describe('The share of payments that cheat, for each way of cheating.'),
+  forgeries: optional(
+    whole(1, limits.blockGroups - 1),
+    'The most forged tokens in a forged payment. Each names another publication.',
+    '`1`',
+  ),
+  returns: rarely.describe('The share of purchases after which the user returns a token. A cheat returns a spent one.'),
+  thefts: rarely.describe(
+    'The share of honest payments that another auditor intercepts and puts into its own token blocks. It looks for payments in flight every 20 ms. Reports count these tokens twice.',
+  ),
+  swindles: rarely.describe('The share of honest purchases whose vendor signs a refusal, yet presents the payment.'),
+  denominations: flag.describe('Banks issue larger tokens, and users pay with a mix. `tokens` counts base values.'),
+  refunds: rarely.describe("The share of honest users' delivered purchases that the vendor refunds, whole or in part."),
+  probes: z.number().min(0).max(100).default(4).describe('Token blocks per second that probes submit to validators.'),
+  channels: optional(
+    channels,
+    'Clients, which are parties of their own, pay one vendor, the `till`, through channels.',
+  ),
+})
+
+const phases = z.strictObject({
+  warmUp: duration.prefault('2s').describe('How long the load runs before the first fault may begin.'),
+  faults: duration.prefault('10s').describe('How long the fault phase lasts. All faults end with it.'),
+  settle: duration.prefault('3s').describe('How long the network then has to settle.'),
+  rest: optional(
+    duration,
+    'How long the run watches the idle network at the end; only a search judges what it sees. Before that, every honest user must buy once more. That purchase counts in the figures, and needs money and budget to be left.',
+  ),
+})
+
+const expectedOfChannels = z.strictObject({
+  settled: z
+    .partialRecord(z.enum(['joint', 'vendor', 'client', 'expiry']), whole(1))
+    .default({})
+    .describe('At least so many channels are settled by each of `joint`, `vendor`, `client` and `expiry`.'),
+  contested: optional(whole(1), 'At least so many closes name an earlier payment than the till then proves.'),
+  refused: z
+    .record(named(/^[a-z_]+$/, 'a code, such as bad_proof'), whole(1))
+    .default({})
+    .describe('At least so many refusals have each error code, as in `{ blocked: 3 }`.'),
+  served: optional(whole(1), 'At least so many units arrive.'),
+  reputation: optional(whole(0, 100), 'Every client ends with exactly this reputation at the bank.'),
+})
+
+const someRules = z.array(z.enum(invariantIds)).meta({ title: 'list of rules' })
+
+const expect = z.strictObject({
+  broken: someRules
+    .default([])
+    .describe('These rules break. Unless I1 is one, a validator that stops at two final chains counts as a bug.'),
+  mayBreak: optional(someRules, 'These rules may break along with those in `broken`, or hold.'),
+  verdicts: z
+    .partialRecord(z.enum(['11', '01', '10', '00']), whole(0))
+    .default({})
+    .describe('At least so many tokens have each verdict, as in `{ 11: 50, 10: 1 }`.'),
+  stalls: optional(
+    z.boolean(),
+    'Whether the ledger stalls in the fault phase: it decides nothing for longer than f dead leaders in a row may cost, which is f + 2 view timeouts plus the longest pause between two dials.',
+    'either',
+  ),
+  delivered: optional(whole(0), 'At least so many payments are delivered.'),
+  recoversIn: optional(duration, 'The next verdict comes within this time after the fault phase.'),
+  rateKept: optional(share, "During the faults, tokens are decided at this share of the warm-up's rate, or faster."),
+  channels: optional(expectedOfChannels, 'Counts over all channels.'),
+})
 
 /** The schema of an experiment file. */
 export const manifestSchema = z.strictObject({
-  name: z.string().regex(/^[a-z0-9][a-z0-9-]{0,62}$/, 'small letters, digits and dashes'),
-  title: z.string().min(1).max(120),
-  /** What is tried, and what is to be learnt from it. */
-  about: z.string().default(''),
-  network,
-  load,
-  phases: z
-    .strictObject({
-      warmUp: duration.default(2_000),
-      faults: duration.default(10_000),
-      settle: duration.default(3_000),
-      /**
-       * If set, every honest user buys once more at the end, and the run then watches the idle network for this long.
-       */
-      rest: duration.optional(),
-    })
-    .prefault({}),
-  faults: z.array(fault).default([]),
-  expect,
+  name: named(/^[a-z0-9][a-z0-9-]{0,62}$/, 'small letters, digits and dashes').describe('Names the folder of a run.'),
+  title: z.string().min(1).max(120).describe('The heading of its reports.'),
+  about: z.string().default('').describe('What is tried, and what is to be learnt from it.'),
+  network: network.prefault({}).describe('Who takes part, and how the validators are linked.'),
+  load: load.prefault({}).describe('What users buy, and who cheats.'),
+  phases: phases.prefault({}).describe('How long each phase of a run lasts.'),
+  faults: z.array(fault).prefault([]).describe('What goes wrong, and when.'),
+  expect: expect.prefault({}).describe('What a run must show in order to pass, besides that the rules hold.'),
 })
 
 /**

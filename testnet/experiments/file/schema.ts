@@ -16,8 +16,8 @@ function bare(schema: z.core.$ZodType): { readonly inner: z.core.$ZodType; reado
   let inner = schema
   let kind: Kind
   for (;;) {
-    const { description } = z.globalRegistry.get(inner) ?? {}
-    if (description === 'time' || description === 'signed time') kind = description
+    const { title } = z.globalRegistry.get(inner) ?? {}
+    if (title === 'time' || title === 'signed time') kind = title
     if (inner instanceof z.ZodOptional || inner instanceof z.ZodDefault || inner instanceof z.ZodPrefault)
       inner = inner.def.innerType
     else if (inner instanceof z.ZodPipe) inner = inner.def.in

@@ -19,7 +19,7 @@ export const isConsensusAlone = ({ network }: Manifest): boolean => network.scop
 export const hasProbes = (manifest: Manifest): boolean => manifest.load.probes > 0 && !isConsensusAlone(manifest)
 
 /** Keys that ask something of banks, auditors, vendors or users. The other keys of `load` only shape purchases. */
-const partiesKeys = {
+export const partiesKeys = {
   network: ['banks', 'auditors', 'rules', 'tokenLife', 'paymentTime', 'bytesPerDay'],
   load: ['cheats', 'forgeries', 'returns', 'thefts', 'swindles', 'denominations', 'refunds', 'channels'],
   phases: ['rest'],

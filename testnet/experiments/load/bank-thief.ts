@@ -19,7 +19,7 @@ import type { GenesisClient } from '../../load/genesis-client.ts'
 import type { Market, Operator } from '../../load/market.ts'
 import { Purse } from '../../load/purse.ts'
 import type { SeededRandom } from '../../shared/random.ts'
-import type { bankTricks } from '../file/manifest.ts'
+import type { bankTricks } from '../file/actions.ts'
 import { type Bystander, keyOf, savings } from './bystanders.ts'
 
 export interface BankThief extends GenesisClient {

@@ -22,7 +22,7 @@ import { signStatement, statementToJson } from '../../../proto/statements.ts'
 import { unlessBug } from '../../load/shopper.ts'
 import { type Actor, editConfig } from '../../network/folders.ts'
 import type { SeededRandom } from '../../shared/random.ts'
-import type { thiefLies } from '../file/manifest.ts'
+import type { thiefLies } from '../file/actions.ts'
 import type { Seen } from '../history.ts'
 
 export interface Imposture {

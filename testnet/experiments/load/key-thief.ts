@@ -20,7 +20,7 @@ import { bankOperator } from '../../network/accounts.ts'
 import type { Actor } from '../../network/folders.ts'
 import type { SeededRandom } from '../../shared/random.ts'
 import { pause } from '../../shared/waiting.ts'
-import { bankTricks, type Trick } from '../file/manifest.ts'
+import { bankTricks, type Trick } from '../file/actions.ts'
 import { type BankThief, frauds } from './bank-thief.ts'
 
 const lookEveryMs = 20

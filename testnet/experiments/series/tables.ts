@@ -1,7 +1,7 @@
-// Many runs as CSV files for other programs: a line for each run, and one for each stretch of time of each run. docs/reference/experiment-files.md
-// describes the columns.
+// Many runs as CSV files for other programs: a line for each run, and one for each interval of each run.
+// docs/reference/experiment-files.md shows the doc comments of the columns.
 import { csv } from '../../../node/common/runtime/csv.ts'
-import type { RunResult, RunsReport } from '../measures.ts'
+import type { Measures, RunResult, RunsReport } from '../measures.ts'
 
 const digits = 3
 
@@ -15,29 +15,73 @@ const keysOf = ({ parameter, secondParameter, runs }: RunsReport, at: number) =>
   seed: runs[at]!.seed,
 })
 
+const runColumns = (run: Measures) => ({
+  /** `pass`, `fail` or `unknown`. */
+  outcome: run.outcome,
+  /** Purchases that the load asked for. */
+  purchases_due: run.load?.offered ?? 0,
+  /** Those whose payment a user handed to a vendor. */
+  purchases_sent: run.load?.sent ?? 0,
+  /** Those that the vendor delivered. */
+  purchases_delivered: run.load?.delivered ?? 0,
+  /** Those that it declined. */
+  purchases_declined: run.load?.declined ?? 0,
+  /** The median latency of purchases. */
+  latency_p50_ms: run.latencyP50,
+  /** Its 99th percentile. */
+  latency_p99_ms: run.latencyP99,
+  /** Tokens with a verdict each second, from the first payment to the end of all faults. */
+  tokens_per_s: run.tokensPerSecond,
+  /** The time from the end of all faults to the next verdict. */
+  recovery_ms: run.recoveryMs,
+  /** The longest such time that I9 allows. */
+  recovery_bound_ms: run.recoveryBoundMs,
+  /** The hash of a simulation's trace. */
+  trace_hash: run.traceHash,
+  /** The mean block period. */
+  block_period_ms: run.blockPeriodMs,
+  /** The median time from proposal to finality. */
+  finality_ms: run.finalityMs,
+  /** The median latency of verdicts. */
+  verdict_p50_ms: run.verdictP50,
+  /** Messages between validators for each final block. */
+  messages_per_block: run.messagesPerBlock,
+  /** Their bytes. */
+  bytes_per_block: run.bytesPerBlock,
+  /** The mean time from proposal to finality. */
+  finality_mean_ms: run.finalityMeanMs,
+  /** The mean latency of verdicts. */
+  verdict_mean_ms: run.verdictMeanMs,
+})
+
+const seriesColumns = (series: RunResult['series'], at: number) => ({
+  /** When the interval begins, in seconds since the first payment. */
+  from_s: (at * series.everyMs) / 1_000,
+  /** When it ends. */
+  to_s: ((at + 1) * series.everyMs) / 1_000,
+  /** Purchases that were delivered in it. */
+  purchases_delivered: series.delivered[at],
+  /** Their median latency; empty if there were none. */
+  latency_p50_ms: series.latencyP50[at],
+  /** Its 99th percentile. */
+  latency_p99_ms: series.latencyP99[at],
+  /** Tokens of purchases that got a verdict in the interval. */
+  tokens_decided: series.tokens[at],
+  /** The median latency of those verdicts. */
+  verdict_p50_ms: series.verdictP50[at],
+  /** Its 99th percentile. */
+  verdict_p99_ms: series.verdictP99[at],
+  /** Blocks that became final in the interval. */
+  blocks: series.blocks[at],
+  /** Views that were used for each of them; 1 at best. */
+  views_per_block: series.viewsPerBlock[at],
+  /** The median time from proposal to finality. */
+  finality_ms: series.finalityP50?.[at],
+})
+
 export const runsCsv = (report: RunsReport): string =>
   csv(
-    report.runs.map((run, at) => ({
-      ...keysOf(report, at),
-      outcome: run.outcome,
-      purchases_due: run.load?.offered ?? 0,
-      purchases_sent: run.load?.sent ?? 0,
-      purchases_delivered: run.load?.delivered ?? 0,
-      purchases_declined: run.load?.declined ?? 0,
-      latency_p50_ms: run.latencyP50,
-      latency_p99_ms: run.latencyP99,
-      tokens_per_s: run.tokensPerSecond,
-      recovery_ms: run.recoveryMs,
-      recovery_bound_ms: run.recoveryBoundMs,
-      trace_hash: run.traceHash,
-      block_period_ms: run.blockPeriodMs,
-      finality_ms: run.finalityMs,
-      verdict_p50_ms: run.verdictP50,
-      messages_per_block: run.messagesPerBlock,
-      bytes_per_block: run.bytesPerBlock,
-      finality_mean_ms: run.finalityMeanMs,
-      verdict_mean_ms: run.verdictMeanMs,
-    })),
+    report.runs.map((run, at) => ({ ...keysOf(report, at), ...runColumns(run) })),
     { digits },
   )
 
@@ -45,20 +89,7 @@ export const runsCsv = (report: RunsReport): string =>
 export const seriesCsv = (report: RunsReport, results: readonly RunResult[]): string =>
   csv(
     results.flatMap(({ series }, run) =>
-      series.tokens.map((tokens, at) => ({
-        ...keysOf(report, run),
-        from_s: (at * series.everyMs) / 1_000,
-        to_s: ((at + 1) * series.everyMs) / 1_000,
-        purchases_delivered: series.delivered[at],
-        latency_p50_ms: series.latencyP50[at],
-        latency_p99_ms: series.latencyP99[at],
-        tokens_decided: tokens,
-        verdict_p50_ms: series.verdictP50[at],
-        verdict_p99_ms: series.verdictP99[at],
-        blocks: series.blocks[at],
-        views_per_block: series.viewsPerBlock[at],
-        finality_ms: series.finalityP50?.[at],
-      })),
+      series.tokens.map((_, at) => ({ ...keysOf(report, run), ...seriesColumns(series, at) })),
     ),
     { digits },
   )

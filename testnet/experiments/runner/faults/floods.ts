@@ -16,7 +16,7 @@ import { type FloodBlock, FloodRecords, floodClient } from '../../../load/flood-
 import { genesisSigner, openGenesisClient } from '../../../load/genesis-client.ts'
 import { openUser } from '../../../load/market.ts'
 import { pause } from '../../../shared/waiting.ts'
-import { floodsBy } from '../../file/manifest.ts'
+import { floodsBy } from '../../file/actions.ts'
 import type { Field } from '../field.ts'
 import { type Begin, type FaultContext, repeating } from './fault.ts'
 
