@@ -105,6 +105,80 @@ describe('the tree', () => {
   })
 })
 
+describe('the layers in docs/architecture.md', () => {
+  const table = fs.readFileSync('docs/architecture.md', 'utf8').match(/^\| layer .*\n.*\n((?:\|.*\n)+)/m)![1]!
+  // A chain is a single entry, or entries that are joined by arrows. Its lowest entry has step 0.
+  const entries = table
+    .split('\n')
+    .flatMap((line, row) =>
+      (line.split('|')[2]?.split(',') ?? []).flatMap(chain =>
+        [...chain.matchAll(/`(.+?)`/g)].map(([, name], step) => ({ name: name!, row, chain, step })),
+      ),
+    )
+  const contains = (name: string, file: string) =>
+    name.endsWith('/') ? file.startsWith(name) : name === file || name === `${path.dirname(file)}/*.ts`
+  const entryOf = (file: string) =>
+    entries.filter(({ name }) => contains(name, file)).sort((a, b) => b.name.length - a.name.length)[0]
+
+  const isCode = (file: string) => /\.(tsx?|[cm]?js)$/.test(file)
+  const isFree = (file: string) =>
+    /\.test\.ts$|^(node|cli|testnet)\/(.*\.(bench|fixture)\.ts$|(.*\/)?testing\/)|^vitest\.config\.ts$/.test(file)
+  const code = [...fs.readdirSync('.'), ...folders.flatMap(filesOf)].filter(isCode)
+  const bound = code.filter(file => !isFree(file))
+
+  /** Returns the files of this project that a source imports, by a relative path or by the package's name. */
+  function importsOf(file: string, text = fs.readFileSync(file, 'utf8')): string[] {
+    const imports = /(?:^(?:import|export|\}).* from |^import |\b(?:import|require)\(\s*)['"`](\.|mupib\b)([^'"`]*)/gm
+    return [...text.matchAll(imports)]
+      .map(([, start, rest]) =>
+        start === '.'
+          ? path.join(path.dirname(file), start + rest)
+          : rest!.slice(1).replace(/^\w*$/, name => `${name || 'index'}.ts`),
+      )
+      .filter(isCode)
+  }
+
+  function forbiddenIn(file: string, text?: string): string[] {
+    const from = entryOf(file)
+    const isAllowed = (to: typeof from) =>
+      from && to && (to.row > from.row || (to.chain === from.chain && to.step <= from.step))
+    return importsOf(file, text)
+      .filter(imported => !isAllowed(entryOf(imported)))
+      .map(imported => `${file} imports ${imported}`)
+  }
+
+  it('hold every source file', () => {
+    expect(bound.filter(file => !entryOf(file))).toEqual([])
+  })
+
+  it('have no import that runs upwards or sideways', () => {
+    expect(bound.flatMap(file => forbiddenIn(file))).toEqual([])
+  })
+
+  it('keep the tests of cli/ away from testnet/', () => {
+    const tests = code.filter(file => file.startsWith('cli/') && isFree(file))
+    expect(tests.filter(file => importsOf(file).some(imported => imported.startsWith('testnet/')))).toEqual([])
+  })
+
+  it.for([
+    ['testnet/network/a.ts', "import { b } from '../load/b.ts'"],
+    ['testnet/network/a.ts', "import type {\n  B,\n} from '../load/b.ts'"],
+    ['testnet/network/a.ts', "export * from '../load/b.ts'"],
+    ['testnet/network/a.ts', "import '../load/b.ts'"],
+    ['testnet/network/a.ts', "const b = await import(\n  '../load/b.ts'\n)"],
+    ['testnet/network/a.ts', "type B = typeof import('../load/b.ts')"],
+    ['testnet/network/a.ts', "import { b } from 'mupib'"],
+    ['testnet/network/a.ts', "import { b } from 'mupib/testnet/load/b.ts'"],
+    ['testnet/network/a.ts', "import { b } from '../unlisted/b.ts'"],
+    ['node/bank/a.ts', "import { b } from '../till/b.ts'"],
+    ['node/till/a.ts', "import { b } from '../paywall/b.ts'"],
+    ['node/paywall/a.ts', "import { b } from '../wallet/b.ts'"],
+    ['cli/bank/a.ts', "import { main } from '../main.ts'"],
+  ])('would not let %s say %j', ([file, text]) => {
+    expect(forbiddenIn(file!, text)).toHaveLength(1)
+  })
+})
+
 describe('the groups of commands', () => {
   it('load no database, certificates or network before a command needs them', async () => {
     const groups = sources.filter(file => path.basename(file) === 'commands.ts')
