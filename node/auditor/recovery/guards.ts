@@ -2,6 +2,15 @@
 //
 // A payment dated before the auditor's start is answered only in a request signed after the start. Otherwise a replay
 // of the vendor's first request, which shows no authorization, could get a second and different answer.
+//
+// Limit: A recovered auditor may give a second, different answer if somebody replays a vendor's first request for a
+// payment. That takes a vendor whose clock is ahead by more than the time for which the auditor was away, or a lost
+// store whose clock was ahead. A vendor whose clock is behind waits that much longer for answers about earlier
+// payments.
+//
+// Limit: An auditor that recovers while its clock is ahead declines all new payments (`store_lost`) until the true time
+// has caught up. If the lost store's clock was ahead, a vendor can stop the auditor after each later start, by showing
+// an authorization with such a date. That ends once the auditor has recovered after that date.
 import { MupibError } from '../../../proto/errors.ts'
 import type { PresentedPayment } from '../../../proto/payment/payment.ts'
 import type { Presented } from '../authorization/payment-store.ts'

@@ -11,6 +11,15 @@
 // vendor that shows its approval later. So `store_lost` breaks no promise, and is no evidence against the auditor. Nor
 // does an auditor gain by pretending a loss: it frees tokens that it could have redeemed, and owes its vendors as much
 // as before.
+//
+// Limit: An attacker who delays an approval and its transfer until after the auditor's recovery gets the vendor paid,
+// although the auditor has freed the tokens.
+//
+// Limit: An auditor that loses its store a second time forgets which payments it gave up after the first loss. If a
+// late till then shows an approval of one, its user may be charged for double spending.
+//
+// Limit: If a till has presented a lost sale again without its transfer, and the auditor loses its store once more
+// before that sale is in a block, the auditor bears the loss.
 import { toHex } from '../../../proto/bytes.ts'
 import { type Certificate, certifiedKeys } from '../../../proto/certificates.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'

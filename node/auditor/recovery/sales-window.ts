@@ -4,6 +4,13 @@
 //
 // The window is `timing.paymentMs`, and a restart begins it anew. Each sale that comes back adds 50 ms, so a till with
 // a long history is in time as long as it brings twenty a second. Tills bring the newest first, 32 at a time.
+//
+// Limit: If a till is too late to present its sales to a recovered auditor, or holds its approvals back, the tokens of
+// those sales become free again. Each of its users can then spend up to W tokens a second time, at the auditor's cost.
+// The same happens if auditor and till lose their stores together.
+//
+// Limit: Each sale that a till presents again gives the tills 50 ms more. So a vendor who presents its sales slowly can
+// keep users waiting for their tokens by 50 ms for each sale that it has ever made.
 import { timerMsUntil } from '../../common/runtime/timers.ts'
 import type { AuditorStore } from '../store.ts'
 

@@ -5,6 +5,14 @@
 // A till can stop the auditor in this way only with an authorization signed after the last recovery, and never in a run
 // that began with `--recover`. Until its bank has answered, the auditor frees no tokens of earlier payments. The
 // exception is a held payment, which blocks its user's later ones, and so may be declined as `store_lost`.
+//
+// Limit: An auditor notices that its store is an old copy only if the ledger, its bank or a till shows it something
+// newer. Until then it takes payments, and it may sign a second token block under the number of one that the ledger has
+// not decided yet.
+//
+// Limit: An auditor never finishes asking a bank for newer transfers if its account there has some 100,000 entries
+// after its newest transfer. Until its own bank has answered, the auditor frees the tokens of no earlier payment, so
+// tills keep those sales open.
 
 import { MupibError } from '../../../proto/errors.ts'
 import { statementFromJson, statementJsonOf } from '../../../proto/payment/authorization.ts'

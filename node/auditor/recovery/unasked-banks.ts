@@ -18,6 +18,12 @@
 // A vendor could also hide an unpaid transfer, be paid at the present bank, and then take that transfer to the former
 // one. So the auditor first recalls its transfers at other banks, those dated up to five minutes after the loss. Those
 // banks then take them only from the auditor, so vendors depend on the auditor if such a bank loses its store.
+//
+// Limit: After an auditor has changed its bank and lost its store, a vendor can be paid at both banks in three cases.
+// First, the former bank has no record that the auditor recalled its transfers: it was still the auditor's own bank at
+// the recovery, had no account for it, was skipped with `--anyway`, was itself restored, or was impersonated. Second,
+// the auditor loses its store again, and does not ask the bank that has paid. Third, an old copy starts without
+// `--recover`, and nothing reveals it.
 
 import { toHex } from '../../../proto/bytes.ts'
 import type { Member } from '../../../proto/payment/members.ts'

@@ -1,6 +1,8 @@
 // What vendors are paid (message 4 in figure 1 of the first paper), and how a block's books balance. What a vendor is
 // due accumulates in ten-thousandths of a minor unit, so that withholding from many small payments does not round
 // them to nothing. Transfers move the whole units.
+//
+// Limit: If an auditor loses its store, its vendors lose the fractions of a minor unit that they were still due.
 
 /** An auditor's running totals for a vendor. */
 export interface VendorTotals {

@@ -1,5 +1,12 @@
 // Opens accounts for certificates. Accounts of users and vendors belong to a key, so a person with a new key gets
 // another one under the same name, and the money of the earlier ones moves there.
+//
+// Limit: If a party joined after a bank's backup and has been revoked since, the restored bank cannot open its account
+// again, unless a new key replaces the revoked one. The import of a kept batch that pays this party then stops, until
+// the operator adds `--skip-missing`.
+//
+// Limit: A restored bank does not know that a user has got a new key since the backup. Until the old key is revoked or
+// the account is opened again, the old key can spend what the new one has spent already. The books then show a debt.
 import { toHex } from '../../../proto/bytes.ts'
 import { type Certificate, parseCertificate } from '../../../proto/certificates.ts'
 import { MupibError } from '../../../proto/errors.ts'

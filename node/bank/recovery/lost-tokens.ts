@@ -1,5 +1,8 @@
 // Finds the holders of tokens that a lost store had issued, and charges them. The old copy lacks those debits, so the
 // same money could otherwise buy tokens twice. What a holder's account cannot cover stays a debt (debts.ts).
+//
+// Limit: If a bank's lost store had refunded an order, the restored bank may fill that order all the same, and then
+// shows its price as the customer's debt.
 import { bytesEqual, bytesOfHex, toHex } from '../../../proto/bytes.ts'
 import { digestOf } from '../../../proto/crypto/hash.ts'
 import type { SigningKey } from '../../../proto/crypto/keys.ts'

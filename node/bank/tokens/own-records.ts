@@ -1,5 +1,8 @@
 // Numbers the bank's publications and returns, submits them to the ledger, and stores the answers in order. Each record
 // is on disk before it is submitted, so a restart submits it again. node/common/party/sequence.ts has the rules.
+//
+// Limit: A bank on an old copy of its store may reuse the number of a publication or a return that the ledger has not
+// decided yet. It stops when the ledger refuses the second record.
 
 import type { Digest } from '../../../proto/crypto/hash.ts'
 import { MupibError } from '../../../proto/errors.ts'

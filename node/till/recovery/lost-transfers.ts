@@ -4,6 +4,12 @@
 //
 // The till goes back to an hour before the bank's last entry, or to the beginning after `--recover`. If the bank lacks
 // the account or the money, the till keeps trying for a week.
+//
+// Limit: If a restored bank starts without `--recover`, tills resend only their recent transfers. One that had waited
+// for more than an hour before the bank booked it then comes back only if its auditor resends it.
+//
+// Limit: If a bank's clock was far ahead at one start, a till or an auditor that misses the bank's next two starts may
+// not resend everything that the bank has lost.
 
 import type { Digest } from '../../../proto/crypto/hash.ts'
 import { MupibError, transientCodes } from '../../../proto/errors.ts'

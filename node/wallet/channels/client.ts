@@ -1,5 +1,9 @@
 // The client's end of a channel: carries out what client-rules.ts decides, over a stream that reconnects, with a
 // store that keeps every payment.
+//
+// Limit: Only the vendor can tell a channel's client that the client's store is an old copy. If the vendor hides this,
+// the client loses reputation when it closes the channel alone, or when a program reuses the index of a payment through
+// the library.
 
 import { bytesEqual } from '../../../proto/bytes.ts'
 import type { ChannelClaim } from '../../../proto/channel/claims.ts'

@@ -2,6 +2,9 @@
 //
 // `user recover` fetches them from the one bank that the wallet names, and lists former banks that have more. It does
 // not ask every bank, because any of them could then lure all users.
+//
+// Limit: A restored wallet does not find an order whose tokens are past their date, even if an outage of the ledger has
+// kept them valid. Nor does it find a former bank whose tokens had all expired when the backup was made.
 import type { Digest } from '../../../proto/crypto/hash.ts'
 import type { MupibError } from '../../../proto/errors.ts'
 import { FieldReader } from '../../../proto/field-reader.ts'

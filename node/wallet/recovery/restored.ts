@@ -8,6 +8,14 @@
 //
 // Limit: A wallet checks tokens only at the bank that its config names. Unchecked tokens of a former bank wait until
 // the config names that bank again.
+//
+// Limit: An auditor can hide from a restored wallet the payments that it has not redeemed yet. The user then spends
+// those tokens again, is charged, and cannot prove why. Likewise, the wallet has only its bank's word on which tokens
+// are used, withdrawn or returned.
+//
+// Limit: If a wallet's clock is far ahead at a restore, the wallet waits until that time, unless the user sets the
+// clock and restores again. If the clock is far behind, the wallet may not wait long enough for the payments of the
+// lost wallet to expire.
 
 import { MupibError } from '../../../proto/errors.ts'
 import { serialText } from '../../../proto/payment/serial.ts'

@@ -1,5 +1,9 @@
 // Gets the money out of payments that cannot end in the ordinary way, because the auditor has lost its approval, a
 // thief has forged it, or the auditor was removed (U4).
+//
+// Limit: If a wallet holds an approval that the auditor has lost, and no receipt, it counts the payment as paid for as
+// long as the till is away. `user recover` frees the tokens only after the till has presented the payment again and the
+// auditor has declined it.
 import { bytesEqual } from '../../../proto/bytes.ts'
 import { readAuthorization } from '../../../proto/payment/authorization.ts'
 import { presentedToJson } from '../../../proto/payment/payment.ts'
