@@ -1,4 +1,6 @@
 // Looks things up for the page: at validators, and at the auditors whose keys lie in the directory. What validators certify, the page verifies itself.
+//
+// Limit: The console's page of a vendor gives up once the auditor has some 300,000 settlements.
 import type { FastifyInstance } from 'fastify'
 import { ownService } from '../../node/common/http/client.ts'
 import { identityOf, type PartyHome } from '../../node/common/party/party-home.ts'

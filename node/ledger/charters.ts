@@ -4,6 +4,9 @@
 // CH7 A charter reserves its validators' and standbys' names and keys as genesis does, and takes none of a member.
 // CH8 The block that accepts a charter is the seal. Its descendants in the views of the ended epoch are empty.
 // CH9 A program that lacks the rules in force executes no block of their epoch.
+//
+// Limit: The authority can delay a charter by admitting a member under a name or a key that the charter lists. The
+// governors must then draft it again with other names or keys.
 import { approvalFault, type Epoch, epochOfCharter } from '../../proto/charter/approval.ts'
 import { type Charter, requireRules, ruleVersions } from '../../proto/charter/charter.ts'
 import type { CharterRecord } from '../../proto/records.ts'

@@ -1,5 +1,12 @@
 // Says what a validator may forget. From rules 2 on, no verdict reads the hashes or uses of an expired publication
 // (V9), so a store may drop those rows and keep only their hashes in the state tree. Its root stays that of an archive.
+//
+// Limit: From rules 2 on, the ledger no longer looks at the hashes of an expired publication. So if an altered or
+// stolen token has the value and the dates of such a publication, the ledger neither charges the user for it nor
+// refuses its block.
+//
+// Limit: If every node has pruned, nobody can prove the pruned payments anew, and a bank or an auditor can recover only
+// from a backup that is newer than what was pruned. Saved proofs stay valid.
 import { MupibError } from '../../proto/errors.ts'
 import { isoTime } from '../../proto/time.ts'
 import { getRow, ledgerRow, type PublicationRow } from './rows.ts'

@@ -15,6 +15,13 @@
 // A validator with a second key (`nextKey`) signs with it from the seal on. It connects under that key only once the
 // handover has ended, and closes all its connections to do so. Until then it keeps asking for the epoch's first
 // finalization, because peers that have one no longer write to its old key.
+//
+// Limit: A retired validator's key can still connect to a node, use its share of that node's time, and fetch the chain
+// up to the end of its last epoch. Until the new epoch has a final block, it is even a full peer, although its votes do
+// not count.
+//
+// Limit: Any node that `peers.json` names with its peer id may connect to a validator, even if no charter lists it. It
+// gets the newest certificates, proposal and votes, but no records.
 import { bytesEqual } from '../../proto/bytes.ts'
 import type { Epoch } from '../../proto/charter/approval.ts'
 import type { Epochs } from '../../proto/charter/epochs.ts'

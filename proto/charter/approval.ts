@@ -6,6 +6,8 @@
 //     and a quorum of the present validators sign in their place.
 // CH4 A quorum of its own validators has signed it, including every key that is not a validator's yet.
 // CH5 Every signature holds, and is by one of these.
+//
+// Limit: Until a network has governors, the authority and a quorum of its validators can name any governors they like.
 import { bytesEqual, bytesOfHex, toHex } from '../bytes.ts'
 import { quorumOf } from '../chain.ts'
 import type { Digest } from '../crypto/hash.ts'

@@ -1,5 +1,12 @@
 // The chain of charters from genesis to the present, which tells a verifier whose keys certify which blocks. Each
 // charter comes with the ledger's answer to it, certified by the validators whose epoch it ends.
+//
+// Limit: A quorum of the keys of a past epoch can certify anything for whoever knows no later charter. That includes a
+// node that is behind, a party that reaches only retired validators, `mupib verify` without `--charters`, and release
+// 7235c2e, which believes the validators of genesis for ever.
+//
+// Limit: A proof file carries every charter up to its epoch, and may have 4 MiB. That is room for an estimated thousand
+// charters.
 import { type Certifiers, fail, proving, verifyAnswer } from '../answer.ts'
 import { bytesEqual, Reader, Writer } from '../bytes.ts'
 import { decodeHeader, headerBytes, outcomeOf } from '../chain.ts'

@@ -1,5 +1,8 @@
 // Lists that may be too long for memory, split by key so that rows with equal keys can be compared one partition at a
 // time (a Grace hash join). Short lists never touch the disk.
+//
+// Limit: `auditor books --reconcile` holds a 256th of all payments in memory at a time. A lying bank, or a user who
+// picks the digests of its payments, can make one such part large.
 import { randomBytes } from 'node:crypto'
 import * as fs from 'node:fs'
 import { tmpdir } from 'node:os'

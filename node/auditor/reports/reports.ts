@@ -1,4 +1,7 @@
 // What an auditor shows about users, blocks and money. Amounts in minor units; risk and gross loss as exact decimals.
+//
+// Limit: `auditor books` reads all settlements in one request, which takes about a minute for each million and may last
+// an hour at most. `auditor blocks` prints one text, which holds some three million tokens.
 
 import { decodeHeader } from '../../../proto/chain.ts'
 import { MupibError } from '../../../proto/errors.ts'

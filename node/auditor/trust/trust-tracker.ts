@@ -1,5 +1,8 @@
 // The users' trust according to the ledger: γ and W, computed over each user's blocks at all auditors, in ledger
 // order and without gaps (eqs 3 to 7). The answer to an own block may arrive before earlier ones, and waits for them.
+//
+// Limit: At its start, an auditor checks the last block of every user, at about 1 ms each. `testnet restart` waits only
+// 30 s for that.
 
 import { toHex } from '../../../proto/bytes.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'

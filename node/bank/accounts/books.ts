@@ -1,4 +1,7 @@
 // What a bank can do with its store alone: read accounts and books, and book cash and refunds.
+//
+// Limit: `bank books` replays the journal at about a minute for each million entries. It then reads all accounts,
+// channels and token counts, and the bank books nothing during that last step.
 
 import type { Certificate } from '../../../proto/certificates.ts'
 import { MupibError } from '../../../proto/errors.ts'

@@ -1,4 +1,6 @@
 // Opens the store of a bank or an auditor, wherever it is: in its folder, or in PostgreSQL.
+//
+// Limit: A command that opens the store of a stopped service first verifies its newest 2 GiB, at 1 to 3 s for each GiB.
 import { bytesOfHex } from '../../../proto/bytes.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import { isCache } from '../postgres/cache.ts'

@@ -5,6 +5,11 @@
 // snapshot cannot pass off a live row as pruned, because the certified rows show which others may be missing (kept.ts).
 // Keys of an ended epoch can certify a chain that leaves out the later charters. So a restore takes the newest
 // charter's digest, and then demands a certificate of that epoch.
+//
+// Limit: Whoever makes a snapshot chooses how far it is pruned, but can leave out nothing that a verdict needs.
+//
+// Limit: `node restore`, `node prune` and `node check` need memory for each row of the state, pruned or not. That comes
+// to 2 bytes for each token if token blocks hold 100 tokens, and 10 bytes if they hold 10.
 import { bytesEqual, bytesOfHex, concatBytes, Writer } from '../../../proto/bytes.ts'
 import { Epochs } from '../../../proto/charter/epochs.ts'
 import type { Finality } from '../../../proto/finality.ts'

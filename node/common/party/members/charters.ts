@@ -1,5 +1,9 @@
 // How a party that does not reach the ledger learns charters: it asks a bank or an auditor. Charters prove themselves,
 // so the question is not signed.
+//
+// Limit: Tills and wallets believe a proof of any epoch that their bank or an auditor shows them, and members believe a
+// proof of their own dismissal of any epoch. So a quorum of retired validators' keys can deceive them, with the help of
+// one dishonest bank or auditor.
 import { fromHex } from '../../../../proto/bytes.ts'
 import { type Epochs, unknownEpochOf } from '../../../../proto/charter/epochs.ts'
 import { FieldReader } from '../../../../proto/field-reader.ts'
