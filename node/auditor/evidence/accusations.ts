@@ -1,5 +1,8 @@
 // Turns the auditor's findings into evidence that anybody can check. A finding whose accusation does not hold yields
 // nothing. Evidence that needs another auditor's part waits until that auditor answers.
+//
+// Limit: If an earlier release has admitted a member without putting its whole certificate on the ledger, auditors list
+// no evidence against that member until its certificate is renewed.
 
 import { parseCertificate } from '../../../proto/certificates.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'

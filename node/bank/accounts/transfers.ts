@@ -1,4 +1,7 @@
 // Message 4 in figure 1 of the first paper: an auditor pays a vendor for a settled payment, once.
+//
+// Limit: A bank still carries out a removed auditor's transfers if vendors bring them. Whoever has that auditor's key
+// and a vendor's can therefore empty the auditor's account, also after `bank redeem-ended` has refilled it.
 import { toHex } from '../../../proto/bytes.ts'
 import { type Certificate, certifiedKeys } from '../../../proto/certificates.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'

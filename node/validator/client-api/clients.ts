@@ -1,4 +1,7 @@
 // Serves client sessions: banks, auditors and the authority submit records, ask for answers and follow the ledger.
+//
+// Limit: A member whose certificate expires keeps its sessions with validators until they break, although the ledger
+// refuses its new records.
 
 import type { Epochs } from '../../../proto/charter/epochs.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'

@@ -5,6 +5,11 @@
 //
 // Limit: A member does not recognize the revocation of a renewed certificate that it has never heard of. Commands that
 // open the store themselves do not ask whether their key was revoked, and fail with `unreachable`.
+//
+// Limit: The escrow of a revoked or removed bank stays in its books. Until a removed bank is stopped, it debits the
+// orders of wallets that have not heard of its end, and never fills them.
+//
+// Limit: An auditor that was both removed and revoked can never show its books again.
 import { setMaxListeners } from 'node:events'
 import { fromHex } from '../../../../proto/bytes.ts'
 import { quorumOf } from '../../../../proto/chain.ts'
