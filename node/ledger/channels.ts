@@ -27,6 +27,10 @@
 // Limit: Outages shorter than two idle intervals (20 s by default) do not extend dispute windows. A block dated in the
 // middle of an outage splits it in two, and so takes another 20 s from the window. A Byzantine leader can cause that,
 // and so can stalled disks.
+//
+// Limit: The ledger does not know that a user's key is revoked. So its thief can still sign a channel's whole escrow
+// over to the vendor. With an auditor's help, the thief can also double spend the key's tokens. That blocks the user's
+// later keys too, until the user gets a new name.
 
 import { toHex } from '../../proto/bytes.ts'
 import { type ChannelClaim, verifyClaim } from '../../proto/channel/claims.ts'

@@ -1,4 +1,9 @@
 // Changes settlements outside the ordinary path: restores those of a lost store, and carries out rulings on frozen ones.
+//
+// Limit: If a thief has submitted a payment that the auditor had declined, the auditor repays the user when it recovers
+// with its store and a new key. It does not do so for a payment that it declined as `store_lost`, or for a block that
+// it adopted before the revocation. It can lose that money twice: if the user also buys on credit with those tokens, or
+// if the auditor then loses its store. A thief of a later key can have any payment under the revoked key repaid.
 import { toHex } from '../../../proto/bytes.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'
 import type { SignedStatement, Transfer } from '../../../proto/statements.ts'

@@ -7,6 +7,14 @@
 // pocket. The auditor then signs a new approval, and a transfer dated more than five seconds after the payment's
 // deadline. That date tells a later recovery to leave the tokens alone. A signed mark would be plainer than a date, but
 // every bank and till would have to read a new kind of transfer.
+//
+// Limit: If an auditor has lost its store, vendors cannot restore what it signed with a key that is now revoked or
+// expired. A sale that was in no block and had no transfer is paid only if the operator believes the vendor. An old
+// copy that lacks only such sales is not noticed, so it must be started with `--recover`.
+//
+// Limit: To pay a doubted approval, the auditor signs a new approval. If the revoked key has signed a decline of that
+// payment, the two together are evidence against that key. If the bank has also paid a transfer that was dated in time,
+// a later recovery goes by that transfer and submits the tokens, so the user may be charged.
 import { toHex } from '../../../proto/bytes.ts'
 import type { Certificate } from '../../../proto/certificates.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'

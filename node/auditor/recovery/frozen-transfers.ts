@@ -4,6 +4,9 @@
 // - A bank that a recovery has not asked may have paid for the same payment (unasked-banks.ts).
 // - Their bank was removed before it had confirmed them.
 // Approvals that were shown only after the revocation (doubted-approvals.ts) are listed and ruled on here as well.
+//
+// Limit: After a bank's key is revoked, an auditor resends all its orders. If one of the auditor's own keys was revoked
+// too, some of its old transfers then show as frozen. `frozen pay` pays none of them twice.
 
 import { toHex } from '../../../proto/bytes.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'

@@ -4,6 +4,16 @@
 // A transfer of nothing costs a thief nothing. So a paid transfer proves an approval only if it pays the vendor
 // something, and under a retired key only if it pays the whole share. A vendor that has not delivered yet gets the
 // approval only if it was paid, or if the payment consumed all its tokens. Otherwise it gets `store_lost`.
+//
+// Limit: A thief of a bank's key can hide transfers from an auditor that recovers meanwhile. The auditor may then
+// decline a sale although its vendor was paid, and its books can be off by one minor unit for each payment.
+//
+// Limit: If an auditor has retired a key, and has also changed its bank or lowered `withholding`, a recovery may take
+// an honest transfer for a thief's. The auditor may then decline a sale although its vendor was paid.
+//
+// Limit: If an auditor's store is lost and its key stolen, a till can bring a lost transfer to the bank between the
+// recovery and the revocation. The vendor is paid once, but `books --reconcile` may show a difference if `withholding`
+// has changed, or if the vendor's share is less than a minor unit.
 
 import { toHex } from '../../../proto/bytes.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'

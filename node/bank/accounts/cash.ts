@@ -1,4 +1,8 @@
 // Money that enters or leaves the books on the operator's word.
+//
+// Limit: A bank takes deposits only while it holds less than 2^62 minor units in all. A thief of its key can book a
+// deposit of that size and put the money into a channel, where `bank debit` cannot take it back. The bank then refuses
+// every other deposit until that channel is settled.
 
 import { MupibError } from '../../../proto/errors.ts'
 import { limits } from '../../../proto/limits.ts'

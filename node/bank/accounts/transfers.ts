@@ -2,6 +2,11 @@
 //
 // Limit: A bank still carries out a removed auditor's transfers if vendors bring them. Whoever has that auditor's key
 // and a vendor's can therefore empty the auditor's account, also after `bank redeem-ended` has refilled it.
+//
+// Limit: A bank pays once for each payment. So if a thief of an auditor's key orders its own transfer for a payment
+// first, the vendor must be paid by other means. The same follows if the thief's transfer names a bank that is later
+// removed, or left out of a recovery. By paying with its own tokens, the thief can do this even to a payment that is
+// made after the revocation. A thief or a dishonest auditor can also recall transfers, and leaves no trace.
 import { toHex } from '../../../proto/bytes.ts'
 import { type Certificate, certifiedKeys } from '../../../proto/certificates.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'

@@ -1,5 +1,9 @@
 // Channels at the bank: it holds a client's escrow, and pays out what the ledger certifies, whoever submitted the
 // claim. The rules are in channel-rules.ts and node/common/channel/escrow/rules.ts.
+//
+// Limit: A thief of a bank's key can pass a channel's opening on to the bank, and tell the wallet that it was refused.
+// The money then stays in escrow until the channel expires, or until the user finds it with `channel show` and closes
+// it.
 
 import { bytesEqual, toHex } from '../../../proto/bytes.ts'
 import type { ChannelClaim } from '../../../proto/channel/claims.ts'

@@ -11,6 +11,10 @@
 // Limit: The client of a doubted channel is rid of the debt if its key is revoked or replaced before it has paid. The
 // bank's operator then decides whether to pay the vendor, and the channel stays listed. A key that has merely expired
 // is still charged, because the bank does not hear of renewals.
+//
+// Limit: A thief of a bank's key can open a channel without escrow, and a till cannot tell. The vendor is paid only
+// once the client's account covers the whole claim, which may be never. Such channels also slow the bank down: it reads
+// all of them at each start, and those of a party at each of that party's orders and deposits.
 
 import { toHex } from '../../../proto/bytes.ts'
 import { channelEscrow } from '../../../proto/channel/terms.ts'

@@ -2,6 +2,11 @@
 // a channel is "unbacked" until the bank has taken the money from its client.
 //
 // If the client's account lacks a lost deposit, the channel's payout waits until the operator has booked that again.
+//
+// Limit: A bank stops when the ledger shows a channel that was opened under its key and that it does not know. Within
+// an hour after a recovery, it instead takes such a channel for its lost store's, even if a thief opened it. But if the
+// client's key is revoked, replaced or not a user's, the bank stops until the next `--recover`, even if its lost store
+// did open the channel.
 import { toHex } from '../../../proto/bytes.ts'
 import { channelEscrow, verifyChannel } from '../../../proto/channel/terms.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'

@@ -3,6 +3,10 @@
 //
 // Limit: An outage of the ledger does not extend the life of tokens that were ordered before it and published after it.
 // After a very long outage, their owner pays for tokens that expire before they can be returned.
+//
+// Limit: A thief of a bank's key can turn any user's money into tokens, which expire unless the user fetches them with
+// `user recover --unordered`. In the bank's place, the thief can also tell a wallet of an order that nobody placed, and
+// `user recover` may then place it.
 
 import { bytesEqual, bytesOfHex, toHex } from '../../../proto/bytes.ts'
 import { ruleVersions } from '../../../proto/charter/charter.ts'

@@ -9,6 +9,9 @@
 // `channels`, it ignores that outages extend windows.
 //
 // Limit: A till with a new key may go on submitting a claim of the old key for a channel that is already settled.
+//
+// Limit: A thief of a bank's key can make a till end its channels early. The thief can also swallow the till's reports
+// of clients' misconduct, which the till sends again only at its next start.
 
 import type { ChannelClaim } from '../../../proto/channel/claims.ts'
 import type { Misconduct } from '../../../proto/channel/misconduct.ts'

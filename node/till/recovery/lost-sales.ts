@@ -10,6 +10,16 @@
 //
 // Limit: No command notes that a vendor has made an owed sale good, so `auditor books --reconcile` goes on showing the
 // sale as a difference.
+//
+// Limit: A thief of an auditor's key can tell a till that a sale was declined, although the auditor approved it. The
+// user then spends the tokens again, is charged, and can be blocked for good. After the revocation the till marks the
+// sale as `owed`, but only the vendor can make it good. The till finds nothing if the auditor has lost the payment, or
+// knows it only from a thief's block.
+//
+// Limit: A thief of an auditor's key can approve a sale that the auditor has declined. The vendor stays unpaid, and
+// only its till logs this (`approval_doubted`).
+//
+// Limit: A vendor whose key is revoked cannot present its sales to a recovering auditor until it has a new key.
 import { toHex } from '../../../proto/bytes.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'
 import { MupibError, transientCodes } from '../../../proto/errors.ts'
