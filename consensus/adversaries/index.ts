@@ -1,4 +1,9 @@
 // All adversaries by name. Each is a pure wrapper of `step` that has the keys of its own validator only.
+//
+// To add one, write its wrapper in this folder and enter it here. Experiments can then name it: `network: { byzantine:
+// { v4: NAME } }`. Test in senders.test.ts that it does what its name says, and add its row to
+// docs/researching/adversaries.md. Seeds then draw other adversaries, so run `npm run renew -- --tests`. An adversary
+// that only one experiment needs is a file beside that experiment instead.
 
 import { equivocatingProposer } from './equivocating-proposer.ts'
 import { equivocatingVoter } from './equivocating-voter.ts'

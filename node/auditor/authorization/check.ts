@@ -1,5 +1,9 @@
 // Whether an auditor accepts a payment at all, before any queue. The ledger decides on the tokens themselves, so
 // their times are not checked here, and their bank's signature only above the base value (token-value.ts).
+//
+// To add a reason for declining, name it in `refusalReasons` in rules.ts. A check of the payment alone then goes into
+// `staticRefusal` here, a check of the user's queue into `refusalOf` in rules.ts, and one that needs the store into
+// intake.ts.
 import { limits } from '../../../proto/limits.ts'
 import type { PresentedPayment } from '../../../proto/payment/payment.ts'
 import type { ActorHome } from '../../common/party/party-home.ts'

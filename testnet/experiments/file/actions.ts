@@ -1,5 +1,20 @@
 // Each fault that an experiment can inject, with its keys, their defaults and their meanings. Editors and
 // docs/reference/experiment-files.md show these descriptions.
+//
+// To add a fault:
+// - Declare its name and keys here, and run `npm run docs`.
+// - In testnet/experiments/runner/faults/, export under its name how it begins and ends. Simulated runs use the same
+//   code.
+// - If an engine cannot produce it, say so in testnet/experiments/support.ts. If it is over at once, list it in
+//   testnet/experiments/runner/schedule.ts, and if validators alone can have it, in scope.ts.
+// - Tell the checks. If it keeps validators apart: `parting` in testnet/experiments/checkers/healing.ts, and
+//   semantics.ts. If it kills a process: `crashing` in testnet/experiments/checkers/stores.ts. If it sets a store back:
+//   `harmsStores` in testnet/search/checks/stores.ts.
+// - Add an experiment that uses it to testnet/experiments/library/, with an `expect` and an `about` of 201 to 899
+//   characters.
+// - Run it in testnet/simulated/experiment.slow.test.ts. If it needs other keys than `nodes`, add them to
+//   parse.test.ts.
+// - If a new range of seeds is to draw it, add it to testnet/search/themes.ts.
 import * as z from 'zod'
 import { duration, flag, named, oneOrMore, optional, rules, share, signedDuration, whole } from './values.ts'
 
