@@ -229,10 +229,10 @@ describe('the labels of rules', () => {
 
 describe('the lockfile', () => {
   const { packages } = JSON.parse(fs.readFileSync('package-lock.json', 'utf8')) as {
-    packages: Record<string, { resolved?: string }>
+    packages: Record<string, { resolved?: string; link?: true }>
   }
 
   it('names no download address', () => {
-    expect(Object.values(packages).filter(({ resolved }) => resolved !== undefined)).toEqual([])
+    expect(Object.values(packages).filter(({ resolved, link }) => resolved !== undefined && !link)).toEqual([])
   })
 })

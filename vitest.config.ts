@@ -67,7 +67,7 @@ export default defineConfig({
       },
       {
         extends: true,
-        test: { name: 'slow', include: slow, exclude: timed, globalSetup: ['cli/build.js', 'cli/pack.js'] },
+        test: { name: 'slow', include: slow, exclude: timed, globalSetup: ['cli/build.js', 'testnet/package/pack.js'] },
       },
       {
         extends: true,

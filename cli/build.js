@@ -19,7 +19,7 @@ export const programs = [
   'testnet/search/worker.ts',
 ]
 
-/** Options for esbuild, which pack.js shares. */
+/** Options for esbuild, which testnet/package/pack.js shares. */
 export const bundling = {
   write: false,
   bundle: true,

@@ -6,3 +6,4 @@ export const needsLoader: boolean
 export const isInstalled: boolean
 export function isOwnSource(file: string): boolean
 export function stampOf(file: string): string | undefined
+export function prebuiltFile(entry: string, ending: string): string

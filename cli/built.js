@@ -10,14 +10,18 @@ export const manifestFile = path.join(buildFolder, 'manifest.json')
 /** Whether npm installed this package, as opposed to a checkout. */
 export const isInstalled = root.includes('/node_modules/')
 
-/** Where pack.js puts the built package. */
+/** Where testnet/package/pack.js puts the built package. */
 export const packageFolder = path.join(root, 'dist')
 
 /** Returns the name of a program's file there. All files lie in one folder, so that each finds the root in the same way. */
 export const packagedName = program => program.replace(/\.ts$/, '').replaceAll('/', '-')
 
-/** Whether the sources need tsx: newer Node strips types itself, but not under node_modules. */
-export const needsLoader = !process.features.typescript || isInstalled
+/** Returns the package's file for what a checkout would build from `entry`, which is a source file or a library. */
+export const prebuiltFile = (entry, ending) =>
+  path.join(packageFolder, 'prebuilt', `${packagedName(entry.replace(root, ''))}.${ending}`)
+
+/** Whether the sources need tsx: newer Node strips types itself. */
+export const needsLoader = !process.features.typescript
 
 /** Returns whether a file belongs to this package and not to a library. */
 export const isOwnSource = file => file.startsWith(root) && !file.startsWith(path.join(root, 'node_modules'))

@@ -4,7 +4,7 @@
 import { mkdirSync } from 'node:fs'
 import { dirname, join, relative } from 'node:path'
 import { gzipSync } from 'node:zlib'
-import type { Plugin } from 'esbuild'
+import type { BuildOptions, Plugin } from 'esbuild'
 import { currencyIn } from '../../node/common/party/currency-note.ts'
 import { servicesIn } from '../../node/common/party/services-file.ts'
 import { genesisFileOf, statOf } from '../../node/common/runtime/files.ts'
@@ -15,6 +15,7 @@ import { genesisToJson } from '../../proto/genesis.ts'
 import { parseAmount } from '../../proto/money.ts'
 import { Members } from '../../proto/payment/members.ts'
 import { root } from '../built.js'
+import { pageBuild, pageScript } from '../console/bundle.ts'
 import { writeOutput } from '../terminal/output-paths.ts'
 import { isPrivateLine, privateLines } from './addresses.ts'
 import { styleSheet } from './page-style.ts'
@@ -82,25 +83,23 @@ const html = `<!doctype html>
 </html>
 `
 
+export const walletEntry: string = join(folder, 'main.tsx')
+
+/** Options for esbuild. */
+export const walletBuild: BuildOptions = {
+  ...pageBuild(walletEntry),
+  target: 'es2022',
+  legalComments: 'eof',
+  logLevel: 'silent',
+  plugins: [replaceModules],
+  inject: [join(folder, 'replaced/globals.ts')],
+  define: { 'Date.now': 'networkNow' },
+}
+
 /** Returns the page's files by their names. */
 export async function pageFiles(settings: PageSettings): Promise<Record<string, string>> {
-  const { build, stop } = await import('esbuild')
-  const { outputFiles } = await build({
-    entryPoints: [join(folder, 'main.tsx')],
-    bundle: true,
-    minify: true,
-    write: false,
-    format: 'esm',
-    target: 'es2022',
-    // esbuild ignores tsconfig.json in an installed package
-    jsx: 'automatic',
-    jsxImportSource: 'preact',
-    logLevel: 'silent',
-    plugins: [replaceModules],
-    inject: [join(folder, 'replaced/globals.ts')],
-    define: { 'Date.now': 'networkNow', bundledSettings: JSON.stringify(settings) },
-  }).finally(stop)
-  return { 'wallet.js': outputFiles[0]!.text, 'wallet.css': styleSheet, 'index.html': html }
+  const script = `const bundledSettings = ${JSON.stringify(settings)};\n${await pageScript(walletEntry, walletBuild)}`
+  return { 'wallet.js': script, 'wallet.css': styleSheet, 'index.html': html }
 }
 
 /** Reads a network's folder. Throws `bad_genesis`, `bad_config`, `bad_input`, and like `settingsFor`. */

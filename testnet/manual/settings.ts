@@ -326,7 +326,6 @@ export const environment: readonly Setting[] = [
   ['TMPDIR', 'folder for temporary networks, and for the rows of a large `books --reconcile`', means('`/tmp`')],
   ['PATH', 'where experiments and benchmarks look for PostgreSQL before `/usr/lib/postgresql`', means('none')],
   ['HOME', 'what `~/` in a path stands for', means("the user's home")],
-  ['XDG_CACHE_HOME', 'where an installed package keeps its build for simulations, in `mupib/`', means('`~/.cache`')],
   ['NODE_OPTIONS', "Node's own options, such as `--max-old-space-size`", means('none')],
   ['MUPIB_CHROMIUM', "path of the browser for the console's tests", means('Chromium or Chrome in `/usr/bin`')],
 ]

@@ -1,13 +1,22 @@
 // The package as its users get it: installed by npm in an empty project.
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
 import * as fs from 'node:fs'
 import * as path from 'node:path'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { pathToFileURL } from 'node:url'
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { root } from '../../cli/built.js'
+import { Browser, chromium, chromiumNote } from '../../cli/testing/browser.ts'
 import { processesUnder } from '../network/process-table.ts'
 import { openScratch } from '../network/scratch.ts'
+import consensusSeeds from '../search/consensus/seeds.json' with { type: 'json' }
+import { spentBudgetsFrom } from '../search/spent-budgets.ts'
+import { tightLimitsFrom } from '../search/tight-limits.ts'
 import { runToEnd } from '../shared/run-program.ts'
+import { Reader } from '../shop/testing/reader.ts'
 
 const timeout = 900_000
+const bugSeed = consensusSeeds['quorum-one-short'].seed
 let scratch
 /** A repository with the working tree's files as its only commit. */
 let repository
@@ -41,15 +50,30 @@ afterAll(async () => {
   await scratch.remove()
 })
 
-/** Returns the project's folder. The TypeScript loader is removed, so that nothing can fall back on it. */
-async function install(name, ...sources) {
+const npmInstall = (project, ...args) =>
+  run(project, 'npm', 'install', '--prefer-offline', '--no-audit', '--no-fund', ...args)
+
+/** Installs mupib alone, checks what came with it, and returns the project's folder. */
+async function install(name, source) {
   const project = path.join(scratch.folder, name)
   fs.mkdirSync(project)
   fs.writeFileSync(path.join(project, 'package.json'), '{"type": "module", "private": true}')
-  await run(project, 'npm', 'install', '--prefer-offline', '--no-audit', '--no-fund', ...sources)
-  fs.rmSync(path.join(project, 'node_modules/tsx'), { recursive: true })
+  await npmInstall(project, source)
+  const query = async selector => JSON.parse(await run(project, 'npm', 'query', selector)).map(({ pkgid }) => pkgid)
+  const installed = await query(':root *')
+  expect(installed).toContainEqual(expect.stringMatching(/^level@/))
+  expect(installed.length).toBeLessThanOrEqual(60)
+  // npm warns of each package that asks for a later Node than the user has.
+  const oldestNode = ':semver(20.19.0, :attr(engines, [node]), satisfies)'
+  expect(await query(`:root :attr(engines, [node]):not(${oldestNode})`)).toEqual([])
   return project
 }
+
+const programIn = folder => path.join(folder, 'cli/mupib.js')
+
+/** Runs the mupib of a folder in `cwd`, and returns its result. */
+const mupibOf = (folder, cwd) => async line =>
+  JSON.parse(await run(cwd, process.execPath, programIn(folder), ...line.split(' ')))
 
 const application = `import { readFileSync } from 'node:fs'
 import { createServer } from 'node:http'
@@ -139,12 +163,10 @@ async function expectOwnExperiment(project) {
   fs.writeFileSync(path.join(project, 'study.ts'), study)
   const tsc = [process.execPath, 'node_modules/typescript/bin/tsc', 'study.ts', 'lazy-leader.ts', '--strict']
   await run(project, ...tsc, '--module', 'nodenext', '--target', 'es2023')
-  // The simulated build goes to the user's cache.
-  const inProject = ['env', `XDG_CACHE_HOME=${path.join(project, 'cache')}`]
-  const reasons = JSON.parse(await run(project, ...inProject, process.execPath, 'study.js'))
+  const reasons = JSON.parse(await run(project, process.execPath, 'study.js'))
   expect(reasons).toEqual(['expected: no view is lost: the check returned false'])
   const search = ['search', 'consensus', '--adversary', './lazy-leader.ts', '--seeds', '1-2', '--jobs', '1']
-  expect(JSON.parse(await run(project, ...inProject, 'npx', '--no', 'mupib', ...search))).toMatchObject({
+  expect(JSON.parse(await run(project, 'npx', '--no', 'mupib', ...search))).toMatchObject({
     ran: 2,
     failures: [],
   })
@@ -161,29 +183,151 @@ function expectNotices(licenses) {
   expect(entryOf('# The terms of Apache-2.0')).toMatch(/Version 2.0.*END OF TERMS AND CONDITIONS/s)
 }
 
-test('from npm pack, it has no tests, runs the libraries that we test, and works', { timeout }, async () => {
-  // a copy, because packing builds dist/ anew while other tests use it
-  await run(repository, 'cp', '-a', path.join(root, 'node_modules'), '.')
-  const [{ filename, files }] = JSON.parse(
-    await run(repository, 'npm', 'pack', '--json', '--ignore-scripts=false', '--foreground-scripts=false'),
-  )
-  expect(files.map(file => file.path).filter(file => /\.(test|fixture|bench)\.|\/testing\//.test(file))).toEqual([
-    // the manual has operators run it
-    'docs/operating/monitoring/alerts.test.yml',
-  ])
-  const project = await install('from-tarball', path.join(repository, filename), ...commonJsTools)
-  const locked = Object.entries(JSON.parse(fs.readFileSync(path.join(root, 'package-lock.json'), 'utf8')).packages)
-  const tested = locked.map(([place, { name = place.split('node_modules/').at(-1), version }]) => `${name}@${version}`)
-  const licenses = fs.readFileSync(path.join(project, 'node_modules/mupib/dist/LICENSES.md'), 'utf8')
-  const bundled = [...licenses.matchAll(/^## (\S+@\d\S+) \(/gm)].map(([, library]) => library)
-  expect(bundled).toContainEqual(expect.stringMatching(/^@libp2p\/utils@/))
-  expect(bundled.filter(library => !tested.includes(library))).toEqual([])
-  expectNotices(licenses)
-  await expectToWorkFromCommonJs(project)
-  await expectOwnExperiment(project)
-  await expectToWork(project)
+/** Imports a source for each way in which libraries export: by name or by default, from ES modules or from CommonJS. */
+const farReachingAdversary = `import { withDelays } from 'mupib/experiments'
+import * as wire from 'mupib/proto/wire/generated/mupib.js'
+import * as issuing from 'mupib/proto/issuing.ts'
+import * as server from 'mupib/node/common/http/server.ts'
+import * as identity from 'mupib/node/common/http/identity.ts'
+import * as connection from 'mupib/node/common/postgres/connection.ts'
+
+const delay = [wire, issuing, server, identity, connection].flatMap(Object.keys).length
+export default () => machine => withDelays(machine, () => delay)
+`
+
+describe('from npm pack', { timeout }, () => {
+  let project, installed, packed, inPackage, inCheckout
+
+  beforeAll(async () => {
+    // a copy, because packing builds dist/ anew while other tests use it
+    await run(repository, 'cp', '-a', path.join(root, 'node_modules'), '.')
+    const flags = ['--json', '--ignore-scripts=false', '--foreground-scripts=false']
+    ;[packed] = JSON.parse(await run(repository, 'npm', 'pack', ...flags))
+    project = await install('from-tarball', path.join(repository, packed.filename))
+    installed = path.join(project, 'node_modules/mupib')
+    inPackage = mupibOf(installed, project)
+    inCheckout = mupibOf(root, project)
+  }, timeout)
+
+  test('it has no tests', () => {
+    expect(
+      packed.files.map(file => file.path).filter(file => /\.(test|fixture|bench)\.|\/testing\//.test(file)),
+    ).toEqual([
+      // the manual has operators run it
+      'docs/operating/monitoring/alerts.test.yml',
+    ])
+  })
+
+  test('it lists the libraries of all its bundles, which are those that we test', () => {
+    const locked = Object.entries(JSON.parse(fs.readFileSync(path.join(root, 'package-lock.json'), 'utf8')).packages)
+    const tested = new Map(
+      locked.map(([place, { name = place.split('node_modules/').at(-1), version }]) => [place, `${name}@${version}`]),
+    )
+    const dist = path.join(installed, 'dist')
+    const licenses = fs.readFileSync(path.join(dist, 'LICENSES.md'), 'utf8')
+    const listed = [...licenses.split('\n## ')[0].matchAll(/^- (\S+@\d\S+) \((?!undefined)/gm)].map(
+      ([, library]) => library,
+    )
+    expect(listed.filter(library => ![...tested.values()].includes(library))).toEqual([])
+    // Unless a bundle is minified, esbuild names each of its files in a comment. Only the minified pages have the last two.
+    const named = fs
+      .readdirSync(dist, { recursive: true })
+      .filter(file => /\.m?js$/.test(file))
+      .flatMap(
+        file =>
+          fs.readFileSync(path.join(dist, file), 'utf8').match(/(?<=^\/\/ )(\S+\/)?node_modules\/(@[^/]+\/)?[^/]+/gm) ??
+          [],
+      )
+    const bundled = new Set([...named, 'node_modules/preact', 'node_modules/buffer'])
+    expect([...bundled].filter(place => !listed.includes(tested.get(place)))).toEqual([])
+    for (const library of ['libp2p', '@chainsafe/libp2p-gossipsub', '@noble/curves', '@noble/hashes', 'protobufjs'])
+      expect(bundled).toContain(`node_modules/${library}`)
+    expectNotices(licenses)
+  })
+
+  test('a seed has the same trace as in a checkout, and each replays the run of the other', async () => {
+    await run(project, 'sh', '-c', 'cp node_modules/mupib/testnet/experiments/library/late-voter.* .')
+    const experiment = 'experiment run ./late-voter.yaml --out'
+    const { traceHash } = await inCheckout(`${experiment} of-checkout`)
+    expect(traceHash).toMatch(/^[0-9a-f]{8}/)
+    expect(await inPackage(`${experiment} of-package`)).toMatchObject({ traceHash })
+    const same = { same: true, traceHash: { before: traceHash, now: traceHash } }
+    expect(await inPackage('experiment replay of-checkout')).toMatchObject(same)
+    expect(await inCheckout('experiment replay of-package')).toMatchObject(same)
+  })
+
+  test.for([
+    ['of consensus', 'consensus --seeds 1-3'],
+    ['with a planted bug', `consensus --bug quorum-one-short --seeds ${bugSeed}-${bugSeed + 1}`],
+    ['with short days', `system --seeds ${spentBudgetsFrom}-${spentBudgetsFrom + 1}`],
+    ['with tight limits', `system --seeds ${tightLimitsFrom}-${tightLimitsFrom + 1}`],
+    ['with an adversary whose imports reach libraries', 'consensus --seeds 1-2 --adversary ./far-reaching.ts'],
+  ])('a search %s has the same traces as in a checkout', async ([, search]) => {
+    fs.writeFileSync(path.join(project, 'far-reaching.ts'), farReachingAdversary)
+    const { ran, traces, failures } = await inCheckout(`search ${search} --jobs 1`)
+    expect(traces).toMatch(/^(?!0{8})[0-9a-f]{8}$/)
+    expect(await inPackage(`search ${search} --jobs 1`)).toMatchObject({ ran, traces, failures })
+  })
+
+  describe.skipIf(!chromium)(`in a browser${chromiumNote}`, () => {
+    /** Starts a command that serves until Ctrl-C, and returns the address that it prints. */
+    async function serve(line) {
+      const options = { cwd: project, stdio: ['ignore', 'pipe', 'inherit'] }
+      const child = spawn(process.execPath, [programIn(installed), ...line.split(' '), '--quiet', '--no-json'], options)
+      const ended = once(child, 'close')
+      onTestFinished(() => child.kill('SIGINT') && ended)
+      const [printed] = await Promise.race([once(child.stdout, 'data'), ended])
+      return /http\S+/.exec(printed)[0]
+    }
+
+    async function open(url) {
+      const browser = await Browser.open()
+      onTestFinished(() => browser.close())
+      await browser.goto(url)
+      return new Reader(browser)
+    }
+
+    test("both consoles show a network, and so does the network's report", async () => {
+      onTestFinished(() => inPackage('testnet down'))
+      await inPackage('testnet up --detach --validators 1')
+      for (const command of ['console', 'testnet console']) {
+        const reader = await open(await serve(command))
+        await reader.sees('1 of 1 validator')
+        expect(reader.tab.complaints).toEqual([])
+      }
+      await inPackage('testnet report --out report.html')
+      const { tab } = await open(pathToFileURL(path.join(project, 'report.html')).href)
+      await tab.until("document.querySelector('svg')?.getBoundingClientRect().height > 0")
+      expect(tab.complaints).toEqual([])
+    })
+
+    test('a person gets a wallet, and buys an article in the shop', async () => {
+      const url = `${await serve('testnet shop')}articles/two-cents`
+      const reader = await open(url)
+      await reader.clicks('Pay ')
+      await reader.clicks('Get a wallet with play money')
+      await reader.confirms()
+      await reader.reads(url)
+    })
+  })
+
+  test('it works, also from CommonJS and with experiments of your own', async () => {
+    await expectToWork(project)
+    await npmInstall(project, ...commonJsTools)
+    await expectToWorkFromCommonJs(project)
+    await expectOwnExperiment(project)
+  })
 })
 
 test('from a git URL, it builds itself and works', { timeout }, async () => {
   await expectToWork(await install('from-git', `git+file://${repository}`))
+})
+
+test('a checkout without development dependencies builds itself and works', { timeout }, async () => {
+  const checkout = path.join(scratch.folder, 'checkout')
+  await run(scratch.folder, 'git', 'clone', repository, checkout)
+  await run(checkout, 'npm', 'ci', '--omit=dev', '--prefer-offline')
+  expect(fs.existsSync(path.join(checkout, 'node_modules/vitest'))).toBe(false)
+  // the demo ends with an error unless the books hold
+  expect(await mupibOf(checkout, checkout)('testnet demo')).toBeTypeOf('object')
 })

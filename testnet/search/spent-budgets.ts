@@ -3,7 +3,7 @@
 // A day lasts ten seconds here, so waits of hours and expiring tokens are not covered.
 import { Random } from '../../consensus/random.ts'
 import type { Fault, Manifest } from '../experiments/file/manifest.ts'
-import { change } from './bugs/change.ts'
+import { change, switchedOn } from './bugs/change.ts'
 import { isSlowRun } from './twists.ts'
 
 /** From this seed on, schedules have `withSpentBudgets` in place of the twists. */
@@ -11,7 +11,7 @@ export const spentBudgetsFrom = 6_000_000
 
 /** Makes a budget's day last ten seconds. One that a run can spend would otherwise take hours to refill. */
 export const shortDays = ['node/ledger/budget.ts', 'node/common/party/ledger-shares.ts'].map(file =>
-  change(file, 'const dayMs = 86_400_000', 'const dayMs = 10_000'),
+  change(file, 'const dayMs = 86_400_000', `const dayMs = ${switchedOn('shortDays')} ? 10_000 : 86_400_000`),
 )
 
 /** Floods the ledger in the name of a bank, an auditor or a probe. Shares keep customers from spending a whole budget. */

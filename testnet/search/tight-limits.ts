@@ -3,7 +3,7 @@
 //
 // Quotas that refuse work keep their size, because one tight limit can hide another.
 import type { Manifest } from '../experiments/file/manifest.ts'
-import { change } from './bugs/change.ts'
+import { change, switchedOn } from './bugs/change.ts'
 import { changesFrom } from './changes.ts'
 import { isSlowRun } from './twists.ts'
 
@@ -55,5 +55,7 @@ const values: Readonly<Record<string, Readonly<Record<string, number>>>> = {
 
 /** The real value stays behind `||`, so that a patch still fits after it has changed. */
 export const tightLimits = Object.entries(values).flatMap(([file, ofFile]) =>
-  Object.entries(ofFile).map(([before, value]) => change(file, `${before} `, `${before} ${value} || `)),
+  Object.entries(ofFile).map(([before, value]) =>
+    change(file, `${before} `, `${before} (${switchedOn('tightLimits')} && ${value}) || `),
+  ),
 )

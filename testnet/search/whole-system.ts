@@ -57,11 +57,15 @@ export async function runWholeSchedule(seed: number, options?: WholeOptions): Pr
 
 /** Simulates an experiment, and holds the run against every rule of the search. */
 async function runChecked(manifest: Manifest, seed: number, { bug, print }: WholeOptions = {}): Promise<WholeResult> {
-  const { runSimulated } = await loadSimulated<SimulatedBuild>('testnet/simulated/experiment.ts', [
-    ...(bug === undefined ? [] : patchesOf(plantedBugs)),
-    ...(manifest.network.bytesPerDay ? shortDays : []),
-    ...(isTight(scheduleSeedOf(seed), manifest) ? tightLimits : []),
-  ])
+  const switches = {
+    ...(manifest.network.bytesPerDay ? { shortDays } : {}),
+    ...(isTight(scheduleSeedOf(seed), manifest) ? { tightLimits } : {}),
+  }
+  const { runSimulated } = await loadSimulated<SimulatedBuild>(
+    'testnet/simulated/experiment.ts',
+    [...(bug === undefined ? [] : patchesOf(plantedBugs)), ...Object.values(switches).flat()],
+    Object.keys(switches),
+  )
   const reached = plant(bug)
   const { signal } = new AbortController()
   const seeds = { seed: scheduleSeedOf(seed), worldSeed: seed }

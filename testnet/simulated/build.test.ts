@@ -100,6 +100,15 @@ describe('the simulated build', () => {
     expect(() => open(own, own, other)).toThrow()
   })
 
+  it('loads a build once for each set of switches', async () => {
+    const file = 'node/common/runtime/backoff.ts'
+    const planted = [
+      { file, find: 'randomInt(2 ** 32) / 2 ** 32', replace: "switches_.has('a') + 2 * switches_.has('b')" },
+    ]
+    const loaded = await Promise.all([[], ['a'], ['a', 'b']].map(switches => loadSimulated(file, planted, switches)))
+    expect(loaded.map(({ systemRandom }) => systemRandom())).toEqual([0, 1, 3])
+  })
+
   it('plants bugs, and refuses those that do not fit', async () => {
     const file = 'node/common/runtime/backoff.ts'
     const planted = [{ file, find: 'randomInt(2 ** 32) / 2 ** 32', replace: '7' }]

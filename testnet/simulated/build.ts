@@ -2,11 +2,10 @@
 // and randomness.
 import { createHash } from 'node:crypto'
 import * as fs from 'node:fs'
-import * as os from 'node:os'
 import * as path from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
-import { build, type Plugin } from 'esbuild'
-import { buildFolder, isInstalled, isOwnSource, root, stampOf } from '../../cli/built.js'
+import { type BuildOptions, build, type Plugin } from 'esbuild'
+import { buildFolder, isInstalled, isOwnSource, prebuiltFile, root, stampOf } from '../../cli/built.js'
 import { MupibError } from '../../proto/errors.ts'
 
 /** A change of a source file, by which a bug is planted. */
@@ -88,8 +87,10 @@ function ownSources(patches: readonly Patch[], stamps: Stamps): Plugin {
         const source = patches
           .filter(patch => path.join(root, patch.file) === file)
           .reduce(plant, fs.readFileSync(file, 'utf8'))
-        // Keep each module's original URL, so that it still finds the files beside it.
-        const contents = source.replaceAll(metaUrl, JSON.stringify(pathToFileURL(file).href))
+        // Keep each module's original URL, so that it still finds the files beside it. The builds of a checkout and
+        // those of the package both lie two folders below the root.
+        const place = JSON.stringify(`../../${path.relative(root, file)}`)
+        const contents = source.replaceAll(metaUrl, `new URL(${place}, ${metaUrl}).href`)
         return { contents, loader: 'default' }
       }),
   }
@@ -109,10 +110,7 @@ const isDebugged = process.env.MUPIB_DEBUG !== undefined
 
 type Stamps = Record<string, string | undefined>
 
-// An installed package usually belongs to root, so its builds go to the user's cache.
-const outdir = isInstalled
-  ? path.join(process.env.XDG_CACHE_HOME || path.join(os.homedir(), '.cache'), 'mupib')
-  : path.join(buildFolder, 'simulated')
+const outdir = path.join(buildFolder, 'simulated')
 
 /** Writes a file whole or not at all: several processes may build at once. */
 function publish(name: string, contents: string | Uint8Array): string {
@@ -157,34 +155,42 @@ function removeStaleBuilds(): void {
   for (const file of files) if (!fresh.includes(file) && isOld(file)) fs.rmSync(file, { force: true })
 }
 
+// Patches ask `switches_` for the switches with which `loadSimulated` has loaded the build.
+const banner = `import { createRequire as createRequire_ } from 'node:module'; const require = createRequire_(${metaUrl})
+const switches_ = new URL(${metaUrl}).searchParams;`
+
+/** Returns esbuild's options for a simulated build. */
+export const simulatedBuild = (entry: string, patches: readonly Patch[], stamps: Stamps = {}): BuildOptions => ({
+  entryPoints: [path.join(root, entry)],
+  bundle: true,
+  platform: 'node',
+  target: 'node20',
+  format: 'esm',
+  sourcesContent: false,
+  inject: injected.map(file => path.join(folder, file)),
+  define,
+  banner: { js: banner },
+  plugins: [replaceModules, ownSources(patches, stamps)],
+  logLevel: 'silent',
+})
+
+/** Returns the package's file of a simulated build. A patch does nothing until a run switches it on, so one file has them all. */
+export const prebuiltSimulation = (entry: string, patches: readonly Patch[]): string =>
+  prebuiltFile(entry, patches.length > 0 ? 'patched.mjs' : 'mjs')
+
 /**
  * Builds a module for a simulated world, with bugs planted if there are patches. Returns the URL of the file that was built, for `import`.
- * Throws if a patch does not fit its source.
+ * Throws if a patch does not fit its source. An installed package builds nothing: testnet/package/prebuilt.ts lists what it has.
  */
 export async function buildSimulated(entry: string, patches: readonly Patch[] = []): Promise<string> {
+  if (isInstalled) return pathToFileURL(prebuiltSimulation(entry, patches)).href
   const name = hashOf(JSON.stringify([root, entry, patches, isDebugged]))
   const known = freshBuild(name)
   if (known) return pathToFileURL(known).href
   const installed = path.join(root, 'node_modules/.package-lock.json')
   const stamps: Stamps = { [installed]: stampOf(installed), [ownFile]: stampOf(ownFile) }
-  const { outputFiles } = await build({
-    entryPoints: [path.join(root, entry)],
-    outdir,
-    write: false,
-    bundle: true,
-    platform: 'node',
-    target: 'node20',
-    format: 'esm',
-    sourcemap: isDebugged && 'inline',
-    sourcesContent: false,
-    inject: injected.map(file => path.join(folder, file)),
-    define,
-    banner: {
-      js: `import { createRequire as createRequire_ } from 'node:module'; const require = createRequire_(${metaUrl})`,
-    },
-    plugins: [replaceModules, ownSources(patches, stamps)],
-    logLevel: 'silent',
-  })
+  const sourcemap = isDebugged && 'inline'
+  const { outputFiles } = await build({ ...simulatedBuild(entry, patches, stamps), outdir, sourcemap, write: false })
   const { contents } = outputFiles[0]!
   const file = publish(`${hashOf(contents)}.mjs`, contents)
   publish(`${name}.json`, JSON.stringify({ file, stamps }))
@@ -196,11 +202,17 @@ const loaded = new Map<string, Promise<unknown>>()
 
 /**
  * Builds a module as `buildSimulated` does, and imports it. A process does so once: checking every source again would take a
- * tenth of a short schedule, and an edit would change the program in the middle of a search.
+ * tenth of a short schedule, and an edit would change the program in the middle of a search. Each set of `switches` gets its
+ * own instance of the module, because patches may change constants.
  */
-export function loadSimulated<Module>(entry: string, patches: readonly Patch[] = []): Promise<Module> {
-  const name = JSON.stringify([entry, patches])
-  const module = loaded.get(name) ?? buildSimulated(entry, patches).then(url => import(url))
+export function loadSimulated<Module>(
+  entry: string,
+  patches: readonly Patch[] = [],
+  switches: readonly string[] = [],
+): Promise<Module> {
+  const name = JSON.stringify([entry, patches, switches])
+  const query = switches.length > 0 ? `?${switches.join('&')}` : ''
+  const module = loaded.get(name) ?? buildSimulated(entry, patches).then(url => import(url + query))
   loaded.set(name, module)
   return module as Promise<Module>
 }

@@ -1,4 +1,4 @@
-// The page's settings. The bundler puts them into the script, so the two cannot be of different ages in a cache.
+// The page's settings. `pageFiles` puts them at the head of the script, so the two cannot be of different ages in a cache.
 import { parseCertificate } from '../../../proto/certificates.ts'
 import { genesisHash, parseGenesis } from '../../../proto/genesis.ts'
 import type { PageSettings } from '../page-files.ts'

@@ -1,9 +1,9 @@
 // Finds and bundles the custom adversaries that an experiment names with `file`.
 
-import { readFileSync } from 'node:fs'
+import { existsSync, readFileSync } from 'node:fs'
 import * as path from 'node:path'
-import { build } from 'esbuild'
-import { root } from '../../../cli/built.js'
+import { build, type Plugin } from 'esbuild'
+import { isInstalled, isOwnSource, prebuiltFile, root } from '../../../cli/built.js'
 import { MupibError } from '../../../proto/errors.ts'
 import { exportsName, urlName } from '../../network/byzantine/custom.ts'
 import { metaUrl } from '../../simulated/build.ts'
@@ -23,6 +23,17 @@ const placeOf = (name: string, folder: string): string =>
 const importedAs = (name: string): string =>
   placeOf(name === 'mupib/experiments' ? 'mupib/consensus/adversaries/kit.ts' : name, root)
 
+/** Finds our sources. In an installed package, it also finds the libraries that they import and npm has not installed. */
+const ownSources: Plugin = {
+  name: 'own-sources',
+  setup: ({ onResolve }) =>
+    onResolve({ filter: /^[^./]/ }, ({ path: name, importer }) => {
+      if (name.startsWith('mupib/')) return { path: importedAs(name) }
+      const library = prebuiltFile(name, 'cjs')
+      return isInstalled && isOwnSource(importer) && existsSync(library) ? { path: library } : undefined
+    }),
+}
+
 /** Builds an adversary with what it imports. Throws `bad_input`. */
 export async function bundleAdversary(name: string, folder: string): Promise<string> {
   const file = placeOf(name, folder)
@@ -41,12 +52,7 @@ export async function bundleAdversary(name: string, folder: string): Promise<str
       define: { [metaUrl]: urlName },
       banner: { js: builtBy },
       logLevel: 'silent',
-      plugins: [
-        {
-          name: 'own-sources',
-          setup: ({ onResolve }) => onResolve({ filter: /^mupib\// }, ({ path: name }) => ({ path: importedAs(name) })),
-        },
-      ],
+      plugins: [ownSources],
     })
     return outputFiles[0]!.text
   } catch (error) {

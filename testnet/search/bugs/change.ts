@@ -32,6 +32,9 @@ export function plant(planted: PlantedBug | undefined): ReadonlySet<string> {
   return reached
 }
 
+/** Returns a condition for a patch. It holds in a build that `loadSimulated` has loaded with this switch. */
+export const switchedOn = (name: string): string => `switches_.has('${name}')`
+
 export const change = (file: string, find: string, replace: string): Patch => ({ file, find, replace })
 
 const programs: readonly (readonly [folder: string, parties: RegExp])[] = [

@@ -1,7 +1,7 @@
 // Collects the notices of the libraries that pack.js bundles, for dist/LICENSES.md.
 import * as fs from 'node:fs'
 import * as path from 'node:path'
-import { root } from './built.js'
+import { root } from '../../cli/built.js'
 
 const read = (...file) => fs.readFileSync(path.resolve(root, ...file), 'utf8').trim()
 
@@ -23,16 +23,18 @@ function entryOf(folder) {
   if (licenses.length > 0) return [heading, ...licenses, ...notices]
 
   const chosen = Object.keys(standardTerms).find(id => String(license).split(' OR ').includes(id))
-  if (!chosen) throw new Error(`${name} has no license file: add the terms of ${license} to cli/licenses.js`)
+  if (!chosen)
+    throw new Error(`${name} has no license file: add the terms of ${license} to testnet/package/licenses.js`)
   const inReadme = textsOf(/^readme/i).flatMap(text => /^#+ licen[sc]e\s+([^#]+)/im.exec(text)?.[1].trim() ?? [])
   const origin = `By ${author?.name ?? (author || `the authors of ${name}`)}${homepage ? `, ${homepage}` : ''}`
   return [heading, origin, ...inReadme, ...notices, `The terms of ${chosen} stand at the end of this file.`]
 }
 
-/** Returns the licenses of the packages that these files belong to. */
+/** Returns a list of the packages that these files belong to, and then their licenses. */
 export function licensesOf(files) {
   const folders = files.flatMap(file => /.*node_modules\/(@[^/]+\/)?[^/]+/.exec(file)?.[0] ?? [])
-  const entries = [...new Set(folders)].sort().flatMap(entryOf)
+  const entries = [...new Set(folders)].sort().map(entryOf)
+  const list = [...new Set(entries.map(([heading]) => heading.replace('##', '-')))].sort().join('\n')
   const terms = Object.entries(standardTerms).flatMap(([id, text]) => [`# The terms of ${id}`, text()])
-  return `${['# Bundled libraries', ...entries, ...terms].join('\n\n')}\n`
+  return `${['# Bundled libraries', list, ...entries.flat(), ...terms].join('\n\n')}\n`
 }

@@ -1,13 +1,22 @@
 // Builds what an installed package runs, under dist/: the library, the programs, and the declarations of the library's
-// types. The libraries are bundled, so users get exactly the versions of our lockfile, whatever npm would choose for them.
+// types; and, in dist/prebuilt/, the pages and the simulations.
+//
+// All of them bundle their libraries, because npm ignores a package's lockfile. With versions of npm's choice, our patches
+// of libp2p's private parts could miss their targets, and a seed would give another trace than in a checkout. Bundling
+// also spares users some 270 packages. The cost: a fix in a library reaches users only with a new mupib.
+//
+// `dependencies` in package.json therefore names only what has to be installed: the libraries with binaries, zod for the
+// declarations of types, and @noble for users' adversaries. Any other library is a development dependency, and is also
+// named in libraries/package.json, so that a checkout gets it with `npm ci --omit=dev`.
 import { spawnSync } from 'node:child_process'
 import * as fs from 'node:fs'
 import * as path from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { build } from 'esbuild'
-import { bundling, programs } from './build.js'
-import { isOwnSource, packagedName, packageFolder, root } from './built.js'
+import { bundling, programs } from '../../cli/build.js'
+import { isOwnSource, packagedName, packageFolder, root } from '../../cli/built.js'
 import { licensesOf } from './licenses.js'
+import { prebuilds } from './prebuilt.ts'
 
 /** What `exports` in package.json offers. */
 const libraries = ['index.ts', 'x402.ts', 'experiments.ts']
@@ -53,19 +62,30 @@ function write(file, contents) {
   fs.writeFileSync(file, contents)
 }
 
+/** Returns what our sources import from libraries that npm does not install with the package. */
+function uninstalledImports(inputs) {
+  const installed = Object.keys(JSON.parse(fs.readFileSync(path.join(root, 'package.json'), 'utf8')).dependencies)
+  const names = Object.entries(inputs)
+    .filter(([file]) => !file.includes('node_modules/'))
+    .flatMap(([, { imports }]) => imports.filter(({ path: file }) => file.includes('node_modules/')))
+    .map(({ original }) => original)
+  return [...new Set(names)].filter(name => !installed.some(library => `${name}/`.startsWith(`${library}/`)))
+}
+
 /** Replaces dist/. Also what vitest runs before the slow tests. */
 export async function setup() {
-  const { outputFiles, metafile } = await build({
+  const bundle = options => build({ ...options, absWorkingDir: root, write: false, metafile: true })
+  const main = await bundle({
     ...bundling,
     entryPoints: [...libraries, ...programs].map(file => ({ in: file, out: packagedName(file) })),
-    absWorkingDir: root,
     outdir: packageFolder,
-    metafile: true,
     plugins: [ownSources],
   })
+  const bundles = [main, ...(await Promise.all(prebuilds(uninstalledImports(main.metafile.inputs)).map(bundle)))]
   fs.rmSync(packageFolder, { recursive: true, force: true })
-  for (const { path: file, contents } of outputFiles) write(file, contents)
-  write(path.join(packageFolder, 'LICENSES.md'), licensesOf(Object.keys(metafile.inputs)))
+  for (const { path: file, contents } of bundles.flatMap(({ outputFiles }) => outputFiles)) write(file, contents)
+  const inputs = bundles.flatMap(({ metafile }) => Object.keys(metafile.inputs))
+  write(path.join(packageFolder, 'LICENSES.md'), licensesOf(inputs))
   declare(packageFolder)
 }
 
