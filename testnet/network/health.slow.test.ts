@@ -9,6 +9,8 @@ import { readCertificateFile } from '../../node/common/party/party-home.ts'
 import { readGenesis } from '../../node/common/runtime/network-files.ts'
 import { readRunFile } from '../../node/common/runtime/run-file.ts'
 import { openLevelDatabase } from '../../node/common/storage/level-database.ts'
+import { verifyStoreFiles } from '../../node/common/storage/leveldb-files.ts'
+import { storeLimits } from '../../node/common/storage/limits.ts'
 import { eventually } from '../../node/testing/waiting.ts'
 import { bytesOfHex, toHex } from '../../proto/bytes.ts'
 import { genesisHash } from '../../proto/genesis.ts'
@@ -140,18 +142,22 @@ test('a service with an old damaged file starts, stops with store_corrupt, and s
   timeout,
 }, async () => {
   const options = { genesisHash: bytesOfHex(genesisHash(readGenesis(files.genesisFile))) }
-  const mark = Buffer.from('the first of the old rows')
+  const mark = Buffer.from('an old row')
   for (const actor of [files.bank, ...files.vendors, ...files.validators]) {
     await stopActor(actor)
     const store = path.join(actor.folder, 'store')
     const database = await openLevelDatabase(store, options)
     for (let at = 0; at < 120; at++) {
-      const value = Buffer.alloc(2 ** 20, at === 25 ? mark : 0)
+      const value = Buffer.alloc(2 ** 20, mark)
       await database.write([{ type: 'put', key: Uint8Array.of(0xf0, at), value }], { sync: true })
     }
     await database.close()
-    const tables = fs.readdirSync(store).filter(name => name.endsWith('.ldb'))
-    const file = tables.map(name => path.join(store, name)).find(table => fs.readFileSync(table).includes(mark))!
+    // A compaction may have moved any row into a new file, so choose among the files that a start leaves for later.
+    const later: string[] = []
+    await verifyStoreFiles(store, storeLimits.bytesVerifiedBeforeServing, ({ file }) =>
+      later.push(path.join(store, file)),
+    )
+    const file = later.find(table => fs.readFileSync(table).includes(mark))!
     const bytes = fs.readFileSync(file)
     fs.writeFileSync(file, bytes.fill(0, bytes.indexOf(mark), bytes.indexOf(mark) + 1))
 
