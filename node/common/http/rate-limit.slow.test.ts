@@ -18,6 +18,7 @@ import { workOfEach } from './batcher.ts'
 import { type Peer, signedCall } from './client.ts'
 import { exchange } from './exchange.ts'
 import { CertificateChecks, type Identity } from './identity.ts'
+import { machineSpeed } from './machine-speed.ts'
 import { bodyLimits, createServer } from './server.ts'
 import { type PartyName, signRequest } from './signed-http.ts'
 
@@ -32,7 +33,9 @@ let operator: Identity
 /** Ends of the slow requests that have begun. */
 let scans: ((result: object) => void)[]
 
-beforeEach(async () => {
+/** Starts the service on a machine that checks so many signatures a second. */
+async function start(checksPerSecond: number): Promise<void> {
+  const speed = vi.spyOn(machineSpeed, 'checksPerSecond').mockReturnValue(checksPerSecond)
   scans = []
   net = await createTestNetwork()
   operator = await identify(net, 'bank', 'bank', keyOf('bank'))
@@ -41,6 +44,7 @@ beforeEach(async () => {
   vendor = await identify(net, 'vendor', 'kiosk')
   members = new Members(net.genesis)
   server = createServer({ identity: operator, checks: new CertificateChecks(operator.roots, members) })
+  speed.mockRestore()
   const ofUsers = { access: ['user'] } as const
   const inVain = (): Promise<never> => Promise.reject(new MupibError('bad_input', 'in vain'))
   server.get('/status', { config: { access: 'anyone' } }, () => ({ state: 'running' }))
@@ -77,12 +81,15 @@ beforeEach(async () => {
   server.post('/toil/body', { config: ofUsers, preValidation: toil }, () => ({}))
   server.post('/toil/paid', { config: { ...ofUsers, work: () => 20_000 } }, toil)
   bank = { base: await server.listen({ host: '127.0.0.1', port: 0 }), name: 'bank', role: 'bank' }
-})
+}
 
-afterEach(async () => {
+async function stop(): Promise<void> {
   await server.close()
   await net.close()
-})
+}
+
+beforeEach(() => start(10_000))
+afterEach(stop)
 
 /** By default there is no time to try again after a refusal. */
 const ask = (identity: Identity, method: 'GET' | 'POST', path: string, body?: unknown, limitMs = 1_000) =>
@@ -384,6 +391,40 @@ describe('a service', () => {
     vi.advanceTimersByTime(5_000)
     await again
     expect(order).toEqual(['vendor', 'user'])
+  })
+
+  it.each([
+    [5_000, 1],
+    [20_000, 4],
+    [80_000, 14],
+  ])(
+    'on a machine that checks %i signatures a second, admits %i costly requests of a user at once',
+    async (speed, admitted) => {
+      await stop()
+      await start(speed)
+      vi.useFakeTimers({ toFake: ['performance'] })
+      onTestFinished(() => void vi.useRealTimers())
+      for (let count = 0; count < admitted; count++)
+        await expect(ask(bob, 'POST', '/proofs', {}, 20_000)).rejects.toThrow('in vain')
+      const order: string[] = []
+      const arrived = once(server.server, 'request')
+      const next = ask(bob, 'GET', '/status', undefined, 20_000).then(() => order.push('user'))
+      await arrived
+      await ask(vendor, 'GET', '/status', undefined, 20_000)
+      order.push('vendor')
+      vi.advanceTimersByTime(5_000)
+      await next
+      expect(order).toEqual(['vendor', 'user'])
+    },
+  )
+
+  it('takes the quickest signature check for the speed of its machine, and a clock that stands for a very fast one', () => {
+    let [now, reads] = [0, 0]
+    const clock = vi.spyOn(performance, 'now').mockImplementation(() => (now += ++reads === 20 ? 0.25 : 4))
+    onTestFinished(() => clock.mockRestore())
+    expect(machineSpeed.checksPerSecond()).toBe(4_000)
+    clock.mockReturnValue(0)
+    expect(machineSpeed.checksPerSecond()).toBe(200_000)
   })
 
   it('does nothing for a caller that has hung up while it waited for its turn', async () => {

@@ -12,6 +12,7 @@ import { KeyedMutex } from '../runtime/mutex.ts'
 import { refuseFormerRoute, refuseFormerSignature } from './compat.ts'
 import { BudgetQueue } from './fair-queue.ts'
 import type { CertificateChecks, Identity } from './identity.ts'
+import { machineSpeed } from './machine-speed.ts'
 import { RequestMemory } from './request-memory.ts'
 import { SharedClock, Shares, Stopwatch } from './shares.ts'
 import { announcedBytes, checkBody, isSigned, type ReceivedRequest, readRequest, verifyRequest } from './signed-http.ts'
@@ -28,7 +29,7 @@ export type InTurn = <T>(read: () => Promise<T>) => Promise<T>
 declare module 'fastify' {
   interface FastifyContextConfig {
     access?: Access
-    /** Returns what a request costs besides its bytes, in units of `capacity.work`. Needed for work after a wait, which is not timed. */
+    /** Returns what a request costs besides its bytes, in signature checks. Needed for work after a wait, which is not timed. */
     work?: (body: unknown, caller: Certificate) => number
     /** Its cost depends on what is stored. Each caller runs one such request at a time, and pays for its duration, so it must not wait for others. */
     isScan?: boolean
@@ -46,16 +47,16 @@ declare module 'fastify' {
   }
 }
 
-/** What all callers of a service share. */
+/** What all callers of a service share. Work is counted in signature checks, and shared in parts of one core. */
 const capacity = {
-  /** Units of work per second. One is about a signature check, of which a core does some 10,000. */
-  work: 10_000,
-  /** The same for users, who are many. With a whole core they would leave a till no time to contest their closes. */
-  usersWork: 5_000,
-  /** The same for unsigned and refused requests. They share it by address, and one person can have thousands. */
-  strangersWork: 5_000,
-  /** And for copies, which an honest caller sends only after a broken connection. */
-  copiesWork: 2_000,
+  /** For banks, auditors, tills and the operator. */
+  cores: 1,
+  /** For users, who are many. With a whole core they would leave a till no time to contest their closes. */
+  usersCores: 1 / 2,
+  /** For unsigned and refused requests. They share it by address, and one person can have thousands. */
+  strangersCores: 1 / 2,
+  /** For copies, which an honest caller sends only after a broken connection. */
+  copiesCores: 1 / 5,
   /** Time over which bursts are averaged. Nobody can occupy a service for longer. */
   workMemoryMs: 1_000,
   /** Bytes of request bodies in memory. */
@@ -82,8 +83,6 @@ const replyWorkPerByte = 1 / 4_096
  * meanwhile. A megabyte of payments has fewer than 30,000; the operator submits more.
  */
 const bodyValuesMax = { party: 2 ** 15, operator: 2 ** 17 } as const
-
-const workIn = (ms: number): number => (ms * capacity.work) / 1_000
 
 /** When to try again, in milliseconds; what is in use now may be free by then. */
 const retryAfterMs = 1_000
@@ -126,10 +125,11 @@ export class Admission {
   readonly #identity: Identity
   readonly #checks: CertificateChecks
   readonly #protect: (socket: FastifyRequest['socket']) => () => void
-  readonly #usersWork = new BudgetQueue(capacity.usersWork, capacity.workMemoryMs)
-  readonly #work = new BudgetQueue(capacity.work, capacity.workMemoryMs)
-  readonly #strangersWork = new BudgetQueue(capacity.strangersWork, capacity.workMemoryMs)
-  readonly #copiesWork = new BudgetQueue(capacity.copiesWork, capacity.workMemoryMs)
+  readonly #checksPerSecond = machineSpeed.checksPerSecond()
+  readonly #usersWork = this.#queueFor(capacity.usersCores)
+  readonly #work = this.#queueFor(capacity.cores)
+  readonly #strangersWork = this.#queueFor(capacity.strangersCores)
+  readonly #copiesWork = this.#queueFor(capacity.copiesCores)
   readonly #room = createRoom(1)
   /** Closed to users, who could otherwise keep a till out. Others use it when they get no more of the first. */
   readonly #spareRoom = createRoom(1 / 8)
@@ -236,7 +236,7 @@ export class Admission {
       try {
         return await run()
       } finally {
-        this.#budgetOf(request).charge(name, workIn(this.#scanClock.change(-1) - begun))
+        this.#budgetOf(request).charge(name, this.#workIn(this.#scanClock.change(-1) - begun))
       }
     })
   }
@@ -302,6 +302,14 @@ export class Admission {
     return role !== 'user' && !this.#seen.add(signed)
   }
 
+  #queueFor(cores: number): BudgetQueue {
+    return new BudgetQueue(cores * this.#checksPerSecond, capacity.workMemoryMs)
+  }
+
+  #workIn(ms: number): number {
+    return (ms * this.#checksPerSecond) / 1_000
+  }
+
   #budgetOf({ caller, isCopy }: FastifyRequest): BudgetQueue {
     if (!caller) return this.#strangersWork
     if (isCopy) return this.#copiesWork
@@ -324,7 +332,7 @@ export class Admission {
     const paid = (this.#paid.get(request) ?? 0) + units
     this.#stopwatch.start(ms => {
       // the budget has forgotten a part of the advance meanwhile
-      const left = paid * Math.exp(-ms / capacity.workMemoryMs) - workIn(ms)
+      const left = paid * Math.exp(-ms / capacity.workMemoryMs) - this.#workIn(ms)
       if (left < 0) budget.charge(name, -left)
       this.#paid.set(request, Math.max(0, left))
     })
