@@ -194,6 +194,15 @@ describe('requests', () => {
       if (height === Number(validator.status().height)) break
     }
     expect(seen).toEqual([block.digest])
+    // a follower that wants no payments gets the same leaf and proof alone
+    for await (const { answers } of bank.follow(1, ['tokenBlock'], deadline(10_000), { payments: false })) {
+      if (answers.length === 0) continue
+      expect(answers.map(({ answer }) => answer)).toEqual([
+        { ...follower.of('answer')[0]?.answer, transactionLeaves: [] },
+      ])
+      return
+    }
+    expect.unreachable()
   })
 })
 

@@ -98,7 +98,7 @@ export const clientFrameRule: MessageRule = {
   5: inner({ 1: kind, 2: digest, 3: optional(digest) }),
   6: inner({ 1: wide, 2: digest }),
   7: inner(recordAnswerRule),
-  8: inner({ 1: wide, 2: { type: 'packed', max: kindMost, count: kindMost } }),
+  8: inner({ 1: wide, 2: { type: 'packed', max: kindMost, count: kindMost }, 3: flag }),
   9: choice(wide),
   10: inner({}),
   11: inner({}),

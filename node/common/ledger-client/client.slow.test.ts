@@ -752,6 +752,27 @@ describe('follow', () => {
     expect(value).toMatchObject({ answers: [{ digest: record.digest }] })
   })
 
+  it.each([true, false])(
+    'asks only validators since 0.4.0 to leave payments out; payments wanted: %s',
+    async payments => {
+      const net = await createTestNetwork({ validators: 4 })
+      toClose.push(net)
+      const old = net.validators.slice(0, 2)
+      for (const { host } of old) await host.unhandle(host.protocol('client', 2))
+      const client = await connect(net)
+      net.ledger.take(publication(net).bytes)
+      const follows = () =>
+        net.validators.flatMap(one => one.frames.flatMap(frame => (frame.type === 'follow' ? [{ one, frame }] : [])))
+      for await (const { answers } of client.follow(1, ['publication'], new AbortController().signal, { payments })) {
+        expect(answers).toHaveLength(1)
+        await until(() => follows().length >= 3)
+        break
+      }
+      for (const { one, frame } of follows())
+        expect(frame.withoutPayments === true).toBe(!payments && !old.includes(one))
+    },
+  )
+
   it('goes on from a height with what comes after it', async () => {
     const { net, client } = await setUp()
     const first = publication(net)
@@ -856,7 +877,7 @@ describe('connections', () => {
     const net = await createTestNetwork()
     toClose.push(net)
     const { host } = net.validators[0]!
-    await host.unhandle(host.protocol('client'))
+    for (const version of [1, 2]) await host.unhandle(host.protocol('client', version))
     await createSessionServer({ host, inFlightMax: 1, onSession: () => ({ onFrame: () => new Promise(() => {}) }) })
     const { link, handlers } = await linkTo(net)
     const frame = new Uint8Array(limits.recordBytes)

@@ -308,7 +308,7 @@ class Client implements LedgerClient, RequestContext {
   ): AsyncGenerator<FollowedBatch> {
     for (let next = fromHeight; !signal.aborted; ) {
       this.#checkOpen()
-      const following = new Following(this.#nextId(), next, kinds, this)
+      const following = new Following(this.#nextId(), next, kinds, this, payments)
       this.#open(following)
       for await (const { height, answers } of following.batches(signal)) {
         const whole: VerifiedAnswer[] = []

@@ -26,6 +26,7 @@ export class Following implements Request {
   readonly id: number
   readonly #kinds: readonly RecordKind[]
   readonly #context: RequestContext
+  readonly #wantsPayments: boolean
   readonly #fromHeight: number
   /** First height that is not completely ready for delivery. */
   #next: number
@@ -47,7 +48,8 @@ export class Following implements Request {
   #wake: (() => void) | undefined
   #end: Error | 'ended' | undefined
 
-  constructor(id: number, fromHeight: number, kinds: readonly RecordKind[], context: RequestContext) {
+  constructor(id: number, fromHeight: number, kinds: readonly RecordKind[], context: RequestContext, payments = true) {
+    this.#wantsPayments = payments
     this.id = id
     this.#fromHeight = fromHeight
     this.#next = fromHeight
@@ -59,7 +61,8 @@ export class Following implements Request {
     const hasEnough = !this.#isForAll && this.#reportedUpTo.size > 2 * this.#context.faults
     if (hasEnough || this.#end !== undefined || this.#reportedUpTo.has(link) || this.#draining.has(link)) return
     this.#reportedUpTo.set(link, this.#next - 1)
-    link.send(encodeClientFrame({ id: this.id, type: 'follow', fromHeight: this.#next, kinds: this.#kinds }))
+    const brief = !this.#wantsPayments && link.canOmitPayments ? { withoutPayments: true as const } : {}
+    link.send(encodeClientFrame({ id: this.id, type: 'follow', fromHeight: this.#next, kinds: this.#kinds, ...brief }))
   }
 
   receive(link: ValidatorLink, frame: ClientFrame): void {

@@ -69,12 +69,12 @@ export interface Host {
   connections(peerId: string): Connection[]
   /** Returns the role of an admitted peer, unless the peer is refused for a while. */
   roleOf(peerId: string): PeerRole | undefined
-  /** Returns the name of a protocol on this network: `/mupib/<tag>/<name>/1`. */
-  protocol(name: string): string
+  /** Returns the name of a protocol on this network: `/mupib/<tag>/<name>/<version>`. The default version is 1. */
+  protocol(name: string, version?: number): string
   /** Connects, unless already connected. Ignores the peer ids in the addresses, because keys change. Throws `unreachable`. */
   dial(peerId: string, multiaddrs: readonly string[]): Promise<void>
-  /** Opens a stream on the newest connection. Throws `unreachable`. */
-  openStream(peerId: string, protocol: string): Promise<Stream>
+  /** Opens a stream on the newest connection, with the first of the protocols that the peer knows. Throws `unreachable`. */
+  openStream(peerId: string, protocol: string | string[]): Promise<Stream>
   /** Accepts streams of a protocol from peers with the given roles; others are penalized. */
   handle(protocol: string, roles: readonly PeerRole[], handler: StreamHandler): Promise<void>
   unhandle(protocol: string): Promise<void>
@@ -349,7 +349,7 @@ export async function createHost(options: HostOptions): Promise<Host> {
     connectedPeers: () => connections.peers(),
     isConnected: peerId => connections.has(peerId),
     connections: peerId => connections.of(peerId),
-    protocol: name => `/mupib/${options.networkTag}/${name}/1`,
+    protocol: (name, version = 1) => `/mupib/${options.networkTag}/${name}/${version}`,
     onPeers: listener => connections.listen(listener),
     async dial(peerId, multiaddrs) {
       if (connections.has(peerId)) return

@@ -7,14 +7,15 @@ import { networkLimits } from './limits.ts'
 
 export interface OutgoingOptions {
   host: Host
-  protocol: string
+  /** Several are offered in this order. */
+  protocol: string | string[]
   /** Which connected peers get a stream. */
   isWanted: (peerId: string) => boolean
   /** Uniform in [0, 1). */
   random: () => number
   /** Options for a stream to this peer; `onEnd` is added here. */
   framing: (peerId: string) => Omit<FramedStreamOptions, 'onEnd'>
-  onUp: (peerId: string, stream: FramedStream) => void
+  onUp: (peerId: string, stream: FramedStream, protocol: string) => void
   onDown: (peerId: string, end: StreamEnd, error?: Error) => void
 }
 
@@ -86,7 +87,7 @@ export function createOutgoing(options: OutgoingOptions): Outgoing {
           return
         }
         streams.set(peerId, stream)
-        options.onUp(peerId, stream)
+        options.onUp(peerId, stream, raw.protocol)
       },
       () => {
         opening.delete(peerId)

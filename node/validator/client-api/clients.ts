@@ -49,6 +49,7 @@ export interface ClientsPorts {
 
 interface Follow {
   kinds: ReadonlySet<RecordKind>
+  withoutPayments: boolean
   next: number
   running: boolean
 }
@@ -184,7 +185,7 @@ export class Clients {
         return
       }
       case 'follow':
-        return this.#follow(client, id, frame.fromHeight, frame.kinds)
+        return this.#follow(client, frame)
       case 'cancel':
         client.follows.delete(id)
         for (const [digest, ids] of client.waits) {
@@ -265,16 +266,14 @@ export class Clients {
   }
 
   /** Starts following the ledger, or restarts under an id that is in use. */
-  #follow(client: Client, id: number, fromHeight: number, kinds: readonly RecordKind[]): void {
-    const next = Math.max(1, fromHeight)
+  #follow(client: Client, { id, fromHeight, kinds, withoutPayments }: ClientFrame & { type: 'follow' }): void {
+    const wanted = { kinds: new Set(kinds), withoutPayments: withoutPayments === true, next: Math.max(1, fromHeight) }
     const known = client.follows.get(id)
-    if (known) {
-      known.kinds = new Set(kinds)
-      known.next = next
-    } else {
+    if (known) Object.assign(known, wanted)
+    else {
       if (Math.max(client.follows.size, client.following) >= networkLimits.sessionFollows)
         throw new MupibError('rate_limited', 'this session follows the ledger too many times')
-      client.follows.set(id, { kinds: new Set(kinds), next, running: false })
+      client.follows.set(id, { ...wanted, running: false })
     }
     void this.#followOn(client, id)
   }
@@ -327,7 +326,8 @@ export class Clients {
       if (!kept) throw new MupibError('store_corrupt', `the answer to record ${digest} is missing`)
       if (!follow.kinds.has(decodeRecordVerdict(kept.leaf).kind)) continue
       block ??= new BlockAnswers(chain, stored)
-      this.#send(client, id, { type: 'answer', answer: block.at(place, recent ?? chain.answer(digest)!) })
+      const leaves = follow.withoutPayments ? { leaf: kept.leaf, transactions: [] } : (recent ?? chain.answer(digest)!)
+      this.#send(client, id, { type: 'answer', answer: block.at(place, leaves) })
       yield
     }
   }

@@ -1253,6 +1253,9 @@ export namespace mupib {
         /** Follow kinds. */
         kinds: number[];
 
+        /** Follow withoutPayments. */
+        withoutPayments: boolean;
+
         /**
          * Encodes the specified Follow message. Does not implicitly {@link mupib.Follow.verify|verify} messages.
          * @param message Follow message or plain object to encode
@@ -1282,6 +1285,9 @@ export namespace mupib {
 
             /** Follow kinds */
             kinds?: (number[]|null);
+
+            /** Follow withoutPayments */
+            withoutPayments?: (boolean|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];

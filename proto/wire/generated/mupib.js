@@ -3089,6 +3089,7 @@ export const mupib = $root.mupib = (() => {
          * @typedef {Object} mupib.Follow.$Properties
          * @property {number|Long|null} [fromHeight] Follow fromHeight
          * @property {Array.<number>|null} [kinds] Follow kinds
+         * @property {boolean|null} [withoutPayments] Follow withoutPayments
          * @property {Array.<Uint8Array>} [$unknowns] Unknown fields preserved while decoding when enabled
          */
 
@@ -3138,6 +3139,14 @@ export const mupib = $root.mupib = (() => {
         Follow.prototype.kinds = $util.emptyArray;
 
         /**
+         * Follow withoutPayments.
+         * @member {boolean} withoutPayments
+         * @memberof mupib.Follow
+         * @instance
+         */
+        Follow.prototype.withoutPayments = false;
+
+        /**
          * Encodes the specified Follow message. Does not implicitly {@link mupib.Follow.verify|verify} messages.
          * @function encode
          * @memberof mupib.Follow
@@ -3157,6 +3166,8 @@ export const mupib = $root.mupib = (() => {
                 writer.uint32(/* id 1, wireType 0 =*/8).uint64(message.fromHeight);
             if (message.kinds != null && message.kinds.length)
                 writer.uint32(/* id 2, wireType 2 =*/18).uint32s(message.kinds);
+            if (message.withoutPayments != null && $Object.hasOwnProperty.call(message, "withoutPayments") && message.withoutPayments !== false)
+                writer.uint32(/* id 3, wireType 0 =*/24).bool(message.withoutPayments);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -3222,6 +3233,15 @@ export const mupib = $root.mupib = (() => {
                         if (!(message.kinds && message.kinds.length))
                             message.kinds = [];
                         message.kinds.push(reader.uint32());
+                        continue;
+                    }
+                case 3: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.bool())
+                            message.withoutPayments = value;
+                        else
+                            delete message.withoutPayments;
                         continue;
                     }
                 }
