@@ -1,6 +1,7 @@
 // The commands `auditor …`. They call the running service, or do the work here if none is running.
 import { exitCodes } from '../../node/common/runtime/errors.ts'
 import { type Json, short } from '../../proto/formatting.ts'
+import { budgetText } from '../terminal/budget-text.ts'
 import { linksText } from '../terminal/links-text.ts'
 import { type Output, pairs, table } from '../terminal/output.ts'
 import type { Command } from '../terminal/program.ts'
@@ -171,6 +172,7 @@ function statusText(status: Json): string {
     ['withholding', `${Number(status.withholding) / 100} %`],
     ['validators', linksText(status.peers, ' connected')],
     ['store', status.isStoreChecked ? undefined : 'may be an old copy: the bank has not answered since the start'],
+    ['ledger budget', budgetText(status.ledgerBudget)],
     ['users', status.users],
     ['payments since the start', status.payments],
     ['queued', status.queued],

@@ -5,6 +5,7 @@ import { exitCodes, naming } from '../../node/common/runtime/errors.ts'
 import { underWay } from '../../node/common/runtime/interrupt.ts'
 import { short } from '../../proto/formatting.ts'
 import { limits } from '../../proto/limits.ts'
+import { budgetText } from '../terminal/budget-text.ts'
 import { linksText } from '../terminal/links-text.ts'
 import { pairs, table } from '../terminal/output.ts'
 import { type Command, wholeNumber } from '../terminal/program.ts'
@@ -261,6 +262,7 @@ function statusText(status: Record<string, unknown>, publications: readonly Publ
     ['token value', money(tokenValue)],
     ['largest token', tokenValueMax === tokenValue ? undefined : money(tokenValueMax)],
     ['validators', linksText(status.peers, ' connected')],
+    ['ledger budget', budgetText(status.ledgerBudget)],
     ['final', status.publications],
     ['undecided', status.undecided],
     ['unpublished', status.unpublished],

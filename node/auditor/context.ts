@@ -23,6 +23,8 @@ export interface AuditorSettings {
   /** Name of the bank that has the auditor's account. */
   readonly bank: string
   readonly early: EarlyChecking | undefined
+  /** Sends nearly full queues together with a block that a payment waits for (group-commit.ts). */
+  readonly groupCommit: boolean
   /** Accepts payments only from users with an account at a bank. */
   readonly requiresAccount: boolean
   /**

@@ -1,6 +1,6 @@
 // An auditor's config.json, in addition to what all parties have: {"trust": {"w0", "model", "rounding"},
 // "withholding": ρ in basis points, "bank", "early": {"share"}, "limits": {"user", "banks": {NAME: amount}},
-// "requireAccount"}.
+// "requireAccount", "groupCommit"}.
 import { MupibError } from '../../proto/errors.ts'
 import type { FieldReader } from '../../proto/field-reader.ts'
 import { limits } from '../../proto/limits.ts'
@@ -58,6 +58,7 @@ export function openAuditorHome(dir: string): AuditorHome {
     withholdingBp: config.integer('withholding', 0, 10_000, defaultWithholdingBp),
     bank: config.has('bank') ? config.text('bank') : undefined,
     early: readEarly(config),
+    groupCommit: config.boolean('groupCommit', false),
     requiresAccount: config.boolean('requireAccount', false),
     ...readLimits(config),
   }))

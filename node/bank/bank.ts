@@ -52,7 +52,7 @@ import { type RedeemedStretch, redeemEnded } from './recovery/ended-auditors.ts'
 import { createRecoveryHooks } from './recovery/hooks.ts'
 import { beginRecoveryOrRefuse, recoverIssued } from './recovery/recovery.ts'
 import { Expiry } from './tokens/expiry.ts'
-import { Issuer, tokensOf } from './tokens/issuer.ts'
+import { Issuer, publishedBytes, tokensOf } from './tokens/issuer.ts'
 import type { SequenceKind, StoredAnswer } from './tokens/own-record-store.ts'
 import { type DecisionHandler, OwnRecords } from './tokens/own-records.ts'
 import { type IssuePolicy, openPolicy } from './tokens/policy.ts'
@@ -526,6 +526,8 @@ export class Bank extends Books {
       entries: this.#context.accounts.lastEntry(),
       ...this.#publisher.counts(),
       returns: this.#records.sequence('return').decided.number,
+      // Users order different amounts, so the budget is shown for orders of 100 tokens.
+      ledgerBudget: this.#context.shares.budget(publishedBytes(100), 100),
       peers: this.client.connections(),
     }
   }

@@ -57,6 +57,7 @@ export function addBenchCommand(program: Command): void {
       wholeNumber(1, 1_000_000),
     )
     .option('--no-denominations', 'of purchases: pay --price with tokens of the base value, for comparison')
+    .option('--group-commit', "of purchases: turn on the auditors' setting groupCommit, as in production")
     .option('--calls <n>', 'of paywall: paid calls over which to watch its memory', wholeNumber(100, 10_000_000))
     .option('--tab-calls <n>', 'of paywall: the same for calls on a tab', wholeNumber(100, 10_000_000))
     .addOption(warmUpOption())

@@ -88,11 +88,11 @@ export function benchPurchases(
   progress: Progress,
   signal: AbortSignal,
 ): Promise<BenchRow[]> {
-  const { seconds, warmUp, validators, auditors = 1, price, denominations = true, postgres } = options
+  const { seconds, warmUp, validators, auditors = 1, price, denominations = true, postgres, groupCommit } = options
   const pricing = { price: price ?? 5, denominations: price !== undefined && denominations }
   if (!pricing.denominations && pricing.price > limits.paymentTokens)
     throw new MupibError('usage', `without denominations, a price is at most ${limits.paymentTokens}`)
-  const wanted = { validators, auditors, vendors, denominations: pricing.denominations, postgres }
+  const wanted = { validators, auditors, vendors, denominations: pricing.denominations, postgres, groupCommit }
   return onScratchNetwork(wanted, progress, signal, async network => {
     let customers: readonly Customer[] = []
     try {

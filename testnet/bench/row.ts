@@ -16,6 +16,8 @@ export interface BenchOptions {
   readonly price?: number
   /** False pays a given price with tokens of the base value, for comparison. */
   readonly denominations?: boolean
+  /** True turns on the auditors' setting of this name in `purchases`. */
+  readonly groupCommit?: boolean
   /** How many paid calls `paywall` makes under load, in place of its seconds. */
   readonly calls?: number
   /** The same for its calls on a tab. */

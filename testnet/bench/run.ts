@@ -45,6 +45,7 @@ const ignoring: Readonly<Record<keyof BenchOptions, readonly string[]>> = {
   tokens: benchNames.filter(name => name !== 'sync'),
   price: benchNames.filter(name => name !== 'purchases'),
   denominations: benchNames.filter(name => name !== 'purchases'),
+  groupCommit: benchNames.filter(name => name !== 'purchases'),
   calls: benchNames.filter(name => name !== 'paywall'),
   tabCalls: benchNames.filter(name => name !== 'paywall'),
   warmUp: ['cometbft', 'idle', 'engines', 'sync-live', 'sizes', 'console', 'locks', 'claims', 'crypto'],

@@ -139,6 +139,11 @@ const auditor: Section = {
     ],
     ['withholding', 'ρ, the share of a price that the auditor keeps, in basis points', is(2_000)],
     ['early.share', 'sends a queue to the ledger at this share of W, in basis points', means('only at W')],
+    [
+      'groupCommit',
+      'sends nearly full queues to the ledger together with a block that a payment waits for; purchases then cost less, and blocks are smaller than W',
+      is(false),
+    ],
     ['requireAccount', "a user's first payment must prove an account, by a token that a bank signed", is(false)],
     [
       'limits.user',

@@ -45,6 +45,8 @@ export interface NetworkOptions extends Partial<NetworkNames> {
   readonly trustModel?: TrustModel
   /** ρ: what auditors withhold of a payment, in basis points. */
   readonly withholding?: number
+  /** True turns on the auditors' setting of this name. */
+  readonly groupCommit?: boolean | undefined
   /** The version of the rules in genesis; left out, the newest. With 1, genesis is that of a release, without governors. */
   readonly rules?: number
   /** True has the banks issue tokens of several values. */
@@ -255,7 +257,8 @@ export function actorConfig(
       const trust = { w0, model: options.trustModel ?? 'neutral', rounding: 'floor' }
       // Where strangers can join, only a user with a bank's token gets credit.
       const strict = options.iban !== undefined && { requireAccount: true }
-      return { ...member, trust, withholding: options.withholding ?? defaultWithholding, bank, ...strict }
+      const withholding = options.withholding ?? defaultWithholding
+      return { ...member, trust, withholding, bank, ...strict, ...(options.groupCommit && { groupCommit: true }) }
     }
     case 'vendor': {
       const checkTokens = !(options.trustingVendors ?? []).includes(name)

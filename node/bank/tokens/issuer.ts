@@ -37,6 +37,9 @@ const signedAtOnce = 256
 
 type Waiter = PaidOrder & { readonly resolve: () => void; readonly reject: (error: unknown) => void }
 
+/** Returns the bytes that an order of so many tokens adds to a publication. */
+export const publishedBytes = (tokens: number): number => tokens * 32 + sealedOrderBytes
+
 export class Issuer {
   readonly #context: Context
   readonly #records: OwnRecords
@@ -118,7 +121,7 @@ export class Issuer {
     const posted = draft.post(issueEvent({ reference: order.order, time, amount: createAmount(amount) }, account))
     if (posted.outcome === 'no_account') throw noAccountError(account)
     if (!('entry' in posted)) throw fundsError(this.#context.home, posted.balance, amount)
-    this.#context.shares.take(account, order.count * 32 + sealedOrderBytes)
+    this.#context.shares.take(account, publishedBytes(order.count))
     const paid = { ...order, amount, entry: posted.entry.number, publication: 0, refusal: undefined }
     // An earlier version would fill this order with tokens of the base value.
     if (order.value !== this.values()[0]) draft.add(fourthFormatOperation)

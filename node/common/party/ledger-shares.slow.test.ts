@@ -154,6 +154,28 @@ it('nor with payments that it holds while a verdict is due', async () => {
   expect(answers).toEqual([...Array(17).fill('approved'), ...Array(13).fill('declined daily_share')])
 })
 
+it('status shows the daily budget as the purchases that the counted bytes allow', async () => {
+  const world = await AuditorWorld.start(1_000n)
+  const [auditor, charge] = [await world.auditor({ trust: { w0: 50 } }), vi.spyOn(Budget.prototype, 'charge')]
+  onTestFinished(() =>
+    auditor
+      .close()
+      .then(() => world.close())
+      .finally(() => charge.mockRestore()),
+  )
+  const perSecond = (purchases: number): number => {
+    const counted = charge.mock.calls.reduce((sum, [, bytes]) => sum + bytes, 0)
+    charge.mockClear()
+    return ((7 / 8) * 64e9 * purchases) / counted / 86_400
+  }
+  const shown = (party): number => party.status().ledgerBudget.purchasesPerSecond
+  const user = await world.user(100)
+  expect(shown(world.bank) / perSecond(20)).toBeCloseTo(1, 1)
+  for (let at = 0; at < 50; at += 5) await world.buy(auditor, user, user.tokens.slice(at, at + 5))
+  await auditor.queues.flush()
+  expect(shown(auditor) / perSecond(10)).toBeCloseTo(1, 1)
+})
+
 describe('verdicts count, however long a holder makes them', () => {
   /** Returns what is counted for a record, as a multiple of what the ledger charges for it (E8). */
   async function countedOfCharged(decide: (world: AuditorWorld) => Promise<() => Promise<unknown>>): Promise<number> {

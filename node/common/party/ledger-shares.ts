@@ -37,7 +37,18 @@ type Spent = Record<'common' | 'claims', ReturnType<Budget['summary']>> & { read
 
 const ledgerSpent = table(0x92, [], codec.json<Spent>())
 
+/** What a member may add to the ledger, for its status. */
+export interface LedgerBudget {
+  readonly bytesPerDay: number
+  /** The daily mean that this allows, for purchases of `tokensOfPurchase` tokens by many users. */
+  readonly purchasesPerSecond: number
+}
+
+/** The purchase in which a budget is shown. The benchmarks use the same. */
+export const tokensOfPurchase = 5
+
 export class LedgerShares {
+  readonly #bytesPerDay: number
   readonly #database: Database
   readonly #common: Budget
   readonly #claims: Budget
@@ -49,6 +60,7 @@ export class LedgerShares {
   /** Goes on from what the store says was used, because the ledger remembers that too. */
   constructor({ limits, validators }: Pick<Genesis, 'limits' | 'validators'>, database: Database) {
     const perSecond = (limits.clientBytesPerDay * 1_000) / dayMs
+    this.#bytesPerDay = limits.clientBytesPerDay
     this.#database = database
     this.#common = new Budget((1 - claimsPart) * perSecond, dayMs)
     this.#claims = new Budget(claimsPart * perSecond, dayMs)
@@ -101,6 +113,13 @@ export class LedgerShares {
     const verdictBytes = transactionLeaves.reduce((sum, { length }) => sum + length, 0)
     const excess = recordCost('tokenBlock', recordBytes, leafBytes + verdictBytes) - estimateOf(recordBytes)
     if (excess > 0) this.#charge(this.#common, customer, excess)
+  }
+
+  /** Returns the daily budget, given how many bytes and tokens a typical record of this member has. */
+  budget(recordBytes: number, tokens: number): LedgerBudget {
+    const records = ((1 - claimsPart) * this.#bytesPerDay) / this.#estimate(recordBytes)
+    const perSecond = (records * (tokens / tokensOfPurchase) * 1_000) / dayMs
+    return { bytesPerDay: this.#bytesPerDay, purchasesPerSecond: Number(perSecond.toPrecision(3)) }
   }
 
   #estimate(recordBytes: number): number {
