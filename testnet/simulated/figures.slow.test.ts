@@ -3,6 +3,7 @@ import { expect, test } from 'vitest'
 import { percentile } from '../../cli/terminal/statistics.ts'
 import { eventsOf } from '../experiments/checkers/inquiry.ts'
 import { manifestSchema } from '../experiments/file/manifest.ts'
+import { findExperiment } from '../experiments/library.ts'
 import { buildReport } from '../experiments/report/build.ts'
 import { simulatedEngine } from '../experiments/simulated-engine.ts'
 
@@ -59,4 +60,22 @@ test('the load waits for a far validator, so that its start is not in the figure
   // No view runs into its timeout of a second.
   expect(report.verdictLatency!.max).toBeLessThan(1_000)
   expect(report.consensus!.finality!.max).toBeLessThan(1_000)
+})
+
+test('one till delivers 1,500 purchases a second if computing takes no time', { timeout: 240_000 }, async () => {
+  const { report } = await run({ validators: 1 }, { users: 100, vendors: 1, rate: 1_500, tokens: 2 }, '1500ms')
+  expect(report.load.delivered).toBe(report.load.offered)
+  expect(report.latency!.p50).toBeLessThan(100)
+})
+
+test('four tills and auditors carry a load that one of each cannot', { timeout: 240_000 }, async () => {
+  const { network, load } = findExperiment('divided-load').manifest
+  const { users, rate, tokens } = load
+  const among = async (count: number) => {
+    const counted = { validators: 1, processors: network.processors, auditors: count }
+    return (await run(counted, { users, rate, tokens, vendors: count }, '1s')).report
+  }
+  const [one, four] = [await among(1), await among(4)]
+  expect(four.load.delivered).toBe(four.load.offered)
+  expect(four.latency!.p50).toBeLessThan(one.latency!.p50 / 4)
 })

@@ -184,10 +184,17 @@ export class Socket extends Duplex {
     this.#usedAt = currentScheduler()!.now
     if (packet === 'reset') this.destroy(systemError('ECONNRESET', 'read', 'socket'))
     else {
-      chargePacket(packet.length)
+      this.#charge(packet.length)
       this.#held.push(packet)
       if (this.#isWanted) this._read()
     }
+  }
+
+  /** The runner plays all buyers, but each has a machine of its own. So its calls of tills take none of its time. */
+  #charge(bytes: number): void {
+    const isBuyer =
+      this.#life?.party.name === 'runner' && this.#peer && this.#peer.#life?.party.name.startsWith('vendors/')
+    if (!isBuyer) chargePacket(bytes)
   }
 
   override _read(): void {
@@ -221,7 +228,7 @@ export class Socket extends Duplex {
     }
     this.#usedAt = currentScheduler()?.now ?? 0
     this.bytesWritten += chunk.length
-    chargePacket(chunk.length)
+    this.#charge(chunk.length)
     currentScheduler()?.note(chunk.length)
     this.#send(chunk)
     const peer = this.#peer
