@@ -13,7 +13,7 @@ import { limits } from './limits.ts'
 import { type CertificateFacts, isName, roles } from './records.ts'
 import { isoTime } from './time.ts'
 
-const genesisFormat = 1
+export const genesisFormat = 1
 
 export interface GenesisValidator {
   readonly name: string
@@ -33,30 +33,69 @@ export interface GenesisMember {
   readonly peerId: string
 }
 
-export interface GenesisTiming {
-  /** How long a view may take once there is work. */
-  readonly timeoutMs: number
-  /** How often a leader without work proposes an empty block. */
-  readonly idleMs: number
-  /** How far a block's time may be ahead of a voter's clock. */
-  readonly driftMs: number
-  /** Least time between a token's payBy and its expiry: what an auditor has to settle the last payments with it. */
-  readonly settlementMs: number
-  /** Longest time from signing a payment to its deadline: a restored wallet waits as long before it pays. */
-  readonly paymentMs: number
+/** The keys of an object in the file, each with its meaning, or with the keys of the object or list that it holds. */
+export interface GenesisKeys {
+  readonly [key: string]: string | GenesisKeys | readonly [GenesisKeys]
 }
 
-export interface GenesisLimits {
-  /** Records in one ledger block: a proposal with more is invalid. */
-  readonly proposalRecords: number
-  /** Records of one client in one ledger block. */
-  readonly clientRecords: number
-  /**
-   * What the records of one client may add to each validator's store in a day: members × this is the most by which
-   * disks fill.
-   */
-  readonly clientBytesPerDay: number
-}
+/** Each key of the file. The readers below refuse all others, and docs/reference/settings.md lists these. */
+export const genesisKeys = {
+  format: "version of the file's format",
+  network: "the network's name; by default `local` or `mupib`",
+  time: 'time of block 0',
+  timing: {
+    timeoutMs: 'how long a view may take once there is work; longer by default above 12 validators',
+    idleMs: 'how often a leader without work proposes an empty block',
+    driftMs: "how far a block's time may be ahead of a voter's clock",
+    settlementMs: "the least time from a token's pay-by date to its expiry, in which auditors settle the last payments",
+    paymentMs:
+      'the longest time from signing a payment to its deadline; a restored wallet waits as long before it pays',
+  },
+  limits: {
+    proposalRecords: 'the most records in one block',
+    clientRecords: 'the most records of one member in one block',
+    clientBytesPerDay: "what one member may add to each validator's store in a day, which bounds how fast disks fill",
+  },
+  authority: {
+    publicKey: 'the key that admits, ends and revokes',
+    fingerprint: "SHA-256 of the authority's root certificate",
+  },
+  roots: 'root certificates, in PEM',
+  validators: [
+    {
+      name: "a validator's name; leaders take turns in the order of this list",
+      publicKey: 'its key',
+      peerId: 'the libp2p peer id of that key',
+    },
+  ],
+  members: [
+    {
+      name: 'name of a founding bank or auditor',
+      role: '`bank` or `auditor`',
+      publicKey: 'its key',
+      certificate: {
+        fingerprint: 'SHA-256 of its certificate',
+        notBefore: "start of the certificate's validity",
+        notAfter: 'end of its validity',
+        pem: 'the certificate',
+      },
+      tokenValue: 'the amount that the smallest token is worth; for banks only',
+    },
+  ],
+  governance: {
+    rules: 'version of the rules until the first charter; 1 without `governance`',
+    governors: [
+      {
+        name: 'who approves the first charter; if nobody, the authority and a quorum of validators do',
+        publicKey: "that governor's key",
+      },
+    ],
+    threshold: 'how many governors must sign',
+  },
+} as const satisfies GenesisKeys
+
+export type GenesisTiming = Readonly<Record<keyof typeof genesisKeys.timing, number>>
+export type GenesisLimits = Readonly<Record<keyof typeof genesisKeys.limits, number>>
 
 /** For a network that nobody has chosen others for. */
 export const defaultLimits: GenesisLimits = {
@@ -113,10 +152,7 @@ export function createGenesis(content: GenesisContent): Genesis {
  * right.
  */
 export function parseGenesis(json: string): Genesis {
-  const file = parseStrictJson(json, limits.genesisChars, 'bad_genesis').object(
-    ['format', 'network', 'time', 'timing', 'limits', 'authority', 'roots', 'validators', 'members'],
-    ['governance'],
-  )
+  const file = objectOf(parseStrictJson(json, limits.genesisChars, 'bad_genesis'), genesisKeys, 'governance')
   file.format.integer(genesisFormat, genesisFormat)
   const names = new Distinct('another name: it is taken')
   const keys = new Distinct('another key: it is taken')
@@ -252,6 +288,16 @@ class Distinct {
   }
 }
 
+/** Reads an object that has all of these keys and no others. Only the `optional` ones may be absent. */
+function objectOf<Key extends string, Optional extends Key = never>(
+  field: JsonField,
+  keys: Readonly<Record<Key, unknown>>,
+  ...optional: readonly Optional[]
+) {
+  const required = Object.keys(keys).filter(key => !optional.includes(key as Optional))
+  return field.object(required as Exclude<Key, Optional>[], optional)
+}
+
 function readName(field: JsonField): string {
   const name = field.text(limits.nameBytes)
   if (!isName(name))
@@ -282,13 +328,7 @@ function readPem(field: JsonField, fingerprints: Distinct): { fingerprint: Diges
 }
 
 function readTiming(field: JsonField): GenesisTiming {
-  const { timeoutMs, idleMs, driftMs, settlementMs, paymentMs } = field.object([
-    'timeoutMs',
-    'idleMs',
-    'driftMs',
-    'settlementMs',
-    'paymentMs',
-  ])
+  const { timeoutMs, idleMs, driftMs, settlementMs, paymentMs } = objectOf(field, genesisKeys.timing)
   return {
     timeoutMs: timeoutMs.integer(1, limits.timingMs),
     idleMs: idleMs.integer(1, limits.timingMs),
@@ -299,11 +339,7 @@ function readTiming(field: JsonField): GenesisTiming {
 }
 
 function readLimits(field: JsonField): GenesisLimits {
-  const { proposalRecords, clientRecords, clientBytesPerDay } = field.object([
-    'proposalRecords',
-    'clientRecords',
-    'clientBytesPerDay',
-  ])
+  const { proposalRecords, clientRecords, clientBytesPerDay } = objectOf(field, genesisKeys.limits)
   const records = proposalRecords.integer(1, limits.proposalRecords)
   return {
     proposalRecords: records,
@@ -313,13 +349,13 @@ function readLimits(field: JsonField): GenesisLimits {
 }
 
 function readAuthority(field: JsonField, keys: Distinct): Genesis['authority'] {
-  const entry = field.object(['publicKey', 'fingerprint'])
+  const entry = objectOf(field, genesisKeys.authority)
   const publicKey = readKey(entry.publicKey, keys)
   return { publicKey, fingerprint: entry.fingerprint.digest(), peerId: peerIdOf(publicKey) }
 }
 
 function readValidator(field: JsonField, names: Distinct, keys: Distinct): GenesisValidator {
-  const entry = field.object(['name', 'publicKey', 'peerId'])
+  const entry = objectOf(field, genesisKeys.validators[0])
   const name = readName(entry.name)
   names.add(name, entry.name)
   const publicKey = readKey(entry.publicKey, keys)
@@ -329,9 +365,9 @@ function readValidator(field: JsonField, names: Distinct, keys: Distinct): Genes
 }
 
 function readGovernance(field: JsonField, names: Distinct, keys: Distinct): Governance {
-  const entry = field.object(['rules', 'governors', 'threshold'])
+  const entry = objectOf(field, genesisKeys.governance)
   const governors = entry.governors.list(0, limits.governors).map(governor => {
-    const { name, publicKey } = governor.object(['name', 'publicKey'])
+    const { name, publicKey } = objectOf(governor, genesisKeys.governance.governors[0])
     names.add(readName(name), name)
     return { name: readName(name), publicKey: readKey(publicKey, keys) }
   })
@@ -340,12 +376,12 @@ function readGovernance(field: JsonField, names: Distinct, keys: Distinct): Gove
 }
 
 function readMember(field: JsonField, names: Distinct, keys: Distinct, fingerprints: Distinct): GenesisMember {
-  const entry = field.object(['name', 'role', 'publicKey', 'certificate'], ['tokenValue'])
+  const entry = objectOf(field, genesisKeys.members[0], 'tokenValue')
   const name = readName(entry.name)
   names.add(name, entry.name)
   const role = entry.role.oneOf(['bank', 'auditor'])
   const publicKey = readKey(entry.publicKey, keys)
-  const certificate = entry.certificate.object(['fingerprint', 'notBefore', 'notAfter', 'pem'])
+  const certificate = objectOf(entry.certificate, genesisKeys.members[0].certificate)
   const { fingerprint, der } = readPem(certificate.pem, fingerprints)
   if (certificate.fingerprint.value !== fingerprint)
     certificate.fingerprint.refuse(`${fingerprint}, SHA-256 of the certificate`)

@@ -3,7 +3,7 @@
 import { randomBytes } from 'node:crypto'
 import { chmodSync, copyFileSync, cpSync, mkdirSync, readdirSync, rmSync } from 'node:fs'
 import { basename, dirname, isAbsolute, join, normalize, relative, resolve, sep } from 'node:path'
-import { readFormerKeys } from '../../node/bank/home.ts'
+import { bankSettings } from '../../node/bank/home.ts'
 import { ownService, wholeStoreMs } from '../../node/common/http/client.ts'
 import {
   channelsFolder,
@@ -22,6 +22,7 @@ import { toMupibError } from '../../node/common/runtime/errors.ts'
 import { besideFile, readConfig, readJson, statOf, writeAtomic } from '../../node/common/runtime/files.ts'
 import { interruptible } from '../../node/common/runtime/interrupt.ts'
 import { makeWhole } from '../../node/common/runtime/own-folders.ts'
+import { usualServicesFile } from '../../node/common/runtime/settings/shared.ts'
 import { openLevelDatabase } from '../../node/common/storage/level-database.ts'
 import { bytesOfHex } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
@@ -127,10 +128,10 @@ function openAnyHome(file: string): { home: PartyHome; named: readonly string[];
   const named = ['genesis', 'key', 'certificate', 'peers']
     .filter(name => config.has(name))
     .map(name => config.text(name))
-  const services = config.text('services', '../services.json')
+  const services = config.text('services', usualServicesFile)
   const tls = tlsFilesOf(config, file, role)
   named.push(...tls.filter(path => !isAbsolute(path)))
-  named.push(...readFormerKeys(config, dirname(file)).map(former => former.file))
+  named.push(...bankSettings.formerKeys.read(config, 'formerKeys', { file }).map(former => former.file))
   const channels = config.object('channels')
   if (channels.has('file')) named.push(channels.text('file'))
   const absolute = [...named, services].find(isAbsolute)
@@ -138,10 +139,8 @@ function openAnyHome(file: string): { home: PartyHome; named: readonly string[];
     throw new MupibError('bad_config', `${file} names ${absolute}, which a copy would share`, {
       hint: 'name every file but the store relative to the config',
     })
-  const home = openPartyHome(file, role, own => {
-    // what only this role has is copied unchanged
-    for (const name of own.names()) own.raw(name)
-  })
+  // What only this role has is copied unread.
+  const home = openPartyHome(file, role)
   const missing = named.map(path => besideFile(file, path)).find(path => !statOf(path))
   if (missing !== undefined)
     throw new MupibError('bad_config', `${file} names ${missing}, which is missing`, {

@@ -14,6 +14,7 @@ import {
 } from '../../node/common/runtime/files.ts'
 import { readGenesis } from '../../node/common/runtime/network-files.ts'
 import { readAtMost, readToEnd } from '../../node/common/runtime/read-file.ts'
+import { usualServicesFile } from '../../node/common/runtime/settings/shared.ts'
 import { isHex, toHex } from '../../proto/bytes.ts'
 import { type Certificate, parseCertificate } from '../../proto/certificates.ts'
 import { MupibError } from '../../proto/errors.ts'
@@ -27,7 +28,7 @@ const partyFolders = ['users', 'vendors'] as const
 /** Returns the folder of the network to which the bank in a directory belongs. */
 function networkDir(dir: string): string {
   const file = partyConfigFile(dir, 'bank')
-  return dirname(besideFile(file, readConfig(file).text('services', '../services.json')))
+  return dirname(besideFile(file, readConfig(file).text('services', usualServicesFile)))
 }
 
 /**

@@ -2,14 +2,14 @@
 // its owner's machine.
 import { isIP } from 'node:net'
 import { parsePublicKey, readJson } from '../../node/common/runtime/files.ts'
-import { toHex, Writer } from '../../proto/bytes.ts'
+import { amount, hex, oneOf, name as partyName } from '../../node/common/runtime/settings/readers.ts'
+import { derived, type Reader, readAll, required } from '../../node/common/runtime/settings/table.ts'
+import { fromHex, toHex, Writer } from '../../proto/bytes.ts'
 import { type SigningKey, sign, signatureBytes, verify } from '../../proto/crypto/keys.ts'
 import { peerIdOf } from '../../proto/crypto/peer-id.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { FieldReader } from '../../proto/field-reader.ts'
 import { toJson } from '../../proto/formatting.ts'
-import { limits } from '../../proto/limits.ts'
-import { isName } from '../../proto/records.ts'
 
 export const memberRoles = ['validator', 'bank', 'auditor'] as const
 export type MemberKind = (typeof memberRoles)[number]
@@ -76,24 +76,33 @@ export function memberToText(member: Member | Governor, key: SigningKey): string
   return `${toJson({ ...member, ...host, signature }, 2)}\n`
 }
 
+/** Declares a key that a governor's file lacks. */
+const ofService = <T>(read: Reader<T>, meaning: string) =>
+  derived(
+    (fields, key, origin) => (fields.raw('role') === 'governor' ? undefined : read(fields, key, origin)),
+    'required, but a governor has none',
+    meaning,
+  )
+
+const readHost: Reader<Host> = (fields, key) =>
+  parseHost(fields.text(key), defaultPorts[fields.oneOf('role', memberRoles)])
+
+export const memberFileKeys = {
+  name: required(partyName, "the member's name"),
+  role: required(oneOf([...memberRoles, 'governor']), '`validator`, `bank`, `auditor` or `governor`'),
+  publicKey: required((fields, key, { file }) => parsePublicKey(fields.text(key), `${file}: ${key}`), 'its key'),
+  host: ofService(readHost, 'where others reach it, as `HOST:PORT`'),
+  tokenValue: ofService(amount, 'the amount that one token of a bank is worth; `"0"` for others'),
+  signature: required(hex(signatureBytes), 'by that key, over the other fields'),
+}
+
 /** Reads a member's file. Throws `bad_input` with the field, and `bad_signature` if it was changed. */
 export function readMember(file: string): Member | Governor {
   const fields = new FieldReader(readJson(file, 'bad_input'), file, 'bad_input')
-  const name = fields.text('name')
-  if (!isName(name)) fields.fail('name', 'lower-case letters, digits, dots and dashes')
-  const role = fields.oneOf('role', [...memberRoles, 'governor'])
-  const publicKey = parsePublicKey(fields.text('publicKey'), `${file}: publicKey`)
-  const service = (kind: MemberKind): Member => ({
-    name,
-    role: kind,
-    host: parseHost(fields.text('host'), defaultPorts[kind]),
-    tokenValue: fields.amount('tokenValue', limits.amount),
-    publicKey,
-  })
-  const member = role === 'governor' ? { name, role, publicKey } : service(role)
-  const signature = Buffer.from(fields.hex('signature', signatureBytes), 'hex')
-  fields.end()
-  if (!verify('member', signedBytes(member), member.publicKey, signature))
+  const { name, role, host, tokenValue, publicKey, signature } = readAll(memberFileKeys, fields, { file })
+  const member =
+    role === 'governor' ? { name, role, publicKey } : { name, role, host: host!, tokenValue: tokenValue!, publicKey }
+  if (!verify('member', signedBytes(member), publicKey, fromHex(signature)))
     throw new MupibError('bad_signature', `${file} is not as its member signed it`, { hint: 'ask for the file again' })
   return member
 }

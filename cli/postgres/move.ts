@@ -25,8 +25,7 @@ function openStoreHome(dir: string): StoreHome {
   const role = config.has('certificate') && readCertificateFile(besideFile(file, config.text('certificate'))).role
   if (role !== 'bank' && role !== 'auditor')
     throw new MupibError('bad_config', `${file} is not of a bank or an auditor`, { hint })
-  // the role's own settings do not matter here
-  const { name, network, store, postgres } = openActorHome(dir, role, own => own.names().map(name => own.raw(name)))
+  const { name, network, store, postgres } = openActorHome(dir, role)
   if (postgres) return { name, network, store, postgres }
   throw new MupibError('bad_config', `${file} names no PostgreSQL`, {
     field: 'postgres',

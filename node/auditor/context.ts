@@ -1,42 +1,17 @@
 // What the parts of an auditor share: its home, its stores and its log. A part returns its changes as values, so that
 // its caller can write several in one batch. Whatever must wait for that write runs in the change's `done`.
 
-import type { TrustTerms } from '../../proto/records.ts'
 import { FailStop } from '../common/party/fail-stop.ts'
 import { LedgerShares } from '../common/party/ledger-shares.ts'
-import type { ActorHome } from '../common/party/party-home.ts'
 import type { PartyLog } from '../common/party/party-log.ts'
 import type { Database, WriteOp } from '../common/storage/database.ts'
-import type { EarlyChecking } from './authorization/rules.ts'
+import type { AuditorHome } from './home.ts'
 import { SalesWindow } from './recovery/sales-window.ts'
 import type { RecoveryHooks } from './recovery-hooks.ts'
 import { Newest } from './reports/newest.ts'
 import { MoneyStore } from './settlement/money-store.ts'
 import { AuditorStore } from './store.ts'
 import { TrustStore } from './trust/trust-store.ts'
-
-export interface AuditorSettings {
-  /** The terms for users who have not paid here yet. */
-  readonly terms: TrustTerms
-  /** ρ in basis points. */
-  readonly withholdingBp: number
-  /** Name of the bank that has the auditor's account. */
-  readonly bank: string
-  readonly early: EarlyChecking | undefined
-  /** Sends nearly full queues together with a block that a payment waits for (group-commit.ts). */
-  readonly groupCommit: boolean
-  /** Accepts payments only from users with an account at a bank. */
-  readonly requiresAccount: boolean
-  /**
-   * The most that a user with W0 may cost the auditor, in minor units. If undefined, the value of W0 tokens of the
-   * auditor's bank.
-   */
-  readonly userLimit: bigint | undefined
-  /** Banks whose tokens are accepted, by name, each with the most that it may owe in minor units. */
-  readonly bankLimits: ReadonlyMap<string, bigint>
-}
-
-export type AuditorHome = ActorHome & { readonly own: AuditorSettings }
 
 /** Changed rows, and what to do after they are written. */
 export interface Change {

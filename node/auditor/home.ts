@@ -1,67 +1,90 @@
-// An auditor's config.json, in addition to what all parties have: {"trust": {"w0", "model", "rounding"},
-// "withholding": ρ in basis points, "bank", "early": {"share"}, "limits": {"user", "banks": {NAME: amount}},
-// "requireAccount", "groupCommit"}.
+// An auditor's own settings in its config.json, and its home.
 import { MupibError } from '../../proto/errors.ts'
-import type { FieldReader } from '../../proto/field-reader.ts'
 import { limits } from '../../proto/limits.ts'
 import { type Rounding, roundings, type TrustModel, trustModels } from '../../proto/records.ts'
-import { openActorHome } from '../common/party/party-home.ts'
-import type { AuditorHome, AuditorSettings } from './context.ts'
+import { type ActorHome, openActorHome } from '../common/party/party-home.ts'
+import { amount, flag, integer, oneOf, text } from '../common/runtime/settings/readers.ts'
+import {
+  byDefault,
+  derived,
+  group,
+  keyed,
+  object,
+  optional,
+  type Reader,
+  required,
+  type Values,
+} from '../common/runtime/settings/table.ts'
 
-const defaultW0 = 100
-/** ρ = 20 % (Table 2 of the first paper). */
-const defaultWithholdingBp = 2_000
+/** A block of W0 tokens plus one more payment must still fit into a record. */
+const w0Max = limits.blockTokens - limits.paymentTokens
 
-function readTerms(config: FieldReader): AuditorSettings['terms'] {
-  const trust = config.object('trust')
-  const terms = {
-    // A block of W0 tokens plus one more payment must still fit into a record.
-    w0: trust.integer('w0', 1, limits.blockTokens - limits.paymentTokens, defaultW0),
-    model: trust.oneOf('model', Object.keys(trustModels) as TrustModel[], 'neutral'),
-    rounding: trust.oneOf('rounding', Object.keys(roundings) as Rounding[], 'floor'),
-  }
-  trust.end()
-  return terms
+/** The terms for users who have not paid here yet. */
+const trust = group({
+  w0: byDefault(integer(1, w0Max), 100, `W0, the block size of a new user: 1 to ${w0Max}`),
+  model: byDefault(
+    oneOf(Object.keys(trustModels) as TrustModel[]),
+    'neutral',
+    'how invalid tokens lower trust: `neutral`, `optimistic` or `pessimistic`',
+  ),
+  rounding: byDefault(
+    oneOf(Object.keys(roundings) as Rounding[]),
+    'floor',
+    '`floor` rounds W down after each block; `carry` computes it from W0 and rounds once',
+  ),
+})
+
+const early = object({ shareBp: keyed('share', required(integer(1, 10_000), 'the share of W, in basis points')) })
+
+const amountsByName: Reader<ReadonlyMap<string, bigint>> = (config, key, origin) => {
+  const fields = config.object(key)
+  return new Map(fields.names().map(name => [name, amount(fields, name, origin)]))
 }
 
-function readEarly(config: FieldReader): AuditorSettings['early'] {
-  if (!config.has('early')) return undefined
-  const early = config.object('early')
-  const shareBp = early.integer('share', 1, 10_000)
-  early.end()
-  return { shareBp }
+export const auditorSettings = {
+  bank: optional(text, 'the first in genesis', "the bank that has the auditor's account"),
+  terms: keyed('trust', trust),
+  // The default is that of Table 2 in the first paper.
+  withholdingBp: keyed(
+    'withholding',
+    byDefault(integer(0, 10_000), 2_000, 'ρ, the share of a price that the auditor keeps, in basis points'),
+  ),
+  early: optional(early, 'only at W', "sends a user's queue to the ledger once it has reached a share of W"),
+  // See authorization/group-commit.ts.
+  groupCommit: byDefault(
+    flag,
+    false,
+    'sends nearly full queues to the ledger together with a block that a payment waits for; purchases then cost less, and blocks are smaller than W',
+  ),
+  requiresAccount: keyed(
+    'requireAccount',
+    byDefault(flag, false, "a user's first payment must prove an account, by a token that a bank signed"),
+  ),
+  limits: group({
+    user: optional(
+      amount,
+      "the value of W0 tokens of the auditor's bank",
+      'the amount that a user with W0 may have delivered and not verified',
+    ),
+    banks: derived(
+      amountsByName,
+      'no limit for banks in genesis; others are not accepted',
+      'the amount that each bank may owe, such as `{"bank-2": "50000"}`; `"0"` accepts none of its tokens',
+    ),
+  }),
 }
 
-/** Reads amounts by the names of banks. */
-function readBankLimits(config: FieldReader): Map<string, bigint> {
-  const banks = config.object('banks')
-  const read = banks.names().map(name => [name, banks.amount(name, limits.amount)] as const)
-  banks.end()
-  return new Map(read)
-}
+/** The settings with the defaults that come from genesis. `limits.banks` has every bank whose tokens are accepted. */
+export type AuditorSettings = Values<typeof auditorSettings> & { readonly bank: string }
 
-function readLimits(config: FieldReader): Pick<AuditorSettings, 'userLimit' | 'bankLimits'> {
-  const fields = config.object('limits')
-  const userLimit = fields.has('user') ? fields.amount('user', limits.amount) : undefined
-  const bankLimits = readBankLimits(fields)
-  fields.end()
-  return { userLimit, bankLimits }
-}
+export type AuditorHome = ActorHome & { readonly own: AuditorSettings }
 
 /**
  * Opens an auditor's home: `dir` is its own folder, or a network's with `folder` for one of its auditors. Throws
  * `bad_config`, `bad_genesis`, `bad_key`, `permission`.
  */
 export function openAuditorHome(dir: string): AuditorHome {
-  const home = openActorHome(dir, 'auditor', config => ({
-    terms: readTerms(config),
-    withholdingBp: config.integer('withholding', 0, 10_000, defaultWithholdingBp),
-    bank: config.has('bank') ? config.text('bank') : undefined,
-    early: readEarly(config),
-    groupCommit: config.boolean('groupCommit', false),
-    requiresAccount: config.boolean('requireAccount', false),
-    ...readLimits(config),
-  }))
+  const home = openActorHome(dir, 'auditor', auditorSettings)
   const bank = home.own.bank ?? home.members.all('bank')[0]?.name
   if (bank === undefined)
     throw new MupibError('bad_config', 'genesis names no bank, and neither does the config', { field: 'bank' })
@@ -69,5 +92,6 @@ export function openAuditorHome(dir: string): AuditorHome {
   // config.
   const founders = home.genesis.members.filter(({ role }) => role === 'bank')
   const accepted = founders.map(({ name }) => [name, limits.amount] as const)
-  return { ...home, own: { ...home.own, bank, bankLimits: new Map([...accepted, ...home.own.bankLimits]) } }
+  const banks = new Map([...accepted, ...home.own.limits.banks])
+  return { ...home, own: { ...home.own, bank, limits: { ...home.own.limits, banks } } }
 }

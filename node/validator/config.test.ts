@@ -23,13 +23,17 @@ it('a wrong setting is refused by its name', () => {
   for (const all of [1, null, []]) expect(() => readValidatorConfig(fileWith(all))).toThrow(naming('(all)'))
   const wrong = {
     listen: ['/ip4/127.0.0.1/tcp/0', [], [1]],
-    http: [null, { port: 0 }, { host: '', port: 0 }, ...['80', 0.5, -1].map(port => ({ ...http, port }))],
     logLevel: ['loud'],
-    runFile: ['', 7],
+    runFile: ['', 7, null],
   }
   for (const [field, values] of Object.entries(wrong))
     for (const value of values)
       expect(() => readValidatorConfig(fileWith({ ...good, [field]: value })), `${field}`).toThrow(naming(field))
+  const withHttp = http => () => readValidatorConfig(fileWith({ ...good, http }))
+  // With an empty host, Node would listen on every address of the machine.
+  for (const value of [null, { port: 0 }, { host: '', port: 0 }]) expect(withHttp(value)).toThrow(naming('host'))
+  for (const port of ['80', 0.5, -1]) expect(withHttp({ ...http, port })).toThrow(naming('port'))
+  expect(withHttp({ ...http, note: 'ignored' })()).toMatchObject({ http })
 })
 
 it('peers are lists of addresses by name', () => {

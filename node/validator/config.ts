@@ -1,95 +1,67 @@
 // A validator's local settings: paths, addresses, log level. Whatever must be equal at all nodes is in genesis
 // instead.
-import * as path from 'node:path'
+import { dirname, resolve } from 'node:path'
 import { bytesEqual } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { FieldReader } from '../../proto/field-reader.ts'
 import type { Genesis } from '../../proto/genesis.ts'
-import { isName } from '../../proto/records.ts'
-import { type HttpAddress, readTlsSetting } from '../common/http/listening.ts'
-import {
-  type Fields,
-  fail,
-  type Identity,
-  parseJson,
-  readIdentity,
-  readTextFile,
-} from '../common/runtime/network-files.ts'
+import { fail, type Identity, parseJson, readIdentity, readTextFile } from '../common/runtime/network-files.ts'
 import { runFileOf } from '../common/runtime/run-file.ts'
+import { name, oneOf, port, text } from '../common/runtime/settings/readers.ts'
+import { ledgerSettings, partySettings, serviceSettings, tls } from '../common/runtime/settings/shared.ts'
+import {
+  byDefault,
+  notNull,
+  optional,
+  type Reader,
+  readAll,
+  readTable,
+  required,
+  type Values,
+  within,
+} from '../common/runtime/settings/table.ts'
 import type { OwnKeys } from './roster.ts'
 
 const logLevels = ['debug', 'info', 'warn', 'error', 'silent'] as const
 export type LogLevel = (typeof logLevels)[number]
 
-export interface ValidatorConfig {
-  readonly genesis: string
-  readonly key: string
-  /** A second key, which the node uses from the epoch on whose charter lists it. */
-  readonly nextKey: string | undefined
-  /** Needed by a node whose key is not in genesis. */
-  readonly name: string | undefined
-  readonly store: string
-  /** File with the validators' addresses: {"NAME": ["/ip4/…/tcp/…"]}. Watched, because addresses may change. */
-  readonly peers: string
-  readonly listen: readonly string[]
-  readonly http: HttpAddress
-  /** Written when the node is ready, removed when it stops. */
-  readonly runFile: string
-  readonly logLevel: LogLevel
+const absolutePath: Reader<string> = (config, key, { file }) => resolve(dirname(file), config.text(key))
+
+const readAddresses: Reader<readonly string[]> = (config, key) => {
+  const wanted = 'a list of multiaddrs, e.g. ["/ip4/127.0.0.1/tcp/0"]'
+  return Array.isArray(config.raw(key)) ? config.texts(key, Number.MAX_SAFE_INTEGER, wanted) : config.fail(key, wanted)
 }
 
-const text = (file: string, fields: Fields, field: string): string => {
-  const value = fields[field]
-  return typeof value === 'string' && value !== '' ? value : fail(file, field, 'a path')
+const http = {
+  host: required(text, 'address for status, metrics and look-ups'),
+  port: required(port, 'port for those; 0 takes a free one'),
+  tls,
 }
 
-const known = ['genesis', 'key', 'nextKey', 'name', 'store', 'peers', 'listen', 'http', 'runFile', 'logLevel']
+/** Ignores unknown keys, because every release has started with such a config. */
+const readHttp = within({ table: http }, (config, key, origin) => readTable(http, config.object(key), origin))
+
+export const validatorSettings = {
+  genesis: required(absolutePath, partySettings.genesis.meaning),
+  key: required(absolutePath, partySettings.key.meaning),
+  nextKey: optional(absolutePath, 'none', 'path of a second key, with which it signs once a charter lists that'),
+  name: optional(name, 'the listed name', 'its name, needed if genesis does not list its key'),
+  store: required(absolutePath, partySettings.store.meaning),
+  peers: required(absolutePath, ledgerSettings.peers.meaning),
+  listen: required(readAddresses, 'multiaddrs for other validators and clients, such as `["/ip4/0.0.0.0/tcp/4001"]`'),
+  http: required(readHttp, ''),
+  runFile: notNull(serviceSettings.runFile),
+  logLevel: byDefault(oneOf(logLevels), 'info', '`debug`, `info`, `warn`, `error` or `silent`'),
+}
+
+export type ValidatorConfig = Values<typeof validatorSettings>
 
 /** Reads a validator's config file, resolving paths relative to it. Throws `bad_config` with the field. */
 export function readValidatorConfig(file: string): ValidatorConfig {
-  const fields = parseJson(readTextFile(file, 'the config file'), file)
-  if (typeof fields !== 'object' || fields === null || Array.isArray(fields)) fail(file, '(all)', 'an object')
-  const config = fields as Fields
-  for (const field of Object.keys(config)) if (!known.includes(field)) fail(file, field, 'left out: no such setting')
-  const folder = path.dirname(path.resolve(file))
-  const at = (field: string): string => path.resolve(folder, text(file, config, field))
-  const listen = config.listen
-  if (!Array.isArray(listen) || listen.length === 0 || !listen.every(address => typeof address === 'string'))
-    fail(file, 'listen', 'a list of multiaddrs, e.g. ["/ip4/127.0.0.1/tcp/0"]')
-  const http = config.http as Fields | undefined
-  const port = http?.port
-  const host = http?.host
-  // with an empty host, Node listens on every address of the machine
-  if (
-    typeof host !== 'string' ||
-    host === '' ||
-    typeof port !== 'number' ||
-    !Number.isInteger(port) ||
-    port < 0 ||
-    port > 65535
-  )
-    fail(file, 'http', '{"host": "127.0.0.1", "port": 0 to 65535}')
-  const logLevel = (config.logLevel ?? 'info') as LogLevel
-  if (!logLevels.includes(logLevel)) fail(file, 'logLevel', logLevels.join(', '))
-  const { name } = config
-  if (name !== undefined && !(typeof name === 'string' && isName(name)))
-    fail(file, 'name', 'lower-case letters, digits, dots and dashes')
-  return {
-    genesis: at('genesis'),
-    key: at('key'),
-    nextKey: config.nextKey === undefined ? undefined : at('nextKey'),
-    name,
-    store: at('store'),
-    peers: at('peers'),
-    listen: listen as string[],
-    http: { host, port, ...readTlsSetting(new FieldReader(http, `${file}: http`, 'bad_config'), file) },
-    runFile: runFileOf(
-      path.resolve(file),
-      config.runFile === undefined ? undefined : text(file, config, 'runFile'),
-      at('store'),
-    ),
-    logLevel,
-  }
+  const json = parseJson(readTextFile(file, 'the config file'), file)
+  if (typeof json !== 'object' || json === null || Array.isArray(json)) fail(file, '(all)', 'an object')
+  const config = readAll(validatorSettings, new FieldReader(json, file, 'bad_config'), { file })
+  return { ...config, runFile: runFileOf(resolve(file), config.runFile, config.store) }
 }
 
 /**

@@ -1,4 +1,4 @@
-// A wallet's folder, and its config.json: {"bank", "auditor"} in addition to what all parties have.
+// A wallet's folder, and its own settings in its config.json.
 
 import { dirname, join, relative, resolve } from 'node:path'
 import { bytesEqual, toHex } from '../../proto/bytes.ts'
@@ -10,13 +10,15 @@ import { openPartyHome, type PartyHome, partyConfigFile, readCertificateFile } f
 import { besideFile, createKeyFile, readConfig, statOf, writeAtomic } from '../common/runtime/files.ts'
 import { makeFolder } from '../common/runtime/folders.ts'
 import { readGenesis, readIdentity } from '../common/runtime/network-files.ts'
+import { text } from '../common/runtime/settings/readers.ts'
+import { required, type Values } from '../common/runtime/settings/table.ts'
 
-export interface WalletSettings {
-  /** Name of the bank that issues its tokens. */
-  readonly bank: string
-  /** Name of the auditor that handles its payments. */
-  readonly auditor: string
+export const walletSettings = {
+  bank: required(text, "the bank that has the user's account; the wallet uses only its tokens"),
+  auditor: required(text, "the auditor that takes the user's payments"),
 }
+
+export type WalletSettings = Values<typeof walletSettings>
 
 export type WalletHome = PartyHome & { readonly own: WalletSettings }
 
@@ -39,10 +41,7 @@ export function openWalletHome(dir: string, user?: string): WalletHome {
       hint: `ask the authority for one (${issueCommand(publicKey)}), then: mupib user renew CERTIFICATE`,
     })
   }
-  return openPartyHome(file, 'user', config => ({
-    bank: config.text('bank'),
-    auditor: config.text('auditor'),
-  }))
+  return openPartyHome(file, 'user', walletSettings)
 }
 
 /** The contents of a new wallet's folder. */

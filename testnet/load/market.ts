@@ -1,4 +1,5 @@
 // A running network as loads use it: creates users with money, and calls the banks and the auditors as their operators.
+
 import { randomBytes } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import * as path from 'node:path'
@@ -7,6 +8,7 @@ import { createWallet } from '../../cli/wallet/operations.ts'
 import { openAuditorHome } from '../../node/auditor/home.ts'
 import { type AuditorOperations, allBlocks } from '../../node/auditor/operations.ts'
 import { type StatementOfJson, wholeStatement } from '../../node/bank/api/json.ts'
+import { bankSettings } from '../../node/bank/home.ts'
 import { type CallLimits, ownService, signedCall } from '../../node/common/http/client.ts'
 import { CertificateChecks } from '../../node/common/http/identity.ts'
 import { identityOf } from '../../node/common/party/party-home.ts'
@@ -84,10 +86,11 @@ export function openMarket(files: NetworkFiles): Market {
   const operators = (actors: readonly Actor[], connect: typeof auditorOperator): Map<string, Operator> =>
     new Map(actors.map(actor => [actor.name, withPresentKey(files, actor, () => connect(files, actor))]))
   const [banks, auditors] = [operators(files.banks, bankOperator), operators(files.auditors, auditorOperator)]
+  const file = files.bank.configFile
   return {
     files,
     tokenValue: bank.tokenValue,
-    denominations: readConfig(files.bank.configFile).boolean('denominations', false),
+    denominations: bankSettings.hasDenominations.read(readConfig(file), 'denominations', { file }),
     banks,
     bank: banks.get(files.bank.name)!,
     auditors,

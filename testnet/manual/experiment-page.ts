@@ -1,4 +1,4 @@
-// docs/reference/experiment-files.md. Each {{part}} of experiment-page.md is filled in from the code: keys and faults
+// docs/reference/experiment-files.md. Each {{part}} of experiment-page.template is filled in from the code: keys and faults
 // from their schema, and the fields of reports from their doc comments.
 import { readFileSync } from 'node:fs'
 import * as z from 'zod'
@@ -102,6 +102,6 @@ export function experimentPage(): string {
     runs: members('column of `runs.csv`', tables!, 'runColumns'),
     series: members('column of `series.csv`', tables!, 'seriesColumns'),
   }
-  const text = read('experiment-page.md').replace(/\{\{(\w+)\}\}/g, (_, name) => parts[name]!)
-  return page('testnet/manual/experiment-page.md, or the declaration of the key or field', [text.trimEnd()])
+  const text = read('experiment-page.template').replace(/\{\{(\w+)\}\}/g, (_, name) => parts[name]!)
+  return page('testnet/manual/experiment-page.template, or the declaration of the key or field', [text.trimEnd()])
 }

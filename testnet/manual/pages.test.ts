@@ -3,21 +3,20 @@ import * as os from 'node:os'
 import * as path from 'node:path'
 import { inspect } from 'node:util'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { memberToText } from '../../cli/key/member-file.ts'
 import { createProgram } from '../../cli/main.ts'
 import { createWallet } from '../../cli/wallet/operations.ts'
 import { openAuditorHome } from '../../node/auditor/home.ts'
 import { openBankHome } from '../../node/bank/home.ts'
+import { settingsIn } from '../../node/common/runtime/settings/table.ts'
 import { openVendorHome } from '../../node/till/home.ts'
 import { readValidatorConfig } from '../../node/validator/config.ts'
 import { openWalletHome } from '../../node/wallet/home.ts'
-import { randomSeed, signingKeyFromSeed } from '../../proto/crypto/keys.ts'
 import { createNetwork } from '../network/create.ts'
 import { editConfig, type NetworkFiles } from '../network/folders.ts'
-import { configKeys } from '../releases/config-keys.ts'
+import { configTables } from '../releases/config-keys.ts'
 import { commandsPage } from './commands-page.ts'
 import { generatedPages } from './pages.ts'
-import { environment, sections } from './settings.ts'
+import { environment } from './settings-page.ts'
 
 it('has generated pages that are up to date', async () => {
   for (const [file, text] of await generatedPages()) expect(fs.readFileSync(file, 'utf8'), 'npm run docs').toBe(text)
@@ -61,56 +60,17 @@ describe('the page of settings', () => {
 
   beforeAll(async () => {
     dir = fs.mkdtempSync(path.join(os.tmpdir(), 'manual-'))
-    network = await createNetwork(dir, { validators: ['v1', 'v2'], vendors: ['kiosk'], relay: true })
+    network = await createNetwork(dir, { validators: ['v1', 'v2'], vendors: ['kiosk'] })
     await createWallet(dir, 'alice')
     const formerKeys = [{ key: 'key.json', upTo: 1 }]
-    editConfig(network.bank.configFile, () => ({ policy: { auditor: 'auditor' }, formerKeys }))
+    const address = { town: 'Bern', country: 'CH' }
+    editConfig(network.bank.configFile, () => ({ policy: { auditor: 'auditor' }, formerKeys, address }))
+    editConfig(network.auditor.configFile, () => ({ early: { share: 1 } }))
+    for (const { configFile } of [network.validators[0], network.bank, network.auditor, network.vendors[0]])
+      editConfig(configFile, ({ http }) => ({ http: { ...http, tls: { cert: 'cert.pem', key: 'key.pem' } } }))
   })
 
   afterAll(() => fs.rmSync(dir, { recursive: true, force: true }))
-
-  const readJson = (file: string) => JSON.parse(fs.readFileSync(file, 'utf8'))
-  const settingsOf = (file: string) => sections.filter(({ files }) => files.includes(file)).flatMap(one => one.settings)
-
-  function keysIn(value: unknown, prefix: string): string[] {
-    if (typeof value !== 'object' || value === null) return []
-    return Object.entries(value).flatMap(([name, inner]) => {
-      const key = prefix + name
-      return [
-        key,
-        ...(Array.isArray(inner) ? inner.flatMap(item => keysIn(item, `${key}[].`)) : keysIn(inner, `${key}.`)),
-      ]
-    })
-  }
-
-  it('describes every key, and no other', () => {
-    const key = signingKeyFromSeed(randomSeed())
-    const host = { name: 'b.example.org', port: 1 }
-    const member = { name: 'bank', role: 'bank', host, tokenValue: 1n, publicKey: key.publicKey } as const
-    const written = {
-      'genesis.json': readJson(network.genesisFile),
-      'key.json': readJson(network.bank.keyFile),
-      'member.json': JSON.parse(memberToText(member, key)),
-      relay: readJson(network.relay!.configFile),
-    }
-    const real = [
-      ...configKeys(network),
-      ...Object.entries(written).flatMap(([file, json]) => keysIn(json, `${file} `)),
-    ]
-    const described = sections.flatMap(({ files, settings }) =>
-      files.flatMap(file => settings.filter(([, meaning]) => meaning !== '').map(([name]) => `${file} ${name}`)),
-    )
-    const isDescribed = (name: string) =>
-      described.some(other => other === name || other.startsWith(`${name}.`) || other.startsWith(`${name}[].`))
-    expect(
-      real.filter(name => !isDescribed(name)),
-      'describe these in settings.ts',
-    ).toEqual([])
-    expect(
-      described.filter(name => !real.includes(name)),
-      'no file has these',
-    ).toEqual([])
-  })
 
   it.each([
     ['validator', 'validators/v1', (folder: string) => readValidatorConfig(path.join(folder, 'config.json'))],
@@ -118,7 +78,7 @@ describe('the page of settings', () => {
     ['auditor', 'auditor', openAuditorHome],
     ['vendor', 'vendors/kiosk', openVendorHome],
     ['user', 'users/alice', openWalletHome],
-  ])('gives the defaults that the reader of a %s config has', (role, folder, read) => {
+  ])('has the keys and defaults with which a %s really reads its config', (role, folder, read) => {
     const file = path.join(dir, folder, 'config.json')
     const original = fs.readFileSync(file, 'utf8')
     const readWith = (key: string, value: unknown) => {
@@ -137,7 +97,10 @@ describe('the page of settings', () => {
         fs.writeFileSync(file, original)
       }
     }
-    for (const [key, , fallback] of settingsOf(role)) {
+    expect(() => readWith('unheardOf', 1)).toThrow('no field unheardOf is known here')
+    for (const { key, fallback } of settingsIn(configTables[role])) {
+      // No setting takes this value, and a role that lacked the key would call the key unknown.
+      expect(() => readWith(key, [[]]), key).toThrow(' must be ')
       if (fallback === 'required')
         expect(() => readWith(key, undefined), key).toThrow(expect.objectContaining({ code: 'bad_config' }))
       else if ('value' in fallback) expect(readWith(key, undefined), key).toBe(readWith(key, fallback.value))

@@ -7,6 +7,7 @@ import type { Command } from '../../cli/terminal/program.ts'
 import { errorCodes } from '../../proto/errors.ts'
 import { manifestSchema } from '../experiments/file/manifest.ts'
 import type { Answer } from './command-line.ts'
+import { configKeys } from './config-keys.ts'
 import type { Visit } from './visit.ts'
 
 const packageFile = new URL('../../package.json', import.meta.url)
@@ -120,9 +121,9 @@ export async function offeredInterfaces(visits: readonly Visit[]): Promise<Set<s
     ...errorCodes.map(code => `error ${code}`),
     ...(await packageEntries(packageFile)),
     ...schemaKeys(experimentFile, '').map(key => `experiment-key ${key}`),
-    ...visits.flatMap(({ routes, configKeys, found, later }) => [
+    ...configKeys().map(key => `config ${key}`),
+    ...visits.flatMap(({ routes, found, later }) => [
       ...routes.map(route => `route ${route}`),
-      ...configKeys.map(key => `config ${key}`),
       ...[...found, ...later].flatMap(answer => answerEntries(program, answer)),
     ]),
   ])

@@ -2,7 +2,6 @@
 // interfaces takes its routes, config keys and JSON fields from it.
 import { forAll } from '../shared/waiting.ts'
 import type { Answer, CommandLine } from './command-line.ts'
-import { configKeys } from './config-keys.ts'
 import { RouteLog } from './routes.ts'
 import { type Stock, startStoredNetwork } from './stored-network.ts'
 
@@ -13,7 +12,6 @@ export interface Visit {
   /** The answers to `doBusiness` and `reports`. */
   readonly later: readonly Answer[]
   readonly routes: readonly string[]
-  readonly configKeys: readonly string[]
 }
 
 /** Moves the money that the release has stored, and new money. */
@@ -80,7 +78,7 @@ export async function visit(release: string): Promise<Visit> {
       await routeLog.openConsole(network.files.dir)
       // what `testnet up` prints
       const later = [...mupib.answers, { command: 'testnet up', output: network.report }]
-      return { stock, found, later, routes: routeLog.routes(), configKeys: configKeys(network.files) }
+      return { stock, found, later, routes: routeLog.routes() }
     } finally {
       await close()
     }

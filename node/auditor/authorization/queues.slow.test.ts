@@ -18,7 +18,7 @@ import { kept } from '../../testing/parties/stores.ts'
 import { Stall } from '../../testing/stall.ts'
 import { until } from '../../testing/waiting.ts'
 import type { Auditor } from '../auditor.ts'
-import type { AuditorSettings } from '../context.ts'
+import type { AuditorSettings } from '../home.ts'
 import { booksJson } from '../reports/reports.ts'
 import { MoneyStore } from '../settlement/money-store.ts'
 import { queueLimits } from './queues.ts'
@@ -102,7 +102,7 @@ it('a queue counts against its bank after a restart, and is sent if the limit ha
   await world.buy(first, user, user.tokens.slice(0, 3))
   world.net.ledger.isHolding = true
   await first.close()
-  const own = { ...first.home.own, bankLimits: new Map([['bank', 5n]]) }
+  const own = { ...first.home.own, limits: { banks: new Map([['bank', 5n]]) } }
   first = await world.auditorAt({ ...first.home, own }, kept(store))
   expect(first.queues.state(user.key)).toMatchObject({ block: { tokens: 3 } })
   expect((await world.buy(first, user, user.tokens.slice(3, 6))).said).toBe('declined bank_limit')
@@ -377,7 +377,7 @@ it('and no other reason than its loss for an older payment that it holds and is 
 
 it.each([
   ['no_account', { requiresAccount: true }],
-  ['bank_limit', { bankLimits: new Map([['bank', 1n]]) }],
+  ['bank_limit', { limits: { banks: new Map([['bank', 1n]]) } }],
 ])('an unchecked store does not free the tokens of an older payment with %s', async (reason, settings) => {
   const [time, tokens] = [Date.now(), user.tokens.slice(0, 2).map(altered)]
   await restartUnchecked({ requiresAccount: false, ...settings })

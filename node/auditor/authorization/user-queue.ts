@@ -6,7 +6,8 @@ import type { Digest } from '../../../proto/crypto/hash.ts'
 import type { SequenceHead } from '../../../proto/records.ts'
 import { type SignedRecord, signRecord, type TokenBlock, type TrustTerms } from '../../../proto/records.ts'
 import { layOutTokens } from '../../ledger/form.ts'
-import type { AuditorHome, Context } from '../context.ts'
+import type { Context } from '../context.ts'
+import type { AuditorHome } from '../home.ts'
 import type { StoredOpenPayment, TakenPayment } from '../store.ts'
 import type { StoredTrust } from '../trust/trust-store.ts'
 import { factsOf } from './check.ts'
@@ -48,7 +49,7 @@ export function newQueue(
   { blockSize, terms }: StoredTrust,
 ): QueueState {
   const { tokenValue = 1n } = members.find('bank', own.bank) ?? {}
-  const limit: UserLimit = { amount: own.userLimit ?? BigInt(terms.w0) * tokenValue, w0: terms.w0 }
+  const limit: UserLimit = { amount: own.limits.user ?? BigInt(terms.w0) * tokenValue, w0: terms.w0 }
   return createUserState<TakenPayment>(last, blockSize, limit, own.early)
 }
 

@@ -26,7 +26,7 @@ import { FieldReader } from '../../../proto/field-reader.ts'
 import { statementJsonOf } from '../../../proto/payment/authorization.ts'
 import { lastStatementFile } from '../../common/party/party-home.ts'
 import { linesOf, parseJsonText, statOf } from '../../common/runtime/files.ts'
-import type { AuditorHome } from '../context.ts'
+import type { AuditorHome } from '../home.ts'
 import { type Paid, readPaid } from './paid-transfers.ts'
 
 /** By bank and payment. A bank without a last statement is absent. */

@@ -26,7 +26,7 @@ import { clockSkewMsMax } from '../../common/http/signed-http.ts'
 import { serviceNamed } from '../../common/party/services.ts'
 import { toMupibError } from '../../common/runtime/errors.ts'
 import { transfersPerPage } from '../../common/runtime/parts.ts'
-import type { AuditorHome } from '../context.ts'
+import type { AuditorHome } from '../home.ts'
 import type { Settlement } from '../settlement/money-tables.ts'
 import { isRoundedShare } from '../settlement/rules.ts'
 

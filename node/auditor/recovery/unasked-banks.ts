@@ -28,7 +28,8 @@
 import { toHex } from '../../../proto/bytes.ts'
 import type { Member } from '../../../proto/payment/members.ts'
 import { clockSkewMsMax } from '../../common/http/signed-http.ts'
-import type { AuditorHome, Change, Context } from '../context.ts'
+import type { Change, Context } from '../context.ts'
+import type { AuditorHome } from '../home.ts'
 import type { Corrections } from './corrections.ts'
 import { isShare, type Paid } from './paid-transfers.ts'
 

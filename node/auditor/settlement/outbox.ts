@@ -225,7 +225,7 @@ export class Outbox implements Sender {
   forgottenBy(): string[] {
     const { members, own } = this.#context.home
     // Report only banks that the auditor uses. An operator silences another one by setting its limit to 0.
-    const isUsed = (name: string): boolean => name === own.bank || (own.bankLimits.get(name) ?? 0n) > 0n
+    const isUsed = (name: string): boolean => name === own.bank || (own.limits.banks.get(name) ?? 0n) > 0n
     return [...this.#forgottenBy].filter(name => isUsed(name) && !members.hasEnded('bank', name))
   }
 

@@ -17,16 +17,6 @@ import type { LooseToken } from '../../../proto/token.ts'
 import { groupDigest, type TokenGroup, TokenHasher, verifyPayload } from '../../../proto/token.ts'
 import { type TokenUse, unusableOf } from './token-use.ts'
 
-/** How long tokens live, in milliseconds since they were issued. */
-export interface TokenLifetime {
-  readonly payByMs: number
-  /** Time from payBy to the expiry. */
-  readonly settlementMs: number
-}
-
-const dayMs = 86_400_000
-export const defaultLifetime: TokenLifetime = { payByMs: 30 * dayMs, settlementMs: 7 * dayMs }
-
 /** Bytes of an order's name. */
 export const orderBytes = 16
 

@@ -33,10 +33,10 @@ export function payerWarnings({ own: { realAccount, address } }: BankHome, payee
 }
 
 /** Returns what keeps customers from paying in. */
-export function accountWarnings({ own: { realAccount, hasHolder } }: BankHome): string[] {
+export function accountWarnings({ own: { realAccount, accountHolder } }: BankHome): string[] {
   if (!realAccount) return []
   return [
-    !hasHolder &&
+    accountHolder === undefined &&
       `customers are told to pay "${realAccount.holder}", which their banks will not find for this IBAN: set "accountHolder" in config.json`,
     isQrIban(realAccount.iban) && 'a QR-IBAN takes no ordinary transfer: set "iban" in config.json to the ordinary one',
   ].filter(warning => warning !== false)

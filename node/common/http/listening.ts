@@ -3,8 +3,6 @@ import { once } from 'node:events'
 import type { Server } from 'node:net'
 import type { FastifyInstance } from 'fastify'
 import { MupibError } from '../../../proto/errors.ts'
-import type { FieldReader } from '../../../proto/field-reader.ts'
-import { besideFile } from '../runtime/files.ts'
 import { createTlsFront, reloadOnHangUp, type ServerLog, type TlsFiles } from './tls.ts'
 
 export interface HttpAddress {
@@ -12,15 +10,6 @@ export interface HttpAddress {
   /** 0 lets the system choose. */
   readonly port: number
   readonly tls?: TlsFiles | undefined
-}
-
-/** Reads `tls` from the `http` setting of a config file, if it is there. Throws `bad_config`. */
-export function readTlsSetting(http: FieldReader, configFile: string): { readonly tls?: TlsFiles } {
-  const fields = http.object('tls')
-  if (!http.has('tls')) return {}
-  const tls = { cert: besideFile(configFile, fields.text('cert')), key: besideFile(configFile, fields.text('key')) }
-  fields.end()
-  return { tls }
 }
 
 /** The URLs of a service that listens. */

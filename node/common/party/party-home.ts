@@ -12,12 +12,14 @@ import type { FieldReader } from '../../../proto/field-reader.ts'
 import { type Genesis, genesisHash } from '../../../proto/genesis.ts'
 import { Members } from '../../../proto/payment/members.ts'
 import type { Identity } from '../http/identity.ts'
-import { type HttpAddress, readTlsSetting } from '../http/listening.ts'
+import type { HttpAddress } from '../http/listening.ts'
 import { type PostgresSetting, readPostgresSetting } from '../postgres/setting.ts'
 import { besideFile, readConfig, readText, statOf } from '../runtime/files.ts'
 import { besideStore, isMountPoint, isWritable } from '../runtime/folders.ts'
 import { readGenesis, readIdentity } from '../runtime/network-files.ts'
 import { type RunInfo, readRunFile, runFileOf } from '../runtime/run-file.ts'
+import { ledgerSettings, partySettings, serviceSettings } from '../runtime/settings/shared.ts'
+import { readAll, readTable, type Table, type Values } from '../runtime/settings/table.ts'
 import { someOf } from './services.ts'
 
 export type MemberRole = 'bank' | 'auditor'
@@ -119,9 +121,8 @@ function nameIn(file: string): string | undefined {
 export function runningService(dir: string, role: PartyRole, folder?: string): RunInfo | undefined {
   const file = partyConfigFile(dir, role, folder)
   const config = readConfig(file)
-  return readRunFile(
-    runFileOf(file, config.text('runFile', 'run.json'), besideFile(file, config.text('store', 'store'))),
-  )
+  const runFile = serviceSettings.runFile.read(config, 'runFile', { file })
+  return readRunFile(runFileOf(file, runFile, besideFile(file, config.text('store', 'store'))))
 }
 
 /**
@@ -168,13 +169,9 @@ const notAdmittedYet = (dir: string, role: PartyRole): MupibError =>
 /** Reads what every party's config has. The caller reads the rest and calls `end`. */
 function readParty(file: string, config: FieldReader, role: PartyRole): PartyHome {
   const dir = besideFile(file, '.')
-  const path = (name: string, fallback?: string): string => besideFile(file, config.text(name, fallback))
-  const genesisFile = path('genesis')
-  const keyFile = path('key')
-  const certificateFile = path('certificate')
-  const servicesFile = path('services', '../services.json')
-  const store = path('store')
-  const genesis = readGenesis(genesisFile)
+  const paths = readTable(partySettings, config, { file })
+  const { key: keyFile, certificate: certificateFile, services: servicesFile, store } = paths
+  const genesis = readGenesis(paths.genesis)
   const { seed } = readIdentity(keyFile)
   const key = signingKeyFromSeed(seed)
   if (!statOf(certificateFile) && statOf(join(dir, 'application.json'))) throw notAdmittedYet(dir, role)
@@ -211,50 +208,40 @@ function readParty(file: string, config: FieldReader, role: PartyRole): PartyHom
 
 function readService(file: string, config: FieldReader, role: PartyRole): ServiceHome {
   const party = readParty(file, config, role)
-  const fields = config.object('http')
-  const http = {
-    host: fields.text('host', '127.0.0.1'),
-    port: fields.integer('port', 0, 65_535, 0),
-    ...readTlsSetting(fields, file),
-  }
-  fields.end()
-  return { ...party, http, runFile: runFileOf(file, config.text('runFile', 'run.json'), party.store) }
+  const { http, runFile } = readTable(serviceSettings, config, { file })
+  return { ...party, http, runFile: runFileOf(file, runFile, party.store) }
 }
 
-/** Reads a role's own settings. */
-type ReadOwn<T> = (config: FieldReader, party: PartyHome) => T
+/** A home with its role's own settings. */
+type With<Home, Own extends Table> = Home & { readonly own: Values<Own> }
 
-/** Adds the role's own settings to a home, and checks that the config has nothing else. */
-function withOwn<H extends PartyHome, T>(home: H, config: FieldReader, readOwn: ReadOwn<T>): H & { readonly own: T } {
-  const own = readOwn(config, home)
-  config.end()
-  return { ...home, own }
-}
+/** Adds a role's own settings to a home, and refuses other keys. Without a table, it ignores the rest of the config. */
+const withOwn = <Home extends PartyHome, Own extends Table>(
+  party: Home,
+  file: string,
+  config: FieldReader,
+  table: Own | undefined,
+): With<Home, Own> => ({ ...party, own: table ? readAll(table, config, { file, party }) : ({} as Values<Own>) })
 
 /** Opens a wallet's home. Throws `bad_config`, `bad_genesis`, `bad_key`, `bad_certificate`, `permission`. */
-export function openPartyHome<T>(file: string, role: PartyRole, readOwn: ReadOwn<T>): PartyHome & { readonly own: T } {
+export function openPartyHome<Own extends Table>(file: string, role: PartyRole, table?: Own): With<PartyHome, Own> {
   const config = readConfig(file)
-  return withOwn(readParty(file, config, role), config, readOwn)
+  return withOwn(readParty(file, config, role), file, config, table)
 }
 
 /** Opens the home of a party with an HTTP service. Throws like `openPartyHome`. */
-export function openServiceHome<T>(
-  file: string,
-  role: PartyRole,
-  readOwn: ReadOwn<T>,
-): ServiceHome & { readonly own: T } {
+export function openServiceHome<Own extends Table>(file: string, role: PartyRole, table: Own): With<ServiceHome, Own> {
   const config = readConfig(file)
-  return withOwn(readService(file, config, role), config, readOwn)
+  return withOwn(readService(file, config, role), file, config, table)
 }
 
 /** Opens the home of a bank or an auditor. Throws like `openPartyHome`. */
-export function openActorHome<T>(dir: string, role: MemberRole, readOwn: ReadOwn<T>): ActorHome & { readonly own: T } {
+export function openActorHome<Own extends Table>(dir: string, role: MemberRole, table?: Own): With<ActorHome, Own> {
   const file = partyConfigFile(dir, role)
   const config = readConfig(file)
   const service = readService(file, config, role)
-  const peersFile = besideFile(file, config.text('peers'))
-  const postgres = readPostgresSetting(config, file)
-  return { ...withOwn(service, config, readOwn), role, peersFile, postgres }
+  const { peers: peersFile } = readTable(ledgerSettings, config, { file })
+  return withOwn({ ...service, role, peersFile, postgres: readPostgresSetting(config, file) }, file, config, table)
 }
 
 /** Reads a certificate file. Throws `bad_certificate`, `permission`. */

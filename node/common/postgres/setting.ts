@@ -3,6 +3,8 @@ import { resolve } from 'node:path'
 import { MupibError } from '../../../proto/errors.ts'
 import type { FieldReader } from '../../../proto/field-reader.ts'
 import { besideFile, statOf } from '../runtime/files.ts'
+import { integer } from '../runtime/settings/readers.ts'
+import { byDefault, derived, type Origin, readTable } from '../runtime/settings/table.ts'
 
 export interface PostgresSetting {
   readonly url: string
@@ -39,24 +41,28 @@ export const withPaths = (url: string, replace: (path: string) => string): strin
 const located = (path: string, file: string): string =>
   !statOf(besideFile(file, path)) && statOf(path) ? resolve(path) : path
 
-function urlIn(config: FieldReader, file: string): string | undefined {
-  const inConfig = config.raw('postgres') == null ? undefined : config.text('postgres')
+function readUrl(config: FieldReader, key: string, { file }: Origin): string | undefined {
+  const inConfig = config.raw(key) == null ? undefined : config.text(key)
   const inEnvironment = process.env[postgresVariable]
   if (inEnvironment) return checkedUrl(inEnvironment, postgresVariable)
-  return inConfig === undefined ? undefined : checkedUrl(inConfig, `${file}: postgres`)
+  return inConfig === undefined ? undefined : checkedUrl(inConfig, `${file}: ${key}`)
+}
+
+export const postgresSettings = {
+  postgres: derived(readUrl, 'a local store', 'URL of the [PostgreSQL](../operating/postgres.md) that holds the store'),
+  leaseMs: byDefault(integer(1_000, 600_000), 4_000, 'how long a standby waits for a silent owner'),
 }
 
 /** Reads the setting from the environment and a config. Returns undefined if the store is local. Throws `bad_config`. */
 export function readPostgresSetting(config: FieldReader, file: string): PostgresSetting | undefined {
-  const leaseMs = config.integer('leaseMs', 1_000, 600_000, 4_000)
-  const url = urlIn(config, file)
+  const { postgres: url, leaseMs } = readTable(postgresSettings, config, { file })
   if (url === undefined) return undefined
   return { url: withPaths(url, path => resolve(besideFile(file, located(path, file)))), leaseMs }
 }
 
 /** Returns the TLS files that the setting names, each relative to the config or absolute. Throws `bad_config`. */
 export const readPostgresFiles = (config: FieldReader, file: string): string[] =>
-  (urlIn(config, file)?.match(fileParameters) ?? []).map(parameter => located(pathIn(parameter), file))
+  (readUrl(config, 'postgres', { file })?.match(fileParameters) ?? []).map(found => located(pathIn(found), file))
 
 /** Returns host and port, or the folder of a socket, and the database. */
 export function placeOf({ url }: Pick<PostgresSetting, 'url'>): string {

@@ -1,11 +1,15 @@
 // Reads the files that every participant of a network has: genesis, its own key, and the address book.
 import type { Stats } from 'node:fs'
-import { type SigningKey, seedBytes, signingKeyFromSeed } from '../../../proto/crypto/keys.ts'
+import { fromHex, toHex } from '../../../proto/bytes.ts'
+import { publicKeyBytes, type SigningKey, seedBytes, signingKeyFromSeed } from '../../../proto/crypto/keys.ts'
 import { type ErrorCode, MupibError } from '../../../proto/errors.ts'
+import { FieldReader } from '../../../proto/field-reader.ts'
 import { type Genesis, parseGenesis } from '../../../proto/genesis.ts'
 import { limits } from '../../../proto/limits.ts'
 import { decodeText } from '../../../proto/text.ts'
 import { checkUniqueKeys, notJson, readAtMost, statPath } from './read-file.ts'
+import { hex, oneOf } from './settings/readers.ts'
+import { readTable, required } from './settings/table.ts'
 
 /** Largest config, key file or address book. */
 const settingsBytesMax = 4 * 1024 * 1024
@@ -78,25 +82,25 @@ function checkPrivate(file: string, { mode, uid, gid }: Stats): void {
   })
 }
 
+export const keyFileKeys = {
+  algorithm: required(oneOf(['ed25519']), 'always `ed25519`'),
+  seed: required(hex(seedBytes), `the secret: ${seedBytes} bytes in hex`),
+  publicKey: required(hex(publicKeyBytes), 'the public key of the seed, in hex'),
+}
+
 /**
- * Reads a key file {"algorithm": "ed25519", "seed": hex, "publicKey": hex}. Whoever reads it can act as its owner, so
- * it is refused if other users may read it. Throws `permission`, `bad_config` if it is missing, and `bad_key` if it
- * is damaged.
+ * Reads a key file. Whoever reads it can act as its owner, so it is refused if other users may read it. Throws
+ * `permission`, `bad_config` if it is missing, and `bad_key` if it is damaged.
  */
 export function readIdentity(file: string): Identity {
   const text = readTextFile(file, 'the key file', 'bad_key')
   if (process.platform !== 'win32') checkPrivate(file, statPath(file))
-  const fail = (wanted: string): never => {
-    throw new MupibError('bad_key', `${file}: ${wanted}`)
-  }
-  const { algorithm, seed, publicKey } = (parseJson(text, file, 'bad_key') ?? {}) as Fields
-  if (algorithm !== 'ed25519') return fail('algorithm must be "ed25519"')
-  if (typeof seed !== 'string' || !/^[0-9a-f]*$/.test(seed) || seed.length !== 2 * seedBytes)
-    return fail(`seed must be ${seedBytes} bytes in lower-case hex`)
-  const bytes = new Uint8Array(Buffer.from(seed, 'hex'))
-  const key = signingKeyFromSeed(bytes)
-  if (publicKey !== Buffer.from(key.publicKey).toString('hex')) fail('publicKey is not the public key of the seed')
-  return { seed: bytes, key }
+  const read = readTable(keyFileKeys, new FieldReader(parseJson(text, file, 'bad_key'), file, 'bad_key'), { file })
+  const seed = fromHex(read.seed)
+  const key = signingKeyFromSeed(seed)
+  if (read.publicKey !== toHex(key.publicKey))
+    throw new MupibError('bad_key', `${file}: publicKey is not the public key of the seed`)
+  return { seed, key }
 }
 
 /** Reads the address book. The caller ignores names that genesis does not know. */

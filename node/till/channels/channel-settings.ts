@@ -1,51 +1,49 @@
-// A vendor's settings for channels in config.json: {"channels": {"unit", "suites"?, "paymentsMax"?, "windowMs"?,
-// "lockBatch"?, "listen"?, "file"?, "chunkBytes"?}}. Without them, it accepts no channels.
-
+// A vendor's settings for channels: the object `channels` in its config.json.
 import { type LockSuiteName, lockSuites } from '../../../proto/channel/terms.ts'
-import type { FieldReader } from '../../../proto/field-reader.ts'
 import { limits } from '../../../proto/limits.ts'
 import { channelLimits } from '../../common/channel/limits.ts'
+import { amount, integer, text, where } from '../../common/runtime/settings/readers.ts'
+import {
+  byDefault,
+  notNull,
+  optional,
+  type Reader,
+  required,
+  type Values,
+} from '../../common/runtime/settings/table.ts'
 
-export interface ChannelSettings {
-  /** Least value of one payment. */
-  readonly unit: bigint
-  readonly suites: readonly LockSuiteName[]
-  readonly paymentsMax: number
-  /** Least time to answer a client's close. */
-  readonly windowMs: number
-  /** Locks that are checked together; 1 checks each before its unit is served. */
-  readonly lockBatch: number
-  readonly listen: readonly string[]
-  /** The file that is sold by the unit, in pieces of `chunkBytes`. Without it, a unit is a receipt of 32 bytes. */
-  readonly file: string | undefined
-  readonly chunkBytes: number
-}
-
-/** The suites whose locks can be checked on arrival. */
-const defaultSuites: readonly LockSuiteName[] = ['schnorr', 'bls']
-const anyPort = '/ip4/127.0.0.1/tcp/0'
+const { contentBytes, lockBatch } = channelLimits
 const addressesMax = 16
-/** Longer than the machine of a till, a relay or a validator takes to restart (docs/design/ledger.md#outages-extend-deadlines). */
-const defaultWindowMs = 600_000
 
-/** Reads the settings. Throws `bad_config`. */
-export function readChannelSettings(config: FieldReader): ChannelSettings | undefined {
-  if (!config.has('channels')) return undefined
-  const fields = config.object('channels')
-  const names = Object.keys(lockSuites) as LockSuiteName[]
-  const suites = fields.has('suites') ? fields.texts('suites', names.length) : defaultSuites
-  if (!suites.every(suite => names.includes(suite as LockSuiteName))) fields.fail('suites', `of ${names.join(', ')}`)
-  const settings: ChannelSettings = {
-    unit: fields.amount('unit', limits.amount),
-    suites: suites as LockSuiteName[],
-    paymentsMax: fields.integer('paymentsMax', 1, limits.channelPayments, limits.channelPayments),
-    windowMs: fields.integer('windowMs', limits.channelWindowMsMin, limits.channelWindowMsMax, defaultWindowMs),
-    lockBatch: fields.integer('lockBatch', 1, channelLimits.lockBatch, 1),
-    listen: fields.has('listen') ? fields.texts('listen', addressesMax) : [anyPort],
-    file: fields.has('file') ? fields.text('file') : undefined,
-    chunkBytes: fields.integer('chunkBytes', 1, channelLimits.contentBytes, channelLimits.contentBytes),
-  }
-  if (settings.unit < 1n) fields.fail('unit', 'at least 1 minor unit')
-  fields.end()
-  return settings
+const readAddresses: Reader<readonly string[]> = (fields, key) => fields.texts(key, addressesMax)
+const readUnit = where(amount, unit => unit >= 1n, 'at least 1 minor unit')
+
+const readSuites: Reader<readonly LockSuiteName[]> = (fields, key) => {
+  const names = Object.keys(lockSuites)
+  const suites = fields.texts(key, names.length)
+  if (!suites.every(suite => names.includes(suite))) fields.fail(key, `of ${names.join(', ')}`)
+  return suites as LockSuiteName[]
 }
+
+export const channelSettings = {
+  unit: required(readUnit, 'the least amount of one payment'),
+  // The default has the suites whose locks can be checked on arrival.
+  suites: notNull(
+    byDefault(readSuites, ['schnorr', 'bls'], 'accepted [locks](../design/locks.md), of `schnorr`, `bls` and `xor`'),
+  ),
+  paymentsMax: byDefault(integer(1, limits.channelPayments), limits.channelPayments, 'the most payments in a channel'),
+  // The default is longer than the machine of a till, a relay or a validator takes to restart
+  // (docs/design/ledger.md#outages-extend-deadlines).
+  windowMs: byDefault(
+    integer(limits.channelWindowMsMin, limits.channelWindowMsMax),
+    600_000,
+    "the least time that the till gets to answer a client's close",
+  ),
+  // With 1, each lock is checked before its unit is served.
+  lockBatch: byDefault(integer(1, lockBatch), 1, `how many locks are checked together, up to ${lockBatch}`),
+  listen: notNull(byDefault(readAddresses, ['/ip4/127.0.0.1/tcp/0'], 'multiaddrs for clients, of plain TCP')),
+  file: optional(text, 'a receipt of 32 bytes is sold', 'path of a file to sell, one piece for each payment'),
+  chunkBytes: byDefault(integer(1, contentBytes), contentBytes, 'the size of a piece, at most the default'),
+}
+
+export type ChannelSettings = Values<typeof channelSettings>

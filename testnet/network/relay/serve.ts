@@ -5,44 +5,47 @@ import { checkSource } from '../../../node/common/http/http-server.ts'
 import { runService } from '../../../node/common/http/server.ts'
 import { systemRandom } from '../../../node/common/runtime/backoff.ts'
 import { toMupibError } from '../../../node/common/runtime/errors.ts'
-import { besideFile, readConfig } from '../../../node/common/runtime/files.ts'
+import { readConfig } from '../../../node/common/runtime/files.ts'
 import { readPeers } from '../../../node/common/runtime/network-files.ts'
+import { path as pathBeside, port, text } from '../../../node/common/runtime/settings/readers.ts'
+import {
+  keyed,
+  object,
+  type Reader,
+  readAll,
+  required,
+  type Values,
+} from '../../../node/common/runtime/settings/table.ts'
 import { isName } from '../../../proto/records.ts'
 import { networkExists, openNetwork, writeJson } from '../folders.ts'
 import { readLinkPorts } from '../ports.ts'
 import { Relay } from './relay.ts'
 import type { Direction, LinkRule } from './rules.ts'
 
-interface RelayHome {
-  readonly validators: readonly string[]
-  /**
-   * The file with the validators' own addresses. It is read for each connection, so the relay finds a validator that
-   * has moved.
-   */
-  readonly peersFile: string
-  /** The ports of the links, kept so that a restart has them again. */
-  readonly portsFile: string
-  readonly http: { readonly host: string; readonly port: number }
-  readonly runFile: string
+const readNames: Reader<readonly string[]> = (config, key) =>
+  config
+    .array(key, 1_000)
+    .map(name => (typeof name === 'string' && isName(name) ? name : config.fail(key, 'names of validators')))
+
+const control = object({
+  host: required(text, 'address for the commands that cut and delay links'),
+  port: required(port, 'port for those'),
+})
+
+export const relaySettings = {
+  validators: required(readNames, 'names of the validators between which the relay forwards'),
+  // The relay reads this file for each connection, and so finds a validator that has moved.
+  peersFile: keyed('peers', required(pathBeside, 'path of their real addresses')),
+  portsFile: keyed('ports', required(pathBeside, "path of the file that keeps the relay's port for each link")),
+  http: required(control, ''),
+  runFile: required(pathBeside, 'path of the file by which commands find the relay'),
 }
+
+type RelayHome = Values<typeof relaySettings>
 
 function openRelayHome(folder: string): RelayHome {
   const file = path.join(folder, 'config.json')
-  const config = readConfig(file)
-  const names = config.array('validators', 1_000)
-  const validators = names.filter((name): name is string => typeof name === 'string' && isName(name))
-  if (validators.length !== names.length) config.fail('validators', 'names of validators')
-  const http = config.object('http')
-  const home = {
-    validators,
-    peersFile: besideFile(file, config.text('peers')),
-    portsFile: besideFile(file, config.text('ports')),
-    http: { host: http.text('host'), port: http.integer('port', 0, 65_535) },
-    runFile: besideFile(file, config.text('runFile')),
-  }
-  http.end()
-  config.end()
-  return home
+  return readAll(relaySettings, readConfig(file), { file })
 }
 
 function addressIn(peersFile: string, validator: string): { host: string; port: number } | undefined {
