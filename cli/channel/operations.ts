@@ -8,7 +8,7 @@ import { renewIfDue } from '../../node/common/party/renewal.ts'
 import { toMupibError } from '../../node/common/runtime/errors.ts'
 import { interruptible, unlessAborted } from '../../node/common/runtime/interrupt.ts'
 import { atMost } from '../../node/common/runtime/timers.ts'
-import type { VendorChannelShown } from '../../node/till/channels/channels.ts'
+import type { VendorChannelShown } from '../../node/till/channels/streams.ts'
 import { openVendorHome, vendorFolder } from '../../node/till/home.ts'
 import type { ClientRule } from '../../node/wallet/channels/client-rules.ts'
 import {

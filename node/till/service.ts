@@ -13,8 +13,8 @@ import { certificate, paymentFields } from '../common/http/payment-schemas.ts'
 import { amount, countText, hex, list, object, report, route, text, wait } from '../common/http/schemas.ts'
 import { bodyLimits, callerOf, createServer, operatorScan, type ServerOptions } from '../common/http/server.ts'
 import type { ChannelOffer } from './channels/channel-offers.ts'
-import type { VendorChannels } from './channels/channels.ts'
 import { addChannelRoutes } from './channels/routes.ts'
+import type { StreamChannels } from './channels/streams.ts'
 import { salesPageMax } from './home.ts'
 import { evidenceToJson, saleToJson } from './json.ts'
 import { answer, offer, saleFields } from './schemas.ts'
@@ -33,7 +33,7 @@ export interface Offer {
   readonly channels?: ChannelOffer
 }
 
-const offerOf = ({ home }: TillCore, channels: VendorChannels | undefined): Offer => ({
+const offerOf = ({ home }: TillCore, channels: StreamChannels | undefined): Offer => ({
   name: home.name,
   certificate: certificateToText(home.certificate),
   bank: home.own.bank,
@@ -43,7 +43,7 @@ const offerOf = ({ home }: TillCore, channels: VendorChannels | undefined): Offe
 })
 
 /** Creates the routes of a vendor, including those for channels if it accepts them. */
-export function createVendorServer(till: TillCore, options: ServerOptions, channels?: VendorChannels): FastifyInstance {
+export function createVendorServer(till: TillCore, options: ServerOptions, channels?: StreamChannels): FastifyInstance {
   const server = createServer(options)
   addOpenApiRoute(server, `vendor ${till.home.name}`)
   server.get(
@@ -66,7 +66,7 @@ export function createVendorServer(till: TillCore, options: ServerOptions, chann
 
 const ofPayment = object({ digest: hex(32) })
 
-function addPaymentRoutes(server: FastifyInstance, till: TillCore, channels: VendorChannels | undefined): void {
+function addPaymentRoutes(server: FastifyInstance, till: TillCore, channels: StreamChannels | undefined): void {
   server.post<{ Querystring: { wait?: string } }>(
     '/payments',
     {

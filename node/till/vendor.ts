@@ -54,7 +54,7 @@ export async function openVendor(home: VendorHome, options: Options) {
     if (home.own.channels || (await hasOnlyTabs(home))) channels = await tabs.openChannels()
   }
   const till = await TillCore.open({ home, ...options, first, tabs }).catch(error => abandon(error, tabs))
-  return { till, channels: home.own.channels && channels, tabs }
+  return { till, channels: channels?.streams, tabs }
 }
 
 /**

@@ -28,7 +28,7 @@ import { identityOf } from '../../common/party/party-home.ts'
 import type { PartyLog } from '../../common/party/party-log.ts'
 import { writeKeyFile } from '../../common/runtime/files.ts'
 import type { Database } from '../../common/storage/database.ts'
-import type { VendorChannels } from '../../till/channels/channels.ts'
+import type { StreamChannels } from '../../till/channels/streams.ts'
 import { openVendorHome } from '../../till/home.ts'
 import { createVendorServer } from '../../till/service.ts'
 import type { TillTabs } from '../../till/tabs/tabs.ts'
@@ -174,7 +174,7 @@ export class ScriptedAuditor {
 export interface ServedTill {
   readonly till: TillCore
   /** Present if its config has channels. */
-  readonly channels: VendorChannels | undefined
+  readonly channels: StreamChannels | undefined
   readonly tabs: TillTabs
   readonly url: string
   /** The kinds of what it has logged. */

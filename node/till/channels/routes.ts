@@ -10,7 +10,7 @@ import { terms as termsSchema } from '../../common/channel/escrow/schemas.ts'
 import { channelWork } from '../../common/channel/limits.ts'
 import { anyHex, hex, list, object, report, route } from '../../common/http/schemas.ts'
 import { bodyLimits, callerOf, operatorScan } from '../../common/http/server.ts'
-import type { VendorChannels } from './channels.ts'
+import type { StreamChannels } from './streams.ts'
 
 const params = object({ channel: hex(32) })
 
@@ -20,7 +20,7 @@ const ofClient = (work: number, description: object) =>
 
 const clientOf = (request: FastifyRequest): Uint8Array => callerOf(request).facts.publicKey
 
-export function addChannelRoutes(server: FastifyInstance, channels: VendorChannels): void {
+export function addChannelRoutes(server: FastifyInstance, channels: StreamChannels): void {
   server.post(
     '/channels',
     ofClient(

@@ -77,7 +77,7 @@ export class TillTabs {
     this.#opening ??= this.#open()
     try {
       const channels = await this.#opening
-      if (!this.#channels) channels.failed.catch(this.#failure.reject)
+      if (!this.#channels) channels.live.failStop.failed.catch(this.#failure.reject)
       this.#channels = channels
       return channels
     } catch (error) {
@@ -86,42 +86,43 @@ export class TillTabs {
     }
   }
 
-  /** Signs and stores the terms of a tab. Throws `refused`, for a bad certificate, and like `VendorChannels.accept`. */
+  /** Signs and stores the terms of a tab. Throws `refused`, for a bad certificate, and like `LiveChannels.accept`. */
   async accept(certificate: Uint8Array, terms: ChannelTerms, signature: Uint8Array): Promise<Uint8Array> {
     if (this.#isClosed) throw stoppedError()
     if (!this.isOffered) throw new MupibError('refused', 'this seller offers no tabs')
     const { facts } = this.#checks.check(certificate, ['user'], Date.now())
-    return (await this.openChannels()).accept(facts, terms, signature, 'tab')
+    const { live, tabs } = await this.openChannels()
+    return live.accept(tabs, facts, terms, signature)
   }
 
-  /** Takes the ledger's answer that a tab is open. Throws `not_found`, and like `VendorChannels.opened`. */
+  /** Takes the ledger's answer that a tab is open. Throws `not_found`, and like `LiveChannels.learnOpening`. */
   async opened(channel: Digest, answer: unknown): Promise<void> {
-    const channels = this.#holding(channel)
-    if (!channels.store.certified(channel)) await channels.learnOpening(channel, answer)
+    const { live } = this.#holding(channel)
+    if (!live.store.certified(channel)) await live.learnOpening(channel, answer)
   }
 
   /** Returns a tab that the ledger has opened and not settled, or else why there is none. Throws `stopped`. */
   find(channel: Digest): SellerTab | 'unknown_tab' | 'closed' {
     if (this.#isClosed) throw stoppedError()
-    const tab = this.#channels?.tabOf(channel)
-    return tab ?? (this.#channels?.store.certified(channel)?.status.state === 'settled' ? 'closed' : 'unknown_tab')
+    const tab = this.#channels?.tabs.find(channel)
+    return tab ?? (this.#channels?.live.store.certified(channel)?.status.state === 'settled' ? 'closed' : 'unknown_tab')
   }
 
   /** Ends a tab without its buyer, and claims what was spent. Throws `not_found`. */
   async end(channel: Digest): Promise<void> {
-    await this.#holding(channel).tabOf(channel)?.close('seller')
+    await this.#holding(channel).tabs.find(channel)?.close('seller')
   }
 
   #holding(channel: Digest): VendorChannels {
     if (this.#isClosed) throw stoppedError()
-    if (this.#channels?.store.tab(channel)) return this.#channels
+    if (this.#channels?.tabs.holds(channel)) return this.#channels
     throw new MupibError('not_found', `no tab ${channel} here`)
   }
 
   /** Returns all tabs that the till has accepted. */
   async list(): Promise<VendorTabShown[]> {
     const channels = this.#channels
-    return channels ? showTabs(channels.store, channel => channels.tabOf(channel)) : []
+    return channels ? showTabs(channels.live.store, channel => channels.tabs.find(channel)) : []
   }
 
   /** Closes the till's channels, including those that are no tabs. */
