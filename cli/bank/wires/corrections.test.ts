@@ -224,6 +224,34 @@ it('BW13: a late debit without ids leads the operator to --against, also if the 
   expect(output).not.toMatch(/recorded gap|of which|pending again/)
 })
 
+it.for(['has paid the batch', 'was a fee'])(
+  "BW16: a late debit that is marked as the operator's own holds a cancellation, until a correction says that it %s",
+  async truth => {
+    const { cli, write, file, decide, refused, last, states, balances, expectSameAfterRestore } = await withBatch()
+    const late = write([sumOf(-800)])
+    const { gaps } = await cli('import', write([]), '--accept-gap', '--decisions', file('decisions.json'))
+    await decide('assign', gaps[0].id, '--against', 'a')
+    await cli('import', late)
+    const { id } = await last()
+    for (const repeated of [false, true]) expect(await decide('assign', id, '--own')).toMatchObject({ repeated })
+    await expectSameAfterRestore()
+    expect(await refused('cancel-payout', 'a', '--yes')).toMatchObject({
+      reason: 'maybe_paid',
+      hint: expect.stringContaining(`${id} --correct`),
+    })
+    if (truth === 'was a fee') {
+      for (const repeated of [false, true])
+        expect(await decide('assign', id, '--own', '--correct')).toMatchObject({ repeated })
+      await decide('cancel-payout', 'a')
+      expect(await balances()).toEqual({ kiosk: 500, shop: 300 })
+    } else {
+      await decide('assign', id, '--against', 'a', '--correct')
+      expect([await states(), await balances()]).toEqual([['paid', 'paid'], {}])
+    }
+    await expectSameAfterRestore()
+  },
+)
+
 it('BW3: neither the return of a cancelled payout nor the cancellation of a returned one credits it again', async () => {
   const { cli, book, decide, refused, kiosk, shop, balances } = await withBatch()
   await decide('cancel-payout', shop.id)

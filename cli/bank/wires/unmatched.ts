@@ -28,7 +28,7 @@ const advice: Readonly<Record<WaitReason, string>> = {
   maybe_repeat: 'ask your real bank whether it is a second payment. If so, assign it; if not, "assign ID --own"',
   late: 'if you have deposited this credit by hand, "assign ID --own". If not, assign it',
 }
-/** A late statement makes the payouts of its gap pending again. After `--own` they could be cancelled, and paid twice. */
+/** A late statement makes the payouts of its gap pending again. After `--own` they would stay pending. */
 const lateDebit =
   'ask your real bank what this debit was. If it has paid payouts, "assign ID --against PAYOUT|BATCH", even if you have set the gap against them. If it has undone a credit, "assign ID --against CREDIT". Only otherwise "assign ID --own"'
 

@@ -31,17 +31,24 @@ export function bookingOf({ store, ids }: Reader, wire: StoredWire): Booking | u
 export const isTakenForOwn = (reader: Reader, wire: StoredWire): boolean =>
   wire.decision === undefined && wire.amount.startsWith('-') && bookingOf(reader, wire)?.as === 'own'
 
-/** Returns the debits that were taken for the operator's own since the day of a batch, and may have paid it. */
+/** Returns whether the operator has marked a late wire as its own, and has not confirmed that with a correction. */
+export function isUnconfirmedOwn({ store }: Reader, { doubt, decision = 0 }: StoredWire): boolean {
+  const last = store.decision(decision)
+  return doubt === 'late' && last?.action === 'own' && !last.corrects
+}
+
+/** Returns the debits since the day of a batch that count as the operator's own, and may have paid it. */
 export async function ownDebitsLike(
   draft: WireDraft,
   batch: string,
   isLike: (debit: StoredWire) => boolean,
+  isOwn = isTakenForOwn,
 ): Promise<StoredWire[]> {
   const since = new Date(draft.store.batch(batch)!.time).toISOString().slice(0, 10)
   const found: StoredWire[] = []
   for await (const stored of draft.store.wiresAround(since)) {
     const wire = stored.amount.startsWith('-') && (stored.date || since) >= since && draft.store.wire(stored.id)!
-    if (wire && isTakenForOwn(draft, wire) && isLike(wire)) found.push(wire)
+    if (wire && isOwn(draft, wire) && isLike(wire)) found.push(wire)
   }
   return found
 }

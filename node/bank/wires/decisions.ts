@@ -1,12 +1,13 @@
 // Carries out what the operator decides about wires, pending payouts and gaps. Decisions are numbered, so that a file
 // of them can be booked again on an old copy of the store, and a replayed request changes nothing.
-// BW16 A payout is not cancelled while a debit may have paid it, and a debit pays no more than its amount.
+// BW16 A payout is not cancelled while a debit may have paid it, and a debit pays no more than its amount. A late
+//    debit still counts after the operator has marked it as its own, until a correction says the same again.
 import { MupibError } from '../../../proto/errors.ts'
 import { ibanOf } from '../../../proto/joining/iban.ts'
 import { amountText } from '../../common/party/currency.ts'
 import type { Context } from '../context.ts'
 import { noAccountError } from '../errors.ts'
-import { bookingOf, isDependent, isTakenForOwn, makeWait, ownDebitsLike } from './corrections.ts'
+import { bookingOf, isDependent, isTakenForOwn, isUnconfirmedOwn, makeWait, ownDebitsLike } from './corrections.ts'
 import { collectArrears, WireDraft } from './draft.ts'
 import { gapAcross, gapOf, noteMissed, payInGap, unpayInGap } from './gaps.ts'
 import { checkImportFinished } from './imports.ts'
@@ -147,13 +148,14 @@ async function checkUnpaid(draft: WireDraft, payouts: readonly StoredPayout[], k
     const mayHavePaid = named ? payouts.some(payout => isFor(payout) && mayPay(draft, wire, payout)) : isLike(wire)
     return wire.reason && !wire.isReturn && mayHavePaid
   })
-  const [debit] = waiting.length > 0 ? waiting : await ownDebitsLike(draft, batch, isLike)
+  const isOwn: typeof isTakenForOwn = (...of) => isTakenForOwn(...of) || isUnconfirmedOwn(...of)
+  const [debit] = waiting.length > 0 ? waiting : await ownDebitsLike(draft, batch, isLike, isOwn)
   if (debit)
     throw new MupibError(
       'conflict',
       `the debit ${debit.id} of ${amountText(draft.context.home, -BigInt(debit.amount))} may have paid this`,
       {
-        hint: `ask your real bank what it was for, and decide that first: "mupib bank assign ${debit.id}" with --own, or with --against ${batch} and --except for each rejected payout`,
+        hint: `ask your real bank what it was for, and decide that first: "mupib bank assign ${debit.id}${debit.doubt === 'late' ? ' --correct' : ''}" with --own, or with --against ${batch} and --except for each rejected payout`,
         reason: 'maybe_paid',
         debit: debit.id,
       },
@@ -191,7 +193,7 @@ async function decideWire(draft: WireDraft, { decision, isRestored }: DecisionRe
     const isEarly = found.decision === undefined && (found.account || booking.as === 'split')
     const mayUndo = isRestored
       ? (subjectPrint || isEarly) && !isDependent(booking)
-      : (corrects || isTakenForOwn(draft, found)) && !isRepeat(draft, decision)
+      : (corrects || isTakenForOwn(draft, found)) && (isUnconfirmedOwn(draft, found) || !isRepeat(draft, decision))
     if (!mayUndo) return false
   } else if (found.reason === 'sending_back' && action === 'send_back') return false
   else if (found.reason === 'applicant' && !isRestored && isRepeat(draft, decision)) return false

@@ -97,7 +97,7 @@ export class Operator {
       let { error } = await this.#run(...cancel)
       while (error?.reason === 'maybe_paid') {
         const debit = (await this.#must('unmatched', '--all')).find(({ id }) => id === error.debit)
-        if (!(await this.#decide(debit))) return
+        if (!(await this.#decide(debit, error.hint.includes('--correct') ? ['--correct'] : []))) return
         error = (await this.#run(...cancel)).error
       }
       if (error?.reason === 'gap') await this.#must(...cancel, '--yes')
@@ -141,10 +141,10 @@ export class Operator {
   }
 
   /** Returns false if the wire has to wait for another statement. */
-  async #decide(row): Promise<boolean> {
+  async #decide(row, flags: readonly string[] = []): Promise<boolean> {
     const all = await this.#must('unmatched', '--all')
     const movements = this.#ask(row, all)
-    const assign = (...how: string[]) => this.#must('assign', row.id, ...how, ...this.#decisions)
+    const assign = (...how: string[]) => this.#must('assign', row.id, ...how, ...flags, ...this.#decisions)
     if (!movements) {
       expect(row.reason).toBe('maybe_repeat')
       await assign('--own')
