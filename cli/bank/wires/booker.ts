@@ -3,7 +3,7 @@
 import { interruptedError } from '../../../node/bank/wires/imports.ts'
 import type { WireOperations } from '../../../node/bank/wires/operations.ts'
 import { groupsOf } from '../../../node/bank/wires/overlap.ts'
-import { daysOf, type Placed, place } from '../../../node/bank/wires/placement.ts'
+import { type BookedPage, daysOf, type Placed, place } from '../../../node/bank/wires/placement.ts'
 import {
   byAge,
   checkNumbers,
@@ -142,9 +142,10 @@ export class Booker {
       this.results.push(...pages.map(resultOf))
       return undefined
     }
-    const statements = []
+    const [statements, nearby]: [BookedPage[], BookedPage[]] = [[], []]
     for (const head of history.statements) statements.push({ head, wires: await allWires(this.#bank, head.name) })
-    const placed = place(pages, { ...history, statements })
+    for (const head of history.nearby) nearby.push({ head, wires: await allWires(this.#bank, head.name) })
+    const placed = place(pages, { ...history, statements, nearby })
     const { misfit } = placed
     const [last, next] = [history.head, heads[0]!]
     try {

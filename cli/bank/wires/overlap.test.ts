@@ -115,9 +115,10 @@ it('BW12: entries that add up to zero are a repeat at the start of a day, and in
   const even = [to('alice', 5), { amount: -5, text: 'rent' }]
   await cli('import', day(11, 0, even))
   await cli('import', day(11, 0, [...even, to('kiosk', 1)]))
-  await cli('import', day(12, 1, [to('kiosk', 1), ...even]))
+  const other = [even[0], { amount: -5, text: 'insurance' }]
+  await cli('import', day(12, 1, [to('kiosk', 1), ...other]))
   expect([await balances(), await reasons()]).toEqual([{ alice: 10, kiosk: 2 }, []])
-  await cli('import', day(12, 2, [...even, to('kiosk', 1)]))
+  await cli('import', day(12, 2, [...other, to('kiosk', 1)]))
   expect([await balances(), await reasons()]).toEqual([{ alice: 10, kiosk: 3 }, ['5 maybe_repeat', '-5 maybe_repeat']])
 })
 
@@ -457,6 +458,78 @@ it.for(['the next day', 'a period'])(
     await books()
   },
 )
+
+it.for(['a later day', 'a longer copy of the day between', 'the day after a gap', 'an earlier day'])(
+  'BW12: entries that add up to zero wait if another day was booked since, and they come again in %s',
+  async kind => {
+    const { cli, day, to, balances, reasons, books, decide, acceptGap, putBack, decisions } = await withFiles()
+    const [even, between] = [[to('alice', 2), to('alice', 3), { amount: -5, text: 'rent' }], to('shop', 7)]
+    const kept = [day(10, 0, []), day(11, 0, [even[0], to('kiosk', 1), ...even.slice(1)]), day(12, 1, [between])]
+    await cli('import', ...kept)
+    const first = await cli('unmatched', '--all')
+    const moved = {
+      'a later day': day(13, 8, even),
+      'a longer copy of the day between': day(12, 1, [between, ...even]),
+      'the day after a gap': day(14, 50, even),
+      'an earlier day': day(10, 0, even),
+    }[kind]
+    await (kind.includes('gap') ? acceptGap(moved) : cli('import', moved))
+    const waiting = await cli('unmatched')
+    expect(waiting).toMatchObject([0, 2, 3].map(at => ({ reason: 'maybe_repeat', mayRepeat: first[at].id })))
+    await decide('assign', waiting[0].id, '--own')
+    await decide('assign', waiting[1].id, 'alice')
+    const state = async () => [await balances(), await reasons(), (await books()).realAccount]
+    const before = await state()
+    expect(before.slice(0, 2)).toEqual([{ alice: 8, kiosk: 1, shop: 7 }, ['-5 maybe_repeat']])
+    putBack()
+    await cli('import', moved, ...kept, decisions)
+    expect(await state()).toEqual(before)
+  },
+)
+
+it('BW12: moved entries wait beside a customer who pays again, and if they were first booked without texts', async () => {
+  const { cli, day, to, balances, reasons } = await withFiles()
+  const regulars = [to('kiosk', 1), to('shop', 9)]
+  await cli('import', day(11, 0, [...regulars, ...[5, -5].map(amount => ({ amount, details: [] }))]))
+  await cli('import', day(12, 10, [to('shop', 2)]))
+  await cli('import', day(13, 12, [...regulars, to('alice', 5), { amount: -5, text: 'rent' }]))
+  expect([await balances(), await reasons()]).toEqual([
+    { kiosk: 2, shop: 20 },
+    ['5 no_reference', '5 maybe_repeat', '-5 maybe_repeat'],
+  ])
+})
+
+it('BW12: moved entries wait although they have too many sums to try', async () => {
+  const { cli, day, to, reasons } = await withFiles()
+  const even = [...Array.from({ length: 30 }, (_, at) => to('alice', 2 ** at)), { amount: 1 - 2 ** 30, text: 'sweep' }]
+  await cli('import', day(11, 0, even), day(12, 0, [to('kiosk', 1)]), day(13, 1, even))
+  expect(await reasons()).toEqual(even.map(({ amount }) => `${amount} maybe_repeat`))
+})
+
+it('BW12: a credit and its reversal of another day wait if they come again', async () => {
+  const { cli, day, to, reasons } = await withFiles()
+  const [credit, reversal] = [to('alice', 5), to('alice', -5, { isReversal: true })]
+  await cli('import', day(11, 0, [credit]), day(12, 5, [reversal]), day(13, 0, [to('kiosk', 1)]))
+  await cli('import', day(14, 1, [credit, reversal]))
+  expect(await reasons()).toEqual(['5 maybe_repeat', '-5 maybe_repeat'])
+})
+
+it('BW12: regular credits and debits are booked at once, unless those of one recent day add up to zero', async () => {
+  const { cli, day, to, balances, reasons } = await withFiles()
+  const [five, two, rent] = [to('alice', 5), to('kiosk', 2), { amount: -5, text: 'rent' }]
+  const on = (date: string, ...entries) => entries.map(entry => ({ ...entry, date }))
+  const january = [...on('2027-01-11', five, rent), ...on('2027-01-31', two)]
+  await cli('import', day(31, 0, january, { from: '2027-01-01' }))
+  const february = [
+    [11, 2, [five, rent, two]],
+    [12, 4, [five, { amount: -5, text: 'insurance' }, two]],
+    [13, 6, [two, rent]],
+    [14, 3, [to('shop', 5), rent, two]],
+  ] as const
+  for (const [date, opening, entries] of february)
+    await cli('import', day(date, opening, [...entries], { date: `2027-02-${date}` }))
+  expect([await balances(), await reasons()]).toEqual([{ alice: 15, kiosk: 10, shop: 5 }, []])
+})
 
 it('BW12: an account that is swept each day books the credits of different customers at once', async () => {
   const { cli, day, to, balances, reasons } = await withFiles()

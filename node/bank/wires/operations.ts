@@ -8,12 +8,13 @@ import { explain, explainWaiting } from './explanations.ts'
 import { chainOf, importPart, unfinishedOf } from './imports.ts'
 import { bookBatch, type PayeeOrder, setPayee } from './payouts.ts'
 import { type PlanRequest, planBatch } from './plan.ts'
-import type { StoredBatch, StoredPayout, StoredWire } from './store.ts'
+import type { StoredBatch, StoredPayout, StoredStatement, StoredWire } from './store.ts'
 import {
   type Batch,
   byAge,
   copyName,
   type Details,
+  isNear,
   PayoutIds,
   realAccountOf,
   type StatementHead,
@@ -57,6 +58,9 @@ async function historyOf(context: Context, { heads, from, to }: HistoryRequest) 
       .at(-1) ?? from
   const since = [from, chain.day, lastDay].sort()[0]!
   const until = heads[0]!.opening === chain.balance && to < chain.day ? chain.day : to
+  const statements = all.filter(of => (of.to ?? of.closingDate) >= since && (of.from ?? '') <= until)
+  const isNearby = (of: StoredStatement): boolean =>
+    [of.from || of.openingDate, of.to ?? of.closingDate].some(day => isNear(day, from, to))
   return {
     ...chain,
     head: chain.head?.account === account ? chain.head : undefined,
@@ -65,7 +69,8 @@ async function historyOf(context: Context, { heads, from, to }: HistoryRequest) 
     unfinished: resumed ? undefined : unfinishedOf(context),
     version: position.version ?? 0,
     firstDay: all.map(of => of.from || of.openingDate).sort()[0] ?? '',
-    statements: all.filter(of => (of.to ?? of.closingDate) >= since && (of.from ?? '') <= until),
+    statements,
+    nearby: all.filter(of => isNearby(of) && !statements.includes(of)),
   }
 }
 

@@ -3,7 +3,7 @@
 //    a position nor the real bank's reference pairs two wires by itself.
 import { paymentReferenceOf } from './matching.ts'
 import type { StoredWire } from './store.ts'
-import { bankReferenceOf, contentOf, type Details, sumOf, type Wire, wireLimits } from './wire.ts'
+import { bankReferenceOf, contentOf, type Details, isNear, sumOf, type Wire, wireLimits } from './wire.ts'
 
 /** A wire with its booking day. The wires of one entry have the same `entry`. */
 export interface Line<T extends Wire = Wire> {
@@ -150,4 +150,49 @@ function pairEntries(pairing: Pairing, fresh: Iterable<Line>, left: Iterable<Lin
 function isOthers(wire: Wire, booked: StoredWire): boolean {
   const reference = paymentReferenceOf(wire)
   return reference !== '' && ![reference, ''].includes(paymentReferenceOf(booked))
+}
+
+/** With more sums than this to try, `cancelling` gives up, and returns every line that it has not ruled out. */
+const sumsMax = 10_000
+
+/** Returns each line that adds up to zero with some of the others. */
+function cancelling(lines: readonly Line[]): Line[] {
+  const debited = -totalOf(lines.filter(({ wire }) => wire.amount.startsWith('-')))
+  const suspects = lines.filter(({ wire }) => BigInt(wire.amount) <= debited)
+  // For each sum that some lines have, one bit for every line that can be among them.
+  const members = new Map([[0n, 0n]])
+  for (const [at, { wire }] of suspects.entries()) {
+    if (members.size > sumsMax) return suspects
+    const [amount, bit] = [BigInt(wire.amount), 1n << BigInt(at)]
+    for (const [sum, bits] of [...members]) members.set(sum + amount, (members.get(sum + amount) ?? 0n) | bits | bit)
+  }
+  return suspects.filter((_, at) => (members.get(0n)! >> BigInt(at)) & 1n)
+}
+
+/**
+ * BW12. Returns the new lines that may be booked wires under another day, each with the id of that wire. The balances
+ * show any other move, so these are lines that add up to zero. They have to look like the wires of one booked day, or
+ * like a return and what it has undone, since lookalikes from any days would often add up to zero by chance.
+ */
+export function movedAmong(
+  lines: readonly Line[],
+  booked: readonly Line<StoredWire>[],
+  repeats: Pairing['repeats'],
+): Map<Line, string> {
+  const keyOf = ({ wire }: Line): string => `${wire.amount} ${paymentReferenceOf(wire) || contentOf(wire)}`
+  const sizeOf = ({ wire }: Line): string => wire.amount.replace('-', '')
+  const [paired, moved] = [new Set(repeats.values()), new Map<Line, string>()]
+  const left = booked.filter(({ wire }) => !paired.has(wire.id))
+  const returned = new Set(left.filter(({ wire }) => wire.isReturn).map(sizeOf))
+  const fresh = lines.filter(line => !repeats.has(line)).map(line => ({ line, key: keyOf(line) }))
+  for (const pool of [left.filter(line => returned.has(sizeOf(line))), ...groupsOf(left, ({ day }) => day).values()]) {
+    const [twins, alike] = [groupsOf(pool, keyOf), new Map<Line, string>()]
+    for (const { line, key } of fresh) {
+      // A booked wire without any texts may be any wire of its amount.
+      const twin = (twins.get(key) ?? twins.get(`${line.wire.amount} ||`))?.pop()
+      if (twin && twin.day !== line.day && isNear(twin.day, line.day)) alike.set(line, twin.wire.id)
+    }
+    for (const line of cancelling([...alike.keys()])) moved.set(line, alike.get(line)!)
+  }
+  return moved
 }

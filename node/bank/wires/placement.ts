@@ -3,7 +3,7 @@
 //    statement is refused, until the operator accepts a gap before it.
 // BW12 A wire waits if the balances leave open whether it is booked already. So does a credit that comes late, because the
 //    operator may have deposited it by hand.
-import { groupsOf, type Line, type Pairing, pair, totalOf } from './overlap.ts'
+import { groupsOf, type Line, movedAmong, type Pairing, pair, totalOf } from './overlap.ts'
 import type { Chain, StoredStatement, StoredWire } from './store.ts'
 import {
   beforeFirst,
@@ -23,13 +23,17 @@ export interface Page {
   readonly wires: readonly Wire[]
 }
 
+export type BookedPage = { readonly head: StoredStatement; readonly wires: readonly StoredWire[] }
+
 /** What the bank has booked of an account, with the statements that may have wires of the days in question. */
 export interface History extends Chain {
   /** The day on which the account's earliest statement begins. */
   readonly firstDay: string
   /** For each page of the statement in question, whether the bank has it already. */
   readonly hasPages: readonly boolean[]
-  readonly statements: readonly { readonly head: StoredStatement; readonly wires: readonly StoredWire[] }[]
+  readonly statements: readonly BookedPage[]
+  /** The other statements from whose days a real bank may have moved wires to the days in question. */
+  readonly nearby: readonly BookedPage[]
 }
 
 export interface Placed {
@@ -74,7 +78,7 @@ export function daysOf(pages: readonly Page[]): { from: string; to: string } {
   return { from: sorted[0]!, to: sorted.at(-1)! }
 }
 
-function bookedLinesOf({ statements }: History): BookedLine[] {
+function bookedLinesOf(statements: readonly BookedPage[]): BookedLine[] {
   const lines = statements.flatMap(({ head, wires }, at) => {
     let after = BigInt(head.opening)
     const starts = new Map(head.starts?.map(({ day, balance }) => [day, BigInt(balance)]))
@@ -112,7 +116,7 @@ class Placer {
     this.#linesByPage = pages.map(({ head, wires }, at) => linesOf(wires, head, at))
     this.#lines = this.#linesByPage.flat()
     this.#known = new Set(this.#linesByPage.filter((_, at) => history.hasPages[at]).flat())
-    this.#booked = bookedLinesOf(history)
+    this.#booked = bookedLinesOf(history.statements)
     this.#days = daysOf(pages)
     this.#opening = BigInt(pages[0]!.head.opening)
     this.#closing = BigInt(pages.at(-1)!.head.closing)
@@ -218,7 +222,11 @@ class Placer {
     return rivals
   }
 
-  /** BW12. If the real bank moves booked entries that add up to zero to another day, no balance shows that they repeat. */
+  /**
+   * BW12. If the real bank moves booked entries that add up to zero to another day, no balance shows that they repeat.
+   * This finds those that were booked after the statement's opening balance, even if they are worded differently now.
+   * `movedAmong` finds others by their texts.
+   */
   #doubtingMoved(reading: Reading): Reading {
     const starts = this.#booked.flatMap(({ before }, at) => (before === this.#opening ? [at] : []))
     if (starts.length === 0) return reading
@@ -267,9 +275,10 @@ class Placer {
 
   #placed({ repeats, rivals, details, late, isNewest }: Reading, gap?: Gap): Placed {
     const lateLines = new Set(late)
+    const moved = movedAmong(this.#lines, [...bookedLinesOf(this.#history.nearby), ...this.#booked], repeats)
     const markOf = (line: Line): Mark => {
       if (repeats.has(line)) return { repeats: repeats.get(line)! }
-      const [rival, within] = [rivals.get(line), lateLines.has(line) ? this.#gapOf(line) : undefined]
+      const [rival, within] = [rivals.get(line) ?? moved.get(line), lateLines.has(line) ? this.#gapOf(line) : undefined]
       return {
         ...(lateLines.has(line) && { doubt: 'late' }),
         ...(rival && { doubt: 'maybe_repeat', rivals: rival.slice(0, wireLimits.textChars) }),
@@ -299,7 +308,7 @@ class Placer {
         ...daysOf([this.#pages[at]!]),
         ...(isNewest && { day, closes: at === this.#pages.length - 1 }),
       }
-      return { placement, ...(!isPlain && { marks: lines.map(markOf) }) }
+      return { placement, ...((!isPlain || moved.size > 0) && { marks: lines.map(markOf) }) }
     })
     return { pages, details, isPlain, gap }
   }

@@ -19,6 +19,8 @@ export const wireLimits = {
   batchPayouts: 10_000,
   /** The newest batches, with which the bank compares a debit without ids even if they are paid or cancelled. */
   recentBatches: 10,
+  /** Days by which a real bank may move a wire. It is less than a month, so that monthly orders and fees do not wait. */
+  movedDays: 20,
   /** Rows in one page of the waiting wires. */
   pageWires: 1_000,
   /** Details that are kept of a sum to which they do not add up. */
@@ -242,6 +244,10 @@ export const fingerprintOf = (wire: Wire): string =>
 
 /** Returns the real bank's reference, unless that is a word such as NOTPROVIDED. */
 export const bankReferenceOf = ({ bankReference }: Wire): string => (/[1-9]/.test(bankReference) ? bankReference : '')
+
+/** Returns whether a real bank may have moved a wire between a day and one of the days `from` to `to`. */
+export const isNear = (day: string, from: string, to = from): boolean =>
+  Math.max(Date.parse(from) - Date.parse(day), Date.parse(day) - Date.parse(to)) <= wireLimits.movedDays * 86_400_000
 
 export const sumOf = (rows: readonly { readonly amount: string | bigint }[]): bigint =>
   rows.reduce((sum, { amount }) => sum + BigInt(amount), 0n)
