@@ -1,4 +1,7 @@
 // Reads statements (camt.053), reports (camt.052) and notifications (camt.054), and checks that each adds up.
+// It reads versions 02 to 13, also in the Austrian namespace, and only entries that the real bank has booked. A file may be
+// in UTF-8, UTF-16, or a declared ISO-8859-1, ISO-8859-15 or Windows-1252. An entry with several details is split if
+// their amounts add up to it, and is otherwise one sum.
 import { createHash } from 'node:crypto'
 import { type StatementHead, type Wire, wireLimits } from '../../../node/bank/wires/wire.ts'
 import { MupibError } from '../../../proto/errors.ts'

@@ -1,4 +1,9 @@
 // `bank import`: reads and checks all its files first, and only then has the bank book them.
+// Of a file with several accounts, only the statements of the bank's IBAN and currency count. An error has a `reason`:
+// - `bad_input`: `other_account`; `other_currency`; `faulty_statement` for a bad amount, or entries that do not lead to
+//   the closing balance; `other_document` for other XML; `unreadable` for anything else, a damaged ZIP, or a DOCTYPE.
+// - `conflict`: `gap` if the new entries do not lead from the booked balance to the closing one; `older` if the file
+//   contradicts booked days; `interrupted` if it does not fit after an unfinished import; `gap_in_numbers`.
 import { type BankHome, openBankHome } from '../../../node/bank/home.ts'
 import type { WireOperations } from '../../../node/bank/wires/operations.ts'
 import type { StoredGap } from '../../../node/bank/wires/store.ts'
@@ -58,7 +63,10 @@ function statementText({ isNotification, head, wires, credits, debits, notBooked
   return [sums, entries, ...wires.flatMap(wire => partsText(`entry ${wire.position}`, wire, money))].join('\n\n')
 }
 
-/** Prints what the files say. Afterwards throws `bad_input` if one of their statements could not be booked. */
+/**
+ * Prints what the files say. JSON has amounts in the minor units of ISO 4217, and totals only if all statements have one
+ * currency. Afterwards throws `bad_input` if one of the statements could not be booked.
+ */
 export function showStatements(output: Output, files: readonly string[]): void {
   const read = files.map(file => ({ file, statements: readStatements(file) }))
   const all = read.flatMap(({ statements }) => statements)

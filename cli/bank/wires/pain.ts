@@ -1,5 +1,7 @@
 // Writes a batch of payouts as pain.001.001.09, and reads such a file back. The file has all that a restore needs:
 // PmtInfId ends with the batch's number, and each InstrId says whose money is paid.
+// MsgId is the batch's id, and each EndToEndId a payout's (`PayoutIds`). BtchBookg is false, which asks the real bank for
+// one entry for each payout.
 import type { Batch, PayoutOrder } from '../../../node/bank/wires/wire.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import type { PostalAddress } from '../../../proto/joining/iban.ts'

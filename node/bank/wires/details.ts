@@ -1,6 +1,7 @@
 // Books a sum as its details, which come in a notification (camt.054) or in another export of its day.
 // BW15 Details book no money by themselves. They replace one wire of their day and amount, once, and only if the operator has
 //    not decided about it.
+// A notification splits no sum if the real bank has given the two different references.
 import { MupibError } from '../../../proto/errors.ts'
 import type { Context } from '../context.ts'
 import { makeWait, replaceWire } from './corrections.ts'

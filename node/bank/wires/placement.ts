@@ -3,6 +3,11 @@
 //    statement is refused, until the operator accepts a gap before it.
 // BW12 A wire waits if the balances leave open whether it is booked already. So does a credit that comes late, because the
 //    operator may have deposited it by hand.
+// The first statement of an account may open with any balance, also after the operator has changed the bank's IBAN.
+//
+// Limit: If a day begins with entries that add up to zero, and a later file of that day begins with equal entries, the bank
+// takes these for a repeat. If they were further payments, and the real bank's references do not tell them apart, the
+// bank misses their credits.
 import { groupsOf, type Line, movedAmong, type Pairing, pair, totalOf } from './overlap.ts'
 import type { Chain, StoredStatement, StoredWire } from './store.ts'
 import {

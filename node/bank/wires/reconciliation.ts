@@ -33,7 +33,18 @@ export interface Reconciliation {
   readonly statement: string
   readonly date: string
   readonly closingBalance: bigint
-  /** These add up to the closing balance. docs/reference/bank-files.md explains each. */
+  /**
+   * These add up to the closing balance.
+   * - `cash`: all money in the books.
+   * - `openingDifference`: the first opening balance, less what was in the books before.
+   * - `byHand`: takes out what `bank deposit` and `bank debit` have booked since.
+   * - `recoveries`: takes out what recoveries and thefts have booked since.
+   * - `pendingPayouts`: debited from accounts, but on no statement yet.
+   * - `ownEntries`: the operator's fees and own money. It offsets `byHand` where real money has moved.
+   * - `waitingDebits`: debits that wait for a decision.
+   * - `gaps`: what the missing statements add up to.
+   * - `losses`: chargebacks that accounts could not cover.
+   */
   readonly steps: Readonly<
     Record<
       | 'cash'

@@ -33,7 +33,20 @@ export type WaitReason =
   | 'maybe_repeat'
   | 'late'
 
-/** How a wire was booked. docs/reference/bank-files.md explains each kind. */
+/**
+ * How a wire was booked.
+ * - `credited`: a credit has gone to the account of its reference, or to that of the key which replaced it.
+ * - `payout_return`: a payout has come back, and its payee has got what arrived.
+ * - `own`: the money is the operator's, such as a fee.
+ * - `charged`: the operator has assigned a debit to an account.
+ * - `paid`: a debit has paid payouts. The payees of those that were cancelled or paid before are charged.
+ * - `reversal` and `reversed`: a debit, and the credit that it has undone.
+ * - `sent_back`: a batch has paid a credit back to its sender.
+ * - `split`: another file has brought the details of a sum, which are now wires of their own.
+ * - `in_sum`: a detail of a sum that the operator has corrected as a whole.
+ *
+ * An account's statement shows a credit as `wire`, a returned payout as `payout_return`, and any charge as `chargeback`.
+ */
 export interface Booking {
   readonly as:
     | 'credited'
@@ -53,7 +66,10 @@ export interface Booking {
 }
 
 export interface StoredWire extends Wire, Pick<Mark, 'doubt' | 'rivals'> {
-  /** The statement's name and the wire's position. */
+  /**
+   * The `statementName` of the first statement that has brought it, and its position there: `5d1e0c4b7a92f3e8-12.3` is the
+   * third detail of entry 12.
+   */
   readonly id: string
   /** Counts all wires from 1. */
   readonly number: number

@@ -317,7 +317,10 @@ export const gapError = (last: StatementHead, next: StatementHead, balance: stri
     `fetch the whole days from ${last.closingDate} to ${next.closingDate}, with all pages; they may overlap booked ones. If your real bank cannot give them, ${acceptGap}`,
   )
 
-/** Throws `conflict` if a number is skipped. The balances alone miss a statement whose credits equal its debits. */
+/**
+ * Throws `conflict` if a number is skipped. The balances alone miss a statement whose credits equal its debits. Numbers may
+ * start again in a new year, and those of camt.052 do not count.
+ */
 export function checkNumbers(last: StatementHead, next: StatementHead): void {
   if (last.isReport || next.isReport || last.sequence === 0 || next.sequence <= last.sequence + 1) return
   // Numbers that begin with the year jump to its first one, which may be that of the statement for New Year's Eve.
