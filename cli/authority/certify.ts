@@ -1,6 +1,9 @@
 // `authority certify`: issues the certificates for a bank's batch. The batch comes from a machine that is online, so
 // nothing in it is believed: each row needs its applicant's signature or this authority's own. A row gets a new name, or
 // its own name for its own key again. Replacing a key stays with `authority issue`.
+//
+// Limit: An old copy of the authority's folder may not know that a key was revoked or replaced, and then renews that key's
+// certificate. The bank refuses this certificate, but other parties accept it from whoever gets the file.
 import { bytesOfHex, toHex } from '../../proto/bytes.ts'
 import { type Certificate, checkIssuer, parseCertificate } from '../../proto/certificates.ts'
 import type { Digest } from '../../proto/crypto/hash.ts'

@@ -1,5 +1,9 @@
 // The applicant's side of joining and renewing, for commands and browsers alike. It does no I/O: the caller passes in how
 // to reach the bank, and stores key and certificate. Nothing that comes from the bank's address is believed unchecked.
+//
+// Limit: An applicant trusts genesis by its hash, or without a hash because of TLS or loopback. It trusts any IBAN that a
+// certified key of the bank has signed, and learns of no revocations. So a thief of a present or former key of the bank,
+// who also answers at the bank's address, can name its own IBAN to applicants until that key's certificate ends.
 import { bytesEqual, fromHex, toHex } from '../bytes.ts'
 import { type Certificate, checkIssuer, parseCertificate } from '../certificates.ts'
 import { Epochs } from '../charter/epochs.ts'

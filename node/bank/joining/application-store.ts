@@ -1,5 +1,12 @@
 // The bank's stored applications, and the keys that payment references stand for. Reads are synchronous. Changes are
 // returned as operations, and the caller holds the `books` mutex until it has written them.
+//
+// Limit: For `namesPerIban`, all transfers whose statement names no sender count as those of one IBAN. As long as the
+// real bank has named the sender of no new user at all, nothing limits how many users one person can have admitted.
+//
+// Limit: A transfer from the IBAN that admitted a user confirms a request to replace that user's key. If a user was
+// admitted without a transfer, and the bank is then restored, the first transfer with that user's reference can count as
+// the admitting one, whoever sent it.
 import type { Digest } from '../../../proto/crypto/hash.ts'
 import type { Wish } from '../../../proto/joining/application.ts'
 import { nameOfKey, paymentReference } from '../../../proto/joining/payment-reference.ts'
