@@ -487,15 +487,13 @@ it.for(['a later day', 'a longer copy of the day between', 'the day after a gap'
   },
 )
 
-it('BW12: moved entries wait beside a customer who pays again, and if they were first booked without texts', async () => {
+it('BW12: moved entries wait, and the credits of customers who pay again on that day do not', async () => {
   const { cli, day, to, balances, reasons } = await withFiles()
-  const regulars = [to('kiosk', 1), to('shop', 9)]
-  await cli('import', day(11, 0, [...regulars, ...[5, -5].map(amount => ({ amount, details: [] }))]))
-  await cli('import', day(12, 10, [to('shop', 2)]))
-  await cli('import', day(13, 12, [...regulars, to('alice', 5), { amount: -5, text: 'rent' }]))
+  const entries = [to('kiosk', 1), to('alice', 5), to('shop', 9), { amount: -5, text: 'rent' }]
+  await cli('import', day(11, 0, entries), day(12, 10, [to('shop', 2)]), day(13, 12, entries))
   expect([await balances(), await reasons()]).toEqual([
-    { kiosk: 2, shop: 20 },
-    ['5 no_reference', '5 maybe_repeat', '-5 maybe_repeat'],
+    { alice: 5, kiosk: 2, shop: 20 },
+    ['5 maybe_repeat', '-5 maybe_repeat'],
   ])
 })
 
@@ -504,14 +502,6 @@ it('BW12: moved entries wait although they have too many sums to try', async () 
   const even = [...Array.from({ length: 30 }, (_, at) => to('alice', 2 ** at)), { amount: 1 - 2 ** 30, text: 'sweep' }]
   await cli('import', day(11, 0, even), day(12, 0, [to('kiosk', 1)]), day(13, 1, even))
   expect(await reasons()).toEqual(even.map(({ amount }) => `${amount} maybe_repeat`))
-})
-
-it('BW12: a credit and its reversal of another day wait if they come again', async () => {
-  const { cli, day, to, reasons } = await withFiles()
-  const [credit, reversal] = [to('alice', 5), to('alice', -5, { isReversal: true })]
-  await cli('import', day(11, 0, [credit]), day(12, 5, [reversal]), day(13, 0, [to('kiosk', 1)]))
-  await cli('import', day(14, 1, [credit, reversal]))
-  expect(await reasons()).toEqual(['5 maybe_repeat', '-5 maybe_repeat'])
 })
 
 it('BW12: regular credits and debits are booked at once, unless those of one recent day add up to zero', async () => {

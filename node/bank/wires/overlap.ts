@@ -171,8 +171,8 @@ function cancelling(lines: readonly Line[]): Line[] {
 
 /**
  * BW12. Returns the new lines that may be booked wires under another day, each with the id of that wire. The balances
- * show any other move, so these are lines that add up to zero. They have to look like the wires of one booked day, or
- * like a return and what it has undone, since lookalikes from any days would often add up to zero by chance.
+ * show any other move, so these are lines that add up to zero. They must have the texts of wires of one booked day,
+ * since equal amounts, or equal wires from any days, would often add up to zero by chance.
  */
 export function movedAmong(
   lines: readonly Line[],
@@ -180,17 +180,14 @@ export function movedAmong(
   repeats: Pairing['repeats'],
 ): Map<Line, string> {
   const keyOf = ({ wire }: Line): string => `${wire.amount} ${paymentReferenceOf(wire) || contentOf(wire)}`
-  const sizeOf = ({ wire }: Line): string => wire.amount.replace('-', '')
   const [paired, moved] = [new Set(repeats.values()), new Map<Line, string>()]
   const left = booked.filter(({ wire }) => !paired.has(wire.id))
-  const returned = new Set(left.filter(({ wire }) => wire.isReturn).map(sizeOf))
   const fresh = lines.filter(line => !repeats.has(line)).map(line => ({ line, key: keyOf(line) }))
-  for (const pool of [left.filter(line => returned.has(sizeOf(line))), ...groupsOf(left, ({ day }) => day).values()]) {
-    const [twins, alike] = [groupsOf(pool, keyOf), new Map<Line, string>()]
+  for (const [day, ofDay] of groupsOf(left, line => line.day)) {
+    const [twins, alike] = [groupsOf(ofDay, keyOf), new Map<Line, string>()]
     for (const { line, key } of fresh) {
-      // A booked wire without any texts may be any wire of its amount.
-      const twin = (twins.get(key) ?? twins.get(`${line.wire.amount} ||`))?.pop()
-      if (twin && twin.day !== line.day && isNear(twin.day, line.day)) alike.set(line, twin.wire.id)
+      const twin = line.day !== day && isNear(day, line.day) && twins.get(key)?.pop()
+      if (twin) alike.set(line, twin.wire.id)
     }
     for (const line of cancelling([...alike.keys()])) moved.set(line, alike.get(line)!)
   }
