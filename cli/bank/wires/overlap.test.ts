@@ -497,6 +497,19 @@ it('BW12: moved entries wait, and the credits of customers who pay again on that
   ])
 })
 
+it('BW12: the last entries of a day wait if they add up to zero, and an export that fills a gap has them again', async () => {
+  const { cli, day, to, balances, reasons, acceptGap } = await withFiles()
+  const entries = [to('kiosk', 1), to('alice', 5), { amount: -5, text: 'rent' }]
+  await cli('import', day(10, 0, []))
+  await acceptGap(day(12, 7, entries))
+  const missed = [to('alice', 5), to('shop', 2)].map(entry => ({ ...entry, date: '2027-01-11' }))
+  await cli('import', day(12, 0, [...missed, ...entries], { from: '2027-01-11' }))
+  expect([await balances(), await reasons()]).toEqual([
+    { alice: 5, kiosk: 1 },
+    ['5 late', '2 late', '5 maybe_repeat', '-5 maybe_repeat'],
+  ])
+})
+
 it('BW12: moved entries wait although they have too many sums to try', async () => {
   const { cli, day, to, reasons } = await withFiles()
   const even = [...Array.from({ length: 30 }, (_, at) => to('alice', 2 ** at)), { amount: 1 - 2 ** 30, text: 'sweep' }]

@@ -170,9 +170,9 @@ function cancelling(lines: readonly Line[]): Line[] {
 }
 
 /**
- * BW12. Returns the new lines that may be booked wires under another day, each with the id of that wire. The balances
- * show any other move, so these are lines that add up to zero. They must have the texts of wires of one booked day,
- * since equal amounts, or equal wires from any days, would often add up to zero by chance.
+ * BW12. Returns the new lines that may be booked wires, also of another day, each with the id of that wire. The balances
+ * show any other repeat, so these are lines that add up to zero. It compares one new day with one booked day, and by
+ * texts, since equal amounts, or equal wires from any days, would often add up to zero by chance.
  */
 export function movedAmong(
   lines: readonly Line[],
@@ -180,16 +180,17 @@ export function movedAmong(
   repeats: Pairing['repeats'],
 ): Map<Line, string> {
   const keyOf = ({ wire }: Line): string => `${wire.amount} ${paymentReferenceOf(wire) || contentOf(wire)}`
+  const byDayAndKey = <T extends Line>(all: readonly T[]) =>
+    [...groupsOf(all, ({ day }) => day)].map(([day, ofDay]) => [day, groupsOf(ofDay, keyOf)] as const)
   const [paired, moved] = [new Set(repeats.values()), new Map<Line, string>()]
-  const left = booked.filter(({ wire }) => !paired.has(wire.id))
-  const fresh = lines.filter(line => !repeats.has(line)).map(line => ({ line, key: keyOf(line) }))
-  for (const [day, ofDay] of groupsOf(left, line => line.day)) {
-    const [twins, alike] = [groupsOf(ofDay, keyOf), new Map<Line, string>()]
-    for (const { line, key } of fresh) {
-      const twin = line.day !== day && isNear(day, line.day) && twins.get(key)?.pop()
-      if (twin) alike.set(line, twin.wire.id)
+  const bookedDays = byDayAndKey(booked.filter(({ wire }) => !paired.has(wire.id)))
+  for (const [day, fresh] of byDayAndKey(lines.filter(line => !repeats.has(line))))
+    for (const [, twins] of bookedDays.filter(([other]) => isNear(other, day))) {
+      const alike = new Map<Line, string>()
+      for (const [key, equal] of fresh)
+        for (const [at, { wire }] of (twins.get(key) ?? []).slice(0, equal.length).entries())
+          alike.set(equal[at]!, wire.id)
+      for (const line of cancelling([...alike.keys()])) moved.set(line, alike.get(line)!)
     }
-    for (const line of cancelling([...alike.keys()])) moved.set(line, alike.get(line)!)
-  }
   return moved
 }
