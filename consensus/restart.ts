@@ -8,8 +8,7 @@
 //
 // An epoch's only validator is a quorum alone, so with a lost or old store it would finalize a second chain (11f). It
 // therefore asks the other nodes for their newest certificates, and signs once all have answered or 5 seconds have
-// passed. While a standby is down, its start takes that much longer. If it reaches nobody it still signs, so after the
-// loss of its store it must start from a later snapshot.
+// passed. While a standby is down, its start takes that much longer.
 import type { Block, Proposal, QuorumCertificate, Vote } from '../proto/chain.ts'
 import { epochOfView, firstViewOf } from '../proto/views.ts'
 import { sealOf } from './boundary.ts'

@@ -267,7 +267,7 @@ export function withBankTheft(seed: number, plain: Manifest): Manifest {
     [],
     [{ ...once, at, action: 'oldSnapshot', nodes: ['bank'], rejoin: true }],
     // The second thief only opens channels. So soon after a recovery, a channel could move a thief's deposit out of the
-    // operator's reach (docs/security.md).
+    // operator's reach (docs/reference/limits.md).
     [{ ...theft, at: end + 2_500, lasts: 700, tricks: ['channel'] }],
   ])
   const faultsMs = Math.max(plain.phases.faults, ...more.map(({ at, lasts = 0 }) => at + lasts))

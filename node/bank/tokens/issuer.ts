@@ -5,8 +5,8 @@
 // After a very long outage, their owner pays for tokens that expire before they can be returned.
 //
 // Limit: A thief of a bank's key can turn any user's money into tokens, which expire unless the user fetches them with
-// `user recover --unordered`. In the bank's place, the thief can also tell a wallet of an order that nobody placed, and
-// `user recover` may then place it.
+// `user recover --unordered`, using the key that the account had at the time. In the bank's place, the thief can also
+// tell a wallet of an order that nobody placed, and `user recover` may then place it.
 
 import { bytesEqual, bytesOfHex, toHex } from '../../../proto/bytes.ts'
 import { ruleVersions } from '../../../proto/charter/charter.ts'

@@ -61,7 +61,7 @@ async function tillsWithOpenSales({ field, manifest }: RealRun): Promise<string[
   return tills
 }
 
-/** Returns how far ahead an auditor may have dated its recovery. It declines payments until then (docs/security.md). */
+/** Returns how far ahead an auditor may have dated its recovery. It declines payments until then (docs/reference/limits.md). */
 function recoveryAheadMs({ manifest: { faults } }: RealRun, auditor: string): number {
   if (!faults.some(fault => isLossOf(auditor, fault))) return 0
   const jumps = faults.flatMap(fault =>

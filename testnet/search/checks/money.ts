@@ -128,7 +128,7 @@ const waitingDecided: Checker = run => {
 
 /**
  * Returns the most tokens of a user that were consumed although their payment was declined: by a thief's block, or after a
- * thief's lie. No ledger knows of a decline, so the user is charged or declined for spending those again (docs/security.md).
+ * thief's lie. No ledger knows of a decline, so the user is charged or declined for spending those again (docs/reference/limits.md).
  */
 function takenFrom(run: Run, user: string, key: string): number {
   const stolen = stolenIn(run)
