@@ -1,6 +1,7 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
 import { AuditorWorld } from '../../testing/parties/auditor.ts'
 import { until } from '../../testing/waiting.ts'
+import { GroupCommit } from './group-commit.ts'
 
 let world: AuditorWorld
 beforeEach(async () => {
@@ -10,6 +11,11 @@ afterEach(() => world.close().finally(() => vi.restoreAllMocks()))
 
 /** Starts an auditor with W = 8, and users who have so many tokens in their queues. */
 async function withQueues(groupCommit: boolean, queued: number[]) {
+  // Each payment counts as very many, as under heavy load.
+  const { notePayment } = GroupCommit.prototype
+  vi.spyOn(GroupCommit.prototype, 'notePayment').mockImplementation(function (tokens) {
+    notePayment.call(this, tokens * 1e6)
+  })
   const auditor = await world.auditor({ trust: { w0: 8 }, groupCommit })
   world.onClose(() => auditor.close())
   const users = []
@@ -61,4 +67,22 @@ it('sends nothing along with a flush', async () => {
   expect(sent()).toEqual([6, 0])
   world.net.ledger.release()
   await flushed
+})
+
+it.each([
+  [500, 0, 0],
+  [1_000, 0, 5],
+  [1_000, 200, 2],
+  [1_000, 5_000, 0],
+  [50_000, 0, 25],
+])('after payments of %i tokens and %i ms, %i queues of 80 tokens go along', (tokens, ms, count) => {
+  const clock = vi.spyOn(performance, 'now').mockReturnValue(0)
+  const group = new GroupCommit()
+  const users = Array.from({ length: 30 }, (_, at) => `user-${at}`)
+  for (const user of ['first', ...users]) group.noteQueue(user, 80, { blockSize: 100, held: [] })
+  group.notePayment(tokens)
+  clock.mockReturnValue(ms)
+  const taken = group.takeAlong('first')
+  clock.mockRestore()
+  expect(taken).toEqual(users.slice(0, count))
 })
