@@ -1,6 +1,9 @@
 // The path of a token payment through a till: it checks the payment, stores it as a sale, presents it to the auditor
 // until there is a final authorization, and delivers once. Whatever the till signs or receives is on disk before
 // anybody else learns of it. After a restart, it presents its open sales again with the same bytes.
+//
+// Limit: While an auditor is away, a till keeps every open sale, and tries again every few seconds for each waiting user.
+// Its memory and work grow with the outage.
 
 import { bytesEqual, toHex } from '../../proto/bytes.ts'
 import type { Digest } from '../../proto/crypto/hash.ts'

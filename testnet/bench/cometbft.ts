@@ -1,5 +1,8 @@
 // Runs CometBFT's example application under the same load, as a baseline for this ledger. The application checks
 // nothing and keeps its state in memory, so it shows the bare cost of consensus, networking and storing blocks.
+//
+// Our client sends each record to all validators and checks each proof. CometBFT's client sends a transaction to one node,
+// and asks one node for the next block every 2 ms.
 import { execFile, spawn } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'

@@ -1,4 +1,12 @@
 // The benchmarks by name.
+//
+// To compare two versions, run both at once and compare processor time: runs in turns differ by more than most changes gain.
+// For a change inside a validator, give it to only some validators of one network, since all do the same work. To profile
+// a network, preload a module in NODE_OPTIONS that starts the profiler of node:inspector and saves its result at the exit.
+// That profiler misses the threads of the compiler, the collector and LevelDB, which `perf record -a` shows.
+//
+// Tests hold the counts that do not depend on the machine: syncs for a block, bytes for a token, signature checks for a
+// record, and calls for a purchase.
 import { quorumOf } from '../../proto/chain.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Progress } from '../network/network.ts'

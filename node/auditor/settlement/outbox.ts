@@ -1,6 +1,9 @@
 // Orders for banks: transfers to vendors (message 4) and redemptions (message 10). Each order is stored with the
 // decision that causes it. One worker for each kind and bank sends the orders in sequence, until the bank's signed
 // reply confirms them. If a bank later loses orders that it has confirmed, recovery/redelivery.ts opens them again.
+//
+// Limit: Transfers to a vendor who has no account stay open, and the auditor walks through all of them after every
+// redemption. Many such transfers slow it down.
 
 import { toHex } from '../../../proto/bytes.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'

@@ -1,5 +1,8 @@
 // The one way in for records, whether from clients, gossip or fetches: each is decoded, checked and verified once,
 // stored, and then becomes work.
+//
+// Limit: A validator that is far behind does not know the newest publications yet. It takes their tokens for unpublished
+// ones, and spends up to a quarter of its time on checking their signatures.
 
 import type { Input } from '../../../consensus/types.ts'
 import { bytesEqual } from '../../../proto/bytes.ts'

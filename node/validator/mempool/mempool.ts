@@ -1,5 +1,8 @@
 // The records that this validator holds and that are not final: which are work, and which go into a proposal (rules 1
 // and 2). Pure: no clock, no I/O. Records were checked before they came here.
+//
+// Limit: Whenever a record arrives, a validator walks through the waiting records of its sequence. A client with a long
+// backlog thus costs more for each record, as far as its quota allows.
 import type { Digest } from '../../../proto/crypto/hash.ts'
 import { limits } from '../../../proto/limits.ts'
 import { channelChecks, type SequenceHead, type SignedRecord } from '../../../proto/records.ts'

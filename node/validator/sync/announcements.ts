@@ -1,5 +1,8 @@
 // Makes sure that records reach every validator. They arrive from their client or by gossip; whatever stays undecided
 // is announced, and whoever lacks it fetches it.
+//
+// Clients send each record to every validator, so the common case needs no gossip. A validator announces only records that
+// stay undecided for longer than others did.
 import type { Digest } from '../../../proto/crypto/hash.ts'
 import { limits } from '../../../proto/limits.ts'
 import type { SignedRecord } from '../../../proto/records.ts'

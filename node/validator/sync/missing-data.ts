@@ -32,14 +32,20 @@ import type { Attempt, Fetcher } from './fetcher.ts'
 /** How often to ask for what one validator announced. */
 const announcedAttempts = 4
 
-/** The wait for a proposed record to come from its client, before it is fetched. */
+/**
+ * A validator that lags sees a proposal before the client's copies of its records. If it fetched them at once, it would
+ * handle each record twice. So while its inbox is busy, it waits for them first. A client can delay a view by this wait.
+ */
 const arrivalWait = {
   /** Pause between two looks at the inbox. The wait ends once the inbox has been idle for this long. */
   stepMs: 10,
   /** All waits of one view together take at most this part of a view's timeout, and at most `mostMs`. */
   timeoutShare: 1 / 4,
   mostMs: 250,
-  /** After each wait in vain, twice as many views go without one, up to this number. */
+  /**
+   * If the record does not come during the wait, the validator fetches at once in the next views. Their number doubles
+   * with each such failure, up to this one.
+   */
   skippedViewsMax: 64,
 }
 
