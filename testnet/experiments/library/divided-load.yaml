@@ -8,4 +8,4 @@ network: { validators: 1, auditors: 4, processors: 16 }
 load: { users: 80, vendors: 4, rate: 2000, tokens: 1, probes: 0 }
 phases: { warmUp: 0s, faults: 2s, settle: 2s }
 expect:
-  delivered: 3800
+  delivered: 7500
