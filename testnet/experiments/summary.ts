@@ -223,5 +223,8 @@ export function replayText({ same, outcome, traceHash, report }: ReplayReport): 
     ]),
     '',
     same ? 'the same' : 'NOT THE SAME',
+    ...(same && outcome.before !== outcome.now
+      ? ['the outcome differs: a replay does not run checks of your own']
+      : []),
   ].join('\n')
 }

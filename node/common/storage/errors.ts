@@ -39,7 +39,7 @@ function describe(error: unknown): string {
 /** Creates the error for a store that is open in another process, or elsewhere in this one. */
 export function storeLocked(location: string): MupibError {
   return new MupibError('store_locked', `store ${location} is in use by another process`, {
-    hint: 'Stop the node that uses it; one store belongs to one process.',
+    hint: 'One store belongs to one process. If its service is still starting, wait and try again; otherwise stop that process.',
     location,
   })
 }
