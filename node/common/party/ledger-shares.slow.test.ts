@@ -62,6 +62,7 @@ it('nobody uses up what a bank may add to the ledger in a day', async () => {
   }
   expect(await greedy('alice')).toEqual(['rate_limited', 7])
   expect(await greedy('bob')).toEqual(['rate_limited', 4])
+  expect(bank.status().ledgerBudget).toMatchObject({ bytesPerDay: 200_000, refusals: 2 })
 
   const [client, vendor] = [userKey('carol'), userKey('shop')]
   await openAccount(bank, net, 'user', 'carol', 10, client)

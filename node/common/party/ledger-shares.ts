@@ -42,6 +42,8 @@ export interface LedgerBudget {
   readonly bytesPerDay: number
   /** The daily mean that this allows, for purchases of `tokensOfPurchase` tokens by many users. */
   readonly purchasesPerSecond: number
+  /** Requests that were refused since the start, because their customer's share was used up. */
+  readonly refusals: number
 }
 
 /** The purchase in which a budget is shown. The benchmarks use the same. */
@@ -56,6 +58,7 @@ export class LedgerShares {
   readonly #blockBytes: number
   readonly #unsavedMax: number
   #unsaved = 0
+  #refusals = 0
 
   /** Goes on from what the store says was used, because the ledger remembers that too. */
   constructor({ limits, validators }: Pick<Genesis, 'limits' | 'validators'>, database: Database) {
@@ -97,6 +100,7 @@ export class LedgerShares {
   check(customer: string): void {
     const retryAfterMs = this.#common.waitMs(customer, performance.now())
     if (retryAfterMs === 0) return
+    this.#refusals += 1
     throw new MupibError('rate_limited', 'the caller has used up a fair share of what may go to the ledger in a day', {
       hint: `try again in ${Math.ceil(retryAfterMs / 60_000)} min`,
       retryAfterMs,
@@ -119,7 +123,8 @@ export class LedgerShares {
   budget(recordBytes: number, tokens: number): LedgerBudget {
     const records = ((1 - claimsPart) * this.#bytesPerDay) / this.#estimate(recordBytes)
     const perSecond = (records * (tokens / tokensOfPurchase) * 1_000) / dayMs
-    return { bytesPerDay: this.#bytesPerDay, purchasesPerSecond: Number(perSecond.toPrecision(3)) }
+    const purchasesPerSecond = Number(perSecond.toPrecision(3))
+    return { bytesPerDay: this.#bytesPerDay, purchasesPerSecond, refusals: this.#refusals }
   }
 
   #estimate(recordBytes: number): number {
