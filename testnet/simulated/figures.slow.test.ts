@@ -7,9 +7,16 @@ import { findExperiment } from '../experiments/library.ts'
 import { buildReport } from '../experiments/report/build.ts'
 import { simulatedEngine } from '../experiments/simulated-engine.ts'
 
-async function run(network: object, load: object, faults: string) {
+async function run(network: object, load: object, faults: string, more: object = {}) {
   const phases = { warmUp: '0s', faults, settle: '0s' }
-  const manifest = manifestSchema.parse({ name: 'a', title: 'a', network, load: { probes: 0, ...load }, phases })
+  const manifest = manifestSchema.parse({
+    name: 'a',
+    title: 'a',
+    network,
+    load: { probes: 0, ...load },
+    phases,
+    ...more,
+  })
   const options = { seed: 1, folder: '', progress: () => {}, signal: new AbortController().signal }
   const seen = await simulatedEngine(manifest, options)
   return { seen, report: buildReport(manifest, seen, '') }
@@ -78,4 +85,12 @@ test('four tills and auditors carry a load that one of each cannot', { timeout: 
   const [one, four] = [await among(1), await among(4)]
   expect(four.load.delivered).toBe(four.load.offered)
   expect(four.latency!.p50).toBeLessThan(one.latency!.p50 / 4)
+})
+
+test("with counted processors, a till serves other buyers during a user's flood", { timeout: 240_000 }, async () => {
+  const faults = [{ at: '0s', for: '2s', flood: { by: 'user', what: 'requests', perSecond: 4_000 } }]
+  const { report } = await run({ validators: 1, processors: 16 }, { users: 6, vendors: 1, rate: 20 }, '2s', { faults })
+  // 40 purchases are due while the flood lasts.
+  const duringFlood = report.series.delivered.slice(0, 2_000 / report.series.everyMs)
+  expect(duringFlood.reduce((sum, count) => sum + count)).toBeGreaterThan(20)
 })

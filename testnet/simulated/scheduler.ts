@@ -264,6 +264,11 @@ export class Scheduler {
     return this.#seed % 97 !== 0
   }
 
+  /** Whether computing takes time. */
+  get hasProcessors(): boolean {
+    return this.#processors !== undefined
+  }
+
   /** Returns when work of so many milliseconds is done that can begin at this time; undefined if computing takes no time. */
   compute(from: number, ms: number): number | undefined {
     const processors = this.#processors
