@@ -101,7 +101,7 @@ export type GenesisLimits = Readonly<Record<keyof typeof genesisKeys.limits, num
 export const defaultLimits: GenesisLimits = {
   proposalRecords: 512,
   clientRecords: 256,
-  // some 300 million tokens, or seven hours of what an auditor can send at most
+  // docs/operating/capacity.md says how many purchases this allows
   clientBytesPerDay: 64_000_000_000,
 }
 

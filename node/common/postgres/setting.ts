@@ -37,7 +37,7 @@ export const withPaths = (url: string, replace: (path: string) => string): strin
     return `${name}=${encodeURIComponent(replace(pathIn(parameter))).replaceAll('%2F', '/')}`
   })
 
-/** Returns a path that is relative to the config, or absolute. Release ebb2ebdd looked in the working directory. */
+/** Returns a path that is relative to the config, or absolute. Release 0.2.0 looked in the working directory. */
 const located = (path: string, file: string): string =>
   !statOf(besideFile(file, path)) && statOf(path) ? resolve(path) : path
 
