@@ -5,7 +5,7 @@
 // stolen token has the value and the dates of such a publication, the ledger neither charges the user for it nor
 // refuses its block.
 //
-// Limit: If every node has pruned, nobody can prove the pruned payments anew, and a bank or an auditor can recover only
+// If every node has pruned, nobody can prove the pruned payments anew, and a bank or an auditor can recover only
 // from a backup that is newer than what was pruned. Saved proofs stay valid.
 import { MupibError } from '../../proto/errors.ts'
 import { isoTime } from '../../proto/time.ts'

@@ -1,6 +1,6 @@
 // What a paywall remembers in its till's store: which payments have run a handler, and the responses for repeats.
 //
-// Limit: A call stays charged if the till drops its stored response, for its age or for lack of room, before the buyer
+// A call stays charged if the till drops its stored response, for its age or for lack of room, before the buyer
 // has fetched it. The only remedy is a refund.
 
 import { Reader, Writer } from '../../proto/bytes.ts'

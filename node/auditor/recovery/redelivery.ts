@@ -12,7 +12,7 @@
 // Limit: A bank can keep its auditor busy by reporting lost stores, and a member can keep a till busy with old news of
 // channels. Other work goes on in between.
 //
-// Limit: After a bank's recovery, or the revocation of its key, an auditor resends its old orders in portions of about
+// After a bank's recovery, or the revocation of its key, an auditor resends its old orders in portions of about
 // 100,000, and new orders wait behind up to 110,000 of them. An order that the bank refuses, or that is frozen, keeps
 // its place in the portion until it is resolved. If the auditor restarts meanwhile, it no longer counts the open
 // orders, and adds another portion to them.

@@ -1,7 +1,7 @@
 // Refunds unspent tokens. The bank submits the holder's return to the ledger, and refunds the tokens that the return
 // has consumed (verdict 11), in the same write as the ledger's answer.
 //
-// Limit: The tokens of a revoked user can be neither spent nor returned. The bank keeps their value, unless it credits
+// The tokens of a revoked user can be neither spent nor returned. The bank keeps their value, unless it credits
 // expired tokens. Auditors still answer the payments that they held at the revocation.
 import { setImmediate } from 'node:timers/promises'
 import { bytesEqual, toHex } from '../../../proto/bytes.ts'

@@ -1,7 +1,7 @@
 // What a wallet remembers of sellers who have abused a tab. Otherwise one could close every tab after a single call, and
 // take the unused credit, or the rounding, again and again.
 //
-// Limit: A wallet can take an honest vendor for one who has abused a tab, and then opens no more tabs there until
+// A wallet can take an honest vendor for one who has abused a tab, and then opens no more tabs there until
 // `tab.forgive` names the vendor. This happens if the wallet is an old copy, or if another server relays the tab and
 // misreports its charges. It also happens if the till stops during a stream, and a proxy passes the cut body on as a
 // whole one.
