@@ -7,7 +7,6 @@
 // BW4 A reversed credit is taken from whoever has got it. What the account lacks is the operator's loss, until it has money.
 // BW5 Any other debit is the operator's own. It waits instead if it may be a customer's, may be pending payouts, or has
 //    the amount of a recent batch or payout.
-// Any other debit with a payout's id and a higher amount waits, because it may be only a fee for that payout.
 // A fee that the real bank does not mark as one passes for a pending payout if it has that payout's id and exact amount.
 // Senders choose a credit's texts and its EndToEndId, and a reversal repeats them. So these alone never charge anybody.
 import { paymentReferencesIn } from '../../../proto/joining/payment-reference.ts'
