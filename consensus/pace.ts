@@ -1,7 +1,8 @@
 // Rule 10: how long a view may take, and how old a proposed block may be, learnt from earlier views.
 //
-// Limit: A client whose quota is full can get one more record accepted by only some validators. Those wait for a
-// proposal with that record, so their timeouts grow until one of them leads, and a failed leader then costs more time.
+// Limit: A client whose quota is full can get one more record accepted by only some validators. These validators wait
+// for a proposal with that record, which the other leaders lack. So their timeouts grow until one of them leads. If a
+// leader fails meanwhile, they wait longer for it than usual.
 // Any other record that only one validator has waits up to four seconds.
 import { skipReason } from './penalty.ts'
 import { bounds, type Core, journal, report, type Turn } from './state.ts'

@@ -6,7 +6,8 @@
 // length. A Merkle path takes a few hundred bytes. It also lets a validator fetch a long chain in pieces, from any
 // peer, and verify each piece as it arrives. The tree costs two hashes and about 64 bytes for each block.
 //
-// Limit: A proof from a validator that is still catching up has two steps instead of one. Such proofs work only for the
+// Limit: A proof normally links its block to a certified one by one Merkle path. A validator that is still catching up
+// needs two paths in a row. Proofs with such paths work only for the
 // first 2³¹ blocks, which take 250 days at a hundred blocks a second.
 import { bytesOfHex } from './bytes.ts'
 import type { Digest } from './crypto/hash.ts'

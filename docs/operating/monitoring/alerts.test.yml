@@ -89,7 +89,7 @@ tests:
           - exp_labels: { severity: warning, job: mupib, instance: bad }
             exp_annotations:
               summary: bad shows Prometheus no amounts, so the alerts on money cannot fire.
-              runbook_url: docs/operating/monitoring.md#amounts-need-a-token
+              runbook_url: docs/operating/monitoring.md#amounts-need-a-secret
 
   - interval: 1m
     input_series:

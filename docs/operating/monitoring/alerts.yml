@@ -47,7 +47,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} shows Prometheus no amounts, so the alerts on money cannot fire."
-          runbook_url: docs/operating/monitoring.md#amounts-need-a-token
+          runbook_url: docs/operating/monitoring.md#amounts-need-a-secret
 
       - alert: MupibStillStarting
         expr: mupib_state{state="starting"} == 1

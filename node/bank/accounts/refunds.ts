@@ -6,8 +6,9 @@
 // BR4 A refund is named by its payment and its reference, and is booked once. Without an amount it takes all that is
 //    left, so it can be repeated without a reference.
 //
-// Limit: Release 0.1.0 (7235c2e) did not list redeemed payments. For a payment that it has paid to the vendor, the bank
-// checks only that transfer, and that the tokens are used. So a vendor can refund such a payment although its tokens
+// Limit: Release 0.1.0 (7235c2e) did not list redeemed payments. Before the bank refunds a payment from that time, it
+// can check only two things: the vendor got a transfer for it, and its tokens are used. So a vendor can refund such a
+// payment although its tokens
 // were spent twice or returned. A payment that this release books after a downgrade cannot be refunded.
 
 import { toHex } from '../../../proto/bytes.ts'

@@ -1,9 +1,10 @@
 // Remembers requests in bounded space. When in doubt it errs in one direction: a request that is as old as one that was
 // forgotten counts as known.
 //
-// Limit: When an eavesdropper replays a user's request, the copy counts against that user's share of a service. Copies
-// of another party's request count against it only once, and once more after a restart or after 512 other parties have
-// called. An eavesdropper whose copies arrive first can have the originals refused; only TLS prevents that.
+// Limit: When an eavesdropper replays a user's request, the copy counts against that user's share of a service. If the
+// request is a vendor's, a bank's or an auditor's, only one copy counts against its signer. One more copy can count
+// after the service restarts, or after 512 other parties have called. An eavesdropper whose copies arrive first can
+// have the originals refused; only TLS prevents that.
 
 import type { Digest } from '../../../proto/crypto/hash.ts'
 import { createLru } from '../runtime/lru.ts'

@@ -2,8 +2,9 @@
 //
 // Limit: Where no proof exists, a client believes f + 1 validators who agree. So a liar and a validator that is behind
 // can together report an old height, or deny a decided record, if no other validator answers within two seconds. With
-// two validators that are behind, they succeed at once. If only one other validator answers, they can also hide the
-// last record of a member's sequence, provided that a former certificate of the member signed it.
+// two validators that are behind, they succeed at once. If only one other validator answers, the liar and the validator
+// that is behind can also hide a member's newest record. This works only for a record that the member signed under a
+// certificate which it has since replaced.
 import type { Digest } from '../../../proto/crypto/hash.ts'
 import type { MupibError } from '../../../proto/errors.ts'
 import type { RecordKind, SequenceHead } from '../../../proto/records.ts'
