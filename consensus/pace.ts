@@ -2,8 +2,8 @@
 //
 // Limit: A client whose quota is full can get one more record accepted by only some validators. These validators wait
 // for a proposal with that record, which the other leaders lack. So their timeouts grow until one of them leads. If a
-// leader fails meanwhile, they wait longer for it than usual.
-// Any other record that only one validator has waits up to four seconds.
+// leader fails meanwhile, they wait longer for it than usual. Any other record that only one validator has waits up to
+// four seconds.
 import { skipReason } from './penalty.ts'
 import { bounds, type Core, journal, report, type Turn } from './state.ts'
 import { viewStart, viewTimeoutMs } from './work.ts'
