@@ -1,6 +1,33 @@
 // Lockable signatures (Thyagarajan and Malavolta, 2021), chained as in the micropayment paper: the lock of payment i
-// reveals the signature of payment i - 1 to whoever has that of payment i. docs/design/locks.md says what each suite proves
-// and what it does not.
+// reveals the signature of payment i - 1 to whoever has that of payment i. docs/design/locks.md compares the suites.
+//
+// What is proved. An accepted lock opens (`schnorr`, `bls`). The check is an equation whose only solution is the opened
+// value. So if every lock was checked, one valid `σ_n` proves all earlier signatures. `schnorr` multiplies every
+// equation by the cofactor 8, and rejects keys with a component of small order. `bls` rejects zero and points outside
+// the subgroup. Both reject encodings that are not canonical.
+//
+// A bad lock is evidence (`schnorr`, `bls`). With the terms, anybody can check the two payments that the client signed
+// (`proto/channel/misconduct.ts`).
+//
+// Batches are safe. `bls` checks a weighted sum of the equations, with 128-bit weights hashed from the whole batch. A
+// bad lock passes with a probability of 2^-128 for each attempt. A batch that fails is halved to find it.
+//
+// What is not proved. Nobody has published or reviewed a security proof for these chains. We have only arguments:
+//
+// - _Hiding, `schnorr`._ A lock is an adaptor signature under the statement `S_i`. The vendor knows n differences of n
+//   + 1 scalars, and finding one scalar means finding the discrete logarithm of `S_i`. The chain starts from a secret
+//   signature on payment 0. It must never start from a public one, which would reveal all the others.
+// - _Hiding, `bls`._ Each sum joins an even index to an odd one, so no combination isolates a single `σ_i`. No message
+//   is locked twice, because it contains the channel and the index.
+// - _Hiding, `xor`._ If H is a random oracle, `H(σ_i)` hides `σ_{i-1}`. But nothing can be checked, so a till never
+//   notices if a client sends random bytes.
+// - _Nonces, `schnorr`._ `k = H(sk, m)`, with 512 bits of hash modulo `q`, where `m` covers channel, index and content.
+//   So different payments with one index have different nonces.
+// - Timing. JavaScript's big integers do not take constant time. Each channel therefore has a new key; use it for
+//   nothing else.
+//
+// Locks open in both directions. Whoever gets `s_i` can also compute every later signature from the following locks. So
+// a client releases only once, at the last index (CC6).
 
 /**
  * What a signature is about: a digest bound to its channel and index, and the part of the signature that is shown at

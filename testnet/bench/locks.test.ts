@@ -1,5 +1,11 @@
 // Counts each party's cryptographic operations in real channels, so that a rule change that adds a signature fails
 // here.
+//
+// A "locked signature" uses the channel's key. Hashes are those of the payment chain and its anchors. In longer
+// channels, the client recomputes its chain in blocks of 1,024, which is one more hash for each payment.
+//
+// For ten payments, the paper counts 10 f + 9 h (hashes of the chain and of the locks), one signature and one further
+// operation, which it calls s, for the client, and 10 f for the vendor. It checks no lock before the release.
 import { describe, expect, it } from 'vitest'
 import { type Counts, countedCalls } from './counted-channel.ts'
 import { measureFlatness, measurePhases } from './locks.ts'
