@@ -3,6 +3,15 @@
 //
 // package.json installs `@libp2p/gossipsub` 17 under its better known name, `@chainsafe/libp2p-gossipsub`. The last
 // version under that name, 14.1.2, silently delivers nothing with libp2p 3, and lacks the fix for CVE-2026-46679.
+//
+// Records by gossip, votes on direct streams. Proposals, votes and quorum certificates travel on one long-lived stream
+// for each ordered pair of validators. Records spread by gossipsub, unless their client sends them to a quorum itself.
+// Validators also announce records by digest, and fetch those that they lack (P2).
+//
+// Why: Gossip loses messages in bursts, and has neither order nor back-pressure. Votes need both, and validators are
+// few. Announcements deliver whatever gossip loses.
+//
+// Cost: Records arrive in two ways, and each record can cost n² announcements of 32 bytes.
 
 import '../runtime/with-resolvers.ts'
 import { createHash } from 'node:crypto'

@@ -15,6 +15,17 @@
 // Shares add up, so rounds.ts limits all peers but validators together. negotiation.ts and guarded-sockets.ts limit a
 // stranger before its handshake ends.
 //
+// Each peer gets a share of the time. With each protocol, a peer may take a quarter of a node's time, after a burst of
+// 50 ms. A client's requests may take half. Valid messages count too. A peer that exceeds its share has to wait, or is
+// cut off where it cannot be made to wait (`node/common/p2p/time-shares.ts`).
+//
+// Why: Penalties catch only what is provably wrong. A peer can block a node's single thread with messages that each
+// look honest, such as repeated requests for large records. One share for the whole connection would be too small for a
+// busy auditor, or for a peer that serves a catch-up.
+//
+// Cost: A peer's bytes also count against its share, at a rate that limits even an honest peer to 25 MB/s. During a
+// flood, an honest client gets about 64 KiB in each turn.
+//
 // Limit: A validator's shares of time do not interrupt work. One expensive answer delays others by up to half a second,
 // and a block of widely scattered tokens by a second. A peer that floods every protocol has a share of each.
 //

@@ -1,6 +1,28 @@
 // The storage port: an ordered map of bytes with atomic batches. level-database.ts implements it on disk,
 // memory-database.ts in memory. Every value is stored with a checksum over its key and itself, so a damaged or
 // misplaced value is never returned.
+//
+// Reads during a write. A store shows a row only once it is on disk, and a party keeps working while it writes.
+//
+//   | who         | decides from                                          | answers                    |
+//   | ----------- | ----------------------------------------------------- | -------------------------- |
+//   | a validator | memory; new inputs wait for the next turn             | after the turn's write     |
+//   | a bank      | the store, in one turn at a time, including its write | after the turn             |
+//   | an auditor  | memory first, then the store                          | after that payment's write |
+//
+// Why: If writes showed at once, a reply could reveal something that a power loss then takes back. As it is, whatever
+// comes from the store is safe to send. Only the answer "there is no such row" needs care, because the row may be on
+// its way to the disk. Code that gives this answer must also look in memory, or wait for earlier writes. Tests hold a
+// write back with `node/testing/stall.ts`, and experiments with the fault `slowDisk`.
+//
+// Cost: A slow disk delays decisions:
+//
+// - A revocation or a user's lower trust takes effect at a service only once it is written. Requests admitted before
+//   then are carried out.
+// - A till needs two writes before it contests a close, and one before it claims. A stalled disk can make its claim too
+//   late.
+// - A leader dates its block before it writes it, so the other validators may refuse the block as too old (S7). They
+//   also wait for a slow leader, whereas they skip a dead one.
 import { crc32 } from 'node:zlib'
 import { corruptValue } from './errors.ts'
 import type { KeyRange } from './keys.ts'

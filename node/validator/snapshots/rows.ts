@@ -13,6 +13,22 @@
 //       the record, unless pruned      against its digest and its signer's key
 //
 // It holds nothing of one validator's own: no votes, no pending records and no evidence.
+//
+// Snapshots and pruning. A snapshot is a folder with the rows of a validator's store. The rows come in an order in
+// which each can be checked against genesis and the rows before it (`node/validator/snapshots/rows.ts`).
+//
+// From rules 2 on, a token of an expired publication gets the verdict "expired" without a look at its hash or its use
+// (V9). So a validator may prune those rows, and keep only their hashes in the state tree. It also drops old token
+// blocks and returns, but keeps the certified leaf that proves each of them decided
+// (`node/validator/snapshots/kept.ts`).
+//
+// Why: Nobody has to trust a snapshot's source, so operators can copy it by any means, and validators need no further
+// protocol. Pruning deletes nothing from the state tree. So archives and pruned nodes have the same root, and each
+// operator prunes when it likes.
+//
+// Cost: A node is stopped while it writes a snapshot or prunes. A pruned store still grows, by some 550 bytes for each
+// record and 400 for each block, idle ones included. A bank or an auditor that was away for longer than validators keep
+// records needs one archive to catch up.
 import { decodeRecordVerdict } from '../../../proto/verdict.ts'
 import type { Database } from '../../common/storage/database.ts'
 import { answerKey, blockKey, charterKey, prefixes, rangeOf, recordKey } from '../../common/storage/keys.ts'

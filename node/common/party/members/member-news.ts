@@ -1,6 +1,19 @@
 // Lets tills and wallets, which do not reach the ledger, learn about members, revocations and charters: their bank and
 // auditors pass on the authority's records. All of them are asked, so one can hide news only if the others do too.
 //
+// Tills and wallets ask their bank and auditors. Tills and wallets have no connection to the ledger. They fetch the
+// authority's records and the charters from their bank and auditors, and verify them (R8). A dishonest service can only
+// hold back the newest records, so one honest service is enough.
+//
+// A till keeps a request open at each service, and so hears news at once. A wallet asks before it pays, withdraws or
+// recovers, but at most every ten seconds. It also asks when it meets an unknown certificate, or a member without a
+// valid one.
+//
+// Why: Genesis cannot know later members, and the authority's signature does not prove that a certificate is still
+// valid. Short-lived certificates would need the authority online every day.
+//
+// Cost: Every party keeps every revocation, about 250 bytes each.
+//
 // Limit: A till does not hear of a revocation that its bank and all its auditors withhold. A wallet waits 2 s for such
 // news, and then pays without it. If its auditor was removed, it depends on its bank alone.
 
