@@ -1,5 +1,20 @@
 // Rule 10: how long a view may take, and how old a proposed block may be, learnt from earlier views.
 //
+// Timeouts adapt. Genesis sets the shortest view timeout, T. Each validator doubles its own timeout whenever f + 2
+// views pass without a final block, up to 32 T. When views are fast again, it lowers the timeout to four times their
+// duration (rule 10).
+//
+// Why: If a fixed timeout is too short, validators give up on every view before it is final. If it is long enough for
+// the worst day, every crashed leader costs that much. Validators need not agree on the value: once f + 1 give up on a
+// view, the others follow. A partition raises no timeout, because no view ends without a quorum.
+//
+// Validators also refuse a proposed block that is too old, so that a leader cannot revive expired tokens by backdating
+// it. This age limit adapts in the same way, and has no upper bound. A fixed limit would halt a network whose clocks
+// differ by more.
+//
+// Cost: After a slow period, a crashed leader costs up to 32 T until n − f views have been fast. A network that needs
+// more than 32 T needs a new genesis.
+//
 // Limit: A client whose quota is full can get one more record accepted by only some validators. These validators wait
 // for a proposal with that record, which the other leaders lack. So their timeouts grow until one of them leads. If a
 // leader fails meanwhile, they wait longer for it than usual. Any other record that only one validator has waits up to

@@ -5,6 +5,13 @@
 // CH8 The block that accepts a charter is the seal. Its descendants in the views of the ended epoch are empty.
 // CH9 A program that lacks the rules in force executes no block of their epoch.
 //
+// Rules have versions. A charter names the version of the ledger's rules, which never falls. A validator whose program
+// lacks that version commits the seal, and stops with `upgrade_needed`. Banks and auditors stop too, because they could
+// misread a verdict. The encoding of a charter never changes, and old rules stay in the code.
+//
+// Why: All validators switch at the same block, so none computes another outcome. An old program can read a charter far
+// enough to stop, and a new one can replay the whole chain.
+//
 // Limit: The authority can delay a charter by admitting a member under a name or a key that the charter lists. The
 // governors must then draft it again with other names or keys.
 import { approvalFault, type Epoch, epochOfCharter } from '../../proto/charter/approval.ts'

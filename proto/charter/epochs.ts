@@ -1,6 +1,16 @@
 // The chain of charters from genesis to the present, which tells a verifier whose keys certify which blocks. Each
 // charter comes with the ledger's answer to it, certified by the validators whose epoch it ends.
 //
+// Genesis is all that a verifier needs. Each charter travels with the proof that the previous validators accepted it. A
+// verifier checks this chain from genesis on, and the governors' signatures too (`proto/charter/epochs.ts`). Once the
+// validators are no longer those of genesis, every proof file carries the chain.
+//
+// Why: A verifier then needs no newer file and no connection, and a quorum of old validators' keys cannot forge a
+// charter.
+//
+// Cost: A proof grows by some 3 kB for each charter of four validators. A quorum of retired keys can still forge a
+// verdict for whoever knows no later charter, so operators destroy retired keys.
+//
 // Limit: A quorum of the keys of a past epoch can certify anything for whoever knows no later charter. That includes a
 // node that is behind, a party that reaches only retired validators, `mupib verify` without `--charters`, and release
 // 7235c2e, which believes the validators of genesis for ever.

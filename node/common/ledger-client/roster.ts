@@ -4,6 +4,15 @@
 // A client asks for charters only once a validator has shown a later epoch, because programs that know no charters
 // would hang up on that question. Charters prove themselves, so anybody may supply them. A client that
 // has missed the replacement of all its validators gets them from the unknown nodes in its peers file.
+//
+// Members believe only the present validators. Banks and auditors store every charter, and connect to the present
+// validators. They move money only on a certificate of those validators. If a bank is shown an older certificate, it
+// has the present validators prove the same verdict again.
+//
+// Why: Nobody guards a retired key, and a quorum of them can certify anything in the name of its epoch.
+//
+// Cost: After a change of validators, verdicts wait until the new ones have made a block final. Tills and wallets
+// accept proofs of any epoch from their bank and auditors, because those keep the proofs that they once got.
 import type { Epochs } from '../../../proto/charter/epochs.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import { decodeFinality } from '../../../proto/finality.ts'

@@ -3,6 +3,18 @@
 //
 // A proof has at most two steps, and nobody stores a closing block. So the path from an earlier block to a closing
 // block is derived from the seal's own path.
+//
+// An epoch ends at its seal. The block that accepts a charter is the seal. The old validators may build only empty
+// closing blocks on it. Once the seal or any closing block is final, they commit the chain up to the seal and discard
+// the closing blocks. The new validators then build on the seal (rule 11).
+//
+// Why: Simplex sometimes finalizes a block only through a later one, so the seal needs descendants. Validators need not
+// agree on which descendant came last, so no descendant may stay in the chain. Ending the epoch at a height fixed in
+// advance would make its time unpredictable, because a network decides between six blocks a minute and a hundred a
+// second.
+//
+// Cost: Records wait from the seal until the new epoch's first block. A discarded block still has a valid certificate,
+// so a verifier must never believe an epoch's certificate for a block above that epoch's seal.
 import { toHex } from '../../../proto/bytes.ts'
 import { encodeHeader, type QuorumCertificate } from '../../../proto/chain.ts'
 import { encodeCertifiedCharter, type Seal } from '../../../proto/charter/epochs.ts'
