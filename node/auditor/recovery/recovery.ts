@@ -5,6 +5,18 @@
 // - Tills then present their sales again, with the approvals that they hold (lost-payments.ts). After a while, the
 //   auditor gives up the payments that nobody has shown (sales-window.ts).
 // - What the auditor cannot decide from these sources waits for the operator (frozen-transfers.ts).
+//
+// Seen from outside. At every start, an auditor asks the ledger for its blocks and the banks for its newest transfers.
+// Every request of a till also shows the newest authorization that the till holds. If the store lacks any of these, it
+// is an old copy. The auditor then stops with `store_behind`, and from then on starts only with `--recover`.
+//
+// After the recovery, tills present every delivered sale again, with the approval that they hold. The auditor honours
+// those approvals. After `timing.paymentMs`, ten minutes by default, it declines all other earlier payments as
+// `store_lost`, so that their users can spend the tokens again. A vendor that shows its approval later is still paid,
+// at the auditor's cost.
+//
+// If the auditor cannot tell whether a vendor has been paid already, it freezes the transfer until the operator
+// decides.
 import { setTimeout as pause } from 'node:timers/promises'
 import { toHex } from '../../../proto/bytes.ts'
 import { MupibError } from '../../../proto/errors.ts'

@@ -6,6 +6,20 @@
 // that may still hear of lost payments says `unsure`. If the backup's auditor has ended, the wallet returns the tokens
 // to the bank.
 //
+// `user restore` marks every free token as unchecked. The wallet pays with such a token only when
+//
+// 1. `timing.paymentMs` plus `timing.driftMs` have passed since the restore,
+// 2. its present auditor, and the auditor of the backup, say that the token is in no payment, and
+// 3. its bank says that the token was neither returned nor redeemed.
+//
+// Why: A backup does not know what was spent after it. Spending that again is double spending, which lowers the user's
+// trust forever. The wait covers payments that were signed but not yet presented, because tills refuse a payment with a
+// later deadline (`deadline_too_late`).
+//
+// Cost: A restored wallet cannot pay for ten minutes by default, nor while its bank or auditor is away.
+//
+// A wallet that finds its own folder to be an old copy reports `store_behind`, and continues in the same way.
+//
 // Limit: A wallet checks tokens only at the bank that its config names. Unchecked tokens of a former bank wait until
 // the config names that bank again.
 //
