@@ -6,6 +6,16 @@
 // BR4 A refund is named by its payment and its reference, and is booked once. Without an amount it takes all that is
 //    left, so it can be repeated without a reference.
 //
+// The vendor shows the payment as the buyer signed it (`POST /refunds`). The ledger and the auditor's books are not
+// involved. A payment on credit may wait in its queue for weeks, so the till first asks the auditor to have it verified
+// now (`POST /payments/DIGEST/verify`).
+//
+// Why: Before the redemption, the tokens may be forged or spent twice, and a refund would turn them into money. Taking
+// back the auditor's transfer instead would make a refund depend on an auditor that may have left.
+//
+// Cost: The vendor refunds the whole price, although it got the price less ρ. A buyer at another bank cannot be
+// refunded. The bank stores the digest of every payment that it redeems.
+//
 // Limit: Release 0.1.0 (7235c2e) did not list redeemed payments. Before the bank refunds a payment from that time, it
 // can check only two things: the vendor got a transfer for it, and its tokens are used. So a vendor can refund such a
 // payment although its tokens were spent twice or returned. A payment that 7235c2e books after a downgrade cannot be
