@@ -1,4 +1,24 @@
 // Checks evidence offline, from the genesis file alone: whether it is valid, and who cheated. Pure.
+//
+// Why this is fair. Each accusation rests on something that only the accused could have signed, and that no honest
+// program signs.
+//
+// - A vendor's presentation covers the holder's signature, and the tokens name the holder. So an auditor cannot frame a
+//   vendor by combining a genuine presentation with another signature or holder.
+// - The certified answer to a payment contains the holder's signature. A holder who denies a payment can fetch that
+//   signature from any validator with `mupib token proof`.
+// - Two presentations with the same auditor and time count as one, so a vendor that repeats a request has not sold
+//   twice.
+// - `verify` identifies a party by its key. It ignores whether the certificate had expired, because a signer can write
+//   any time.
+// - A `10` convicts a user only together with both payments, because the first use could be the same payment. Released
+//   tokens were never consumed, so spending them again is no offence.
+// - If an auditor declines a payment because of a block's verdict, it dates the declined no earlier than that block. So
+//   if a block holds the payment and is dated after the declined, the auditor has submitted what it had already
+//   declined, and is guilty. If the block consumed the payment's tokens, the declined convicts it whatever the dates.
+// - An auditor that has lost its store (docs/design/recovery.md) may decline, for that reason, a payment that it had
+//   approved. That is no offence.
+// - `verify` checks signatures with the same code as tills and auditors.
 import type { Certificate } from '../certificates.ts'
 import { type Epochs, epochsOf } from '../charter/epochs.ts'
 import type { Digest } from '../crypto/hash.ts'
