@@ -1,6 +1,9 @@
 // Measures `bank import` of statements of several sizes, each at a new running bank: processor time and peak memory of
 // the command and of the bank. One entry in ten waits, and the others go to the vendors. Needs Linux.
 // Run: npm run build && npx tsx cli/bank/wires/import.bench.ts 10000 100000
+//
+// On the machine of docs/performance.md: 100,000 entries took 19 s of processor time, and the bank's memory peaked at
+// 377 MiB.
 import { execFileSync, spawnSync } from 'node:child_process'
 import * as fs from 'node:fs'
 import { tmpdir } from 'node:os'

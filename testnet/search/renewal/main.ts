@@ -2,6 +2,15 @@
 //
 // It stores a seed that fails with the bug and passes without it. After an interrupt it goes on, unless a source has
 // changed.
+//
+// After a change of the programs, the known seeds may no longer hit their bugs. These commands find new ones, and store
+// them in `seeds.json`:
+//
+//   npm run renew                                # all seeds, trace hashes and scenarios
+//   npm run renew -- --tests                     # only those that tests pin
+//   npm run renew -- sync-with-gap --tries 40    # one bug, in up to 40 timings
+//
+// Review the diff: a changed trace hash or scenario means that validators behave differently.
 import { availableParallelism } from 'node:os'
 import * as path from 'node:path'
 import { buildFolder } from '../../../cli/built.js'
