@@ -3,6 +3,17 @@
 //
 // The route (`GET /dismissals/FINGERPRINT`) is open to anybody, because services refuse whatever a dead key signs.
 //
+// While a member is starting, or reaches fewer validators than a quorum, it asks the other members every two seconds
+// whether it was revoked or removed. If one shows the ledger's proof, `serve` ends with `bad_certificate` and exit
+// status 2, which systemd does not restart. A removed auditor keeps running, because its books can be read only while
+// it runs, and no bank takes its orders.
+//
+// Why: A service obeys whoever has its key, so a thief could go on booking deposits. Validators cannot tell the
+// service: they refuse a dead key in the handshake, which looks like an outage.
+//
+// Cost: Another member must be running and listed in `services.json`, so operators should still stop the service
+// themselves.
+//
 // Limit: A member does not recognize the revocation of a renewed certificate that it has never heard of. Commands that
 // open the store themselves do not ask whether their key was revoked, and fail with `unreachable`.
 //

@@ -1,6 +1,16 @@
 // Stores the authority's records, so that a party knows the members and the revoked certificates. The records can be
 // passed on without trust, because each names the one before it (R1), and the ledger certified the last. Whoever
 // passes them on can withhold only the newest. Also stores the charters, which say whose certificates count.
+//
+// A member is a name with all its certificates. Whatever a member signed or was owed under an earlier certificate
+// remains good. Nothing new is accepted under a revoked or expired one. A revocation ends every certificate of the key
+// (R7), and the member continues under its name with a new key.
+//
+// Why: A renewal keeps the key, so a thief could otherwise go on with another certificate. Nobody can tell when a thief
+// signed something. So a statement under a revoked key counts only if the member itself presents it, using a valid key.
+//
+// Cost: Vendors cannot rely on what an auditor signed with a key that is now revoked
+// (docs/design/recovery.md#after-a-theft-or-a-removal).
 
 import { Reader, Writer } from '../../../../proto/bytes.ts'
 import { decodeHeader } from '../../../../proto/chain.ts'
