@@ -2,7 +2,7 @@
 // charter comes with the ledger's answer to it, certified by the validators whose epoch it ends.
 //
 // Genesis is all that a verifier needs. Each charter travels with the proof that the previous validators accepted it. A
-// verifier checks this chain from genesis on, and the governors' signatures too (`proto/charter/epochs.ts`). Once the
+// verifier checks this chain from genesis on, and the governors' signatures too. Once the
 // validators are no longer those of genesis, every proof file carries the chain.
 //
 // Why: A verifier then needs no newer file and no connection, and a quorum of old validators' keys cannot forge a

@@ -14,14 +14,14 @@
 //
 // What is not proved. Nobody has published or reviewed a security proof for these chains. We have only arguments:
 //
-// - _Hiding, `schnorr`._ A lock is an adaptor signature under the statement `S_i`. The vendor knows n differences of n
+// - Hiding, `schnorr`. A lock is an adaptor signature under the statement `S_i`. The vendor knows n differences of n
 //   + 1 scalars, and finding one scalar means finding the discrete logarithm of `S_i`. The chain starts from a secret
 //   signature on payment 0. It must never start from a public one, which would reveal all the others.
-// - _Hiding, `bls`._ Each sum joins an even index to an odd one, so no combination isolates a single `σ_i`. No message
+// - Hiding, `bls`. Each sum joins an even index to an odd one, so no combination isolates a single `σ_i`. No message
 //   is locked twice, because it contains the channel and the index.
-// - _Hiding, `xor`._ If H is a random oracle, `H(σ_i)` hides `σ_{i-1}`. But nothing can be checked, so a till never
+// - Hiding, `xor`. If H is a random oracle, `H(σ_i)` hides `σ_{i-1}`. But nothing can be checked, so a till never
 //   notices if a client sends random bytes.
-// - _Nonces, `schnorr`._ `k = H(sk, m)`, with 512 bits of hash modulo `q`, where `m` covers channel, index and content.
+// - Nonces, `schnorr`. `k = H(sk, m)`, with 512 bits of hash modulo `q`, where `m` covers channel, index and content.
 //   So different payments with one index have different nonces.
 // - Timing. JavaScript's big integers do not take constant time. Each channel therefore has a new key; use it for
 //   nothing else.

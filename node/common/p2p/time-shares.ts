@@ -17,7 +17,7 @@
 //
 // Each peer gets a share of the time. With each protocol, a peer may take a quarter of a node's time, after a burst of
 // 50 ms. A client's requests may take half. Valid messages count too. A peer that exceeds its share has to wait, or is
-// cut off where it cannot be made to wait (`node/common/p2p/time-shares.ts`).
+// cut off where it cannot be made to wait.
 //
 // Why: Penalties catch only what is provably wrong. A peer can block a node's single thread with messages that each
 // look honest, such as repeated requests for large records. One share for the whole connection would be too small for a

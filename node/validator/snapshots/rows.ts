@@ -14,9 +14,6 @@
 //
 // It holds nothing of one validator's own: no votes, no pending records and no evidence.
 //
-// Snapshots and pruning. A snapshot is a folder with the rows of a validator's store. The rows come in an order in
-// which each can be checked against genesis and the rows before it (`node/validator/snapshots/rows.ts`).
-//
 // From rules 2 on, a token of an expired publication gets the verdict "expired" without a look at its hash or its use
 // (V9). So a validator may prune those rows, and keep only their hashes in the state tree. It also drops old token
 // blocks and returns, but keeps the certified leaf that proves each of them decided

@@ -1,7 +1,7 @@
 // Lets tills and wallets, which do not reach the ledger, learn about members, revocations and charters: their bank and
 // auditors pass on the authority's records. All of them are asked, so one can hide news only if the others do too.
 //
-// Tills and wallets ask their bank and auditors. Tills and wallets have no connection to the ledger. They fetch the
+// Tills and wallets have no connection to the ledger. They fetch the
 // authority's records and the charters from their bank and auditors, and verify them (R8). A dishonest service can only
 // hold back the newest records, so one honest service is enough.
 //
