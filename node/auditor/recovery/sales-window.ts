@@ -1,6 +1,6 @@
 // The time that tills have to present the sales of a lost store again. After it, the auditor frees the tokens of
 // payments that nobody has shown, and bears the loss of any that still come. So the window counts only time in which
-// the auditor was serving. See docs/design/recovery.md.
+// the auditor was serving. See recovery.ts.
 //
 // The window is `timing.paymentMs`, and a restart begins it anew. Each sale that comes back adds 50 ms, so a till with
 // a long history is in time as long as it brings twenty a second. Tills bring the newest first, 32 at a time.

@@ -1,5 +1,5 @@
 // Ends a service whose key was revoked or whose bank was removed. Validators hang up on it without a word, so it asks
-// the other banks and auditors, and believes only the ledger's proof. See docs/design/ledger.md#a-member-learns-of-its-dismissal-from-the-others.
+// the other banks and auditors, and believes only the ledger's proof.
 //
 // The route (`GET /dismissals/FINGERPRINT`) is open to anybody, because services refuse whatever a dead key signs.
 //
