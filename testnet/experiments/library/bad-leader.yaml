@@ -13,11 +13,3 @@ load: { rate: 5 }
 phases: { warmUp: 1s, faults: 20s, settle: 3s }
 expect:
   stalls: false
-
-#   mupib experiment run bad-leader --set phases.faults=60s --sweep network.byzantine.v7=non-proposer,late-proposer,framer
-#
-# One of seven validators wastes its turns as leader, and the others skip it
-# (docs/design/consensus.md#bad-leaders-lose-their-turns) for ever longer times. The mean verdict takes 111 ms if it
-# never proposes, and 104 ms if it proposes late. The adversary `framer` tries to make honest leaders look slow, so
-# that they are skipped. It fails, and the mean stays at 81 ms. Compare means here: the median is 81 ms in all three,
-# because few turns cost a timeout.

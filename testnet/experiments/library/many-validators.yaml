@@ -24,16 +24,3 @@ load: { rate: 15 }
 phases: { warmUp: 0s, faults: 6s, settle: 2s }
 expect:
   stalls: false
-
-# The table compares mean finality, in milliseconds, with published figures
-# (https://github.com/erenyegit/commonware-consensus-showdown) from commonware's estimator for Simplex. The estimator
-# has no disk, which is `--set syncTime=0ms` here. In each row, `load.rate` was so high that every leader had records
-# to propose.
-#
-#   | validators | regions                               | published | `syncTime: 0ms` | with 1.5 ms |
-#   | ---------: | ------------------------------------- | --------: | --------------: | ----------: |
-#   |          5 | `us-east-1`                           |       8.8 |               9 |          15 |
-#   |          5 | that and `eu-west-1`                  |        86 |              88 |          94 |
-#   |          6 | those and `ap-northeast-1`            |       248 |             252 |         258 |
-#   |         15 | those, `sa-east-1` and `eu-central-1` |       247 |             248 |         254 |
-#   |         30 | the ten of `many-validators`          |       289 |             285 |         292 |
