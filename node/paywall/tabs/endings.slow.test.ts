@@ -68,12 +68,17 @@ async function restartTill({ bar }) {
 
 /** Moves the clock to just before the expiry, where the till closes the tab and the ledger still takes its claim. */
 async function expire({ tab }) {
+  // A block that is decided meanwhile would be dated an hour ahead, and the ledger would find every later tab too late.
+  world.net.ledger.isHolding = true
+  const idle = vi.spyOn(world.net.ledger, 'idle').mockImplementation(() => {})
   const now = Date.now
   const ahead = tab.terms.expiry - 9_000 - now()
   const clock = vi.spyOn(Date, 'now').mockImplementation(() => now() + ahead)
   onTestFinished(() => clock.mockRestore())
   await until(() => tab.books.isClosed)
   clock.mockRestore()
+  idle.mockRestore()
+  world.net.ledger.release()
 }
 
 /** Starts a seller whose handler or upstream waits for the test. `calls` has one entry for each call that has come. */
