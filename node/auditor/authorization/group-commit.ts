@@ -1,5 +1,5 @@
 // Chooses the queues that go to the ledger together with a block that a payment waits for. Their records share a write,
-// a signature, a ledger block and its certificate, and none of their users' payments has to wait for a verdict.
+// a signature, a ledger block and its certificate, and their users seldom have to wait for a verdict.
 import type { QueueState } from './user-queue.ts'
 
 /** A queue may go along once it has this share of its W. */
@@ -7,8 +7,9 @@ const nearlyFullShare = 3 / 4
 
 /**
  * Validators, auditor and bank each work through a group in one piece, and new payments wait meanwhile. Under light load,
- * a large group would save processor time that nobody needs, and double the slowest answers. So the queues that go along
- * have only as many tokens as the last second's payments had beyond `ofLightLoad`, and never more than `most`.
+ * a large group would save processor time that nobody needs, and make the slowest answers take twice as long. So queues
+ * go along only while the auditor takes more than `ofLightLoad` tokens a second. Together they may have as many tokens as
+ * the last second brought beyond that, up to `most`.
  */
 const groupTokens = { ofLightLoad: 600, most: 2_000 } as const
 
@@ -33,6 +34,7 @@ export class GroupCommit {
   /** Returns the users whose queues go along with a user's block. */
   takeAlong(first: string): string[] {
     this.#nearlyFull.delete(first)
+    // Brings the count of recent tokens up to the present.
     this.notePayment(0)
     const taken: string[] = []
     let room = Math.min(this.#recent.tokens - groupTokens.ofLightLoad, groupTokens.most)

@@ -1,8 +1,8 @@
 // A key that two parties share without having met: X25519 (RFC 7748) between their certified Ed25519 keys. A code under
 // it convinces only the two of them, so it takes the place of signatures where nobody else has to be shown anything.
 //
-// Limit: Requests are authenticated with a key that both ends share. So the thief of a party's key can pose to that
-// party as any caller.
+// Limit: Requests are authenticated with a key that both ends share. So whoever steals a party's key can send that
+// party requests in anybody's name.
 import { toLatin1 } from '../../../proto/bytes.ts'
 import { type Domain, domainPrefix, hashParts, sha256Of } from '../../../proto/crypto/hash.ts'
 import { agreedSecret, type SigningKey } from '../../../proto/crypto/keys.ts'
