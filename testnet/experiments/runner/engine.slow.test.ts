@@ -38,11 +38,22 @@ const manifest = manifestSchema.parse({
     // Use a long window, because these faults can stop the ledger for seconds.
     channels: { count: 1, rate: 20, payments: 8, client: 'closes-old', window: '1m' },
   },
-  phases: { warmUp: '1s', faults: '4s', settle: '500ms' },
+  phases: { warmUp: '1s', faults: '6s', settle: '500ms' },
   faults: [
     { at: '500ms', for: '1s', kill: { nodes: 'leader' } },
-    { at: '2s', for: '1s', partition: { groups: [['v1', 'v2', 'v3'], ['v4']] } },
-    { at: '3s', loss: { rate: 0.1 } },
+    // The observer samples votes, and a healthy view ends between two samples. Neither half has a quorum, so its votes
+    // stay on show from the view's timeout until the partition ends.
+    {
+      at: '2s',
+      for: '3s',
+      partition: {
+        groups: [
+          ['v1', 'v2'],
+          ['v3', 'v4'],
+        ],
+      },
+    },
+    { at: '5s', loss: { rate: 0.1 } },
   ],
 })
 
