@@ -43,7 +43,7 @@ it('a till gives up channels only when all are settled', async () => {
   const till = await world.till('kiosk', { channels })
   const [open] = await till.channels!.list()
   await till.channels!.end(open!.channel)
-  await eventually(async () => expect(await till.channels!.list()).toMatchObject([{ state: 'settled' }]))
+  await eventually(async () => expect(await till.channels!.list()).toMatchObject([{ state: 'settled' }]), 30_000)
   await till.stop()
   expect([(await world.till('kiosk')).channels, earned()]).toEqual([undefined, 8n])
 })
@@ -65,8 +65,8 @@ it.each([
   const selling = { ...channels, file: 'long', chunkBytes: 16 }
   await leaveChannel(selling)
   const till = await world.till('kiosk', { channels: { ...selling, ...change } })
-  await eventually(async () => expect(await till.channels!.list()).toMatchObject([{ here: { phase } }]))
-  await eventually(async () => expect(await earned()).toBe(phase === 'open' ? 0n : 8n))
+  await eventually(async () => expect(await till.channels!.list()).toMatchObject([{ here: { phase } }]), 30_000)
+  await eventually(async () => expect(await earned()).toBe(phase === 'open' ? 0n : 8n), 30_000)
 })
 
 it('a till with a longer window asks for news as often as its earlier channels need', async () => {

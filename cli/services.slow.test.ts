@@ -183,7 +183,8 @@ describe('bank and auditor', () => {
       fs.writeFileSync(proofFile, proved.output)
       const verified = json(await run('verify', proofFile, '--genesis', net.genesisFile))
       expect(verified).toMatchObject({ token: { serial: 'bank-1-0', verdict: '11' } })
-      fs.writeFileSync(proofFile, proved.output.replace(/"verdictRoot":"../, '"verdictRoot":"00'))
+      const forged = proved.output.replace(/(?<="verdictRoot":")./, digit => (digit === '0' ? '1' : '0'))
+      fs.writeFileSync(proofFile, forged)
       expect(failure(await run('verify', proofFile, '--genesis', net.genesisFile))).toEqual([1, 'bad_proof'])
 
       const back = returnWith(net.ledger.network, alice, tokens.slice(6))

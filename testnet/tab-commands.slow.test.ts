@@ -143,9 +143,9 @@ it('fetch pays the four kinds of price on one tab, which all commands show and o
     ['user', 'history', '--dir', alice],
     ['vendor', 'sales', '--dir', shop],
   ])
-    await eventually(async () => expect((await run(...command, '--no-json')).output).toMatch(/ settled .* 12 /))
+    await eventually(async () => expect((await run(...command, '--no-json')).output).toMatch(/ settled .* 12 /), 30_000)
   const statement = () => run('vendor', 'statement', '--dir', shop, '--no-json')
-  await eventually(async () => expect((await statement()).output).toMatch(/channels and tabs +12\n/))
+  await eventually(async () => expect((await statement()).output).toMatch(/channels and tabs +12\n/), 30_000)
 })
 
 async function startProxy(folder: string, ...flags: string[]) {

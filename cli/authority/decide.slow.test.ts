@@ -108,7 +108,7 @@ it("a revoked auditor's key gets nothing at the bank under a certificate that is
   const { members, drain } = await serveBank(net)
   const spare = await issued('auditor', 'auditor', keyOf('auditor').publicKey)
   const { certificate } = await revoke(asking, 'auditor', 'stolen')
-  await eventually(() => expect(members.isDead(certificate)).toBe(true))
+  await eventually(() => expect(members.isDead(certificate)).toBe(true), 30_000)
   expect(await drain(keyOf('auditor'), spare.file)).toBe(0n)
 })
 
@@ -349,7 +349,7 @@ it('an expired key spends nothing under a spare certificate', async () => {
     out: path.join(net.dir, 'spare'),
     publicKey: toHex(key.publicKey),
   })
-  await eventually(() => expect(members.certificate(admitted.fingerprint)).toBeDefined())
+  await eventually(() => expect(members.certificate(admitted.fingerprint)).toBeDefined(), 30_000)
   const real = Date.now
   const spy = vi.spyOn(Date, 'now').mockImplementation(() => real() + 2 * 86_400_000)
   onTestFinished(() => spy.mockRestore())

@@ -1,27 +1,19 @@
 import { execFile, spawn } from 'node:child_process'
-import { once } from 'node:events'
 import * as fs from 'node:fs'
-import { type AddressInfo, createServer } from 'node:net'
 import * as os from 'node:os'
 import * as path from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { expect, it, onTestFinished } from 'vitest'
+import { steadyPort } from '../../node/testing/p2p.ts'
 import { until } from '../../node/testing/waiting.ts'
 
 const root = fileURLToPath(new URL('../..', import.meta.url))
 
-async function freePort(): Promise<number> {
-  const server = createServer().listen(0, '127.0.0.1')
-  await once(server, 'listening')
-  const { port } = server.address() as AddressInfo
-  await once(server.close(), 'close')
-  return port
-}
-
 it('the code of the tutorial runs, and prints what the page says', { timeout: 400_000 }, async () => {
   const page = fs.readFileSync(path.join(root, 'docs/getting-started/paid-api.md'), 'utf8')
-  const ports = await Promise.all([freePort(), freePort()])
+  // The system hands out neither, so no other test can take them before the servers listen.
+  const ports = [steadyPort, 32_000 + (process.pid % 700)]
   const blocks = [...page.replace(/\b300([01])\b/g, (_, at) => String(ports[at])).matchAll(/^```(\w+)\n(.*?)^```$/gms)]
   const cwd = fs.mkdtempSync(path.join(os.tmpdir(), 'mupib-tutorial-'))
   const shell = async (script: string): Promise<string> => {

@@ -291,10 +291,9 @@ describe('a validator', () => {
     const foreignStore = await mupib('node', 'check', '--quiet', '--config', foreign)
     expect(failure(foreignStore)).toMatchObject({ exitCode: 1, code: 'store_foreign', lines: 1 })
     damageLargest(join(network.folder, 'store'))
-    const [check, started] = await Promise.all([
-      mupib('node', 'check', '--quiet', ...configOf()),
-      start(network.config),
-    ])
+    // One after the other, because each takes the store's lock.
+    const check = await mupib('node', 'check', '--quiet', ...configOf())
+    const started = await start(network.config)
     expect(failure(check)).toMatchObject({ exitCode: 1, code: 'store_corrupt', lines: 1 })
     expect(failure(started)).toMatchObject({ exitCode: 1, code: 'store_corrupt', lines: 1 })
   })

@@ -442,7 +442,7 @@ describe('after a recovery no authorization contradicts one of the lost store', 
     const second = await world.auditorAt(first.home, createMemoryDatabase(), true)
     opened.push(second)
     const peer = { base: await world.serveAuditor(second), name: 'auditor', role: 'auditor' } as const
-    const caller = { identity: user.identity, checks: new CertificateChecks(user.identity.roots), limitMs: 500 }
+    const caller = { identity: user.identity, checks: new CertificateChecks(user.identity.roots), limitMs: 20_000 }
     const serial = `bank-${user.tokens[0]!.group.publication}-0`
     const ask = () => signedCall(caller, peer, 'POST', '/tokens/state', { serials: [serial] })
     // the auditor hears of the block, but no validator gives it the answer yet

@@ -34,3 +34,13 @@ export function until(condition: () => unknown, limitMs = 20_000): Promise<void>
   }
   return eventually(check, limitMs, 5)
 }
+
+/** Stops the wall clock during some work, so that a slow machine cannot make it miss a short deadline. */
+export async function atOneMoment<T>(work: () => Promise<T>): Promise<T> {
+  const clock = vi.spyOn(Date, 'now').mockReturnValue(Date.now())
+  try {
+    return await work()
+  } finally {
+    clock.mockRestore()
+  }
+}

@@ -17,7 +17,7 @@ import { endMember, openAccount } from '../testing/parties/bank.ts'
 import { keepCopy, payWith, restoreCopy, weighNextRefusal } from '../testing/parties/homes.ts'
 import { PartyWorld } from '../testing/parties/party-world.ts'
 import { Stall } from '../testing/stall.ts'
-import { eventually } from '../testing/waiting.ts'
+import { atOneMoment, eventually } from '../testing/waiting.ts'
 import { Auditors } from '../till/auditors.ts'
 import type { Sale } from '../till/store.ts'
 import type { TillCore } from '../till/till.ts'
@@ -108,7 +108,7 @@ it('pays there although a vendor has shown it a payment for the first', async ()
 it('as an old copy, gives no tokens of an open payment back that were spent there since', async () => {
   const { second, kiosk, wallet } = await setUp()
   vi.spyOn(kiosk.till, 'take').mockRejectedValueOnce(new Error('out of order'))
-  expect((await wallet.pay({ ...newspaper(3n), deadlineMs: 300 })).entry.state).toBe('open')
+  expect((await atOneMoment(() => wallet.pay({ ...newspaper(3n), deadlineMs: 300 }))).entry.state).toBe('open')
   await wallet.close()
   keepCopy(wallet.home.store)
   await pause(300)
@@ -260,7 +260,7 @@ it("a vendor that shows payments for the first auditor does not use up the user'
   weighNextRefusal()
   await misdirect(sale, kiosk.till, second)
   vi.restoreAllMocks()
-  const { entry } = await (await atSecond()).pay({ ...newspaper(1n), deadlineMs: 1_000 })
+  const { entry } = await (await atSecond()).pay(newspaper(1n))
   expect([entry.state, kiosk.till.sale(entry.digest).reason]).toEqual(['delivered', ''])
 })
 
@@ -268,7 +268,7 @@ it('an old copy frees no tokens that arrive while it writes down that it is old'
   const { second, kiosk, wallet } = await setUp({}, 5)
   // the copy has an open payment and an open order
   vi.spyOn(kiosk.till, 'take').mockRejectedValueOnce(new Error('out of order'))
-  expect((await wallet.pay({ ...newspaper(3n), deadlineMs: 300 })).entry.state).toBe('open')
+  expect((await atOneMoment(() => wallet.pay({ ...newspaper(3n), deadlineMs: 300 }))).entry.state).toBe('open')
   const issue = world.bank.issueFinal.bind(world.bank)
   const issuing = vi.spyOn(world.bank, 'issueFinal').mockRejectedValueOnce(new Error('out of order'))
   await expect(wallet.withdraw(2)).rejects.toThrow()

@@ -18,7 +18,7 @@ import { restoreCopy, userKey, wipe } from '../testing/parties/homes.ts'
 import { loseReplies } from '../testing/parties/lost-replies.ts'
 import { PartyWorld } from '../testing/parties/party-world.ts'
 import { dyingAt, kept } from '../testing/parties/stores.ts'
-import { eventually } from '../testing/waiting.ts'
+import { atOneMoment, eventually } from '../testing/waiting.ts'
 import { Counterparties } from './counterparties.ts'
 import type { Withdrawal } from './entries.ts'
 import { beginReturns } from './returns.ts'
@@ -231,7 +231,7 @@ describe('a payment at the real auditor', () => {
     for (const deadlineMs of [0, 86_400_000])
       await expect(wallet.pay({ ...newspaper('kiosk', 3n), deadlineMs })).rejects.toMatchObject({ code: 'usage' })
     // the vendor accepts it, but has no address of the auditor
-    const { entry } = await wallet.pay({ ...newspaper('kiosk', 3n), deadlineMs: 600 })
+    const { entry } = await atOneMoment(() => wallet.pay({ ...newspaper('kiosk', 3n), deadlineMs: 600 }))
     expect(entry.state).toBe('open')
     await eventually(async () => {
       const { outcomes } = await wallet.recover()

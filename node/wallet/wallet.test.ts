@@ -26,7 +26,7 @@ import { decideBlock, endMember, identify, openAccount } from '../testing/partie
 import { keepCopy, restoreCopy, returnWith, userKey } from '../testing/parties/homes.ts'
 import { PartyWorld, type ScriptedAuditor } from '../testing/parties/party-world.ts'
 import { dyingAt, kept } from '../testing/parties/stores.ts'
-import { eventually, until } from '../testing/waiting.ts'
+import { atOneMoment, eventually, until } from '../testing/waiting.ts'
 import { Counterparties } from './counterparties.ts'
 import type { PaymentEntry } from './entries.ts'
 import type { Outcome } from './entry-runner.ts'
@@ -551,12 +551,14 @@ describe('a payment that nobody answers', () => {
     const wallet = await world.wallet('alice', 10)
     await wallet.withdraw(2)
     kiosk.till.take = () => Promise.reject(new Error('out of order'))
-    const { entry, problem } = await wallet.pay({ ...newspaper(), deadlineMs: 700 })
-    expect([entry.state, problem?.code, counts(wallet)]).toEqual(['open', 'bug', [0, 2, 0]])
-    await kiosk.stop()
-    const { outcomes } = await wallet.recover()
-    expect(outcomes).toMatchObject([{ entry: { state: 'open' }, problem: { code: 'too_early' } }])
-    await expect(wallet.pay(newspaper('cafe'))).rejects.toMatchObject({ code: 'insufficient_tokens' })
+    await atOneMoment(async () => {
+      const { entry, problem } = await wallet.pay({ ...newspaper(), deadlineMs: 700 })
+      expect([entry.state, problem?.code, counts(wallet)]).toEqual(['open', 'bug', [0, 2, 0]])
+      await kiosk.stop()
+      const { outcomes } = await wallet.recover()
+      expect(outcomes).toMatchObject([{ entry: { state: 'open' }, problem: { code: 'too_early' } }])
+      await expect(wallet.pay(newspaper('cafe'))).rejects.toMatchObject({ code: 'insufficient_tokens' })
+    })
     const freed = await recoverTo(wallet, 'declined')
     expect(freed.entry).toMatchObject({ authorization: { statement: { answer: 'not_queued' } } })
     expect((await wallet.pay(newspaper('cafe'))).entry.state).toBe('delivered')

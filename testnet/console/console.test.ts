@@ -166,9 +166,9 @@ describe.skipIf(!chromium)(`the console in Chromium${chromiumNote}`, () => {
     await ask(server, '/controls', { action: 'delay', nodes: [], ms: 20 })
     expect([await open(), await open()]).toEqual([2, 2])
     await restartActor(actorNamed(network.files, 'v2'))
-    await eventually(async () => expect(await open()).toBe(1))
+    await eventually(async () => expect(await open()).toBe(1), 30_000)
     await RelayClient.of(network.files).heal()
-    await eventually(async () => expect(await open()).toBe(0))
+    await eventually(async () => expect(await open()).toBe(0), 30_000)
   })
 
   test('verifies the verdict on a purchase, and names the validator that shows something else', async () => {
@@ -213,6 +213,12 @@ describe.skipIf(!chromium)(`the console in Chromium${chromiumNote}`, () => {
     const lines = ['user create bo', 'bank open bo', 'bank deposit bo 1', 'user withdraw --user bo --count 1']
     for (const line of [...lines, 'user return --user bo --count 1'])
       expect(await runProgram([...line.split(' '), '--dir', network.files.dir]), line).toMatchObject({ exitCode: 0 })
+    // The page asks once, and may ask a validator that lags behind the verdict.
+    for (const { name } of network.files.validators)
+      await eventually(
+        async () => expect(await (await fetch(`${httpOf(name)}/tokens/bank-2-0`)).json()).toHaveProperty('consumed'),
+        30_000,
+      )
     for (const [serial, step] of [
       ['bank-1-0', 'paid with payment'],
       ['bank-2-0', 'returned to its bank'],

@@ -22,6 +22,18 @@ import { upNetwork } from '../network/network.ts'
 import { PostgresServer, postgresPrograms } from '../postgres/server.ts'
 import { programFile } from '../shared/run-program.ts'
 
+/** Kills its process in the middle of the certificates. A kill from outside could come after the last one. */
+const dying = `
+  import fs from 'node:fs'
+  import { syncBuiltinESMExports } from 'node:module'
+  const { renameSync } = fs
+  let count = 0
+  fs.renameSync = (from, to) => {
+    renameSync(from, to)
+    if (to.includes('authority/users/') && ++count === 50) process.kill(process.pid, 'SIGKILL')
+  }
+  syncBuiltinESMExports()`
+
 const page = fs.readFileSync(path.join(root, 'docs/operating/daily-round.md'), 'utf8')
 
 /** Returns the commands under a heading. */
@@ -70,7 +82,7 @@ async function openNetwork(store) {
     env,
     bank,
     type,
-    start: command => spawn('bash', script(command), { cwd, env, stdio: 'ignore' }),
+    start: (command, more = {}) => spawn('bash', script(command), { cwd, env: { ...env, ...more }, stdio: 'ignore' }),
     async typeAll(commands) {
       const results = []
       for (const command of commands) results.push(await type(command))
@@ -104,9 +116,7 @@ it.for(stores)(
     const [importing, listing, certifying, admitting, ...closing] = daily
     beginDay('2027-01-04', [{ amount: 2_000, text: ann.reference }, ...others], { VENDOR: shop.reference })
     await typeAll([importing, listing])
-    const authority = start(certifying)
-    await until(() => fs.existsSync(path.join(cwd, '.mupib/authority/users')), 60_000)
-    authority.kill('SIGKILL')
+    const authority = start(certifying, { NODE_OPTIONS: `--import=data:text/javascript,${encodeURIComponent(dying)}` })
     expect(await once(authority, 'exit')).toEqual([null, 'SIGKILL'])
     expect(await type(certifying)).toMatchObject({ users: crowd + 1, vendors: ['shop'], skipped: [] })
     const interrupted = once(start(admitting), 'exit')

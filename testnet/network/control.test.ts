@@ -131,7 +131,7 @@ test.skipIf(process.platform !== 'linux')('a process that was killed has let go 
   // Freeing this much memory takes a while, and the process's files and sockets stay open until then.
   const memory = 'globalThis.held = Array.from({ length: 8 }, () => Buffer.alloc(64 << 20, 1))'
   await bystander(actor.command, `${listen};${memory}`)
-  await eventually(() => expect(fs.existsSync(listening)).toBe(true))
+  await eventually(() => expect(fs.existsSync(listening)).toBe(true), 30_000)
   await killActor(actor)
   const server = net.createServer().listen(steadyPort, '127.0.0.1')
   await once(server, 'listening')

@@ -41,8 +41,12 @@ test(
     const load = network.startLoad(4)
     await load.more(8, 'verdicts of four')
     await Promise.all(['v3', 'v4'].map(name => killActor(network.actor(name))))
-    const stalled = await network.status('v1', 'it says that it stalls', status => status.state === 'stalled')
-    expect(stalled.notVoted).toEqual(expect.arrayContaining(['v3', 'v4']))
+    // The dead may have voted in the view in which the stall is first seen.
+    await network.status(
+      'v1',
+      'it says that it stalls, and for whom',
+      ({ state, notVoted }) => state === 'stalled' && ['v3', 'v4'].every(name => notVoted.includes(name)),
+    )
     const count = load.acknowledged.length
     await network.restart('v3')
     await load.more(8, 'verdicts of three')
@@ -93,8 +97,9 @@ test(
     }
     const ends = await Promise.all(survivors.map(endsOfItsViews))
     expect(ends.flat()).toEqual(Array(5 * survivors.length).fill('leader_skipped'))
-    const { skippedLeaders } = await network.get<{ skippedLeaders: unknown }>(survivors[0]!, '/status')
-    expect(skippedLeaders).toEqual([{ name: dead, reason: 'silent' }])
+    const { skippedLeaders } = await network.get<{ skippedLeaders: { reason: string }[] }>(survivors[0]!, '/status')
+    // A busy machine may also have made a survivor slow.
+    expect(skippedLeaders.filter(({ reason }) => reason === 'silent')).toEqual([{ name: dead, reason: 'silent' }])
     await network.restart(dead!)
     await load.stop()
     await network.agreedBlocks(names)

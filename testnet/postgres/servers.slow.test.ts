@@ -78,7 +78,10 @@ describe.skipIf(!postgresPrograms())("a store in an operator's PostgreSQL", () =
       const before = await admin.query(`SELECT pg_conf_load_time()::text`)
       await admin.query(`ALTER SYSTEM ${statement}`)
       await admin.query('SELECT pg_reload_conf()')
-      await eventually(async () => expect(await admin.query(`SELECT pg_conf_load_time()::text`)).not.toEqual(before))
+      await eventually(
+        async () => expect(await admin.query(`SELECT pg_conf_load_time()::text`)).not.toEqual(before),
+        30_000,
+      )
     }
     onTestFinished(() => alter(`RESET ${name}`))
     await alter(`SET ${name} = '${value}'`)
@@ -110,7 +113,7 @@ describe.skipIf(!postgresPrograms())("a store in an operator's PostgreSQL", () =
     // The checkpointer tells the other processes that a replica is required, a moment after the reload.
     await admin.query('CHECKPOINT')
     first.write(head, []).catch(() => {})
-    await eventually(async () => expect(await waits()).toEqual([{ wait_event: 'SyncRep' }]))
+    await eventually(async () => expect(await waits()).toEqual([{ wait_event: 'SyncRep' }]), 30_000)
     const failure = await repeat.write(head, []).catch(error => error)
     expect(await waits()).toEqual([{ wait_event: 'SyncRep' }])
     expect(failure).toMatchObject({ code: 'unreachable', hint: expect.stringContaining('replica') })

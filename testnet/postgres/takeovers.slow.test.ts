@@ -156,7 +156,8 @@ describe.skipIf(!postgresPrograms())('bank and auditor on PostgreSQL', () => {
     expect((await accounts()).errors).toContain('only a standby')
     await stopActor(standby)
     expect((await accounts()).errors).toContain('"not_owner"')
-    expect(await isOwner(owner)).toBe(true)
+    // An owner that was taken over exits, and nothing restarts it here.
+    await untilOwner(owner, failureLimitMs)
   })
 
   test.for([0, 1])('a former owner that cannot reach PostgreSQL leaves the validators alone (pair %i)', async at => {

@@ -22,7 +22,7 @@ import { admit, endMember, identify, openAccount, revoke } from '../../testing/p
 import { altered, keepCopy, restoreCopy, weighNextRefusal, wipe } from '../../testing/parties/homes.ts'
 import { kept } from '../../testing/parties/stores.ts'
 import { Stall } from '../../testing/stall.ts'
-import { eventually, until } from '../../testing/waiting.ts'
+import { atOneMoment, eventually, until } from '../../testing/waiting.ts'
 import { Auditor } from '../auditor.ts'
 import { BankExposure } from '../authorization/exposure.ts'
 import { heldMax } from '../authorization/rules.ts'
@@ -160,8 +160,8 @@ describe('trust', () => {
   it('what waits in the queue is sent before its tokens expire', async () => {
     const auditor = await open()
     const user = await world.user(2)
-    const soon = user.tokens.map(token => ({ ...token, group: { ...token.group, payBy: Date.now() + 400 } }))
-    const bought = await world.buy(auditor, user, soon)
+    const soon = token => ({ ...token, group: { ...token.group, payBy: Date.now() + 400 } })
+    const bought = await atOneMoment(() => world.buy(auditor, user, user.tokens.map(soon)))
     expect(bought.said).toBe('approved')
     await eventually(() => expect(trustJson(auditor, user.key)).toMatchObject({ blocks: 1 }), 5_000)
   })

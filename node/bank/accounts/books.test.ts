@@ -17,7 +17,7 @@ import { decideBlock, identify, openAccount } from '../../testing/parties/bank.t
 import { payWith, returnWith, userKey, writeHome } from '../../testing/parties/homes.ts'
 import { dyingAt, kept } from '../../testing/parties/stores.ts'
 import { Stall } from '../../testing/stall.ts'
-import { eventually, until } from '../../testing/waiting.ts'
+import { atOneMoment, eventually, until } from '../../testing/waiting.ts'
 import { Bank, type BankOptions } from '../bank.ts'
 import { openBankHome } from '../home.ts'
 import { OwnRecords } from '../tokens/own-records.ts'
@@ -540,11 +540,11 @@ describe('tokens that expire unspent', () => {
     await bank.close()
     database.crash()
     bank = await openBank({ home: { ...home, own: { ...home.own, ...short } } })
-    const { tokens } = await user(3, 2)
+    const { tokens } = await atOneMoment(() => user(3, 2))
     const expired = async (of: LooseToken[]): Promise<number | undefined> =>
       (await bank.books()).outstandingTokens.find(row => row.publication === of[0]!.group.publication)?.expired
     await eventually(async () => expect(await expired(tokens)).toBe(2), 5_000, 50)
-    const { tokens: more } = await user(3, 3)
+    const { tokens: more } = await atOneMoment(() => user(3, 3))
     await bank.close()
     database.crash()
     await eventually(() => expect(Date.now()).toBeGreaterThan(more[0]!.group.expiry), 5_000)

@@ -189,7 +189,14 @@ describe('a service', () => {
   })
 
   it('scans its store for each caller once at a time, and not for one who has hung up', async () => {
-    await Promise.allSettled([1, 2, 3].map(() => ask(mallory, 'GET', '/history', undefined, 300)))
+    let arrived = 0
+    server.server.on('request', () => arrived++)
+    const hanging = new AbortController()
+    const caller = { identity: mallory, checks: new CertificateChecks(mallory.roots), signal: hanging.signal }
+    const asked = Promise.allSettled([1, 2, 3].map(() => signedCall(caller, bank, 'GET', '/history')))
+    await until(() => arrived === 3 && scans.length === 1)
+    hanging.abort()
+    await asked
     const answered = ask(bob, 'GET', '/history', undefined, 30_000)
     await until(() => scans.length >= 2)
     for (const end of scans) end({})

@@ -266,6 +266,7 @@ describe('submit', () => {
 
   it('asks another validator at once when the asked one disconnects', async () => {
     const { net, client } = await setUp()
+    setLimits({ silenceMs: 60_000, answerMs: 60_000 })
     net.ledger.isHolding = true
     const answered = client.submit(publication(net))
     await eventually(() => expect([0, 1, 2, 3].flatMap(at => submitsOf(net, at))).toHaveLength(4))

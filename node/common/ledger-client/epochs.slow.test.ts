@@ -1,5 +1,5 @@
 // A client whose validators change, or have pruned.
-import { afterEach, describe, expect, it, vi } from 'vitest'
+import { afterEach, beforeAll, describe, expect, it, vi } from 'vitest'
 import { zeroDigest } from '../../../proto/crypto/hash.ts'
 import { epochOfAnswer } from '../../../proto/proof.ts'
 import { decodeRecord, signRecord } from '../../../proto/records.ts'
@@ -16,7 +16,12 @@ import type { ClientEvent, LedgerClient, Wanted } from './types.ts'
 const toClose: { close(): Promise<void> }[] = []
 const logged: ClientEvent[] = []
 const newcomers = ['w0', 'w1', 'w2', 'w3']
-Object.assign(clientSettings, { gatherMs: 600 })
+
+beforeAll(() => {
+  const { gatherMs } = clientSettings
+  Object.assign(clientSettings, { gatherMs: 600 })
+  return () => void Object.assign(clientSettings, { gatherMs })
+})
 
 afterEach(async () => {
   for (const each of toClose.splice(0).reverse()) await each.close()

@@ -110,6 +110,14 @@ describe('requests', () => {
     await dripper.host.start()
     await asker.host.dial(dripper.host.peerId, dripper.host.multiaddrs())
     await until(() => asker.requests.reachablePeers().length === 1)
+    // Time passes only while the process runs. A real pause would look like the peer's silence.
+    let now = performance.now()
+    const clock = vi.spyOn(performance, 'now').mockImplementation(() => now)
+    const ticking = setInterval(() => (now += 5), 5)
+    onTestFinished(() => {
+      clearInterval(ticking)
+      clock.mockRestore()
+    })
     const begunAt = performance.now()
     const answer = asker.requests.request(dripper.host.peerId, numbered(1), {
       ...generous,

@@ -49,7 +49,7 @@ import { createMemoryDatabase } from '../../common/storage/memory-database.ts'
 import { endMember, identify, openAccount, revoke } from '../../testing/parties/bank.ts'
 import { PartyWorld, type ServedTill, writePartyHome } from '../../testing/parties/party-world.ts'
 import { Stall } from '../../testing/stall.ts'
-import { eventually, until } from '../../testing/waiting.ts'
+import { atOneMoment, eventually, until } from '../../testing/waiting.ts'
 import * as room from '../../till/channels/channel-offers.ts'
 import { VendorChannels } from '../../till/channels/channels.ts'
 import { Goods } from '../../till/channels/goods.ts'
@@ -609,8 +609,12 @@ describe('a channel of a wallet', () => {
 
   it('is not paid at full speed if its rate is very low', async () => {
     const pair = await Pair.start()
-    await pair.open()
-    expect(await pair.pay(4, { rate: 1e-7, seconds: 0.5, ahead: 4 })).toMatchObject({ paid: 1 })
+    const [channel, stop] = [await pair.open(), new AbortController()]
+    const slow = { count: 4, rate: 1e-7, seconds: undefined, ahead: 4, out: undefined }
+    const paid = await withChannels(pair.whose, channels =>
+      payIn(channels, channel, slow, stop.signal, ({ served }) => served > 0 && stop.abort()),
+    )
+    expect(paid).toMatchObject({ paid: 1 })
   })
 
   it('is not opened with a vendor of whose revocation the wallet hears at that moment', async () => {
@@ -843,9 +847,11 @@ describe('a channel of a wallet', () => {
     await pair.pay(8)
     await pair.till.stop()
     await expect(pair.pay(1)).rejects.toMatchObject({ code: 'unreachable' })
-    const closing = await closeChannel(pair.whose, channel, { alone: true, wait: false })
-    expect(closing).toMatchObject({ state: 'closing', index: 8 })
-    expect((await pair.balances()).escrow).toBe(200n)
+    await atOneMoment(async () => {
+      const closing = await closeChannel(pair.whose, channel, { alone: true, wait: false })
+      expect(closing).toMatchObject({ state: 'closing', index: 8 })
+      expect((await pair.balances()).escrow).toBe(200n)
+    })
     const settled = await closeChannel(pair.whose, channel, { alone: true, wait: true })
     expect(settled).toMatchObject({ state: 'settled', by: 'client', index: 8 })
     expect(await pair.balances()).toEqual({ client: money - 16n, vendor: 16n, escrow: 0n })
@@ -1058,7 +1064,7 @@ describe('a channel of a wallet', () => {
   })
 
   it('is contested although its client has another that ends after the last date', async () => {
-    const pair = await Pair.start()
+    const pair = await Pair.start({ channels: { ...channelTerms, windowMs: 60_000 } })
     const channel = await pair.open()
     await pair.pay(8)
     await pair.open(1, { expiresInMs: 8.7e15 })
@@ -1172,7 +1178,7 @@ describe('a channel of a wallet', () => {
   })
 
   it('gives its vendor the evidence of a contested close', async () => {
-    const pair = await Pair.start()
+    const pair = await Pair.start({ channels: { ...channelTerms, windowMs: 60_000 } })
     const channel = await pair.open()
     await pair.pay(3)
     const client = signClose(channel, 'client', 1, openWalletHome(pair.dir).key)
