@@ -20,7 +20,7 @@ import { admit, identify } from '../testing/parties/bank.ts'
 import { altered } from '../testing/parties/homes.ts'
 import { dyingAt, kept } from '../testing/parties/stores.ts'
 import { Stall } from '../testing/stall.ts'
-import { eventually } from '../testing/waiting.ts'
+import { atOneMoment, eventually } from '../testing/waiting.ts'
 import type { Auditor } from './auditor.ts'
 import { openAuditorHome } from './home.ts'
 import { paidTransfer } from './recovery/paid-transfers.ts'
@@ -71,6 +71,18 @@ const blocksOf = (auditor: Auditor, { key }: TestUser): BlockRow[] =>
   blocksJson(auditor, [[key, auditor.queues.state(key)!]]) as unknown as BlockRow[]
 
 describe('payments', () => {
+  it('are not taken for lost if they are signed in the millisecond in which a new store opens', async () => {
+    // The shared world has blocks of earlier auditors, so a new store would need a recovery there.
+    const unused = await AuditorWorld.start()
+    onTestFinished(() => unused.close())
+    const user = await unused.user(1)
+    const bought = await atOneMoment(async () => {
+      const auditor = await unused.auditorAt(openAuditorHome(unused.home({ trust })))
+      return unused.buy(auditor, user, user.tokens).finally(() => auditor.close())
+    })
+    expect(bought.said).toBe('approved')
+  })
+
   it('are delivered below W, and the one that reaches it by the verdict', async () => {
     const auditor = await open()
     const user = await world.user(8)

@@ -103,8 +103,8 @@ export class StoreCheck {
     const operations = [
       ...(since === undefined ? [] : [store.putUncheckedSince(undefined)]),
       // A bank answers only if its clock is close to the auditor's. So this time is not far ahead, and does not get
-      // payments refused for long.
-      ...(this.#mayBeLost() ? [store.putRecovery({ at: Date.now(), isComplete: true })] : []),
+      // payments refused for long. `at` itself counts as lost, and a payment signed from now on must not.
+      ...(this.#mayBeLost() ? [store.putRecovery({ at: Date.now() - 1, isComplete: true })] : []),
       ...this.#putUnasked(),
     ]
     if (operations.length > 0) await context.write([{ operations }])

@@ -2,7 +2,6 @@ import { expect, it, onTestFinished, vi } from 'vitest'
 import { toHex } from '../../../proto/bytes.ts'
 import type { LedgerClient, VerifiedAnswer } from '../../common/ledger-client/types.ts'
 import { AuditorWorld } from '../../testing/parties/auditor.ts'
-import { until } from '../../testing/waiting.ts'
 import { openAuditorHome } from '../home.ts'
 import { TrustTracker } from './trust-tracker.ts'
 
@@ -52,8 +51,6 @@ it('gives no credit after a start while it does not know the W that follows from
   const lagging = vi.spyOn(TrustTracker.prototype, 'take').mockReturnValue({ operations: [] })
   onTestFinished(() => lagging.mockRestore())
   const before = await world.auditorAt(home)
-  // A new store takes a payment of its first millisecond for one that it may have lost.
-  await until(() => Date.now() > before.context.store.recoveredAt())
   await before.authorization((await world.buy(before, user, user.tokens.slice(0, 2))).digest)
   await before.close()
 
