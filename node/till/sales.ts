@@ -19,6 +19,7 @@ import {
 import { longPollMsMin, passOnFrom } from '../common/http/client.ts'
 import type { CertificateChecks } from '../common/http/identity.ts'
 import type { FailStop } from '../common/party/fail-stop.ts'
+import type { MemberNews } from '../common/party/members/member-news.ts'
 import type { PartyLog } from '../common/party/party-log.ts'
 import { UnpaidStorage } from '../common/party/unpaid-storage.ts'
 import { createBackoff } from '../common/runtime/backoff.ts'
@@ -78,6 +79,7 @@ export class Sales {
   readonly #failStop: FailStop
   readonly #log: PartyLog
   readonly #signal: AbortSignal
+  readonly #news: MemberNews
   readonly #recovery: RecoveryHooks
   readonly #context: TakeContext
   /** For HTTP calls, whose prices the paywall checks. */
@@ -90,7 +92,7 @@ export class Sales {
   readonly #retries: Retries
   #lastNumber: number
 
-  constructor(till: TillContext, recovery: RecoveryHooks, lastNumber: number) {
+  constructor(till: TillContext, news: MemberNews, recovery: RecoveryHooks, lastNumber: number) {
     const { home } = till
     this.#home = home
     this.#store = till.store
@@ -99,6 +101,7 @@ export class Sales {
     this.#failStop = till.failStop
     this.#log = till.log
     this.#signal = till.signal
+    this.#news = news
     this.#recovery = recovery
     this.#retries = new Retries(till.signal)
     this.#lastNumber = lastNumber
@@ -160,6 +163,9 @@ export class Sales {
     const certificate = this.#checks.check(given.certificate, ['user'], Date.now())
     const refusal = refusalOf(payment, digest, certificate.facts.publicKey, context, Date.now())
     if (refusal) throw new MupibError('refused', `the payment is not taken: ${refusal}`, { reason: refusal })
+    // While certificates are dead, the till's requests for news fail and it pauses, so it may have missed a renewal.
+    const auditor = { role: 'auditor', name: payment.auditor } as const
+    if (this.#news.awaitsCertificate(auditor)) await this.#news.refresh(auditor)
     this.#home.members.current('auditor', payment.auditor, Date.now())
     await this.#checkTrust(payment.auditor, toHex(payment.holder))
   }

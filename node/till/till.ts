@@ -70,7 +70,7 @@ export class TillCore {
     const auditors = new Auditors(home, home.own.auditors.length, store, checks, signal)
     const context: TillContext = { home, store, auditors, checks, failStop: this.#failStop, log, signal }
     this.#recovery = new TillRecovery(context, news, () => this.#sales.answersStored())
-    this.#sales = new Sales(context, this.#recovery, lastNumber)
+    this.#sales = new Sales(context, news, this.#recovery, lastNumber)
     this.#refunds = new Refunds(context)
     this.forCalls = { ...context, sales: this.#sales, tabs }
     news.onChange(() => auditors.noteMembers())

@@ -52,8 +52,8 @@ const attempt = (command: string) =>
 
 async function mupib(...commands: string[]): Promise<void> {
   for (const command of commands) {
-    const { exitCode, errors } = await attempt(command)
-    expect(exitCode, `${command}: ${errors}`).toBe(0)
+    const { exitCode, output, errors } = await attempt(command)
+    expect(exitCode, `${command}: ${output}${errors}`).toBe(0)
   }
 }
 

@@ -226,6 +226,25 @@ describe('news of members', () => {
     },
   )
 
+  it('is asked for at once by a till that knows no valid key of the auditor that a payment names', async () => {
+    const { fingerprint } = (await world.auditor(20)).home
+    // stands for the pause after requests that have failed
+    const following = vi.spyOn(MemberNews.prototype, 'follow').mockReturnValue()
+    const { till } = await world.till('kiosk').finally(() => following.mockRestore())
+    const wallet = await world.wallet('alice', 10)
+    await wallet.withdraw(1)
+    const { certificate } = await identify(world.net, 'auditor', 'auditor', keyOf('next'))
+    const validOf = till.home.members.validOf.bind(till.home.members)
+    // stands for the end of the first certificate
+    vi.spyOn(till.home.members, 'validOf').mockImplementation((member, now) =>
+      validOf(member, now).filter(valid => valid.fingerprint !== fingerprint),
+    )
+    admit(world.net, certificate)
+    await until(() => world.bank.home.members.certificate(certificate.facts.fingerprint))
+    const { entry, problem } = await wallet.pay(newspaper)
+    expect([entry.state, problem]).toEqual(['delivered', undefined])
+  })
+
   it('has a wallet keep the tokens of a removed bank, and say why it begins nothing', async () => {
     await world.scriptedAuditor()
     const { till } = await world.till('kiosk')

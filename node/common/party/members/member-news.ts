@@ -224,10 +224,15 @@ export class MemberNews {
    * @param needed a member that the caller cannot do without. If it has no valid certificate, it may just have got one.
    */
   refresh(needed?: PartyName): Promise<void> {
+    const isFresh = performance.now() - this.#refreshedAt < freshMs
+    return isFresh && !(needed && this.awaitsCertificate(needed)) ? Promise.resolve() : this.#refreshNow()
+  }
+
+  /** Returns whether a member has no valid certificate, as far as is known here, and may still get one. */
+  awaitsCertificate({ role, name }: PartyName): boolean {
     const { members } = this.#options.home
-    const member = needed && members.find(needed.role, needed.name)
-    const isLacking = member?.hasEnded === false && members.validOf(member, Date.now()).length === 0
-    return !isLacking && performance.now() - this.#refreshedAt < freshMs ? Promise.resolve() : this.#refreshNow()
+    const member = members.find(role, name)
+    return member?.hasEnded === false && members.validOf(member, Date.now()).length === 0
   }
 
   /** Asks everybody who was not removed, with patience. Throws why one has not answered: the others may hide their own revocation. */
