@@ -443,6 +443,20 @@ it('BW12: a wire that waits gets no texts that may be those of an equal one whic
   expect([await balances(), await reasons()]).toEqual([{ alice: 5, kiosk: 5 }, []])
 })
 
+it('BW12: an assigned credit stands for the one with its reference mistyped, so a stranger gets its money back', async () => {
+  const { cli, day, reference, decide } = await withFiles()
+  await cli('import', day(11, 0, [{ amount: 5, details: [] }]))
+  await decide('assign', (await cli('unmatched'))[0].id, 'kiosk')
+  await cli(
+    'import',
+    day(11, 0, [
+      { amount: 5, text: 'rent' },
+      { amount: 5, text: reference('kiosk').slice(0, -2) },
+    ]),
+  )
+  expect(await cli('unmatched')).toMatchObject([{ reason: 'maybe_repeat', text: 'rent' }])
+})
+
 it.for(['the next day', 'a period'])(
   'BW12: entries that add up to zero wait if they come again under another day, in a statement of %s',
   async kind => {

@@ -2,6 +2,7 @@
 import type { Context } from '../context.ts'
 import { bookingOf } from './corrections.ts'
 import { mayPay, namedIn } from './matching.ts'
+import { endsOf, resembled } from './mistyped.ts'
 import { groupsOf } from './overlap.ts'
 import { type DebitMatcher, debitMatcher } from './recent-batches.ts'
 import type { Booking, StoredPayout, StoredWire } from './store.ts'
@@ -52,23 +53,10 @@ export function explain(
   })
 }
 
-/** One slip leaves the first or the last seven characters of a reference's hash whole, and chance does not repeat 35 bits. */
-const endChars = 7
-
 async function referencesByEnd({ applications }: Context): Promise<Map<string, string>> {
   const ends = new Map<string, string>()
-  for await (const reference of applications.references())
-    ends.set(reference.slice(4, 4 + endChars), reference).set(reference.slice(-endChars), reference)
+  for await (const reference of applications.references()) for (const end of endsOf(reference)) ends.set(end, reference)
   return ends
-}
-
-function resembled({ reference, text, note }: StoredWire, ends: ReadonlyMap<string, string>): string[] {
-  const joined = `${reference}${text}${note}`
-    .toUpperCase()
-    .replace(/[^0-9A-Z]/g, '')
-    .replaceAll('O', '0')
-    .replace(/[IL]/g, '1')
-  return [...new Set([...joined].flatMap((_, at) => ends.get(joined.slice(at, at + endChars)) ?? []))]
 }
 
 /** Returns the payouts and batches of exactly a debit's amount, or else all batches of which it may have paid a part. Pending ones come first. */

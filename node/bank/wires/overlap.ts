@@ -2,6 +2,7 @@
 // BW11 Wires are paired within a booking day, by their content and one to one, so two equal credits stay two. Neither
 //    a position nor the real bank's reference pairs two wires by itself.
 import { paymentReferenceOf } from './matching.ts'
+import { resembles } from './mistyped.ts'
 import type { StoredWire } from './store.ts'
 import { bankReferenceOf, contentOf, type Details, isNear, sumOf, type Wire, wireLimits } from './wire.ts'
 
@@ -141,7 +142,13 @@ function pairEntries(pairing: Pairing, fresh: Iterable<Line>, left: Iterable<Lin
       // A credit that the operator has assigned stands for one with its account's reference.
       return !take(booked, wire => paymentReferenceOf(wire) === booked[0]!.wire.accountReference, false)
     })
-    for (const booked of unnamed.sort((a, b) => Number(isOpen(a)) - Number(isOpen(b)))) take(booked, () => true, true)
+    // Failing that, it stands for one with that reference mistyped. Otherwise that one would wait in a stranger's place,
+    // without the IBAN to which the stranger's money has to go back.
+    const unlike = unnamed.filter(booked => {
+      const { accountReference } = booked[0]!.wire
+      return !(accountReference && take(booked, wire => resembles(wire, accountReference), true))
+    })
+    for (const booked of unlike.sort((a, b) => Number(isOpen(a)) - Number(isOpen(b)))) take(booked, () => true, true)
     if (guesses.length > 0) for (const line of entries.flat()) pairing.rivals.set(line, guesses.join('; '))
   }
 }
