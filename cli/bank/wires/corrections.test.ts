@@ -426,3 +426,14 @@ it("BW16: a batch's sum that names a clearing account waits, and keeps the batch
   expect(await cli('unmatched')).toMatchObject([{ reason: 'maybe_payout', candidates: [batch] }])
   expect(await refused('cancel-payout', 'a', '--yes')).toMatchObject({ reason: 'maybe_paid' })
 })
+
+it('says how to cancel a rejected payout if a fee of its amount has made the debit fit the whole batch', async () => {
+  const { book, decide, refused, batch, shop, last, states, balances, expectSameAfterRestore } = await withBatch()
+  await book({ amount: -800, details: [], note: `Collective order ${batch}-1` })
+  const { reason, debit, hint } = await refused('cancel-payout', shop.id)
+  expect([reason, debit]).toEqual(['paid', (await last()).id])
+  await decide(.../"mupib bank (.*)"/.exec(hint)[1].split(' '))
+  await decide('cancel-payout', shop.id)
+  expect([await states(), await balances()]).toEqual([['paid', 'cancelled'], { shop: 300 }])
+  await expectSameAfterRestore()
+})

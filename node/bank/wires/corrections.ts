@@ -37,21 +37,28 @@ export function isUnconfirmedOwn({ store }: Reader, { doubt, decision = 0 }: Sto
   return doubt === 'late' && last?.action === 'own' && !last.corrects
 }
 
-/** Returns the debits since the day of a batch that count as the operator's own, and may have paid it. */
-export async function ownDebitsLike(
+/** Returns the debits since the day of a batch that fit. */
+export async function debitsSince(
   draft: WireDraft,
   batch: string,
-  isLike: (debit: StoredWire) => boolean,
-  isOwn = isTakenForOwn,
+  fits: (debit: StoredWire) => boolean,
 ): Promise<StoredWire[]> {
   const since = new Date(draft.store.batch(batch)!.time).toISOString().slice(0, 10)
   const found: StoredWire[] = []
   for await (const stored of draft.store.wiresAround(since)) {
     const wire = stored.amount.startsWith('-') && (stored.date || since) >= since && draft.store.wire(stored.id)!
-    if (wire && isOwn(draft, wire) && isLike(wire)) found.push(wire)
+    if (wire && fits(wire)) found.push(wire)
   }
   return found
 }
+
+/** Returns the debits since the day of a batch that count as the operator's own, and may have paid it. */
+export const ownDebitsLike = (
+  draft: WireDraft,
+  batch: string,
+  isLike: (debit: StoredWire) => boolean,
+  isOwn = isTakenForOwn,
+): Promise<StoredWire[]> => debitsSince(draft, batch, wire => isOwn(draft, wire) && isLike(wire))
 
 /** Returns whether a booking can only be undone through another wire or a payout. */
 export const isDependent = ({ as }: Booking): boolean => ['sent_back', 'reversed', 'in_sum'].includes(as)

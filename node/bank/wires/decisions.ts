@@ -7,7 +7,15 @@ import { ibanOf } from '../../../proto/joining/iban.ts'
 import { amountText } from '../../common/party/currency.ts'
 import type { Context } from '../context.ts'
 import { noAccountError } from '../errors.ts'
-import { bookingOf, isDependent, isTakenForOwn, isUnconfirmedOwn, makeWait, ownDebitsLike } from './corrections.ts'
+import {
+  bookingOf,
+  debitsSince,
+  isDependent,
+  isTakenForOwn,
+  isUnconfirmedOwn,
+  makeWait,
+  ownDebitsLike,
+} from './corrections.ts'
 import { collectArrears, WireDraft } from './draft.ts'
 import { gapAcross, gapOf, noteMissed, payInGap, unpayInGap } from './gaps.ts'
 import { checkImportFinished } from './imports.ts'
@@ -71,7 +79,7 @@ export async function decide(context: Context, request: DecisionRequest): Promis
   const isApplied = !skips && (await apply(draft, request))
   if (!isApplied && !isRestored) {
     if (isRepeat(draft, decision)) return false
-    if (action === 'cancel') throw refusal(`${subject} is not pending`, 'nothing was changed')
+    if (action === 'cancel') throw await notPending(draft, subject)
     throw refusal(
       `${subject} does not wait`,
       'nothing was changed; see "mupib bank unmatched --all", and add --correct to book it anew',
@@ -81,7 +89,7 @@ export async function decide(context: Context, request: DecisionRequest): Promis
   draft.update({ decisions: number })
   if (isRestored) await dropSuspicions(draft)
   await draft.write()
-  if (decision.corrects) await collectArrears(context)
+  if (decision.corrects || !isRestored) await collectArrears(context)
   return true
 }
 
@@ -107,6 +115,23 @@ function isRepeat({ store }: WireDraft, decision: Decision): boolean {
   if (decision.action === 'cancel') return payoutsNamed(store, decision.subject).every(({ isCancelled }) => isCancelled)
   const last = store.decision(store.wire(decision.subject)?.decision ?? 0)
   return last !== undefined && isSameChoice(last, decision)
+}
+
+/** A debit with a fee in it can have the sum of a whole batch, and so pass for a payout that the real bank has rejected. */
+async function notPending(draft: WireDraft, id: string): Promise<MupibError> {
+  const payout = draft.store.payout(id)
+  const paidBy = (wire: StoredWire): readonly string[] => {
+    const booking = bookingOf(draft, wire)
+    return booking?.as === 'paid' && booking.of?.includes(id) ? booking.of : []
+  }
+  const [debit] = payout ? await debitsSince(draft, payout.batch, wire => paidBy(wire).length > 0) : []
+  if (!payout || !debit) return refusal(`${id} is not pending`, 'nothing was changed')
+  const how = paidBy(debit).length > 1 ? `--against ${payout.batch} --except ${id}` : '--own'
+  return new MupibError('conflict', `${id} is not pending, because the debit ${debit.id} counts as its payment`, {
+    hint: `nothing was changed; if your real bank has rejected it, first run "mupib bank assign ${debit.id} ${how} --correct"`,
+    reason: 'paid',
+    debit: debit.id,
+  })
 }
 
 function payoutsNamed(store: WireDraft['store'], id: string): StoredPayout[] {
