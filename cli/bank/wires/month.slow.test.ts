@@ -121,7 +121,7 @@ it.for(seeds)(
       }
       // The real bank can give all days again, so the operator fetches those that a gap has taken in too.
       if (operator.lostDays.size === 0)
-        for (const { from, to } of (await world.cli('books')).realAccount.gaps)
+        for (const { from, to } of [...(await world.cli('books')).realAccount.gaps, ...operator.unfetched.splice(0)])
           await operator.import(bank.export(from, to))
       await operator.tidyUp()
       vi.setSystemTime(new Date(`${day}T${pick(['18:00', '23:30'])}:00Z`))
@@ -151,10 +151,17 @@ it.for(seeds)(
     }
     await expectBooksAsModel()
 
+    const booked = await world.cli('unmatched', '--all')
     pick(copies)()
     await operator.repeatDeposits()
     const decisions = [world.file('decisions.json')].filter(fs.existsSync)
     await world.cli('import', ...shuffled([...operator.kept, ...decisions]))
+    // The files come in another order, so a wire that was booked at once may now wait. No decision may be lost.
+    const nameOf = ({ date, amount, text }) => `maybe_repeat ${date} ${amount} ${text}`
+    const undecided = booked.filter(({ why }) => !why.startsWith('decision')).map(nameOf)
+    for (const { reason, date, amount, text } of await world.cli('unmatched'))
+      expect(undecided).toContain(`${reason} ${date} ${amount} ${text}`)
+    await operator.tidyUp()
     await expectBooksAsModel()
   },
 )

@@ -13,11 +13,14 @@ export class Operator {
   readonly log: string[] = []
   /** Days of which the real bank can give nothing for now. */
   readonly lostDays = new Set<string>()
+  /** The days that an error has asked for, and that the real bank could not give then. */
+  readonly unfetched: { from: string; to: string }[] = []
   readonly #world: World
   readonly #bank: RealBank
   /** The real bank's answers that a wire or a deposit by hand stands for. */
   readonly #deposited = new Map<Movement, string>()
   readonly #settled = new Set<Movement>()
+  readonly #doubtedDays = new Set<string>()
 
   constructor(world: World, bank: RealBank) {
     this.#world = world
@@ -60,9 +63,10 @@ export class Operator {
     else {
       expect(error).toMatchObject({ reason: 'gap' })
       const [, from, to] = /fetch the whole days from (\S+) to (\S+),/.exec(error.hint)!
-      if ([...this.lostDays].some(day => day >= from && day <= to))
+      if ([...this.lostDays].some(day => day >= from && day <= to)) {
         await this.#must('import', ...files, '--accept-gap', ...this.#decisions)
-      else await this.#must('import', ...files, ...this.#bank.export(from, to).map(text => this.#keep(text)))
+        this.unfetched.push({ from, to })
+      } else await this.#must('import', ...files, ...this.#bank.export(from, to).map(text => this.#keep(text)))
     }
   }
 
@@ -100,6 +104,10 @@ export class Operator {
         if (!(await this.#decide(debit, error.hint.includes('--correct') ? ['--correct'] : []))) return
         error = (await this.#run(...cancel)).error
       }
+      if (error?.reason === 'paid') {
+        await this.#must(.../"mupib bank (.*)"/.exec(error.hint)![1]!.split(' '), ...this.#decisions)
+        error = (await this.#run(...cancel)).error
+      }
       if (error?.reason === 'gap') await this.#must(...cancel, '--yes')
       else expect(error).toBeUndefined()
       this.#bank.rejected.splice(this.#bank.rejected.indexOf(payout), 1)
@@ -128,7 +136,10 @@ export class Operator {
       const at = answers.indexOf(ranked.find(isIt))
       if (at >= 0) answers.splice(at, 1)
     }
-    return this.#ranked(row, answers)[0]?.movements
+    // The real bank also names the parts of a debit, which another wire may have booked as a whole.
+    const paid = all.flatMap(({ id, bookedAs, to }) => (id !== row.id && bookedAs === 'paid' ? to : []))
+    const isOpen = ({ movements: [{ kind, payouts }] }): boolean => kind !== 'payouts' || !paid.includes(payouts[0].id)
+    return this.#ranked(row, answers.filter(isOpen))[0]?.movements
   }
 
   /** Sorts the real bank's answers by how well they fit what a wire shows. */
@@ -144,9 +155,11 @@ export class Operator {
   async #decide(row, flags: readonly string[] = []): Promise<boolean> {
     const all = await this.#must('unmatched', '--all')
     const movements = this.#ask(row, all)
+    if (row.reason === 'maybe_repeat') this.#doubtedDays.add(row.date)
     const assign = (...how: string[]) => this.#must('assign', row.id, ...how, ...flags, ...this.#decisions)
     if (!movements) {
-      expect(row.reason).toBe('maybe_repeat')
+      // Of two wires that may be the same, the operator decides first about the one with a text.
+      if (!this.#doubtedDays.has(row.date)) expect(row.reason).toBe('maybe_repeat')
       await assign('--own')
       return true
     }
@@ -161,7 +174,7 @@ export class Operator {
       const { batch } = paid[0]
       const listed = await this.#must('payouts', batch)
       const others = listed.filter(({ id, state }) => state !== 'paid' && !paid.some(of => of.id === id))
-      if (row.reason === 'maybe_repeat' && listed.some(({ id, state }) => id === paid[0].id && state !== 'pending'))
+      if (row.reason === 'maybe_repeat' && listed.some(({ id, state }) => id === paid[0].id && state === 'paid'))
         await assign('--own')
       else
         await assign(
