@@ -50,9 +50,13 @@ export function pagesOf(statements: readonly Statement[]): Pages[] {
   const joined: Statement[][] = []
   for (const page of different.sort((a, b) => a.head.page - b.head.page)) {
     const { id, sequence, opening, isReport } = page.head
-    const follows = ({ head }: Statement): boolean =>
-      head.page + 1 === page.head.page && head.closing === opening && head.isReport === isReport
+    // A longer copy of a statement has more pages, and one of them may begin with the shorter copy's closing balance.
+    const follows = ({ head, isLastPage }: Statement): boolean =>
+      !isLastPage && head.page + 1 === page.head.page && head.closing === opening && head.isReport === isReport
     const before = page.head.page > 1 ? joined.filter(pages => follows(pages.at(-1)!)) : []
+    // Two copies may have the same balance between their pages, and a mix of them would repeat or lack entries.
+    const timeApart = (pages: Pages): number => Math.abs(pages.at(-1)!.made - page.made)
+    before.sort((a, b) => timeApart(a) - timeApart(b))
     // Some real banks give each page an id of its own.
     const same =
       before.find(([first]) => first!.head.id === id) ??

@@ -34,6 +34,10 @@ export interface Statement {
   readonly file: string
   /** It has no balances, and only gives the details of entries that a statement books. */
   readonly isNotification: boolean
+  /** The real bank says that no page of its statement follows. */
+  readonly isLastPage: boolean
+  /** When the real bank made it, in milliseconds since 1970; 0 if it does not say. */
+  readonly made: number
   readonly head: StatementHead
   readonly wires: readonly Wire[]
   /** Sums of the booked entries, in minor units. */
@@ -252,11 +256,13 @@ class StatementReader {
     for (const { position, amount, iban, reference, text } of wires)
       hash.update(JSON.stringify([position, amount, iban, reference, text]))
     const countOf = (text: string): number => (/^\d{1,15}$/.test(text) ? Number(text) : 0)
+    const pagination = (field: string): string =>
+      textAt(element, `StmtPgntn/${field}`, `RptPgntn/${field}`) || textAt(element.parent, `GrpHdr/MsgPgntn/${field}`)
+    const isLastPage = ['true', '1'].includes(pagination('LastPgInd'))
+    const made = Date.parse(textAt(element, 'CreDtTm') || textAt(element.parent, 'GrpHdr/CreDtTm')) || 0
     const head = {
       id: kept(textAt(element, 'Id')),
-      page:
-        countOf(textAt(element, 'StmtPgntn/PgNb', 'RptPgntn/PgNb') || textAt(element.parent, 'GrpHdr/MsgPgntn/PgNb')) ||
-        1,
+      page: countOf(pagination('PgNb')) || 1,
       sequence: countOf(textAt(element, 'ElctrncSeqNb')),
       account: kept(textAt(element, 'Acct/Id/IBAN', 'Acct/Id/Othr/Id').toUpperCase()),
       currency: this.#currency.code,
@@ -268,7 +274,18 @@ class StatementReader {
       digest: hash.digest('hex'),
       ...(element.name === 'Rpt' && { isReport: true }),
     }
-    return { file, isNotification, head, wires, credits, debits, notBooked: this.#notBooked, fault: this.#fault }
+    return {
+      file,
+      isNotification,
+      isLastPage,
+      made,
+      head,
+      wires,
+      credits,
+      debits,
+      notBooked: this.#notBooked,
+      fault: this.#fault,
+    }
   }
 }
 

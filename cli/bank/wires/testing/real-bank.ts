@@ -214,12 +214,19 @@ export class RealBank {
     const { isNewestFirst, pageEntries } = this.habits
     const shown = entries.map(({ shown: entry }) => (isBare ? { ...entry, details: [], note: 'Booking' } : entry))
     if (isNewestFirst) shown.reverse()
+    const made = new Date().toISOString()
     const count = Math.max(1, Math.ceil(shown.length / pageEntries))
     return Array.from({ length: count }, (_, at) => {
       const page = count > 1 ? { page: { number: at + 1, isLast: at === count - 1 } } : {}
       const before = total(shown.slice(0, at * pageEntries))
       return camtOf([
-        { ...head, ...page, opening: opening + before, entries: shown.slice(at * pageEntries, (at + 1) * pageEntries) },
+        {
+          ...head,
+          ...page,
+          made,
+          opening: opening + before,
+          entries: shown.slice(at * pageEntries, (at + 1) * pageEntries),
+        },
       ])
     })
   }

@@ -41,6 +41,7 @@ export interface TestStatement {
   /** By default what the booked entries lead to. */
   readonly closing?: number
   readonly sequence?: number
+  readonly made?: string
   readonly iban?: string
   readonly currency?: string
   /** The day of the opening balance; by default `date`. */
@@ -117,7 +118,7 @@ function statementXml(statement: TestStatement, version: Version): string {
     tag('Id', id),
     tag('StmtPgntn', page && tag('PgNb', page.number) + tag('LastPgInd', String(page.isLast))),
     tag('ElctrncSeqNb', sequence),
-    tag('CreDtTm', `${date}T23:00:00Z`),
+    tag('CreDtTm', statement.made ?? `${date}T23:00:00Z`),
     tag('Acct', tag('Id/IBAN', iban) + tag('Ccy', currency)),
     balance(page && page.number > 1 ? 'ITBD' : version === '02' ? 'PRCD' : 'OPBD', opening, from),
     balance(page?.isLast === false ? 'ITBD' : 'CLBD', closingOf(statement), date),
