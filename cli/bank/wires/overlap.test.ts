@@ -606,3 +606,92 @@ it('an archive whose files claim the same bytes is refused', async () => {
   archive.writeUInt32LE(archive.length, archive.indexOf('PK\x01\x02', 0, 'latin1') + 20)
   expect(() => readStatements(keep(archive))).toThrow('damaged')
 })
+
+it('BW11: a restore does not take the last page of a longer copy for a further page of the shorter one', async () => {
+  const { cli, day, to, balances, reasons, putBack } = await withFiles()
+  const page = (number, isLast, opening, entry) => day(11, opening, [entry], { id: 'same', page: { number, isLast } })
+  const [first, second, third] = [to('alice', 5), to('kiosk', 7), to('shop', 5)]
+  // The real bank lists the newest entry first, so the evening's last page begins with the closing balance of noon.
+  const noon = [page(1, false, 0, second), page(2, true, 7, first)]
+  const evening = [page(1, false, 0, third), page(2, false, 5, second), page(3, true, 12, first)]
+  for (const files of [[noon, evening], [[...noon, ...evening]]]) {
+    putBack()
+    for (const together of files) await cli('import', ...together)
+    expect([await balances(), await reasons()]).toEqual([{ alice: 5, kiosk: 7, shop: 5 }, []])
+  }
+})
+
+it("BW11: a balance that fits by chance does not rule out a repeat that the real bank's reference names", async () => {
+  const { cli, day, to, balances, reasons, books, acceptGap } = await withFiles()
+  const [late, credit, fee, newest] = [
+    to('shop', 30),
+    to('alice', 10),
+    { amount: -10, code: 'CHRG' },
+    to('kiosk', 10),
+  ].map((entry, at) => ({ ...entry, bankReference: `R${at + 1}`, date: at === 0 ? '2027-01-12' : '2027-01-13' }))
+  await cli('import', day(11, 0, []))
+  await acceptGap(day(13, 30, [credit, fee]))
+  // The export closes with 40, which was also the balance before the fee.
+  await cli('import', day(13, 0, [late, credit, fee, newest], { from: '2027-01-12' }))
+  expect([await balances(), await reasons()]).toEqual([{ alice: 10, kiosk: 10 }, ['30 late']])
+  expect((await books()).realAccount).toMatchObject({ closingBalance: '40', gaps: [], steps: { ownEntries: '-10' } })
+})
+
+it('BW6: an export of the month brings a day that was skipped although no balance showed it', async () => {
+  const { cli, day, to, balances, reasons, books } = await withFiles()
+  const entries = [[to('alice', 5)], [to('kiosk', 7), { amount: -7, code: 'CHRG' }], [to('shop', 1)]]
+  await cli('import', day(11, 0, entries[0]), day(13, 5, entries[2]))
+  const month = entries.flatMap((ofDay, at) => ofDay.map(entry => ({ ...entry, date: `2027-01-${11 + at}` })))
+  await cli('import', day(13, 0, month, { from: '2027-01-11' }))
+  expect([await balances(), await reasons()]).toEqual([{ alice: 5, shop: 1 }, ['7 late']])
+  await books()
+})
+
+it('advises the details of a late sum, and the statement for a credit that a report gives no sender', async () => {
+  const { cli, day, keep, text, acceptGap } = await withFiles()
+  await cli('import', day(11, 0, []))
+  await acceptGap(keep(asReport(text(13, 8, [{ amount: 5, details: [] }]))))
+  await cli('import', day(12, 0, [{ amount: 8, details: [], batch: { id: 'credits', count: 2 } }]))
+  expect(await cli('unmatched')).toMatchObject([
+    { reason: 'no_reference', advice: expect.stringMatching(/^import the statement of its day(?!.*send-back)/) },
+    { reason: 'late', advice: expect.stringMatching(/several credits.*camt\.054/) },
+  ])
+})
+
+it('BW11: pages of two copies that have the same balance between them are joined by their times', async () => {
+  const { cli, day, to, balances, reasons, putBack } = await withFiles()
+  const copy = (hour, ...pages) =>
+    pages.map((entries, at) =>
+      day(11, 5 * at, entries, {
+        id: 'same',
+        made: `2027-01-11T${hour}:00:0${at}`,
+        page: { number: at + 1, isLast: at === 1 },
+      }),
+    )
+  const [first, second, third] = [to('alice', 5), to('kiosk', 5), to('shop', 5)]
+  const [noon, evening] = [copy(12, [second], [first]), copy(18, [third], [second, first])]
+  for (const files of [
+    [noon[0], evening[0], evening[1], noon[1]],
+    [evening[0], noon[0], noon[1], evening[1]],
+  ]) {
+    putBack()
+    await cli('import', ...files)
+    expect([await balances(), await reasons()]).toEqual([{ alice: 5, kiosk: 5, shop: 5 }, []])
+  }
+})
+
+it.for([
+  { missing: -7, waiting: ['-7 late'], gaps: [] },
+  { missing: -9, waiting: ['-9 late', '7 maybe_repeat'], gaps: [{ amount: '-7' }] },
+])(
+  'BW12: an export that opens with the booked balance by chance books no credit again, with $missing in the gap',
+  async ({ missing, waiting, gaps }) => {
+    const { cli, day, to, balances, reasons, books, acceptGap } = await withFiles()
+    await cli('import', day(11, 10, []))
+    await acceptGap(day(13, 3, [to('alice', 7)]))
+    await cli('import', day(13, 10, [{ amount: missing, date: '2027-01-12' }, to('alice', 7)], { from: '2027-01-12' }))
+    expect(await balances()).toEqual({ alice: 7 })
+    expect(await reasons()).toEqual(waiting)
+    expect((await books()).realAccount.gaps).toMatchObject(gaps)
+  },
+)

@@ -33,6 +33,20 @@ const advice: Readonly<Record<WaitReason, string>> = {
 const lateDebit =
   'ask your real bank what this debit was. If it has paid payouts, "assign ID --against PAYOUT|BATCH", even if you have set the gap against them. If it has undone a credit, "assign ID --against CREDIT". Only otherwise "assign ID --own"'
 
+/** A report may lack all texts, and the bank cannot send a credit back without its sender's IBAN. */
+const noSender =
+  'import the statement of its day, which may name its sender. Or ask your real bank, and "assign ID NAME|REFERENCE" or "assign ID --own"'
+const doubtfulSum =
+  'this is several credits. If they are booked or deposited already, "assign ID --own". If not, import its details (camt.054)'
+
+function adviceOn({ reason, amount, iban, isSum }: Explained): string | undefined {
+  const isDebit = amount.startsWith('-')
+  if (reason === 'late' && isDebit) return lateDebit
+  if ((reason === 'late' || reason === 'maybe_repeat') && isSum && !isDebit) return doubtfulSum
+  if (reason === 'no_reference' && !iban) return noSender
+  return reason && advice[reason]
+}
+
 async function pagesOf(page: (last: Explained | undefined) => Promise<{ wires: Explained[] }>): Promise<Explained[]> {
   const all: Explained[] = []
   for (;;) {
@@ -64,7 +78,7 @@ function rowOf(wire: Explained) {
     why,
     candidates,
     mayRepeat: reason && rivals,
-    advice: reason === 'late' && amount.startsWith('-') ? lateDebit : reason && advice[reason],
+    advice: adviceOn(wire),
     ...(parts && { parts }),
   }
   return { id, date, amount, reason, name, iban, reference, text, note, endToEndId, bankReference, ...booking }

@@ -159,6 +159,24 @@ function isOthers(wire: Wire, booked: StoredWire): boolean {
   return reference !== '' && ![reference, ''].includes(paymentReferenceOf(booked))
 }
 
+/** Returns the lines of each booked entry that has the amount of a new one, and a reference that no third of their day has. */
+export function namedBy(lines: readonly Line[], booked: readonly Line[]): Set<Line> {
+  const byName = (all: readonly Line[]): Map<string, Line[][]> => {
+    const entries = groupsOf(
+      all.filter(({ wire }) => bankReferenceOf(wire)),
+      ({ entry }) => entry,
+    )
+    return groupsOf(entries.values(), ([first]) => `${first!.day} ${first!.wire.bankReference}`)
+  }
+  const fresh = byName(booked.length > 0 ? lines : [])
+  return new Set(
+    [...byName(booked)].flatMap(([name, [entry, ...others]]) => {
+      const twins = fresh.get(name) ?? []
+      return others.length === 0 && twins.length === 1 && totalOf(twins[0]!) === totalOf(entry!) ? entry! : []
+    }),
+  )
+}
+
 /** With more sums than this to try, `cancelling` gives up, and returns every line that it has not ruled out. */
 const sumsMax = 10_000
 

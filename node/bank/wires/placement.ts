@@ -8,7 +8,7 @@
 // Limit: If a day begins with entries that add up to zero, and a later file of that day begins with equal entries, the bank
 // takes these for a repeat. If they were further payments, and the real bank's references do not tell them apart, the
 // bank misses their credits.
-import { groupsOf, type Line, movedAmong, type Pairing, pair, totalOf } from './overlap.ts'
+import { groupsOf, type Line, movedAmong, namedBy, type Pairing, pair, totalOf } from './overlap.ts'
 import type { Chain, StoredStatement, StoredWire } from './store.ts'
 import {
   beforeFirst,
@@ -110,6 +110,8 @@ class Placer {
   /** The lines of the pages that the bank has already. */
   readonly #known: ReadonlySet<Line>
   readonly #booked: readonly BookedLine[]
+  /** The booked lines that the statement names. A balance that fits by chance must not rule them out as repeats. */
+  readonly #named: ReadonlySet<Line>
   readonly #days: { readonly from: string; readonly to: string }
   readonly #opening: bigint
   readonly #closing: bigint
@@ -122,6 +124,7 @@ class Placer {
     this.#lines = this.#linesByPage.flat()
     this.#known = new Set(this.#linesByPage.filter((_, at) => history.hasPages[at]).flat())
     this.#booked = bookedLinesOf(history.statements)
+    this.#named = namedBy(this.#lines, this.#booked)
     this.#days = daysOf(pages)
     this.#opening = BigInt(pages[0]!.head.opening)
     this.#closing = BigInt(pages.at(-1)!.head.closing)
@@ -141,15 +144,20 @@ class Placer {
     // A statement may begin within a day. It then repeats only what follows the point at which the balance was its opening one.
     const starts = pool.flatMap((line, at) => (line.day === from && line.before === this.#opening ? [at] : []))
     for (const start of starts) {
-      const reading = this.#read(this.#pair(pool.slice(start)))
+      const reading = this.#read(this.#pair(pool.filter((line, at) => at >= start || this.#named.has(line))))
       if (!reading || reading.repeats.size === 0) continue
       // Booked wires that add up to zero fit both ways: as a repeat, and as more wires of the same kind.
       const isInDoubt = continues && reading.isNewest && (start > 0 || !reading.isExact)
       return this.#placed(this.#doubtingMoved(isInDoubt ? { ...plain, rivals: rivalsOf(reading) } : reading))
     }
     if (continues) {
-      const alike = this.#pair(pool).repeats
-      const mayOverlap = starts.length > 0 || (alike.size > 0 && totalOf([...alike.keys()]) === 0n)
+      const pairing = this.#pair(pool)
+      const alike = [...pairing.repeats.keys()]
+      // An export that reaches back may open with the booked balance by chance.
+      const past = alike.length > 0 ? this.#read(pairing) : undefined
+      if (past && past.late.length > 0 && this.#fillsGap(past.late)) return this.#placed(this.#doubtingMoved(past))
+      const mayOverlap =
+        starts.length > 0 || (alike.length > 0 && (from < day || this.#named.size > 0 || totalOf(alike) === 0n))
       const reading = mayOverlap ? { ...plain, rivals: this.#lookalikes(pool) } : plain
       return { ...this.#placed(this.#doubtingMoved(reading)), isPlain: reading.rivals.size === 0 }
     }
@@ -179,14 +187,19 @@ class Placer {
     const next =
       pool.find(line => line.day === to && line.before === this.#closing)?.wire.number ?? Number.POSITIVE_INFINITY
     return pool.filter(
-      ({ day, wire }) => !(day === from && wire.number <= last) && !(day === to && wire.number >= next),
+      line =>
+        this.#named.has(line) ||
+        !((line.day === from && line.wire.number <= last) || (line.day === to && line.wire.number >= next)),
     )
   }
 
   /** Returns whether a balance other than the opening one bears a reading out. */
   #isConfirmed({ isNewest, late }: Reading, pool: readonly BookedLine[]): boolean {
-    const fillsGap = this.#history.gaps.some(({ amount }) => BigInt(amount) === totalOf(late))
-    return isNewest || fillsGap || pool.some(({ after }) => after === this.#closing)
+    return isNewest || this.#fillsGap(late) || pool.some(({ after }) => after === this.#closing)
+  }
+
+  #fillsGap(late: readonly Line[]): boolean {
+    return this.#history.gaps.some(({ amount }) => BigInt(amount) === totalOf(late))
   }
 
   #gapOf({ day }: Line): string | undefined {
