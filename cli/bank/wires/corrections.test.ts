@@ -437,3 +437,19 @@ it('says how to cancel a rejected payout if a fee of its amount has made the deb
   expect([await states(), await balances()]).toEqual([['paid', 'cancelled'], { shop: 300 }])
   await expectSameAfterRestore()
 })
+
+it.for(['a fee', 'that payout'])(
+  "BW2: a batch's debit waits if it exceeds the pending payouts by a cancelled one, and was for %s",
+  async cause => {
+    const { cli, book, decide, batch, shop, states, balances, expectSameAfterRestore } = await withBatch()
+    await decide('cancel-payout', shop.id)
+    await book(sumOf(-800, `${batch}-1`))
+    const waiting = await cli('unmatched')
+    expect([waiting, await balances()]).toMatchObject([[{ reason: 'payout_differs' }], { shop: 300 }])
+    await decide('assign', waiting[0].id, '--against', 'a', ...(cause === 'a fee' ? ['--except', shop.id] : []))
+    expect([await states(), await balances()]).toEqual(
+      cause === 'a fee' ? [['paid', 'cancelled'], { shop: 300 }] : [['paid', 'paid'], {}],
+    )
+    await expectSameAfterRestore()
+  },
+)
