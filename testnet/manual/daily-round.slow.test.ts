@@ -77,7 +77,9 @@ async function openNetwork(store) {
   ]
   const type = async command => JSON.parse((await promisify(execFile)('bash', script(command), { cwd, env })).stdout)
   const last = { closing: 0 }
+  const booked = []
   return {
+    booked,
     cwd,
     env,
     bank,
@@ -95,6 +97,7 @@ async function openNetwork(store) {
     beginDay(DAY, entries, more = {}) {
       const statement = { id: DAY, date: DAY, opening: last.closing, entries }
       last.closing = closingOf(statement)
+      booked.push(...entries.map(entry => ({ ...entry, date: DAY })))
       fs.writeFileSync(path.join(cwd, `kept/statement-${DAY}.xml`), camtOf([statement]))
       Object.assign(env, { DAY, VENDOR: '', ...more })
     },
@@ -107,7 +110,7 @@ it.for(stores)(
   "the daily round leads from a stranger's join to a vendor's payout, in %s",
   { timeout: 600_000 },
   async store => {
-    const { cwd, env, bank, type, typeAll, start, crashBank, beginDay } = await openNetwork(store)
+    const { cwd, env, bank, type, typeAll, start, crashBank, beginDay, booked } = await openNetwork(store)
     const [ann, shop] = await typeAll(commandsOf('Customers apply'))
     const others = await applyAsCrowd(env.BANK)
     await crashBank()
@@ -151,6 +154,9 @@ it.for(stores)(
     beginDay('2027-01-06', [{ amount: -300, endToEndId: payout.payouts[0].id }], { LAST: '2027-01-05' })
     const [, next, last] = await typeAll([importing, ...closing.slice(1)])
     expect([next.payouts, last.check.holds]).toEqual([[], true])
+    const month = { id: 'month', from: '2027-01-04', date: env.DAY, opening: 0, entries: booked }
+    fs.writeFileSync(path.join(cwd, `kept/month-${env.DAY}.xml`), camtOf([month]))
+    expect(await typeAll(commandsOf('Every month'))).toMatchObject([{ statements: [{ repeated: true }] }, []])
     expect(await type('mupib bank payouts 2027-01-05')).toMatchObject([{ state: 'paid' }])
     expect(
       fs.readdirSync(path.join(cwd, '.mupib/authority/users', ann.name)).filter(name => name.endsWith('.pem')),

@@ -123,6 +123,8 @@ it.for(seeds)(
       if (operator.lostDays.size === 0)
         for (const { from, to } of [...(await world.cli('books')).realAccount.gaps, ...operator.unfetched.splice(0)])
           await operator.import(bank.export(from, to))
+      // The manual has the operator import each whole month once more, for days that were skipped or exported too early.
+      if (at === days.length - 5) await operator.import(bank.export(days[0], day))
       await operator.tidyUp()
       vi.setSystemTime(new Date(`${day}T${pick(['18:00', '23:30'])}:00Z`))
       file = at < days.length - 2 && (isCalm || chance(0.6)) ? await operator.payOut() : undefined
@@ -156,11 +158,14 @@ it.for(seeds)(
     await operator.repeatDeposits()
     const decisions = [world.file('decisions.json')].filter(fs.existsSync)
     await world.cli('import', ...shuffled([...operator.kept, ...decisions]))
-    // The files come in another order, so a wire that was booked at once may now wait. No decision may be lost.
+    // The files come in another order, so a wire that was booked at once may now wait, and so may a second copy of a
+    // decided one. No decision may be lost.
     const nameOf = ({ date, amount, text }) => `maybe_repeat ${date} ${amount} ${text}`
-    const undecided = booked.filter(({ why }) => !why.startsWith('decision')).map(nameOf)
+    const isDecided = ({ why }) => why.startsWith('decision')
+    const restored = await world.cli('unmatched', '--all')
+    const mayWait = [...booked.filter(wire => !isDecided(wire)), ...restored.filter(isDecided)].map(nameOf)
     for (const { reason, date, amount, text } of await world.cli('unmatched'))
-      expect(undecided).toContain(`${reason} ${date} ${amount} ${text}`)
+      expect(mayWait).toContain(`${reason} ${date} ${amount} ${text}`)
     await operator.tidyUp()
     await expectBooksAsModel()
   },

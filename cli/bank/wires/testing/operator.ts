@@ -144,8 +144,10 @@ export class Operator {
 
   /** Sorts the real bank's answers by how well they fit what a wire shows. */
   #ranked(row, answers) {
-    const score = ({ bankReference, movements: [{ detail }] }): number =>
-      4 * Number(bankReference === row.bankReference) +
+    const isSum = row.advice?.includes('camt.054') || row.bookedAs === 'split'
+    const score = ({ bankReference, movements: [{ detail }], movements }): number =>
+      8 * Number(bankReference === row.bankReference) +
+      4 * Number(isSum && movements.length > 1) +
       2 * Number((detail.text ?? '') === row.text) +
       Number(detail.iban === row.iban)
     return answers.toSorted((a, b) => score(b) - score(a))
