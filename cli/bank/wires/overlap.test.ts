@@ -695,3 +695,22 @@ it.for([
     expect((await books()).realAccount.gaps).toMatchObject(gaps)
   },
 )
+
+it('BW17: a restore sets a debit against an equal credit if an earlier reversal has now undone the decided one', async () => {
+  const { cli, day, keep, text, to, decide, decisions, balances, reasons, putBack } = await withFiles()
+  const sum = { amount: 15, batch: { id: 'credits', count: 2 }, details: [], bankReference: 'R1' }
+  const files = [
+    day(11, 0, [to('alice', 10), sum]),
+    day(12, 25, [to('alice', -10, { isReversal: true })]),
+    keep(asNotification(text(11, 0, [{ ...sum, details: [to('alice', 10), to('kiosk', 5)] }]))),
+    day(13, 15, [{ amount: -10, isReversal: true }]),
+  ]
+  for (const file of files) await cli('import', file)
+  const credit = (await cli('unmatched', '--all')).find(
+    ({ bookedAs, to }) => bookedAs === 'credited' && to[0] === 'alice',
+  )
+  await decide('assign', (await cli('unmatched'))[0].id, '--against', credit.id)
+  putBack()
+  await cli('import', ...files, decisions)
+  expect([await balances(), await reasons()]).toEqual([{ kiosk: 5 }, []])
+})

@@ -34,7 +34,7 @@ import {
 } from './matching.ts'
 import { payableOf } from './payouts.ts'
 import { debitMatcher } from './recent-batches.ts'
-import { citedWire } from './replay.ts'
+import { citedCredit, citedWire } from './replay.ts'
 import { isPending, type StoredPayout, type StoredWire } from './store.ts'
 import { type Decision, fingerprintOf, isSameChoice, realAccountOf, sumOf } from './wire.ts'
 
@@ -315,7 +315,7 @@ function exactlyPaidBy(
 async function setAgainst(draft: WireDraft, debit: StoredWire, decision: Decision, isRestored: boolean): Promise<void> {
   const { target, targetPrint } = decision
   if (BigInt(debit.amount) > 0n) throw refusal(`${debit.id} is a credit, and only a debit can be set against something`)
-  const credit = isRestored ? await citedWire(draft.store, target, targetPrint, true) : draft.store.wire(target)
+  const credit = isRestored ? await citedCredit(draft.store, target, targetPrint) : draft.store.wire(target)
   if (credit) {
     if (BigInt(credit.amount) !== -BigInt(debit.amount) || !(credit.reason || credit.account))
       throw refusal(`${target} is no credit of the same amount that waits or has gone to an account`)

@@ -34,6 +34,22 @@ export async function citedWire(
   return found ?? alike.find(wire => wire.id === named?.id && (wire.id === repeated?.id || alike.length === 1))
 }
 
+/**
+ * Returns the credit that a decision has set a debit against. A restore reads notifications first, so an earlier reversal
+ * may have undone this credit instead of an equal one of the same account. That one then stands in for it.
+ */
+export async function citedCredit(
+  store: WireStore,
+  id: string,
+  print: string | undefined,
+): Promise<StoredWire | undefined> {
+  const credit = await citedWire(store, id, print, true)
+  if (credit?.booking?.as !== 'reversed') return credit
+  const charged = store.wire(credit.booking.of?.[0] ?? '')?.booking?.account
+  const equal = store.reversible(credit.paymentReference, BigInt(credit.amount))
+  return charged && equal?.account === charged ? equal : credit
+}
+
 /** Returns the credit that a payout sends back. `urgent` are the store's urgent wires. */
 export function sentBackBy(
   store: WireStore,
