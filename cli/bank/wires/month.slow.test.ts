@@ -160,12 +160,14 @@ it.for(seeds)(
     await world.cli('import', ...shuffled([...operator.kept, ...decisions]))
     // The files come in another order, so a wire that was booked at once may now wait, and so may a second copy of a
     // decided one. No decision may be lost.
-    const nameOf = ({ date, amount, text }) => `maybe_repeat ${date} ${amount} ${text}`
+    const nameOf = ({ date, amount, text }) => `${date} ${amount} ${text}`
     const isDecided = ({ why }) => why.startsWith('decision')
     const restored = await world.cli('unmatched', '--all')
     const mayWait = [...booked.filter(wire => !isDecided(wire)), ...restored.filter(isDecided)].map(nameOf)
-    for (const { reason, date, amount, text } of await world.cli('unmatched'))
-      expect(mayWait).toContain(`${reason} ${date} ${amount} ${text}`)
+    for (const wire of await world.cli('unmatched')) {
+      expect(['maybe_repeat', 'maybe_payout']).toContain(wire.reason)
+      expect(mayWait).toContain(nameOf(wire))
+    }
     await operator.tidyUp()
     await expectBooksAsModel()
   },

@@ -305,7 +305,7 @@ export const olderError = (last: StatementHead, next: StatementHead): MupibError
     next,
     'older',
     `it is from ${next.openingDate} to ${next.closingDate}, which is older, and differs from what is booked for those days`,
-    `name all its pages, or else leave it out. Only if your real bank says that it ends with today's balance, ${acceptGap}`,
+    `name all its pages, add an export of the whole month, or else leave it out. Only if your real bank says that it ends with today's balance, ${acceptGap}`,
   )
 
 export const gapError = (last: StatementHead, next: StatementHead, balance: string, currency: Currency): MupibError =>
@@ -314,7 +314,7 @@ export const gapError = (last: StatementHead, next: StatementHead, balance: stri
     next,
     'gap',
     `there is a gap, since its opening balance is ${formatAmount(next.opening, currency)} and the last closing balance ${formatAmount(balance, currency)}`,
-    `fetch the whole days from ${last.closingDate} to ${next.closingDate}, with all pages; they may overlap booked ones. If your real bank cannot give them, ${acceptGap}`,
+    `fetch the whole days from ${last.closingDate} to ${next.closingDate}, with all pages; they may overlap booked ones. If that is not enough, fetch the whole month. If your real bank cannot give them, ${acceptGap}`,
   )
 
 /**

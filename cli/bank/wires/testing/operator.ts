@@ -60,14 +60,23 @@ export class Operator {
     const { error } = await this.#run('import', ...files)
     if (!error) return
     if (error.reason === 'gap_in_numbers') await this.#must('import', ...files, '--ignore-numbers')
+    else if (error.reason === 'older') await this.#importWithMonth(files)
     else {
       expect(error).toMatchObject({ reason: 'gap' })
       const [, from, to] = /fetch the whole days from (\S+) to (\S+),/.exec(error.hint)!
       if ([...this.lostDays].some(day => day >= from && day <= to)) {
         await this.#must('import', ...files, '--accept-gap', ...this.#decisions)
         this.unfetched.push({ from, to })
-      } else await this.#must('import', ...files, ...this.#bank.export(from, to).map(text => this.#keep(text)))
+      } else {
+        const all = [...files, ...this.#bank.export(from, to).map(text => this.#keep(text))]
+        if ((await this.#run('import', ...all)).error) await this.#importWithMonth(all)
+      }
     }
+  }
+
+  async #importWithMonth(files: readonly string[]): Promise<void> {
+    const month = this.#bank.export(this.#bank.firstDay, this.#bank.today)
+    await this.#must('import', ...files, ...month.map(text => this.#keep(text)))
   }
 
   /** A customer has complained about a credit that lies in a gap. */
@@ -145,7 +154,8 @@ export class Operator {
   /** Sorts the real bank's answers by how well they fit what a wire shows. */
   #ranked(row, answers) {
     const isSum = row.advice?.includes('camt.054') || row.bookedAs === 'split'
-    const score = ({ bankReference, movements: [{ detail }], movements }): number =>
+    const score = ({ bankReference, isPart, movements: [{ detail }], movements }): number =>
+      16 * Number(!isPart || row.id.includes('.')) +
       8 * Number(bankReference === row.bankReference) +
       4 * Number(isSum && movements.length > 1) +
       2 * Number((detail.text ?? '') === row.text) +

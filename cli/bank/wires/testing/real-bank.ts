@@ -80,6 +80,10 @@ export class RealBank {
     this.habits = habitsOf(dice)
   }
 
+  get firstDay(): string {
+    return this.#days[0]!
+  }
+
   get today(): string {
     return this.#days.at(-1)!
   }
@@ -291,14 +295,14 @@ export class RealBank {
   }
 
   /** Answers the operator who asks about the entries of a day with an amount. */
-  ask(day: string, amount: number): { movements: readonly Movement[]; bankReference?: string }[] {
+  ask(day: string, amount: number): { movements: readonly Movement[]; bankReference?: string; isPart?: boolean }[] {
     return this.#entries
       .filter(entry => entry.day === day)
       .flatMap(({ movements, shown: { bankReference } }) => [
         ...(total(movements) === amount ? [{ movements, bankReference }] : []),
         ...movements
           .filter(of => movements.length > 1 && of.amount === amount)
-          .map(of => ({ movements: [of], bankReference })),
+          .map(of => ({ movements: [of], bankReference, isPart: true })),
       ])
   }
 }
