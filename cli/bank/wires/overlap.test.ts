@@ -714,3 +714,30 @@ it('BW17: a restore sets a debit against an equal credit if an earlier reversal 
   await cli('import', ...files, decisions)
   expect([await balances(), await reasons()]).toEqual([{ kiosk: 5 }, []])
 })
+
+it('BW12: all moved entries wait if several sets of them add up to zero', async () => {
+  const { cli, day, to, balances, reasons } = await withFiles()
+  const entries = [to('alice', 1), { amount: -3, text: 'rent' }, to('kiosk', 2), to('kiosk', 3), to('shop', 20)]
+  await cli('import', day(11, 0, entries), day(12, 23, [to('shop', 9)]), day(13, 32, entries))
+  expect(await balances()).toEqual({ alice: 1, kiosk: 5, shop: 49 })
+  expect(await reasons()).toEqual([1, -3, 2, 3].map(amount => `${amount} maybe_repeat`))
+})
+
+it("BW15: details without the real bank's reference split a sum that has one, and those with another do not", async () => {
+  const { cli, day, keep, text, to, balances } = await withFiles()
+  const sum = { amount: 3, details: [], batch: { id: 'b', count: 2 } }
+  const notify = (details, more = {}) =>
+    cli('import', keep(asNotification(text(11, 0, [{ ...sum, details, ...more }]))))
+  await cli('import', day(11, 0, [{ ...sum, bankReference: 'R1' }]))
+  await notify([to('shop', 1), to('shop', 2)], { bankReference: 'R2' })
+  await notify([to('alice', 1), to('kiosk', 2)])
+  expect(await balances()).toEqual({ alice: 1, kiosk: 2 })
+})
+
+it('the bank itself refuses a statement whose wires do not lead to its closing balance', async () => {
+  const { day, to, inStore, balances } = await withFiles()
+  const [{ head, wires }] = readStatements(day(11, 0, [to('alice', 5)]))
+  const part = { head: { ...head, closing: '4' }, from: 0, wires, ignoresSequence: false }
+  await expect(inStore(context => importPart(context, part))).rejects.toThrow('do not add up')
+  expect(await balances()).toEqual({})
+})

@@ -316,6 +316,13 @@ describe('a stream with a price upTo', () => {
     expect([status, JSON.parse(atob(headers.get('payment-response')))]).toMatchObject([504, { success: false }])
   })
 
+  it('tells x402 clients that a call with the status 400 has failed (TC1)', async () => {
+    const bar = await Bar.start(world, { '/*': { upTo: 5 } })
+    bar.handler = (_, response) => response.writeHead(400).end()
+    const { headers } = await bar.fetch()('/chat')
+    expect(JSON.parse(atob(headers.get('payment-response')))).toMatchObject({ success: false })
+  })
+
   it('runs no handler for a buyer who has left while its voucher was checked', async () => {
     const bar = await Bar.start(world, { '/*': { upTo: 5, timeoutSeconds: 600 } })
     const pay = bar.fetch()
