@@ -2,8 +2,8 @@
 // BW1 A credit goes to the account of its payment reference. Without exactly one that has an account, it waits.
 // BW2 A debit marks a payout as paid only if it has the payout's id, no other IBAN and its amount. Only the first debit
 //    to the payee's IBAN may add a surcharge. If the payout was cancelled or paid before, the payee is charged, but only
-//    by a debit to its IBAN or for several such payouts alone. What the real bank marks as a fee never pays, returns or
-//    undoes anything.
+//    if the debit goes to its IBAN, or covers several payouts of which none is pending. What the real bank marks as a fee
+//    never pays, returns or undoes anything.
 // BW3 A returned payout credits its payee once, with what has come back.
 // BW4 A reversed credit is taken from whoever has got it. What the account lacks is the operator's loss, until it has money.
 // BW5 Any other debit is the operator's own. It waits instead if it may be a customer's, may be pending payouts, or has
@@ -165,8 +165,8 @@ function bookDebit(draft: WireDraft, wire: StoredWire): Outcome {
   const fits = hasSurcharge || (amount === BigInt(payout.amount) && (!wire.iban || wire.iban === payout.iban))
   const paid = isSingle ? fits && named : payoutsSummingTo(amount, store.payoutsOf(payout.batch)!)
   if (!paid || wire.isFee) return 'payout_differs'
-  // A credit that was sent back twice has no account to charge, and an unmarked fee may equal a small payout.
-  // So may a fee that the real bank adds to the pending payouts of a batch.
+  // A credit that was sent back twice has no account to charge. An unmarked fee may equal a small payout that is no longer
+  // pending, whether the real bank debits the fee alone or together with the batch's pending payouts.
   const isSeveralAgain = paid.length > 1 && !paid.some(isPending)
   const mayCharge = (of: StoredPayout) => of.account && (isSeveralAgain || wire.iban === of.iban)
   if (!paid.every(of => isPending(of) || mayCharge(of))) return 'payout_differs'

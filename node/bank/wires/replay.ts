@@ -36,7 +36,7 @@ export async function citedWire(
 
 /**
  * Returns the credit that a decision has set a debit against. A restore reads notifications first, so an earlier reversal
- * may have undone this credit instead of an equal one of the same account. That one then stands in for it.
+ * may now have undone this credit instead of an equal one of the same account. In that case, it returns the equal credit.
  */
 export async function citedCredit(
   store: WireStore,
