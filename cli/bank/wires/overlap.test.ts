@@ -443,18 +443,15 @@ it('BW12: a wire that waits gets no texts that may be those of an equal one whic
   expect([await balances(), await reasons()]).toEqual([{ alice: 5, kiosk: 5 }, []])
 })
 
-it('BW12: an assigned credit stands for the one with its reference mistyped, so a stranger gets its money back', async () => {
-  const { cli, day, reference, decide } = await withFiles()
-  await cli('import', day(11, 0, [{ amount: 5, details: [] }]))
+it('BW12: an assigned credit stands for the one with its reference mistyped, so equal ones get their texts', async () => {
+  const { cli, day, to, reference, decide, balances } = await withFiles()
+  const bare = { amount: 5, details: [] }
+  await cli('import', day(11, 0, [bare, bare, bare]))
   await decide('assign', (await cli('unmatched'))[0].id, 'kiosk')
-  await cli(
-    'import',
-    day(11, 0, [
-      { amount: 5, text: 'rent' },
-      { amount: 5, text: reference('kiosk').slice(0, -2) },
-    ]),
-  )
-  expect(await cli('unmatched')).toMatchObject([{ reason: 'maybe_repeat', text: 'rent' }])
+  const stranger = { amount: 5, text: 'rent', iban: 'FR1420041010050500013M02606' }
+  await cli('import', day(11, 0, [stranger, to('shop', 5), { amount: 5, text: reference('kiosk').slice(0, -2) }]))
+  expect(await cli('unmatched')).toMatchObject([{ reason: 'no_reference', text: 'rent', iban: stranger.iban }])
+  expect(await balances()).toEqual({ kiosk: 5, shop: 5 })
 })
 
 it.for(['the next day', 'a period'])(
@@ -509,6 +506,28 @@ it('BW12: moved entries wait, and the credits of customers who pay again on that
     { alice: 5, kiosk: 2, shop: 20 },
     ['5 maybe_repeat', '-5 maybe_repeat'],
   ])
+})
+
+it.for([
+  { change: 'lie on several days', debitDay: 12, text: 'rent' },
+  { change: 'change their texts', debitDay: 11, text: 'Standing order' },
+])("BW12: moved entries wait by the real bank's references if they $change", async ({ debitDay, text }) => {
+  const { cli, day, to, balances, reasons } = await withFiles()
+  const credit = to('alice', 5, { bankReference: 'R1', date: '2027-01-11' })
+  const debit = { amount: -5, text: 'rent', bankReference: 'R2', date: `2027-01-${debitDay}` }
+  await cli('import', day(12, 0, [credit, debit, to('shop', 2)], { from: '2027-01-11' }))
+  const moved = [credit, { ...debit, text }].map(entry => ({ ...entry, date: '2027-01-13' }))
+  await cli('import', day(13, 2, [...moved, to('alice', 5, { bankReference: 'R3' })]))
+  expect([await balances(), await reasons()]).toEqual([{ alice: 10, shop: 2 }, ['5 maybe_repeat', '-5 maybe_repeat']])
+})
+
+it('BW12: references that the real bank counts anew each day make no wire wait', async () => {
+  const { cli, day, to, balances, reasons } = await withFiles()
+  for (const [at, name] of ['alice', 'kiosk', 'alice'].entries()) {
+    const sweep = { amount: -5, text: `sweep ${at}`, bankReference: '2' }
+    await cli('import', day(11 + at, at, [to(name, 5, { bankReference: '1' }), sweep, to('shop', 1)]))
+  }
+  expect([await balances(), await reasons()]).toEqual([{ alice: 10, kiosk: 5, shop: 3 }, []])
 })
 
 it('BW12: the last entries of a day wait if they add up to zero, and an export that fills a gap has them again', async () => {

@@ -146,7 +146,7 @@ function pairEntries(pairing: Pairing, fresh: Iterable<Line>, left: Iterable<Lin
     // without the IBAN to which the stranger's money has to go back.
     const unlike = unnamed.filter(booked => {
       const { accountReference } = booked[0]!.wire
-      return !(accountReference && take(booked, wire => resembles(wire, accountReference), true))
+      return !(accountReference && take(booked, wire => resembles(wire, accountReference), false))
     })
     for (const booked of unlike.sort((a, b) => Number(isOpen(a)) - Number(isOpen(b)))) take(booked, () => true, true)
     if (guesses.length > 0) for (const line of entries.flat()) pairing.rivals.set(line, guesses.join('; '))
@@ -159,7 +159,10 @@ function isOthers(wire: Wire, booked: StoredWire): boolean {
   return reference !== '' && ![reference, ''].includes(paymentReferenceOf(booked))
 }
 
-/** Returns the lines of each booked entry that has the amount of a new one, and a reference that no third of their day has. */
+/**
+ * Returns the lines of the booked entries that a statement names. It names an entry if it has one with the same day, amount
+ * and real bank's reference, and neither side uses that reference twice on that day.
+ */
 export function namedBy(lines: readonly Line[], booked: readonly Line[]): Set<Line> {
   const byName = (all: readonly Line[]): Map<string, Line[][]> => {
     const entries = groupsOf(
@@ -194,10 +197,27 @@ function cancelling(lines: readonly Line[]): Line[] {
   return suspects.filter((_, at) => (members.get(0n)! >> BigInt(at)) & 1n)
 }
 
+/** Returns the new lines that have the amount and the real bank's reference of a booked wire, each with that wire's id. */
+function sharingReference(fresh: readonly Line[], booked: readonly Line<StoredWire>[]): Map<Line, string> {
+  const keyOf = ({ wire }: Line): string => `${wire.amount} ${wire.bankReference}`
+  const groups = groupsOf(
+    booked.filter(({ wire }) => bankReferenceOf(wire)),
+    keyOf,
+  )
+  // Some real banks count their references anew each day, so one that is booked on several days names no wire.
+  for (const [key, twins] of groups) if (twins.some(({ day }) => day !== twins[0]!.day)) groups.delete(key)
+  const alike = new Map<Line, string>()
+  for (const line of fresh) {
+    const twin = groups.get(keyOf(line))?.find(({ wire }) => !isOthers(line.wire, wire))
+    if (twin) alike.set(line, twin.wire.id)
+  }
+  return alike
+}
+
 /**
  * BW12. Returns the new lines that may be booked wires, also of another day, each with the id of that wire. The balances
- * show any other repeat, so these are lines that add up to zero. It compares one new day with one booked day, and by
- * texts, since equal amounts, or equal wires from any days, would often add up to zero by chance.
+ * show any other repeat, so these are lines that add up to zero. It compares the real bank's references across all
+ * days, but texts only between one new day and one booked day. Equal texts from any days would often add up to zero by chance.
  */
 export function movedAmong(
   lines: readonly Line[],
@@ -208,8 +228,11 @@ export function movedAmong(
   const byDayAndKey = <T extends Line>(all: readonly T[]) =>
     [...groupsOf(all, ({ day }) => day)].map(([day, ofDay]) => [day, groupsOf(ofDay, keyOf)] as const)
   const [paired, moved] = [new Set(repeats.values()), new Map<Line, string>()]
-  const bookedDays = byDayAndKey(booked.filter(({ wire }) => !paired.has(wire.id)))
-  for (const [day, fresh] of byDayAndKey(lines.filter(line => !repeats.has(line))))
+  const [added, left] = [lines.filter(line => !repeats.has(line)), booked.filter(({ wire }) => !paired.has(wire.id))]
+  const named = sharingReference(added, left)
+  for (const line of cancelling([...named.keys()])) moved.set(line, named.get(line)!)
+  const bookedDays = byDayAndKey(left)
+  for (const [day, fresh] of byDayAndKey(added))
     for (const [, twins] of bookedDays.filter(([other]) => isNear(other, day))) {
       const alike = new Map<Line, string>()
       for (const [key, equal] of fresh)

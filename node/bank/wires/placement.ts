@@ -243,7 +243,7 @@ class Placer {
   /**
    * BW12. If the real bank moves booked entries that add up to zero to another day, no balance shows that they repeat.
    * This finds those that were booked after the statement's opening balance, even if they are worded differently now.
-   * `movedAmong` finds others by their texts.
+   * `movedAmong` finds others by their texts or the real bank's references.
    */
   #doubtingMoved(reading: Reading): Reading {
     const starts = this.#booked.flatMap(({ before }, at) => (before === this.#opening ? [at] : []))
