@@ -127,7 +127,7 @@ test.skipIf(!chromium)(`takes a secret that is pasted into an open tab${chromium
   const browser = await browse('/console.css')
   await browser.goto(origin)
   await browser.until(shows('needs its secret'))
-  await browser.read(`location.hash = '${hash}'`)
+  await browser.leaveBy(`location.hash = '${hash}'`)
   await browser.until(shows('validators vote'))
 })
 

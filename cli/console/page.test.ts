@@ -93,6 +93,7 @@ async function openPage(name: string, reader: NodeReader, path: string): Promise
 test.skipIf(!chromium)(`a list of 10,000 blocks has only the rows that are seen${chromiumNote}`, async () => {
   const { browser } = await openPage('v1', longReader(10_000), '/blocks')
   const rows = `[...document.querySelectorAll('.blocks a')]`
+  await browser.until(`${rows}.length > 0`)
   for (const [top, height] of [
     ['0', '10,000'],
     ['document.body.scrollHeight / 2', '5,000'],

@@ -153,16 +153,29 @@ export class Browser {
     return (result as { value: T }).value
   }
 
+  /** Runs a script that leaves or reloads the page. The caller then waits for what the next page shows. */
+  async leaveBy(script: string): Promise<void> {
+    await this.read(script).catch((error: Error) => {
+      // If the next page arrives before the script's result, Chromium drops that result and reports this.
+      if (error.message !== 'Inspected target navigated or closed') throw error
+    })
+  }
+
   /**
    * Resolves when an expression is true in the page, with the milliseconds since the page began to load. Throws after
    * `limitMs`.
    */
-  async until(expression: string, limitMs = 30_000): Promise<number> {
+  until(expression: string, limitMs?: number): Promise<number> {
+    return this.waitFor(`(${expression}) && performance.now()`, limitMs)
+  }
+
+  /** Returns an expression's first truthy value. A `read` after `until` might meet another page, or none. */
+  async waitFor<T>(expression: string, limitMs = 30_000): Promise<T> {
     const end = performance.now() + limitMs
     while (performance.now() < end) {
       // while one page replaces another, there is nothing to ask
-      const at = await this.read<number>(`(${expression}) ? performance.now() : 0`).catch(() => 0)
-      if (at > 0) return at
+      const value = await this.read<T>(expression).catch(() => undefined)
+      if (value) return value
       await new Promise(resolve => setTimeout(resolve, 10))
     }
     const shown = await this.read<string>('document.body.innerText')

@@ -114,10 +114,12 @@ describe.skipIf(!chromium)(`the console in Chromium${chromiumNote}`, () => {
       browser.read(
         `document.querySelector('.validator[aria-label^="${name},"]').dispatchEvent(new Event('click', { bubbles: true }))`,
       )
-    const press = (label: string): Promise<unknown> =>
-      browser.read(
-        `[...document.querySelectorAll('.controls button')].find(one => one.innerText === '${label}').click()`,
-      )
+    // The buttons are disabled until the last step is answered, which may be after the ring has shown it.
+    const press = async (label: string): Promise<void> => {
+      const button = `[...document.querySelectorAll('.controls button:enabled')].find(one => one.innerText === '${label}')`
+      await browser.until(button)
+      await browser.read(`${button}.click()`)
+    }
     await browser.goto(server.url)
     await browser.until(`${voting} === 4`)
     await choose('v4')
@@ -129,7 +131,7 @@ describe.skipIf(!chromium)(`the console in Chromium${chromiumNote}`, () => {
     await press('Cut off')
     await browser.until(`document.querySelectorAll('.link.cut').length === 3`)
     await press('Heal all links')
-    await browser.until(`document.querySelectorAll('.link.cut').length === 0`)
+    await browser.until(`!document.querySelector('.link.cut') && document.querySelector('.controls button:enabled')`)
     expect(await browser.read('document.querySelectorAll(".happenings .broken").length')).toBe(2)
     const { experiment } = await ask<{ experiment: string }>(server, '/steps')
     const { faults, network: of } = parseManifest(experiment, 'by-hand.yaml')

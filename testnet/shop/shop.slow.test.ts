@@ -158,10 +158,10 @@ describe.skipIf(!chromium)(`a person in a browser${chromiumNote}`, { timeout: 12
 
   it('pays nothing for a reload, the back button or a lost cookie', async () => {
     const url = `${shop.site}articles/two-cents`
-    await browser.read('history.back()')
+    await browser.leaveBy('history.back()')
     await browser.until(`location.href === '${shop.site}'`)
     for (const step of ['history.forward()', 'location.reload()']) {
-      await browser.read(`window.isOld = true; ${step}`)
+      await browser.leaveBy(`window.isOld = true; ${step}`)
       await browser.until('!window.isOld')
       await reader.reads(url)
     }
@@ -360,7 +360,7 @@ describe.skipIf(!chromium)(`a person in a browser${chromiumNote}`, { timeout: 12
       await hasty.follows(`${site}/a/hasty`)
       await hasty.tab.until('document.querySelector("button")?.ariaDisabled === "false"')
       listener = selling(2)
-      await hasty.tab.read(`location = '${linkTo(`${site}/a/swapped`)}'`)
+      await hasty.tab.leaveBy(`location = '${linkTo(`${site}/a/swapped`)}'`)
       await hasty.tab.until('/swapped\\s+Open for/.test(document.body.innerText)')
       expect([sold('/a/hasty'), sold('/a/swapped')]).toEqual([[], []])
     })
