@@ -7,7 +7,7 @@ import { encodeHeader, headerNames } from '../../proto/x402/headers.ts'
 import { withResolvers } from '../common/runtime/with-resolvers.ts'
 import { createMemoryDatabase } from '../common/storage/memory-database.ts'
 import { dyingAt, kept } from '../testing/parties/stores.ts'
-import { eventually, until } from '../testing/waiting.ts'
+import { atOneMoment, eventually, until } from '../testing/waiting.ts'
 import { paywall } from './paywall.ts'
 import { sellerOf } from './seller.ts'
 import { paymentOf, Shop, summaryOf } from './testing/shop.ts'
@@ -182,7 +182,7 @@ describe('a paid call', () => {
   it('with a deadline too short for the handler makes its buyer settle first (PW5)', async () => {
     const kiosk = await seller()
     kiosk.work = request => new Promise(resolve => request.payment.signal.addEventListener('abort', () => resolve(200)))
-    const late = await shop.pay(`${kiosk.url}/a`, {}, { deadline: Date.now() + 1_500 })
+    const late = await atOneMoment(() => shop.pay(`${kiosk.url}/a`, {}, { deadline: Date.now() + 1_500 }))
     expect(summaryOf(late)).toBe('504 not_charged deadline_passed')
     kiosk.work = async () => 500
     expect(summaryOf(await shop.pay(`${kiosk.url}/a`))).toBe('500 paid')

@@ -7,7 +7,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { headerNames } from '../../proto/x402/headers.ts'
 import { headerBytesMax, headerTokensMax } from '../../proto/x402/payload.ts'
 import { withResolvers } from '../common/runtime/with-resolvers.ts'
-import { eventually } from '../testing/waiting.ts'
+import { atOneMoment, eventually } from '../testing/waiting.ts'
 import { paywall } from './paywall.ts'
 import { paymentOf, Shop, summaryOf } from './testing/shop.ts'
 import type { Till } from './types.ts'
@@ -294,7 +294,8 @@ describe('a paywall', () => {
       response.status(200).json({ late: true })
       isDone = true
     })
-    const response = await shop.pay(`${await shop.listen(app)}/a`, {}, { deadline: Date.now() + 2_000 })
+    const url = `${await shop.listen(app)}/a`
+    const response = await atOneMoment(() => shop.pay(url, {}, { deadline: Date.now() + 2_000 }))
     expect(summaryOf(response)).toBe('504 not_charged deadline_passed')
     await eventually(() => expect(isDone).toBe(true))
     expect(presented(response)).toBe(false)

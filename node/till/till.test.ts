@@ -15,7 +15,7 @@ import { endMember, identify, openAccount } from '../testing/parties/bank.ts'
 import { altered, payWith, userKey, weighNextRefusal } from '../testing/parties/homes.ts'
 import { PartyWorld, type ScriptedAuditor } from '../testing/parties/party-world.ts'
 import { dyingAt, kept } from '../testing/parties/stores.ts'
-import { eventually } from '../testing/waiting.ts'
+import { atOneMoment, eventually } from '../testing/waiting.ts'
 import type { SaleAnswer, SaleRow } from './json.ts'
 import { eachSale } from './operations.ts'
 import { unlistedWarning } from './vendor.ts'
@@ -257,7 +257,7 @@ describe('a till', () => {
     auditor.script = () => {
       throw Object.assign(new Error('malformed'), { statusCode: 400 })
     }
-    const refused = await till.take(await pay([tokens[2]!], { deadline: Date.now() + 1_500 }))
+    const refused = await atOneMoment(async () => till.take(await pay([tokens[2]!], { deadline: Date.now() + 1_500 })))
     expect(refused).toMatchObject({ answer: 'pending', reason: 'bad_input' })
     const settled = await eventually(async () => {
       const status = await till.saleStatus(refused.digest, true)
@@ -271,14 +271,17 @@ describe('a till', () => {
   it('refuses no payment that an auditor whose clock is behind may still accept (VS7)', async () => {
     const { world, auditor, tokens, pay } = await setUp()
     const { till } = await world.till('kiosk')
-    const deadline = Date.now() + 500
+    let deadline = 0
     auditor.behindMs = 60_000
     let late = 0
     auditor.script = () => {
       if (Date.now() > deadline && ++late > 1) return 'approved'
       throw Object.assign(new Error('held back'), { statusCode: 400 })
     }
-    const { digest } = await till.take(await pay([tokens[0]!], { deadline }))
+    const { digest } = await atOneMoment(async () => {
+      deadline = Date.now() + 500
+      return till.take(await pay([tokens[0]!], { deadline }))
+    })
     await eventually(() => expect(till.sale(digest).state).not.toBe('presented'), 20_000)
     expect(till.sale(digest).state).toBe('delivered')
   })

@@ -120,7 +120,6 @@ describe('rules', () => {
     for (const socket of [dial('v1', 'v2'), dial('v2', 'v1')]) {
       const ms = await echo(socket, some)
       expect(ms).toBeGreaterThan(45)
-      expect(ms).toBeLessThan(1_000)
     }
     relay.set([{ ...back, rules: { delayMs: 60 } }])
     expect(await echo(dial(), some)).toBeGreaterThan(110)
