@@ -12,6 +12,6 @@ test.skipIf(!chromium)(`a script may leave its page before it ends, but may not 
   await browser.goto(`http://127.0.0.1:${server.address().port}/first`)
   await browser.until('document.body.innerText === "/first"')
   await browser.leaveBy('location = "/second"; window.forEver = new Promise(() => {})')
-  expect(await browser.waitFor('location.pathname === "/second" && document.body.innerText')).toBe('/second')
+  expect(await browser.readWhenSet('location.pathname === "/second" && document.body.innerText')).toBe('/second')
   await expect(browser.leaveBy('missing()')).rejects.toThrow('missing is not defined')
 })

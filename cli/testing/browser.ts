@@ -4,6 +4,7 @@ import * as fs from 'node:fs'
 import * as os from 'node:os'
 import * as path from 'node:path'
 import type { Readable, Writable } from 'node:stream'
+import { eventually } from '../../node/testing/waiting.ts'
 
 /** Path of Chromium; undefined if it is not installed. */
 export const chromium: string | undefined = [
@@ -166,21 +167,19 @@ export class Browser {
    * `limitMs`.
    */
   until(expression: string, limitMs?: number): Promise<number> {
-    return this.waitFor(`(${expression}) && performance.now()`, limitMs)
+    return this.readWhenSet(`(${expression}) && performance.now()`, limitMs)
   }
 
   /** Returns an expression's first truthy value. A `read` after `until` might meet another page, or none. */
-  async waitFor<T>(expression: string, limitMs = 30_000): Promise<T> {
-    const end = performance.now() + limitMs
-    while (performance.now() < end) {
-      // while one page replaces another, there is nothing to ask
-      const value = await this.read<T>(expression).catch(() => undefined)
-      if (value) return value
-      await new Promise(resolve => setTimeout(resolve, 10))
+  async readWhenSet<T>(expression: string, limitMs = 30_000): Promise<T> {
+    try {
+      // While one page replaces another, `read` throws, and is repeated too.
+      return await eventually(async () => (await this.read<T>(expression)) || Promise.reject(), limitMs, 10)
+    } catch (cause) {
+      const shown = await this.read<string>('document.body.innerText')
+      const complaints = [...new Set(this.complaints)].join('; ')
+      throw new Error(`not within ${limitMs} ms: ${expression}; the page says: ${shown}; ${complaints}`, { cause })
     }
-    const shown = await this.read<string>('document.body.innerText')
-    const complaints = [...new Set(this.complaints)].join('; ')
-    throw new Error(`not within ${limitMs} ms: ${expression}; the page says: ${shown}; ${complaints}`)
   }
 
   /** Sends this tab a command of the DevTools Protocol. */

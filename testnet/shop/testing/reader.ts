@@ -12,14 +12,14 @@ export class Reader {
 
   /** Waits for a text, and returns all that the page says. */
   sees(text: string): Promise<string> {
-    return this.tab.waitFor(`document.body.innerText.includes(${JSON.stringify(text)}) && document.body.innerText`)
+    return this.tab.readWhenSet(`document.body.innerText.includes(${JSON.stringify(text)}) && document.body.innerText`)
   }
 
   /** Clicks with the pointer on the control whose text begins like this, once it takes clicks. */
   async clicks(text: string): Promise<void> {
     const control = `[...document.querySelectorAll('a, button:enabled, label, summary')].find(each =>
       each.innerText.startsWith(${JSON.stringify(text)}) && each.ariaDisabled !== 'true')`
-    const place = await this.tab.waitFor<object>(`document.readyState === 'complete' && (control => {
+    const place = await this.tab.readWhenSet<object>(`document.readyState === 'complete' && (control => {
       if (!control) return
       control.scrollIntoView({ block: 'center' })
       const [{ x, y, width, height }] = control.getClientRects()
