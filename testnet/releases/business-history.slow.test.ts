@@ -2,46 +2,35 @@
 // time at which it was stored, so that its tab is still open.
 import * as fs from 'node:fs'
 import * as path from 'node:path'
-import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest'
+import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { camtOf } from '../../cli/bank/wires/testing/statements.ts'
 import { eventually } from '../../node/testing/waiting.ts'
-import { openScratch } from '../network/scratch.ts'
-import { programFile } from '../shared/run-program.ts'
 import { businessFolder, buyQuote, quotePaywall } from './business-history.ts'
-import { CommandLine } from './command-line.ts'
 import { read, withUpstream, write } from './history-parts.ts'
-import { archiveOf, runTool, stockFile, storedReleases } from './stored-network.ts'
+import { storedReleases } from './stored-network.ts'
+import { lastingFields } from './testing/lasting-fields.ts'
+import { startPastNetwork } from './testing/past-network.ts'
 
-const clockPreload = new URL('../network/clock/preload.js', import.meta.url).href
 const releases = storedReleases().filter(release => !['7235c2e', 'ebb2ebd'].includes(release))
 
 describe.each(releases)('the members, statements and tabs of %s', release => {
-  let [scratch, mupib, stock] = []
+  let [mupib, stock, close] = []
   const run = command => mupib.run(command)
   const balances = async () =>
     Object.fromEntries((await run('bank accounts')).map(({ role, balance }) => [role, balance]))
 
   beforeAll(async () => {
-    scratch = await openScratch('release')
-    await runTool(scratch.folder, 'tar', '-xzf', archiveOf(release), businessFolder)
-    mupib = new CommandLine(programFile, path.join(scratch.folder, businessFolder))
-    stock = read(mupib, stockFile)
-    write(mupib, 'clock.json', { offsetMs: Date.parse(stock.madeAt) - Date.now() })
-    const file = path.join(mupib.folder, 'clock.json')
-    vi.stubEnv('NODE_OPTIONS', `--import ${clockPreload}?${new URLSearchParams({ file })}`)
-    await run('testnet up --detach')
+    ;({ mupib, stock, close } = await startPastNetwork(release, businessFolder))
     // The services may have other ports now.
     for (const member of ['ann', 'shop', 'unpaid'])
       fs.copyFileSync(path.join(mupib.folder, '.mupib/services.json'), path.join(mupib.folder, member, 'services.json'))
   }, 120_000)
 
-  afterAll(async () => {
-    await run('testnet down').finally(() => vi.unstubAllEnvs())
-    await scratch.remove()
-  })
+  afterAll(() => close?.())
 
   it('has every account, wire, payout and tab that the release reported', async () => {
-    for (const { command, output } of stock.answers) expect(await run(command), command).toMatchObject(output)
+    for (const { command, output } of stock.answers)
+      expect(await run(command), command).toMatchObject(lastingFields(output))
     expect(await run('bank payouts')).toMatchObject([{ name: 'shop', amount: '2', state: 'pending' }])
     expect(await run('bank applications --out applications.json')).toMatchObject({ unpaid: 1 })
   })

@@ -10,6 +10,7 @@ import { PostgresServer, postgresPrograms } from '../postgres/server.ts'
 import { configure, read } from './history-parts.ts'
 import { configOf } from './later-history.ts'
 import { runTool, startStoredNetwork, storedReleases } from './stored-network.ts'
+import { lastingFields } from './testing/lasting-fields.ts'
 
 describe.each(storedReleases().filter(release => release !== '7235c2e'))('the stored network of %s', release => {
   let stored
@@ -89,7 +90,7 @@ describe.each(storedReleases().filter(release => release !== '7235c2e'))('the st
 
   it.skipIf(!postgresPrograms())('serves the bank from the dump, and writes on in that database', async () => {
     for (const command of ['bank accounts', 'bank books', 'bank statement dave'])
-      expect(await run(command), command).toMatchObject(inStock(command).output)
+      expect(await run(command), command).toMatchObject(lastingFields(inStock(command).output))
     const batch = async () => Number(await psql('.', '--command=SELECT batch FROM mupib_stores'))
     const before = await batch()
     await run('bank deposit alice 1')

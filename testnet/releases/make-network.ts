@@ -9,6 +9,7 @@ import { businessFolder, playBusinessHistory } from './business-history.ts'
 import { CommandLine } from './command-line.ts'
 import { playHistory } from './history.ts'
 import { write } from './history-parts.ts'
+import { overlapFolder, playOverlapHistory } from './overlap-history.ts'
 import { archiveOf, runTool, type Stock, stockFile } from './stored-network.ts'
 
 const archiveBytesMax = 1_000_000
@@ -72,6 +73,8 @@ async function makeNetwork(given: string): Promise<string> {
     write(mupib, stockFile, stock)
     const business = new CommandLine(program, path.join(folder, businessFolder))
     write(business, stockFile, { commit, ...(await playBusinessHistory(business)) } satisfies Stock)
+    const overlap = new CommandLine(program, path.join(folder, overlapFolder))
+    write(overlap, stockFile, { commit, ...(await playOverlapHistory(overlap)) } satisfies Stock)
     const draft = path.join(scratch, path.basename(archive))
     await pack(folder, draft, [scratch, checkout])
     fs.copyFileSync(draft, archive)
