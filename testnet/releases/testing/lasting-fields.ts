@@ -6,7 +6,10 @@ const prose = ['statement']
 const dropped = ['ruling', 'session', 'standing', 'openSessions', 'transfers', 'redemptions', 'worstCase']
 
 export function lastingFields(output: unknown): object {
-  const isLeftOut = (key: string, value: unknown) =>
-    prose.includes(key) || (dropped.includes(key) && typeof value !== 'number')
-  return JSON.parse(JSON.stringify(output), (key, value) => (isLeftOut(key, value) ? undefined : value))
+  return JSON.parse(JSON.stringify(output), (key, value) => {
+    if (prose.includes(key) || (dropped.includes(key) && typeof value !== 'number')) return undefined
+    if (key !== 'transaction' || value?.holder !== 'unchecked') return value
+    const { holder: _constant, record: _repeated, ...transaction } = value
+    return transaction
+  })
 }
