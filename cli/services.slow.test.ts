@@ -175,6 +175,7 @@ describe('bank and auditor', () => {
       })
       const trustFile = path.join(net.dir, 'trust.json')
       json(await run('auditor', 'trust', holder, '--explain', '--out', trustFile))
+      expect(fs.statSync(trustFile).mode & 0o777).toBe(0o600)
       expect(json(await run('verify', trustFile, '--genesis', net.genesisFile))).toMatchObject({ blockSize: 5 })
       expect(json(await run('auditor', 'risk', holder))).toMatchObject({ paid: '4', received: '5', risk: '-1' })
       expect(json(await run('auditor', 'books', '--reconcile'))).toMatchObject({ holds: true })

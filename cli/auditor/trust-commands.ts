@@ -86,7 +86,8 @@ export function addTrust(auditor: Command): void {
       await withAuditor(output, async operations => {
         if (user === undefined) return output.result(await operations.trust(), trustTable)
         const trust = await operations.trustOf(user)
-        if (options.out !== undefined) writeAtomic(options.out, `${toJson(await operations.trustFile(user), 2)}\n`)
+        if (options.out !== undefined)
+          writeAtomic(options.out, `${toJson(await operations.trustFile(user), 2)}\n`, 0o600)
         const shown = options.explain ? trust : withoutProofs(trust)
         output.result(shown, options.explain ? historyText : trustPairs)
       })

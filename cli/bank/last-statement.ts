@@ -42,7 +42,7 @@ export async function writeLastStatement(dir: string, auditor: string, out: stri
     const account = accounts.accountNamed('auditor', auditor)
     let rows = 0
     try {
-      writeFileSync(draft, line({ network, bank, auditor, time: Date.now() }))
+      writeFileSync(draft, line({ network, bank, auditor, time: Date.now() }), { mode: 0o600 })
       for await (const lines of account ? pagesOf(accounts, account) : []) {
         appendFileSync(draft, lines.join(''))
         rows += lines.length

@@ -6,7 +6,7 @@ import { MupibError } from '../../proto/errors.ts'
 import { FieldReader } from '../../proto/field-reader.ts'
 import { toJson } from '../../proto/formatting.ts'
 import { certificateToText } from '../../proto/payment/certificate-text.ts'
-import { writeOutput } from '../terminal/output-paths.ts'
+import { writeOutput, writePrivateOutput } from '../terminal/output-paths.ts'
 
 const formats = { batch: 'mupib-applications/1', certificates: 'mupib-certificates/1' } as const
 const writers = { batch: 'mupib bank applications', certificates: 'mupib authority certify' } as const
@@ -41,7 +41,7 @@ function open(file: string, kind: keyof typeof formats, network: Digest): FieldR
 }
 
 export const writeBatch = (file: string, network: Digest, { bank, applications, renewals }: BatchFile): void =>
-  writeOutput(file, `${toJson({ format: formats.batch, network, bank, applications, renewals }, 1)}\n`)
+  writePrivateOutput(file, `${toJson({ format: formats.batch, network, bank, applications, renewals }, 1)}\n`)
 
 /** Throws `bad_input`, `wrong_network`. */
 export function readBatch(file: string, network: Digest): BatchFile {

@@ -83,15 +83,19 @@ export function checkNotInput(outputs: readonly string[], input: string): void {
 }
 
 /** Writes a command's result, completely or not at all. Checks again, since its work may have made the file vital. */
-export function writeOutput(given: string, content: string | Uint8Array, ownKind?: string): void {
+export function writeOutput(given: string, content: string | Uint8Array, ownKind?: string, mode?: number): void {
   const file = guardedFile(given, ownKind)
   try {
     if (isStream(file)) writeFileSync(file, content)
-    else writeAtomic(file, content)
+    else writeAtomic(file, content, mode)
   } catch (error) {
     throw toMupibError(error)
   }
 }
+
+/** Does the same for a result with customers' names, IBANs or amounts, which only the file's owner may read. */
+export const writePrivateOutput = (given: string, content: string): void =>
+  writeOutput(given, content, undefined, 0o600)
 
 /** Checks that a folder can be written into, or created with its parents. Throws `usage`, `permission`. */
 export function outputFolder(given: string): string {

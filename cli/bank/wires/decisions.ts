@@ -11,7 +11,7 @@ import { FieldReader } from '../../../proto/field-reader.ts'
 import { paymentReferencesIn } from '../../../proto/joining/payment-reference.ts'
 import { confirm } from '../../node/confirm.ts'
 import type { Output } from '../../terminal/output.ts'
-import { outputFile, writeOutput } from '../../terminal/output-paths.ts'
+import { outputFile, writePrivateOutput } from '../../terminal/output-paths.ts'
 import { accountOf } from '../arguments.ts'
 import { withBooks } from '../lazy.ts'
 import { moneyIn } from '../money.ts'
@@ -78,7 +78,7 @@ export function readDecisions(file: string, { network, name }: BankHome): KeptDe
 /** Writes the file of all decisions. */
 export async function keepDecisions(output: Output, bank: WireOperations, file: string): Promise<void> {
   const { network, name } = openBankHome(output.dir)
-  writeOutput(
+  writePrivateOutput(
     outputFile(file),
     `${JSON.stringify({ network, bank: name, ...(await bank.decisions()) }, undefined, 2)}\n`,
   )
