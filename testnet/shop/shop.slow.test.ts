@@ -11,6 +11,7 @@ import { mupib } from '../../cli/testing/programs.ts'
 import { createVendor } from '../../cli/till/create.ts'
 import { allowWalletPagesAtStandby } from '../../node/common/http/cors.ts'
 import { standbyHeader } from '../../node/common/http/failover.ts'
+import { newestFormat } from '../../node/common/storage/format.ts'
 import { openTill } from '../../node/paywall/open-till.ts'
 import { paywall } from '../../node/paywall/paywall.ts'
 import { eventually } from '../../node/testing/waiting.ts'
@@ -169,6 +170,16 @@ describe.skipIf(!chromium)(`a person in a browser${chromiumNote}`, { timeout: 12
     await reader.follows(`${url}?from=mail#end`)
     await reader.reads(`${url}?from=mail#end`)
     expect(sold('/articles/two-cents')).toEqual([2])
+  })
+
+  it('has a store that is stamped at a write and not at a read, and refuses one of a later format', async () => {
+    await home()
+    expect(await reader.format(newestFormat + 1)).toBe(newestFormat)
+    await browser.goto(shop.wallet)
+    await reader.sees('This page is older than your wallet')
+    expect(await reader.format(newestFormat - 1)).toBe(newestFormat + 1)
+    await home()
+    expect(await reader.format()).toBe(newestFormat - 1)
   })
 
   it('is not asked for a small price at an allowed site, but for a higher one, and once it is removed', async () => {

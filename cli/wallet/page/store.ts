@@ -39,7 +39,8 @@ interface Records {
 
 const storeName = `mupib ${network}`
 
-type Table = 'rows' | 'records'
+const tables = ['rows', 'records'] as const
+type Table = (typeof tables)[number]
 
 const resultOf = <T>(request: IDBRequest<T>): Promise<T> =>
   new Promise((resolve, reject) => {
@@ -73,11 +74,11 @@ export class PageStore implements Database {
     try {
       const opening = indexedDB.open(storeName, 1)
       opening.onupgradeneeded = () => {
-        for (const table of ['rows', 'records'] satisfies Table[]) opening.result.createObjectStore(table)
+        for (const table of tables) opening.result.createObjectStore(table)
       }
       disk = await resultOf(opening)
       // This waits for a write that a closed browser tab has left under way.
-      const reading = disk.transaction(['rows', 'records'])
+      const reading = disk.transaction(tables)
       const [rows, records] = await Promise.all([
         entriesOf<Uint8Array>(reading.objectStore('rows')),
         entriesOf<unknown>(reading.objectStore('records')),
@@ -128,18 +129,19 @@ export class PageStore implements Database {
       else this.#rows.delete(key)
   }
 
-  /** Deletes the keys whose value is undefined. */
+  /** Deletes the keys whose value is undefined. Stamps the store with this page's format, so that older pages refuse it. */
   #commit(table: Table, changes: readonly (readonly [string, unknown])[]): Promise<void> {
     this.#checkOpen()
     const commit = (): Promise<void> =>
       new Promise<void>((resolve, reject) => {
-        const transaction = this.#disk.transaction(table, 'readwrite', { durability: 'strict' })
+        const transaction = this.#disk.transaction(tables, 'readwrite', { durability: 'strict' })
         transaction.oncomplete = () => resolve()
         transaction.onabort = () => reject(transaction.error)
         try {
           for (const [key, value] of changes)
             if (value === undefined) transaction.objectStore(table).delete(key)
             else transaction.objectStore(table).put(value, key)
+          transaction.objectStore('rows').put(Uint8Array.of(newestFormat), toLatin1(formatKey))
         } catch {
           // Otherwise the changes before this one would be committed alone.
           transaction.abort()

@@ -2,6 +2,8 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Browser } from '../../../cli/testing/browser.ts'
+import { formatKey } from '../../../node/common/storage/format.ts'
+import { toLatin1 } from '../../../proto/bytes.ts'
 
 export class Reader {
   readonly tab: Browser
@@ -87,6 +89,21 @@ export class Reader {
       await done(records.put(record, '${key}'))
       disk.close()
       return ${key === 'allowances' ? 'undefined' : 'record'}
+    })()`)
+  }
+
+  /** At the wallet's page: returns its store's format, and replaces that if another is given. */
+  format(replacement?: number): Promise<number | undefined> {
+    return this.tab.read(`(async () => {
+      const done = request => new Promise(resolve => { request.onsuccess = () => resolve(request.result) })
+      const { name } = (await indexedDB.databases()).find(({ name }) => name.startsWith('mupib'))
+      const disk = await done(indexedDB.open(name))
+      const rows = disk.transaction('rows', 'readwrite').objectStore('rows')
+      const key = ${JSON.stringify(toLatin1(formatKey))}
+      const format = await done(rows.get(key))
+      if (${replacement}) await done(rows.put(Uint8Array.of(${replacement}), key))
+      disk.close()
+      return format?.[0]
     })()`)
   }
 
