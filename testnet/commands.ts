@@ -113,7 +113,12 @@ function addUpAndDown(testnet: Command): void {
     .does(async (output, options: UpOptions & { detach?: boolean }) => {
       const { upNetwork } = await import('./network/network.ts')
       await interruptible(async signal => {
-        const network = await upNetwork(output.dir, options, line => output.progress(line), signal)
+        const network = await upNetwork(
+          output.dir,
+          { ...options, declineSpent: false },
+          line => output.progress(line),
+          signal,
+        )
         if (options.detach === true) return output.result(network.report, reportText)
         const { openNetworkConsole } = await import('./console/open.ts')
         const { url, close } = await openNetworkConsole(network.files)

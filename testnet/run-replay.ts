@@ -87,7 +87,7 @@ export async function replayFile(
   const summary = running
     ? await replayOn(running)
     : await onScratchNetwork(
-        { vendors, trustingVendors, denominations: needsDenominations },
+        { vendors, trustingVendors, denominations: needsDenominations, declineSpent: false },
         progress,
         signal,
         ({ files }) => replayOn(files),

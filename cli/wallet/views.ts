@@ -1,7 +1,9 @@
 // How the commands `user …` show a wallet: JSON in minor units, and text in the network's currency.
+
 import { currencyOf } from '../../node/common/party/currency.ts'
 import { type Entry, entryView, historyView } from '../../node/wallet/entries.ts'
 import type { Outcome } from '../../node/wallet/entry-runner.ts'
+import { copyHint } from '../../node/wallet/rules.ts'
 import type { WalletCore } from '../../node/wallet/wallet.ts'
 import { type Json, short } from '../../proto/formatting.ts'
 import { formatAmount, parseAmount } from '../../proto/money.ts'
@@ -70,8 +72,10 @@ function paidText({ entry, problem }: Outcome, money: Money): string {
   switch (entry.state) {
     case 'delivered':
       return `delivered: ${what}`
-    case 'declined':
-      return `rejected: ${what} (${entry.authorization?.statement.reason || 'not queued'}); the tokens are free again`
+    case 'declined': {
+      const reason = entry.authorization?.statement.reason || 'not queued'
+      return `rejected: ${what} (${reason}); ${reason === 'token_spent' ? copyHint : 'the tokens are free again'}`
+    }
     case 'claim':
       return `paid and no receipt: ${what}; the auditor's authorization is kept as proof. ${hint}`
     case 'open':

@@ -56,6 +56,12 @@ export const auditorSettings = {
     false,
     'sends nearly full queues to the ledger together with a block that a payment waits for; purchases then cost less, and blocks are smaller than W',
   ),
+  // See authorization/spent-tokens.ts.
+  declineSpent: byDefault(
+    flag,
+    true,
+    'declines a token that the auditor has taken before; `false` leaves that to the ledger, as the first paper does',
+  ),
   requiresAccount: keyed(
     'requireAccount',
     byDefault(flag, false, "a user's first payment must prove an account, by a token that a bank signed"),

@@ -18,7 +18,6 @@ import { dyingAt, kept } from '../testing/parties/stores.ts'
 import { atOneMoment, eventually } from '../testing/waiting.ts'
 import type { SaleAnswer, SaleRow } from './json.ts'
 import { eachSale } from './operations.ts'
-import { unlistedWarning } from './vendor.ts'
 
 const worlds: PartyWorld[] = []
 
@@ -90,15 +89,16 @@ describe('a till', () => {
     await expect(call(url, 'GET', '/sales')).rejects.toMatchObject({ code: 'bad_signature' })
   })
 
-  it('refuses unlisted items if it is told to, and warns if it lists prices and does not (VS2)', async () => {
+  it('refuses unlisted items by default, also if it lists none (VS2)', async () => {
     const { world, tokens, pay } = await setUp()
-    const { till } = await world.till('kiosk', { prices: { coffee: '1' }, refuseUnlisted: true })
     const tea = await pay([tokens[0]!], { item: 'tea' })
-    await expect(till.take(tea)).rejects.toMatchObject({ code: 'refused', fields: { reason: 'unlisted_item' } })
-    expect(await till.take(await pay([tokens[0]!], { item: 'coffee' }))).toMatchObject({ answer: 'delivered' })
-    const lax = await world.till('stall', { prices: { coffee: '1' } })
-    const warnings = [till, lax.till].map(({ home }) => unlistedWarning(home))
-    expect(warnings).toEqual([undefined, expect.stringContaining('"refuseUnlisted": true')])
+    for (const prices of [{}, { coffee: '1' }]) {
+      const { till, stop } = await world.till('kiosk', { prices, refuseUnlisted: undefined, store: 'other-store' })
+      await expect(till.take(tea)).rejects.toMatchObject({ code: 'refused', fields: { reason: 'unlisted_item' } })
+      if ('coffee' in prices)
+        expect(await till.take(await pay([tokens[0]!], { item: 'coffee' }))).toMatchObject({ answer: 'delivered' })
+      await stop()
+    }
   })
 
   it('waits for the verdict, and delivers or refuses by it', async () => {

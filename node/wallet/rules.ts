@@ -17,7 +17,7 @@
 //    that they know of no use of it. Their answers count only once every payment signed before the restore is past
 //    its deadline. The same holds for tokens that become free or arrive through a payment or order begun before the
 //    restore. Only the bank's answer writes off an unchecked token, and the user may return it whatever the auditor
-//    says.
+//    says. A store also counts as an old copy once the auditor has declined a payment as `token_spent`.
 // U7 A token arrives once, and all tokens of a publication agree in what they share, whatever the bank sends.
 // U8 A wallet spends and returns only tokens of the bank that it names now. Tokens of a former bank stay as they are.
 //    Orders and returns that are open with a former bank are finished there.
@@ -213,3 +213,6 @@ export function eventOf(state: PaymentState): 'spend' | 'free' | undefined {
   if (state === 'open') return undefined
   return state === 'declined' ? 'free' : 'spend'
 }
+
+/** What a user does about a payment that the auditor has declined as `token_spent` (U6). */
+export const copyHint = 'another copy of this wallet has spent these tokens: stop that one, then run mupib user recover'

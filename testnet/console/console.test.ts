@@ -64,7 +64,7 @@ describe.skipIf(!chromium)(`the console in Chromium${chromiumNote}`, () => {
     scratch = await openScratch('console')
     network = await upNetwork(
       path.join(scratch.folder, 'net'),
-      { relay: true, currency: parseCurrency('EUR') },
+      { relay: true, currency: parseCurrency('EUR'), declineSpent: false },
       () => {},
     )
     server = await openNetworkConsole(network.files)

@@ -131,6 +131,7 @@ it.for(stores)(
     expect(books.realAccount).toMatchObject({ closingBalance: String(2_000 + crowd) })
 
     await typeAll(commandsOf('Customers finish'))
+    editConfig(path.join(cwd, 'shop', 'config.json'), () => ({ prices: { tea: '500' } }))
     const till = await openVendorService(openVendorHome(path.join(cwd, 'shop')), {})
     onTestFinished(() => till.server.close().then(till.close))
     const url = await till.server.listen({ host: '127.0.0.1', port: 0 })

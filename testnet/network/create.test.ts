@@ -6,8 +6,10 @@ import * as os from 'node:os'
 import * as path from 'node:path'
 import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
 import { publicKeyIn } from '../../cli/key/encrypted-key.ts'
+import { openAuditorHome } from '../../node/auditor/home.ts'
 import { readCertificateFile } from '../../node/common/party/party-home.ts'
 import { steadyAddress } from '../../node/testing/p2p.ts'
+import { openVendorHome } from '../../node/till/home.ts'
 import { newestRules } from '../../proto/charter/charter.ts'
 import { parseGenesis } from '../../proto/genesis.ts'
 import { parseCurrency } from '../../proto/money.ts'
@@ -146,6 +148,27 @@ describe('upNetwork', () => {
     ]
     for (const other of others) await expect(upNetwork(dir, other, starting)).rejects.toMatchObject({ code: 'usage' })
     await expect(upNetwork(dir, { ...has, trustModel: 'neutral' }, starting)).rejects.toThrow(/^starting/)
+  })
+
+  test("makes the first paper's auditor only on request, and completes the configs of a stored network", async () => {
+    const { dir, auditors, vendors } = await createNetwork(home, {
+      validators: ['v1'],
+      auditors: ['auditor', 'auditor-2'],
+      vendors: ['kiosk', 'stall'],
+    })
+    const settings = () => [
+      ...auditors.map(({ folder }) => openAuditorHome(folder).own.declineSpent),
+      ...vendors.map(({ folder }) => openVendorHome(folder).own.refuseUnlisted),
+    ]
+    expect(settings()).toEqual([true, true, false, false])
+    editConfig(auditors[1].configFile, () => ({ declineSpent: true }))
+    editConfig(vendors[0].configFile, () => ({ refuseUnlisted: undefined }))
+    editConfig(vendors[1].configFile, () => ({ refuseUnlisted: true }))
+    const starting = line => {
+      if (line.startsWith('starting')) throw new Error(line)
+    }
+    await expect(upNetwork(dir, { declineSpent: false }, starting)).rejects.toThrow(/^starting/)
+    expect(settings()).toEqual([false, true, false, true])
   })
 
   test('gives up all its ports and addresses if one is taken, since a copy of it may listen there', async () => {

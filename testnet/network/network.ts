@@ -175,9 +175,22 @@ async function openOrCreate(dir: string, options: UpOptions, progress: Progress)
     throw new MupibError('already_running', `running already: ${running.map(actor => actor.name).join(', ')}`, {
       hint: `"mupib testnet status --dir ${quoted(dir)}" shows them, "mupib testnet down --dir ${quoted(dir)}" stops them`,
     })
+  completeConfigs(network, options)
   await renewPorts(network, options.basePort, progress)
   progress(`starting the network of ${network.validators.length} validators again that was made in ${network.dir}`)
   return network
+}
+
+/**
+ * Writes two settings into the configs that lack them, as those of 0.4.0 and earlier do. Otherwise the network's own
+ * vendors, which list no prices, would sell nothing, and traces would get other verdicts.
+ */
+function completeConfigs({ vendors, auditors }: NetworkFiles, { declineSpent }: UpOptions): void {
+  const turnOff = (actor: Actor, key: string): void => {
+    if (!(key in readConfigFile(actor))) editConfig(actor.configFile, () => ({ [key]: false }))
+  }
+  for (const vendor of vendors) turnOff(vendor, 'refuseUnlisted')
+  if (declineSpent === false) for (const auditor of auditors) turnOff(auditor, 'declineSpent')
 }
 
 /** Throws `usage` for an option that asks for something else than the network was made with. */

@@ -26,7 +26,7 @@ let network: RunningNetwork
 
 beforeAll(async () => {
   const options = { validators: 1, blockSize, trustModel: terms.model, vendors: ['vendor-01', 'vendor-02'] }
-  network = await upNetwork(path.join(home, 'net'), options, ignore)
+  network = await upNetwork(path.join(home, 'net'), { ...options, declineSpent: false }, ignore)
 }, failureLimitMs)
 
 afterAll(async () => {

@@ -61,7 +61,7 @@ export async function startStoredNetwork(
     const stock = JSON.parse(fs.readFileSync(path.join(folder, stockFile), 'utf8')) as Stock
     const mupib = new CommandLine(programFile, folder)
     await prepare?.(mupib, stock)
-    const network = await upNetwork(path.join(folder, '.mupib'), {}, () => {})
+    const network = await upNetwork(path.join(folder, '.mupib'), { declineSpent: false }, () => {})
     const close = (): Promise<void> => network.stop().finally(remove)
     return { network, stock, mupib, close }
   } catch (error) {

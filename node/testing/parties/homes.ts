@@ -15,7 +15,10 @@ import { UnpaidStorage } from '../../common/party/unpaid-storage.ts'
 import { writeKeyFile } from '../../common/runtime/files.ts'
 import { seedOfName, type TestNetwork } from '../client.ts'
 
-/** Writes the home of a bank or an auditor, with `more` in its config. Returns the folder. */
+/**
+ * Writes the home of a bank or an auditor, with `more` in its config. Returns the folder. The auditor is the first
+ * paper's, so that a test can get a verdict on a double spend; `declineSpent: undefined` gives the default.
+ */
 export function writeHome(
   net: TestNetwork,
   role: 'bank' | 'auditor',
@@ -28,7 +31,8 @@ export function writeHome(
   const member = net.genesis.members.find(candidate => candidate.role === role && candidate.name === name)!
   fs.writeFileSync(path.join(folder, 'certificate.pem'), derToPem(member.certificateDer))
   const files = { genesis: '../genesis.json', key: 'key.json', certificate: 'certificate.pem', peers: '../peers.json' }
-  const config = { ...files, store: 'store', http: { host: '127.0.0.1', port: 0 }, runFile: 'run.json', ...more }
+  const service = { http: { host: '127.0.0.1', port: 0 }, runFile: 'run.json' }
+  const config = { ...files, store: 'store', ...service, ...(role === 'auditor' && { declineSpent: false }), ...more }
   fs.writeFileSync(path.join(folder, 'config.json'), JSON.stringify(config))
   return folder
 }

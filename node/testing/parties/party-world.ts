@@ -57,7 +57,7 @@ export async function writePartyHome(
   const { certificate } = await identify(net, role, name)
   fs.writeFileSync(path.join(folder, 'certificate.pem'), certificateToPem(certificate))
   const files = { genesis: '../../genesis.json', key: 'key.json', certificate: 'certificate.pem', store: 'store' }
-  const service = { http: { host: '127.0.0.1', port: 0 }, runFile: 'run.json' }
+  const service = { http: { host: '127.0.0.1', port: 0 }, runFile: 'run.json', refuseUnlisted: false }
   const config = {
     ...files,
     services: '../../services.json',
@@ -201,7 +201,12 @@ export class PartyWorld extends BankWorld {
   /** Starts a real auditor, with this much money at the bank to pay vendors. */
   async auditor(w0: number, money = 10_000, name = 'auditor'): Promise<Auditor> {
     await openAccount(this.bank, this.net, 'auditor', name, money, keyOf(name))
-    const folder = writeHome(this.net, 'auditor', { services: '../services.json', trust: { w0 } }, name)
+    const folder = writeHome(
+      this.net,
+      'auditor',
+      { services: '../services.json', trust: { w0 }, declineSpent: undefined },
+      name,
+    )
     const auditor = await this.#serveAuditor(folder, false)
     this.onClose(() => this.#auditors.get(name)!.auditor.close())
     return auditor

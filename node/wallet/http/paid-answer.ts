@@ -1,9 +1,10 @@
 // What a server's answer to a request with a payment means for the buyer, and the errors that tell the caller.
+
 import { MupibError } from '../../../proto/errors.ts'
 import { isoTime } from '../../../proto/time.ts'
 import { headerNames, type PaymentResponse, readPaymentResponse } from '../../../proto/x402/headers.ts'
 import type { PaymentEntry } from '../entries.ts'
-import { isPaid } from '../rules.ts'
+import { copyHint, isPaid } from '../rules.ts'
 
 /** The answer to a request with a payment. */
 export interface PaidAnswer {
@@ -46,7 +47,8 @@ export function failureOf(answer: PaidAnswer): MupibError | undefined {
 function unchargedError({ entry, report }: PaidAnswer): MupibError {
   const reason = entry.authorization?.statement.reason || (report?.extra?.reason ?? report?.errorReason)
   const why = reason ? ` (${reason.slice(0, 64)})` : ''
-  const fields = { payment: entry.digest, reason, ...(entry.state === 'open' && { hint: tokensHint(entry) }) }
+  const hint = entry.state === 'open' ? tokensHint(entry) : reason === 'token_spent' && copyHint
+  const fields = { payment: entry.digest, reason, ...(hint && { hint }) }
   switch (report?.errorReason) {
     case 'payment_declined':
       return new MupibError('payment_declined', `the payment was declined${why}`, fields)

@@ -101,6 +101,12 @@ const network = z.strictObject({
     'What the records of one certificate may add to the ledger in a day (E8).',
     '64 GB',
   ),
+  declineSpent: z
+    .boolean()
+    .default(false)
+    .describe(
+      "Whether auditors decline a token that they have taken before, as in production. The first paper's do not.",
+    ),
   byzantine: z
     .record(named(/^v\d+$/, 'a validator, such as v4'), z.union([adversary, misbehaviour]))
     .prefault({})

@@ -74,6 +74,7 @@ expect: {verdicts: {01: 3, 11: 4}}
     )
     expect(manifest.network).toEqual({
       validators: 7,
+      declineSpent: false,
       banks: 1,
       auditors: 1,
       paymentTime: 600_000,
@@ -99,8 +100,8 @@ expect: {verdicts: {01: 3, 11: 4}}
       'keys that are like none',
       'network: {peers: 4, x: 1}',
       [
-        '1:11 network.peers: is no key that is known here (one of scope, validators, banks, auditors, rules, timeout, delay, jitter, kilobytesPerSecond, regions, roundTrips, bandwidth, processors, syncTime, tokenLife, paymentTime, bytesPerDay, byzantine)',
-        '1:21 network.x: is no key that is known here (one of scope, validators, banks, auditors, rules, timeout, delay, jitter, kilobytesPerSecond, regions, roundTrips, bandwidth, processors, syncTime, tokenLife, paymentTime, bytesPerDay, byzantine)',
+        '1:11 network.peers: is no key that is known here (one of scope, validators, banks, auditors, rules, timeout, delay, jitter, kilobytesPerSecond, regions, roundTrips, bandwidth, processors, syncTime, tokenLife, paymentTime, bytesPerDay, declineSpent, byzantine)',
+        '1:21 network.x: is no key that is known here (one of scope, validators, banks, auditors, rules, timeout, delay, jitter, kilobytesPerSecond, regions, roundTrips, bandwidth, processors, syncTime, tokenLife, paymentTime, bytesPerDay, declineSpent, byzantine)',
       ],
     ],
     [

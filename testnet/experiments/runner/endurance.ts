@@ -133,7 +133,7 @@ interface Part {
 const killingWallets = ({ validators, users, walletKills: kills }: Wanted): Part => ({
   name: 'wallet-kills',
   run: ({ seed, progress, signal }, counts) =>
-    onScratchNetwork({ validators, vendors: 2 }, progress, signal, async ({ files }) => {
+    onScratchNetwork({ validators, vendors: 2, declineSpent: false }, progress, signal, async ({ files }) => {
       const result = await crashPayments(files, { seed, kills, users }, progress, signal)
       Object.assign(counts, result.kills)
       return { payments: result.purchases, problems: result.faults }

@@ -98,6 +98,7 @@ async function openNetwork(
     auditors,
     denominations: manifest.load.denominations,
     postgres: postgres?.url,
+    declineSpent: manifest.network.declineSpent,
     paymentMs: paymentTime,
     clientBytesPerDay: bytesPerDay,
     newcomers: [...newcomersOf(manifest), ...addedIn(manifest)],
