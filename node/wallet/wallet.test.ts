@@ -1015,7 +1015,7 @@ describe('a restored wallet', () => {
     const file = path.join(world.net.dir, 'alice.json')
     const secret = path.join(world.net.dir, 'secret.txt')
     fs.writeFileSync(secret, Uint8Array.of(0xff, 0xfd))
-    await expect(backUp(wallet, file, secret)).rejects.toThrow('not UTF-8')
+    await expect(backUp(wallet, file, secret)).rejects.toThrow('as text in UTF-8')
     fs.writeFileSync(secret, 'correct horse\n')
     expect(await backUp(wallet, file, secret)).toMatchObject({ tokens: 6, open: 0, encrypted: true })
     expect(fs.statSync(file).mode & 0o777).toBe(0o600)

@@ -13,7 +13,7 @@ const exitMeanings: Readonly<Record<keyof typeof exitCodes, string>> = {
   bug: 'a bug in mupib',
 }
 
-const fileRules = `- Text files may be UTF-8 or UTF-16, with or without a byte-order mark. Other encodings are refused with file and line.
+const fileRules = `- Text files may be UTF-8, or UTF-16 with a byte-order mark. Other encodings are refused.
 - No output replaces an input of its command, a key, or a file that a network or a party lives on. The one exception is
   \`authority renew --out\`, for that member's certificate.
 - In paths, links are followed and \`~/\` is expanded.
