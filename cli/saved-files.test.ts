@@ -49,19 +49,22 @@ describe.each<[string, string, (file: string) => unknown]>([
       expect(await read(saved(Buffer.from(windows, encoding)))).toEqual(clean)
   })
 
-  it('is refused in Windows-1252, with file and line', async () => {
-    await expect(async () => read(saved(Buffer.from(`\né${text}`, 'latin1')))).rejects.toThrow(`${file}: line 2: `)
+  it('is refused in Windows-1252, and the error names the file', async () => {
+    await expect(async () => read(saved(Buffer.from(`\né${text}`, 'latin1')))).rejects.toThrow(
+      `${file} cannot be read as text in UTF-8`,
+    )
   })
 
   it('is refused if it has no end', async () => {
-    await expect(async () => read('/dev/zero')).rejects.toThrow(/^\/dev\/zero( has more than|: line 1)/)
+    await expect(async () => read('/dev/zero')).rejects.toThrow(/^\/dev\/zero (has more than|cannot be read as text)/)
   })
 })
 
 it.each([
-  ['{\r\n"a": 1,\r\n}', /is not JSON: line 3: Expected double-quoted property name$/],
-  ['{\n"a": "long enough to be cut",\n"b": NaN,\n"c": "long enough to be cut"}', /line 3: Unexpected token 'N'$/],
-  ['{\n"a":\n', /is not JSON: line 2: Unexpected end/],
+  ['{\r\n"a": 1,\r\n}', /is not JSON: line 3: property name expected$/],
+  ['{\n"a": "long enough to be cut",\n"b": NaN,\n"c": "long enough to be cut"}', /line 3: invalid symbol$/],
+  ['{\n"a":\n', /is not JSON: line 2: value expected$/],
+  ['{\n// why\n}', /is not JSON: line 2: invalid comment token$/],
 ])('names the line of the error in %j', (text, message) => {
   expect(() => readJson(saved(text), 'bad_config')).toThrow(message)
   expect(() => readPeers(file)).toThrow(message)

@@ -1,9 +1,9 @@
-// Reads the JSON objects of files and requests. Every error names the field, and unknown fields are refused rather than
-// ignored.
+// Reads the JSON objects of files and requests. It finds fields by name, fills in defaults, and refuses unknown fields;
+// `JsonField` checks their values. Every error names the field.
 
-import { isHex } from './bytes.ts'
 import { type ErrorCode, MupibError } from './errors.ts'
 import { shortened } from './formatting.ts'
+import { isObject, JsonField } from './json.ts'
 
 /** Of a field's name in an error. Another party may have made it megabytes long. */
 const nameCharsMax = 256
@@ -16,9 +16,8 @@ export class FieldReader {
   readonly #seen = new Set<string>()
 
   constructor(value: unknown, where: string, code: ErrorCode) {
-    if (typeof value !== 'object' || value === null || Array.isArray(value))
-      throw new MupibError(code, `${where} must be a JSON object`)
-    this.#fields = value as Record<string, unknown>
+    if (!isObject(value)) throw new MupibError(code, `${where} must be a JSON object`)
+    this.#fields = value
     this.#where = where
     this.#code = code
   }
@@ -49,9 +48,7 @@ export class FieldReader {
 
   /** Reads an integer within limits. */
   integer(name: string, min: number, max: number, fallback?: number): number {
-    const value = this.raw(name) ?? fallback
-    if (typeof value === 'number' && Number.isSafeInteger(value) && value >= min && value <= max) return value
-    return this.fail(name, `a whole number from ${min} to ${max}`)
+    return this.#field(name, fallback).integer(min, max)
   }
 
   /** Reads an amount in minor units from a decimal string. */
@@ -63,9 +60,7 @@ export class FieldReader {
 
   /** Reads lower-case hex of this many bytes. */
   hex(name: string, bytes: number): string {
-    const value = this.raw(name)
-    if (typeof value === 'string' && value.length === 2 * bytes && isHex(value)) return value
-    return this.fail(name, `${bytes} bytes in lower-case hex`)
+    return this.#field(name).hexText(bytes, true)
   }
 
   boolean(name: string, fallback?: boolean): boolean {
@@ -74,10 +69,7 @@ export class FieldReader {
   }
 
   oneOf<T extends string>(name: string, choices: readonly T[], fallback?: T): T {
-    const value = this.raw(name) ?? fallback
-    return (
-      choices.find(choice => choice === value) ?? this.fail(name, choices.map(choice => `"${choice}"`).join(' or '))
-    )
+    return this.#field(name, fallback).oneOf(choices)
   }
 
   array(name: string, max: number): readonly unknown[] {
@@ -95,6 +87,10 @@ export class FieldReader {
 
   object(name: string): FieldReader {
     return new FieldReader(this.raw(name) ?? {}, `${this.#where}: ${name}`, this.#code)
+  }
+
+  #field(name: string, fallback?: unknown): JsonField {
+    return new JsonField(this.raw(name) ?? fallback, name, (field, wanted) => this.fail(field, wanted))
   }
 
   /** Refuses fields that nobody has read. Call it last. */

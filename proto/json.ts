@@ -1,6 +1,7 @@
 // Strict reading of JSON files that people exchange, such as genesis and proofs: every field is checked, and none may
 // be unknown, missing or repeated.
-import { fromHex } from './bytes.ts'
+import { visit } from 'jsonc-parser'
+import { bytesOfHex, isHex } from './bytes.ts'
 import type { Digest } from './crypto/hash.ts'
 import { type ErrorCode, MupibError } from './errors.ts'
 
@@ -14,29 +15,27 @@ export const printableJson = (json: string): string =>
     unsafe => `\\u${unsafe.charCodeAt(0).toString(16).padStart(4, '0')}`,
   )
 
-/**
- * A value in a JSON document with its path, so errors can name the field. All methods throw the document's error
- * code.
- */
+export const isObject = (value: unknown): value is Record<string, unknown> =>
+  typeof value === 'object' && value !== null && !Array.isArray(value)
+
+/** Throws the error of a document, for a field that is not what it should be. */
+type Refusal = (path: string, wanted: string, cause?: unknown) => never
+
+/** A value in a JSON document with its path, so errors can name the field. Each kind of value is checked here, once. */
 export class JsonField {
   readonly value: unknown
   readonly path: string
-  readonly #code: ErrorCode
+  readonly #refusal: Refusal
 
-  constructor(value: unknown, path: string, code: ErrorCode) {
+  constructor(value: unknown, path: string, refusal: Refusal) {
     this.value = value
     this.path = path
-    this.#code = code
+    this.#refusal = refusal
   }
 
   /** Throws, and says what the field should be. */
-  refuse(right: string, cause?: unknown): never {
-    const where = this.path === '' ? 'the document' : this.path
-    throw new MupibError(this.#code, `${where}: ${right}`, {
-      field: this.path,
-      hint: `make ${where} ${right}`,
-      ...(cause === undefined ? {} : { cause }),
-    })
+  refuse(wanted: string, cause?: unknown): never {
+    return this.#refusal(this.path, wanted, cause)
   }
 
   /** An object with exactly these fields; the optional ones may be absent. */
@@ -45,9 +44,9 @@ export class JsonField {
     optional: readonly O[] = [],
   ): Record<R, JsonField> & Partial<Record<O, JsonField>> {
     const { value } = this
-    if (typeof value !== 'object' || value === null || Array.isArray(value)) this.refuse('an object')
+    if (!isObject(value)) this.refuse('an object')
     const known: readonly string[] = [...required, ...optional]
-    const entries = Object.entries(value as Record<string, unknown>)
+    const entries = Object.entries(value)
     for (const [name] of entries)
       if (!known.includes(name)) this.#child(name).refuse(`absent: the fields here are ${known.join(', ')}`)
     const fields: Partial<Record<string, JsonField>> = Object.create(null)
@@ -60,7 +59,7 @@ export class JsonField {
     const { value } = this
     if (!Array.isArray(value) || value.length < min || value.length > max)
       this.refuse(`a list of ${min} to ${max} entries`)
-    return value.map((inner, i) => new JsonField(inner, `${this.path}[${i}]`, this.#code))
+    return value.map((inner, i) => new JsonField(inner, `${this.path}[${i}]`, this.#refusal))
   }
 
   text(maxLength: number): string {
@@ -71,32 +70,29 @@ export class JsonField {
 
   integer(min: number, max: number): number {
     const { value } = this
-    if (typeof value !== 'number' || !Number.isInteger(value) || Object.is(value, -0) || value < min || value > max)
+    if (typeof value !== 'number' || !Number.isSafeInteger(value) || Object.is(value, -0) || value < min || value > max)
       this.refuse(`a whole number from ${min} to ${max}`)
     return value
   }
 
   oneOf<T extends string>(values: readonly T[]): T {
     for (const known of values) if (this.value === known) return known
-    return this.refuse(`one of ${values.join(', ')}`)
+    return this.refuse(values.map(known => `"${known}"`).join(' or '))
   }
 
   /** Reads lower-case hex of at most (or exactly) this many bytes. */
-  hex(maxBytes: number, exactly = false): Uint8Array {
+  hexText(maxBytes: number, exactly = false): string {
     const { value } = this
-    const right = `lower-case hex of ${exactly ? '' : 'at most '}${maxBytes} bytes`
-    if (typeof value !== 'string' || value.length > maxBytes * 2) this.refuse(right)
-    if (exactly && value.length !== maxBytes * 2) this.refuse(right)
-    try {
-      return fromHex(value)
-    } catch (cause) {
-      return this.refuse(right, cause)
-    }
+    const fits = typeof value === 'string' && (exactly ? value.length === 2 * maxBytes : value.length <= 2 * maxBytes)
+    return fits && isHex(value) ? value : this.refuse(`${exactly ? '' : 'at most '}${maxBytes} bytes in lower-case hex`)
+  }
+
+  hex(maxBytes: number, exactly = false): Uint8Array {
+    return bytesOfHex(this.hexText(maxBytes, exactly))
   }
 
   digest(): Digest {
-    this.hex(32, true)
-    return this.value as Digest
+    return this.hexText(32, true)
   }
 
   /** Reads a time as `Date.toISOString` writes it; returns milliseconds since 1970. */
@@ -108,28 +104,40 @@ export class JsonField {
   }
 
   #child(name: string, value?: unknown): JsonField {
-    return new JsonField(value, this.path === '' ? name : `${this.path}.${name}`, this.#code)
+    return new JsonField(value, this.path === '' ? name : `${this.path}.${name}`, this.#refusal)
   }
 }
 
-function countFields(value: unknown): number {
-  if (typeof value !== 'object' || value === null) return 0
-  let count = Array.isArray(value) ? 0 : Object.keys(value).length
-  for (const inner of Object.values(value)) count += countFields(inner)
-  return count
+/** Returns the first key that stands twice in an object of valid JSON, with its line. JSON.parse takes the last value. */
+export function repeatedKeyIn(json: string): { key: string; line: number } | undefined {
+  const openObjects: Set<string>[] = []
+  let repeated: { key: string; line: number } | undefined
+  visit(json, {
+    onObjectBegin: () => void openObjects.push(new Set()),
+    onObjectEnd: () => void openObjects.pop(),
+    onObjectProperty: (key, _offset, _length, linesBefore) => {
+      if (openObjects.at(-1)!.has(key)) repeated ??= { key, line: linesBefore + 1 }
+      openObjects.at(-1)!.add(key)
+    },
+  })
+  return repeated
 }
 
 /** Parses a document. Refuses one that is too long, is not JSON, or repeats a field. */
 export function parseStrictJson(text: string, maxLength: number, code: ErrorCode): JsonField {
   if (text.length > maxLength)
     throw new MupibError(code, `a document of ${text.length} characters where at most ${maxLength} are allowed`)
-  let value: unknown
+  const refusal: Refusal = (field, wanted, cause) => {
+    const where = field === '' ? 'the document' : field
+    throw new MupibError(code, `${where}: ${wanted}`, {
+      field,
+      hint: `make ${where} ${wanted}`,
+      ...(cause !== undefined && { cause }),
+    })
+  }
   try {
-    value = JSON.parse(text)
-    // counts field names (strings before a colon): more in the text than in the result means that one was repeated
-    let names = 0
-    for (const [, colon] of text.matchAll(/"(?:[^"\\]|\\.)*"(\s*:)?/g)) if (colon !== undefined) names += 1
-    if (names === countFields(value)) return new JsonField(value, '', code)
+    const value: unknown = JSON.parse(text)
+    if (!repeatedKeyIn(text)) return new JsonField(value, '', refusal)
   } catch (cause) {
     throw new MupibError(code, 'not a JSON document', {
       cause,

@@ -1,7 +1,7 @@
 // The bundles that a checkout builds when it needs them, and that the package brings ready in dist/prebuilt/.
 import { join } from 'node:path'
 import type { BuildOptions } from 'esbuild'
-import { prebuiltFile, root } from '../../cli/built.js'
+import { alias, prebuiltFile, root } from '../../cli/built.js'
 import { pageBuild } from '../../cli/console/bundle.ts'
 import { walletBuild, walletEntry } from '../../cli/wallet/page-files.ts'
 import { patchesOf } from '../search/bugs/change.ts'
@@ -34,6 +34,7 @@ export const prebuilds = (libraries: readonly string[]): BuildOptions[] => [
     minify: true,
     keepNames: true,
     platform: 'node' as const,
+    alias,
     external: ['pg-native'],
   })),
 ]

@@ -71,7 +71,7 @@ export function readBytes(file: string, code: ErrorCode, bytesMax: number, hint?
   }
 }
 
-/** Reads a text file in UTF-8 or UTF-16. Throws as `readBytes` does, and the given code with the line of any other byte. */
+/** Reads a text file in UTF-8 or UTF-16. Throws as `readBytes` does, and the given code for other bytes. */
 export const readText = (file: string, code: ErrorCode, bytesMax: number, hint?: string): string =>
   decodeText(readBytes(file, code, bytesMax, hint), file, code)
 
@@ -96,7 +96,7 @@ export function parseJsonText(utf8: Uint8Array, file: string, code: ErrorCode): 
     parsed = parseBounded(utf8, jsonValuesMax)
   } catch (error) {
     if (error instanceof MupibError) throw new MupibError(code, `${file} cannot be read: ${error.message}`)
-    throw notJson(error as Error, Buffer.from(utf8).toString(), file, code)
+    throw notJson(Buffer.from(utf8).toString(), file, code)
   }
   if (code === 'bad_config') checkUniqueKeys(Buffer.from(utf8).toString(), file)
   return parsed

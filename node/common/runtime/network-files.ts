@@ -46,8 +46,8 @@ export function parseJson(text: string, file: string, code: ErrorCode = 'bad_con
   let parsed: unknown
   try {
     parsed = JSON.parse(text)
-  } catch (error) {
-    throw notJson(error as Error, text, file, code)
+  } catch {
+    throw notJson(text, file, code)
   }
   if (code === 'bad_config') checkUniqueKeys(text, file)
   return parsed

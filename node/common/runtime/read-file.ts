@@ -1,7 +1,8 @@
 // Reads files that people name, never more than a limit, and says where a JSON file is wrong.
 import { closeSync, openSync, readFileSync, readSync, type Stats, statSync } from 'node:fs'
+import { printParseErrorCode, visit } from 'jsonc-parser'
 import { type ErrorCode, MupibError } from '../../../proto/errors.ts'
-import { lineBreaksIn } from '../../../proto/text.ts'
+import { repeatedKeyIn } from '../../../proto/json.ts'
 
 /** Like `statSync`, for a path that may be a pipe such as /dev/stdin. */
 export function statPath(path: string): Stats {
@@ -38,53 +39,31 @@ export function readToEnd(handle: number, file: string, bytesMax: number, code: 
   throw new MupibError(code, `${file} has more than the ${bytesMax} bytes that are allowed`)
 }
 
-/** Throws `bad_config` with the line if an object in valid JSON has a key twice. JSON.parse would take the last value. */
+/** Throws `bad_config` with the line if an object in valid JSON has a key twice. */
 export function checkUniqueKeys(json: string, file: string): void {
-  const openObjects: Set<string>[] = []
-  for (const { 0: token, 1: quoted, 2: colon, index } of json.matchAll(/[{}]|("[^"\\]*(?:\\.[^"\\]*)*")(\s*:)?/g)) {
-    if (token === '{') openObjects.push(new Set())
-    if (token === '}') openObjects.pop()
-    if (!colon) continue
-    const [key, keys] = [JSON.parse(quoted!) as string, openObjects.at(-1)!]
-    if (keys.has(key)) {
-      const line = 1 + lineBreaksIn(json.slice(0, index))
-      throw new MupibError('bad_config', `${file}: line ${line}: ${JSON.stringify(key)} stands twice`, {
-        line,
-        hint: 'remove one of them',
-      })
-    }
-    keys.add(key)
-  }
+  const { key, line } = repeatedKeyIn(json) ?? {}
+  if (line)
+    throw new MupibError('bad_config', `${file}: line ${line}: ${JSON.stringify(key)} stands twice`, {
+      line,
+      hint: 'remove one of them',
+    })
 }
 
-/** Longest text in which an unexpected token is searched for, which takes some twenty parses. */
-const searchedCharsMax = 4 * 1024 * 1024
-
-/** JSON.parse gives no position for an unexpected token. It is the end of the shortest prefix that has this error. */
-function positionOfUnexpected(text: string): number {
-  let [good, bad] = [0, text.length]
-  while (bad - good > 1) {
-    const middle = Math.floor((good + bad) / 2)
-    try {
-      JSON.parse(text.slice(0, middle))
-      good = middle
-    } catch (error) {
-      if ((error as Error).message.startsWith('Unexpected token')) bad = middle
-      else good = middle
-    }
+/** Returns the error for a text that JSON.parse has refused, with line and cause. It quotes no text, which may be part of a key. */
+export function notJson(text: string, file: string, code: ErrorCode): MupibError {
+  const onError = (fault: number, _offset: number, _length: number, linesBefore: number): never => {
+    const [cause, line] = [
+      printParseErrorCode(fault)
+        .replace(/\B[A-Z]/g, ' $&')
+        .toLowerCase(),
+      linesBefore + 1,
+    ]
+    throw new MupibError(code, `${file} is not JSON: line ${line}: ${cause}`, { line })
   }
-  return good
-}
-
-/** Turns an error of JSON.parse into one with file, line and cause. It quotes no text, which may be part of a key. */
-export function notJson({ message }: Error, text: string, file: string, code: ErrorCode): MupibError {
-  const cause = message
-    .replace(/(?: in JSON)? at position \d+.*|, (?:\.\.\.)?".*is not valid JSON$/s, '')
-    .replace(/\s/g, ' ')
-  let position = Number(/ at position (\d+)/.exec(message)?.[1])
-  if (message.startsWith('Unexpected end')) position = text.trimEnd().length
-  if (message.startsWith('Unexpected token') && text.length <= searchedCharsMax) position = positionOfUnexpected(text)
-  if (Number.isNaN(position)) return new MupibError(code, `${file} is not JSON: ${cause}`)
-  const line = 1 + lineBreaksIn(text.slice(0, position))
-  return new MupibError(code, `${file} is not JSON: line ${line}: ${cause}`, { line })
+  try {
+    visit(text.trimEnd(), { onError }, { disallowComments: true })
+  } catch (error) {
+    if (error instanceof MupibError) return error
+  }
+  return new MupibError(code, `${file} is not JSON`)
 }

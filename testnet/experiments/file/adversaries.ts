@@ -3,7 +3,7 @@
 import { existsSync, readFileSync } from 'node:fs'
 import * as path from 'node:path'
 import { build, type Plugin } from 'esbuild'
-import { isInstalled, isOwnSource, prebuiltFile, root } from '../../../cli/built.js'
+import { alias, isInstalled, isOwnSource, prebuiltFile, root } from '../../../cli/built.js'
 import { MupibError } from '../../../proto/errors.ts'
 import { exportsName, urlName } from '../../network/byzantine/custom.ts'
 import { metaUrl } from '../../simulated/build.ts'
@@ -46,6 +46,7 @@ export async function bundleAdversary(name: string, folder: string): Promise<str
       write: false,
       bundle: true,
       platform: 'node',
+      alias,
       target: 'node20',
       format: 'iife',
       globalName: exportsName,
