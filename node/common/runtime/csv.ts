@@ -1,4 +1,5 @@
 // The writer of all CSV (RFC 4180). A spreadsheet that opens its output shows text as text, and numbers as numbers.
+import { stringify } from 'csv-stringify/sync'
 
 /** A string is text. Amounts and other numbers must come as numbers, or a negative one would be marked as text. */
 type Cell = string | number | bigint | null | undefined
@@ -18,12 +19,7 @@ interface Layout {
 const formula = /^'*\s*[=+\-@]/
 
 /** Spreadsheets also split at semicolons and tabs, and readers trim what is not quoted. */
-const needsQuotes = /[",;\t\n\r]|^\s|\s$/
-
-function cellOfText(text: string): string {
-  const marked = formula.test(text) ? `'${text}` : text
-  return needsQuotes.test(marked) ? `"${marked.replaceAll('"', '""')}"` : marked
-}
+const needsQuotes = /[;\t\n\r]|^\s|\s$/
 
 /** Returns the text that was written into a cell, given the cell as a CSV parser yields it. */
 export const textOfCell = (cell: string): string => (cell.startsWith("'") && formula.test(cell) ? cell.slice(1) : cell)
@@ -31,10 +27,9 @@ export const textOfCell = (cell: string): string => (cell.startsWith("'") && for
 /** Formats a header and one line for each row. */
 export function csv(rows: readonly Readonly<Record<string, Cell>>[], layout: Layout = {}): string {
   const { columns = Object.keys(rows[0] ?? {}), digits = 12, lineEnd = '\n' } = layout
-  const format = (cell: Cell): string => {
-    if (typeof cell === 'string') return cellOfText(cell)
-    return String((typeof cell === 'number' ? +cell.toFixed(digits) : cell) ?? '')
-  }
-  const lines = [columns, ...rows.map(row => columns.map(column => row[column]))]
-  return lines.map(cells => cells.map(format).join(',') + lineEnd).join('')
+  return stringify([columns, ...rows.map(row => columns.map(column => row[column]))], {
+    record_delimiter: lineEnd,
+    quoted_match: needsQuotes,
+    cast: { string: text => (formula.test(text) ? `'${text}` : text), number: each => String(+each.toFixed(digits)) },
+  })
 }

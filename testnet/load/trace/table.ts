@@ -32,12 +32,15 @@ const delimiters = [',', ';', '\t', '|'] as const
 const headerLinesMax = 100
 const rowBytesMax = 64 * 1024
 
-const [tab, lineFeed, carriageReturn, space, quote] = Buffer.from('\t\n\r "')
+const [lineFeed, carriageReturn] = Buffer.from('\n\r')
 
 const dialect: Options = {
   record_delimiter: ['\r\n', '\n', '\r'],
   relax_column_count: true,
   trim: true,
+  max_record_size: rowBytesMax,
+  // Empty cells do not count for that size. Beyond so many, separators are the text of the last cell.
+  ignore_last_delimiters: rowBytesMax,
 }
 
 /** Throws `bad_input` for a line of the file. */
@@ -89,33 +92,6 @@ function findHeader(bytes: Buffer, layout: Layout): Header {
   return header
 }
 
-/** Checks the number of rows that are not empty, and the length of each. This takes a fraction of the time that parsing takes, and no memory. */
-function checkSize(bytes: Buffer, header: Header, { rowsMax, rowsName }: Layout): void {
-  const delimiter = header.delimiter.charCodeAt(0)
-  let line = header.line
-  let [rowStart, rowLine] = [header.start, line]
-  // the header does not count
-  let rows = -1
-  let isQuoted = false
-  let isCounted = false
-  for (let at = header.start; at < bytes.length; at++) {
-    if (at - rowStart > rowBytesMax)
-      refuse(rowLine, `a row of more than ${rowBytesMax} bytes`, 'look for a quote that is never closed')
-    const byte = bytes[at]
-    if (byte === quote) isQuoted = !isQuoted
-    else if (byte === lineFeed || byte === carriageReturn) {
-      if (endsLine(bytes, at)) line += 1
-      if (isQuoted) continue
-      isCounted = false
-      rowStart = at + 1
-      rowLine = line
-    } else if (!isCounted && byte !== delimiter && byte !== space && byte !== tab) {
-      isCounted = true
-      if (++rows > rowsMax) refuse(line, `more than ${rowsMax} ${rowsName}`, 'split the file')
-    }
-  }
-}
-
 /**
  * A separator inside an unquoted cell, such as a decimal comma, moves the later cells to the right. So a row may be
  * longer than the headings only by empty cells, and only if no ignored last column could hide such a move.
@@ -142,13 +118,13 @@ export function readTable(
 ): string[] {
   const bytes = Buffer.from(utf8.buffer, utf8.byteOffset, utf8.length)
   const header = findHeader(bytes, layout)
-  checkSize(bytes, header, layout)
   const { start, delimiter, headings, names } = header
   const isWanted = names.map(name => layout.required.includes(name) || layout.optional.includes(name))
   // The parser counts CR LF inside quotes as two lines, so lines are counted here.
-  let [position, line] = [start, header.line]
+  let [position, line, rows] = [start, header.line, 0]
   const onRecord = (cells: string[], { bytes: end }: { readonly bytes: number }): null => {
     if (position > start && cells.some(cell => cell !== '')) {
+      if (++rows > layout.rowsMax) refuse(line, `more than ${layout.rowsMax} ${layout.rowsName}`, 'split the file')
       checkWidth(cells, line, header, isWanted)
       const row: Record<string, string> = {}
       for (const [at, name] of names.entries()) if (isWanted[at]) row[name] = cells[at]!
@@ -161,6 +137,8 @@ export function readTable(
     parse(bytes.subarray(start), { ...dialect, delimiter, on_record: onRecord })
   } catch (error) {
     if (!(error instanceof CsvError)) throw error
+    if (error.code === 'CSV_MAX_RECORD_SIZE')
+      refuse(line, `a row of more than ${rowBytesMax} bytes`, 'look for a quote that is never closed')
     const fault = error.code === 'CSV_QUOTE_NOT_CLOSED' ? 'a quote is never closed' : 'a quote in the middle of a field'
     refuse(line, fault, 'put such a field in quotes, and double the quotes in it: "a 12"" record"')
   }

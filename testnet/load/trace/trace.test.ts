@@ -6,6 +6,7 @@ import { describe, expect, test } from 'vitest'
 import { MupibError } from '../../../proto/errors.ts'
 import { dayModel, generateTrace } from './model.ts'
 import { generatePaperTrace, type PaperTrace } from './paper.ts'
+import { readTable } from './table.ts'
 import { behaviours, formatTrace, parseTrace, readTrace } from './trace.ts'
 
 const header = 'time,user,vendor,item,price,behaviour'
@@ -169,16 +170,17 @@ describe('parseTrace', () => {
   })
 
   test('refuses a row of too many separators before it holds their cells', () => {
-    expect(refusalOf(`${header}\n${','.repeat(70_000)}`).message).toBe('line 2: a row of more than 65536 bytes')
+    expect(refusalOf(`${header}\n${','.repeat(140_000)}`).message).toBe('line 2: a row of more than 65536 bytes')
   })
 
-  test('counts the rows before it reads any', () => {
-    const full = `${header}\n"a\nb"\n,,\n${'x\n'.repeat(999_999)}`
-    expect(refusalOf(full).message).toMatch(/^line 2: 1 fields/)
-    expect(refusalOf(`${full}x`).message).toBe('line 1000004: more than 1000000 purchases')
+  test('refuses more rows than its limit, of which empty ones do not count', () => {
+    const layout = { required: ['a'], optional: [], synonyms: new Map(), rowsMax: 2, rowsName: 'rows' }
+    const read = text => readTable(Buffer.from(text), layout, () => {})
+    expect(read('a\n"x\ny"\n,,\nx\n')).toEqual([])
+    expect(() => read('a\n"x\ny"\n,,\nx\nx')).toThrow('line 6: more than 2 rows')
   })
 
-  test('reads UTF-16 with its mark, and names the line of what is no UTF-8', () => {
+  test('reads UTF-16 with its mark, and refuses what is no UTF-8', () => {
     const folder = mkdtempSync(join(tmpdir(), 'mupib-trace-'))
     const file = join(folder, 'trace.csv')
     const text = `${header}\n2026-03-02T08:00:00Z,anna,news,café,2,honest\n`
@@ -186,7 +188,7 @@ describe('parseTrace', () => {
       writeFileSync(file, `\ufeff${text}`, 'utf16le')
       expect(readTrace(file)).toEqual(parseTrace(text))
       writeFileSync(file, text, 'latin1')
-      expect(() => readTrace(file)).toThrow(/trace\.csv: line 2: a character that is not UTF-8/)
+      expect(() => readTrace(file)).toThrow(/trace\.csv cannot be read as text in UTF-8/)
     } finally {
       rmSync(folder, { recursive: true })
     }
