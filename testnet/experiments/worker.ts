@@ -14,9 +14,9 @@ export interface WorkOrder {
 export type WorkAnswer = { readonly result: RunResult } | { readonly failure: ReturnType<MupibError['toJSON']> }
 
 // Ctrl-C reaches every process of the terminal. Ignore it here, because the parent ends its workers.
-for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(name, () => {})
+for (const name of ['SIGINT', 'SIGHUP'] as const) process.on(name, () => {})
 
-async function answer({ trial, keepIn }: WorkOrder): Promise<WorkAnswer> {
+export default async function answer({ trial, keepIn }: WorkOrder): Promise<WorkAnswer> {
   try {
     // No folder is needed, because a simulation writes only to its own in-memory files.
     const options = { folder: '', progress: () => {}, signal: new AbortController().signal, isRepeated: false }
@@ -29,7 +29,3 @@ async function answer({ trial, keepIn }: WorkOrder): Promise<WorkAnswer> {
     throw error
   }
 }
-
-process.on('message', (order: WorkOrder) => {
-  void answer(order).then(done => process.send!(done))
-})

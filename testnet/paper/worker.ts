@@ -10,8 +10,5 @@ export interface RunOrder {
 }
 
 /** One result for each seed. */
-export const runOrder = ({ setting, slots, seeds }: RunOrder): RunResult[] =>
+export default ({ setting, slots, seeds }: RunOrder): RunResult[] =>
   Array.from({ length: seeds }, (_, at) => runSetting(setting, slots, at + 1))
-
-process.on('message', (order: RunOrder) => process.send?.(runOrder(order)))
-process.on('disconnect', () => process.exit(0))

@@ -5,9 +5,8 @@ import { type Order, runSeeds } from './seeds.ts'
 // Schedules are full of errors that are expected. A single seed with --trace shows where one comes from.
 Error.stackTraceLimit = 0
 
-process.on('message', (order: Order | HuntOrder) => {
-  void ('bugs' in order ? hunt(order) : runSeeds(order)).then(answer => process.send?.(answer))
-})
+export default (order: Order | HuntOrder) => ('bugs' in order ? hunt(order) : runSeeds(order))
+
 process.on('disconnect', () => process.exit(0))
 // Ctrl-C reaches the whole process group. The parent ends this worker once it has collected the results.
 process.on('SIGINT', () => {})

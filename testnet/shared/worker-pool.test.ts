@@ -28,6 +28,10 @@ test('a signal ends the work at once', async () => {
   await expect(work).rejects.toMatchObject({ code: 'stopped' })
 })
 
+test('a worker that cannot start fails the work', async () => {
+  await expect(runOnCores(new URL('./missing.ts', import.meta.url), [1])).rejects.toThrow('exited')
+})
+
 test('a worker that dies is reported with its order, which repeats the failure', async () => {
-  await expect(runOnCores(worker, [doubled(-7)])).rejects.toThrow(/exit code 3 at .*value: -7/)
+  await expect(runOnCores(worker, [doubled(-7)])).rejects.toThrow(/has failed at .*value: -7/)
 })

@@ -1,20 +1,28 @@
-// Spreads work over all cores, with one worker process for each. A worker answers every order that it receives.
+// Spreads work over all cores, with one worker process for each. A worker's default export answers an order.
 import { type ChildProcess, type ForkOptions, fork } from 'node:child_process'
 import * as os from 'node:os'
 import { fileURLToPath } from 'node:url'
 import { inspect } from 'node:util'
+import { Tinypool } from 'tinypool'
 import { freshBuild, needsLoader } from '../../cli/built.js'
 import { unlessAborted } from '../../node/common/runtime/interrupt.ts'
 import { MupibError } from '../../proto/errors.ts'
 
 const root = new URL('../..', import.meta.url)
 
-/** Forks a TypeScript file with an IPC channel. Uses the file's build instead, if that is up to date. */
-export function forkTypeScript(file: URL, args: readonly string[], options: ForkOptions): ChildProcess {
+/** Returns the file that Node has to run for a TypeScript file, with its flags. That is the file's build, if it is up to date. */
+function runnable(file: URL): { filename: string; flags: string[] } {
   const built = freshBuild(file.href.slice(root.href.length))
-  if (built) return fork(fileURLToPath(built), [...args], options)
-  const execArgv = [...(options.execArgv ?? []), ...(needsLoader ? ['--import', import.meta.resolve('tsx')] : [])]
-  return fork(fileURLToPath(file), [...args], { ...options, execArgv })
+  return {
+    filename: fileURLToPath(built ?? file),
+    flags: !built && needsLoader ? ['--import', import.meta.resolve('tsx')] : [],
+  }
+}
+
+/** Forks a TypeScript file with an IPC channel. */
+export function forkTypeScript(file: URL, args: readonly string[], options: ForkOptions): ChildProcess {
+  const { filename, flags } = runnable(file)
+  return fork(filename, args, { ...options, execArgv: flags })
 }
 
 // Flags for workers. All cores are busy, so GC helper threads would only compete for them. With a large young
@@ -26,12 +34,8 @@ const workerFlags = [
   '--no-allocation-site-pretenuring',
 ]
 
-const startWorker = (file: URL): ChildProcess =>
-  forkTypeScript(file, [], {
-    execArgv: workerFlags,
-    serialization: 'advanced',
-    stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
-  })
+/** How long a worker may idle between two orders, and how long it may take to end on a busy machine. */
+const patienceMs = 60_000
 
 export interface CoreWork<Order, Answer> {
   /** The next order; undefined once there is none left. */
@@ -45,54 +49,44 @@ export interface CoreWork<Order, Answer> {
 }
 
 /**
- * Hands out orders one by one to workers on all cores. `file` is a program that answers its `message` events. All
- * workers are killed when the promise settles. Rejects with the signal's reason if that aborts.
+ * Hands out orders one by one to workers on all cores. All workers have ended when the promise settles. Rejects with the
+ * signal's reason if that aborts.
  */
 export async function streamOnCores<Order, Answer>(file: URL, work: CoreWork<Order, Answer>): Promise<void> {
   const { jobs = os.availableParallelism(), signal } = work
-  let given = 0
-  const serve = (worker: ChildProcess, first: Order): Promise<void> =>
-    new Promise((resolve, reject) => {
-      let number = -1
-      let order: Order | undefined
-      const give = (next: Order | undefined): void => {
-        order = next
-        if (order === undefined) resolve()
-        else {
-          number = given++
-          worker.send(order as object)
-        }
-      }
-      worker.on('message', (answer: Answer) => {
-        try {
-          work.onAnswer(answer, number)
-          give(work.next())
-        } catch (error) {
-          reject(error)
-        }
-      })
-      worker.once('exit', (code, killedBy) => {
-        const task = inspect(order, { breakLength: Number.POSITIVE_INFINITY }).slice(0, 300)
-        const failure = new MupibError(
-          'bug',
-          `a working process ended with ${killedBy ?? `exit code ${code}`} at ${task}`,
-        )
-        reject(signal?.aborted ? signal.reason : failure)
-      })
-      worker.once('error', reject)
-      give(first)
-    })
   signal?.throwIfAborted()
-  const firstOrders = Array.from({ length: jobs }, () => work.next()).filter(order => order !== undefined)
-  const workers = firstOrders.map(() => startWorker(file))
+  const { filename, flags } = runnable(file)
+  const pool = new Tinypool({
+    filename,
+    runtime: 'child_process',
+    serialization: 'advanced',
+    execArgv: [...workerFlags, ...flags],
+    env: process.env as Record<string, string>,
+    minThreads: 0,
+    maxThreads: jobs,
+    idleTimeout: patienceMs,
+    terminateTimeout: patienceMs,
+  })
+  let given = 0
+  const serve = async (): Promise<void> => {
+    for (let order = work.next(); order !== undefined; order = work.next()) {
+      const number = given++
+      const answer = await pool.run(order).catch(cause => {
+        const task = inspect(order, { breakLength: Number.POSITIVE_INFINITY }).slice(0, 300)
+        throw new MupibError('bug', `a working process has failed at ${task}: ${cause.message}`, { cause })
+      })
+      work.onAnswer(answer, number)
+    }
+  }
   try {
-    const served = Promise.all(workers.map((worker, at) => serve(worker, firstOrders[at]!)))
+    // The pool emits an error if a worker dies before it has taken an order.
+    const served = new Promise((resolve, reject) => {
+      pool.on('error', reject)
+      Promise.all(Array.from({ length: jobs }, serve)).then(resolve, reject)
+    })
     await (signal ? unlessAborted(signal, served) : served)
   } finally {
-    for (const worker of workers) {
-      worker.removeAllListeners()
-      worker.kill('SIGKILL')
-    }
+    await pool.destroy()
   }
 }
 
