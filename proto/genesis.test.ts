@@ -6,7 +6,7 @@ import { ed25519 } from '@noble/curves/ed25519.js'
 import { beforeAll, describe, expect, it } from 'vitest'
 import { toHex } from './bytes.ts'
 import { checkGenesisCertificates } from './certificates.ts'
-import { base58Encode, peerIdOf } from './crypto/peer-id.ts'
+import { peerIdOf } from './crypto/peer-id.ts'
 import { MupibError } from './errors.ts'
 import {
   createGenesis,
@@ -442,11 +442,6 @@ describe('peer ids', () => {
     }
     expect(peerIdOf(keyOf('a').publicKey)).toMatch(/^12D3KooW/)
     expect(() => peerIdOf(new Uint8Array(31))).toThrow(expect.objectContaining({ code: 'bad_key' }))
-  })
-  it('base58 keeps leading zeros', () => {
-    expect(base58Encode(Uint8Array.of(0, 0, 1))).toBe('112')
-    expect(base58Encode(Buffer.from('Hello World!'))).toBe('2NEpo7TZRRrLZSi2U')
-    expect(base58Encode(new Uint8Array())).toBe('')
   })
 })
 

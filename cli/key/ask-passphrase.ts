@@ -1,6 +1,4 @@
 // Gets the passphrase of a key from a file, or from the person at the terminal.
-import { createInterface } from 'node:readline'
-import { Writable } from 'node:stream'
 import { MupibError } from '../../proto/errors.ts'
 import { readPassphrase } from '../wallet/passphrase.ts'
 import { isEncryptedKey } from './encrypted-key.ts'
@@ -9,29 +7,16 @@ export interface PassphraseOptions {
   readonly passphraseFile?: string
 }
 
-/** Reads one line for each question, and shows nothing of what is typed. Throws `bad_passphrase` and `refused`. */
-async function askHidden(questions: readonly string[]): Promise<string[]> {
+/** Reads one line, and shows nothing of what is typed. Throws `bad_passphrase` and `refused`. */
+async function askHidden(question: string): Promise<string> {
   if (process.stdin.isTTY !== true)
     throw new MupibError('bad_passphrase', 'this needs a passphrase, and there is no terminal to ask for it', {
       hint: 'name a file that holds it with --passphrase-file',
     })
-  const nowhere = new Writable({ write: (_chunk, _encoding, done) => done() })
-  const terminal = createInterface({ input: process.stdin, output: nowhere, terminal: true, historySize: 0 })
-  const lines = terminal[Symbol.asyncIterator]()
-  const answers: string[] = []
-  try {
-    for (const question of questions) {
-      process.stderr.write(`${question}: `)
-      const line = await lines.next()
-      process.stderr.write('\n')
-      // Ctrl-C and Ctrl-D end the lines.
-      if (line.done) throw new MupibError('refused', 'no passphrase was given, and nothing was changed')
-      answers.push(line.value)
-    }
-    return answers
-  } finally {
-    terminal.close()
-  }
+  const { default: password } = await import('@inquirer/password')
+  return password({ message: `${question}:`, toggleMask: false }, { output: process.stderr }).catch(cause => {
+    throw new MupibError('refused', 'no passphrase was given, and nothing was changed', { cause })
+  })
 }
 
 /** Returns the passphrase for a key file; undefined if the file needs none. */
@@ -40,15 +25,13 @@ export async function passphraseOf(
   { passphraseFile }: PassphraseOptions,
 ): Promise<string | undefined> {
   if (!isEncryptedKey(keyFile)) return undefined
-  return passphraseFile === undefined
-    ? (await askHidden([`passphrase of ${keyFile}`]))[0]
-    : readPassphrase(passphraseFile)
+  return passphraseFile === undefined ? askHidden(`passphrase of ${keyFile}`) : readPassphrase(passphraseFile)
 }
 
 /** Returns the passphrase for a key that is about to be encrypted. A person has to type it twice. */
 export async function newPassphrase({ passphraseFile }: PassphraseOptions): Promise<string> {
   if (passphraseFile !== undefined) return readPassphrase(passphraseFile)
-  const [first, second] = await askHidden(['new passphrase', 'the same again'])
+  const [first, second] = [await askHidden('new passphrase'), await askHidden('the same again')]
   if (!first) throw new MupibError('bad_passphrase', 'the passphrase is empty')
   if (first !== second) throw new MupibError('bad_passphrase', 'the two passphrases differ')
   return first

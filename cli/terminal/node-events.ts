@@ -1,6 +1,7 @@
 // Listens to a validator's /events (server-sent events, WHATWG HTML section 9.2) instead of polling.
 import { request as httpRequest, type IncomingMessage } from 'node:http'
 import { request as httpsRequest } from 'node:https'
+import { createParser } from 'eventsource-parser'
 import type { NodeEvent } from '../../node/validator/monitoring/http.ts'
 import { MupibError } from '../../proto/errors.ts'
 
@@ -25,17 +26,20 @@ export async function* nodeEvents(http: string, signal: AbortSignal): AsyncGener
     if (signal.aborted) return
     throw new MupibError('unreachable', `nothing answers at ${http}`, { cause: error })
   }
-  let rest = ''
+  const events: NodeEvent[] = []
+  const parser = createParser({
+    maxBufferSize: eventCharsMax,
+    onEvent: ({ data }) => events.push(JSON.parse(data)),
+    onError: ({ type }) => {
+      if (type === 'max-buffer-size-exceeded')
+        throw new MupibError('too_large', `${http} sends an event without an end`)
+    },
+  })
   try {
     if (response.statusCode !== 200) throw new MupibError('unreachable', `${url} answers ${response.statusCode}`)
     for await (const text of response.setEncoding('utf8')) {
-      const messages = `${rest}${text}`.split('\n\n')
-      rest = messages.pop() ?? ''
-      if (rest.length > eventCharsMax) throw new MupibError('too_large', `${http} sends an event without an end`)
-      for (const message of messages) {
-        const data = message.split('\n').find(line => line.startsWith('data: '))
-        if (data) yield JSON.parse(data.slice('data: '.length)) as NodeEvent
-      }
+      parser.feed(text)
+      yield* events.splice(0)
     }
   } catch (error) {
     // a killed node resets the connection, which simply ends its events

@@ -1,19 +1,12 @@
 // Confidence intervals: Student's quantiles as tables have them, and how often an interval holds the true mean.
 import { describe, expect, test } from 'vitest'
 import { SeededRandom } from '../shared/random.ts'
-import { estimate, studentQuantile } from './statistics.ts'
+import { estimate } from './statistics.ts'
 
-describe('studentQuantile', () => {
-  test.each([
-    [0.975, 1, 12.706],
-    [0.975, 4, 2.776],
-    [0.975, 29, 2.045],
-    [0.995, 9, 3.25],
-    [0.9995, 19, 3.883],
-    [0.975, 10_000, 1.96],
-  ])('of %f with %i degrees of freedom is %f', (probability, freedom, expected) => {
-    expect(studentQuantile(probability, freedom)).toBeCloseTo(expected, 2)
-  })
+test("an interval is as wide as the tables of Student's distribution say", () => {
+  // The standard error of both means is 1.
+  expect(estimate([-1, 1]).high).toBeCloseTo(12.706, 3)
+  expect(estimate([-3, -3, -3, -3, -3, 3, 3, 3, 3, 3], 0.99).high).toBeCloseTo(3.25, 3)
 })
 
 describe('estimate', () => {

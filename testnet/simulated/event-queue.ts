@@ -1,4 +1,5 @@
 // The pending events of a simulation: a binary heap ordered by time, and then by the order of scheduling.
+import TinyQueue from 'tinyqueue'
 
 /** A task at a time. Clearing `run` cancels it. */
 export interface QueuedEvent<Owner> {
@@ -8,11 +9,8 @@ export interface QueuedEvent<Owner> {
   run: (() => void) | undefined
 }
 
-const before = (a: QueuedEvent<unknown>, b: QueuedEvent<unknown>): boolean =>
-  a.at < b.at || (a.at === b.at && a.order < b.order)
-
 export class EventQueue<Owner> {
-  readonly #heap: QueuedEvent<Owner>[] = []
+  readonly #heap = new TinyQueue<QueuedEvent<Owner>>([], (a, b) => a.at - b.at || a.order - b.order)
   #order = 0
 
   get size(): number {
@@ -27,41 +25,16 @@ export class EventQueue<Owner> {
 
   /** Inserts an event with its original `order`, so a postponed event still precedes newer events of the same time. */
   put(event: QueuedEvent<Owner>): void {
-    const heap = this.#heap
-    let index = heap.push(event) - 1
-    while (index > 0) {
-      const up = (index - 1) >> 1
-      const parent = heap[up]!
-      if (!before(event, parent)) break
-      heap[index] = parent
-      index = up
-    }
-    heap[index] = event
+    this.#heap.push(event)
   }
 
   /** Takes the next event that was not cancelled; undefined if there is none up to a time. */
   next(until: number): QueuedEvent<Owner> | undefined {
     for (;;) {
-      const first = this.#heap[0]
+      const first = this.#heap.peek()
       if (first === undefined || (first.run && first.at > until)) return undefined
-      this.#removeFirst()
+      this.#heap.pop()
       if (first.run) return first
     }
-  }
-
-  #removeFirst(): void {
-    const heap = this.#heap
-    const last = heap.pop()!
-    if (heap.length === 0) return
-    let index = 0
-    for (;;) {
-      let child = 2 * index + 1
-      if (child >= heap.length) break
-      if (child + 1 < heap.length && before(heap[child + 1]!, heap[child]!)) child++
-      if (!before(heap[child]!, last)) break
-      heap[index] = heap[child]!
-      index = child
-    }
-    heap[index] = last
   }
 }

@@ -430,6 +430,7 @@ test('an experiment written as a file reads as the same experiment', () => {
 test.each([
   ['validatros', 'validators'],
   ['nod', 'node'],
+  ['ndoe', 'node'],
   ['kill-9', 'kill'],
   ['', undefined],
   ['something', undefined],
