@@ -11,8 +11,8 @@ export class Random {
   #c: number
   #d: number
 
-  /** The seed is a whole number up to 2^53 − 1. */
-  constructor(seed: number) {
+  /** The seed is a whole number up to 2^53 − 1. `setBits` are set in the last word of the state. */
+  constructor(seed: number, setBits = 1) {
     let state = (seed ^ Math.floor(seed / 2 ** 32)) | 0
     let high = Math.floor(seed / 2 ** 32) | 0
     const next = (): number => {
@@ -27,7 +27,7 @@ export class Random {
     this.#a = next()
     this.#b = next()
     this.#c = next()
-    this.#d = next() | 1
+    this.#d = next() | setBits
   }
 
   /** A whole number from 0 to 2^32 − 1. */
@@ -43,9 +43,14 @@ export class Random {
     return result
   }
 
+  /** A number from 0 up to, but not including, 1. */
+  fraction(): number {
+    return this.uint32() / 2 ** 32
+  }
+
   /** A whole number from 0 to bound − 1. */
   below(bound: number): number {
-    return Math.floor((this.uint32() / 2 ** 32) * bound)
+    return Math.floor(this.fraction() * bound)
   }
 
   /** A whole number from low to high, both included. */
@@ -55,7 +60,7 @@ export class Random {
 
   /** True with the given probability. */
   chance(probability: number): boolean {
-    return this.uint32() / 2 ** 32 < probability
+    return this.fraction() < probability
   }
 
   /** One of the items; the list is not empty. */

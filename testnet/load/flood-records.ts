@@ -73,7 +73,7 @@ export class FloodRecords {
         const number = last ? last.record.number + random.pick([1, 1, 1, 1, 0, 2]) : 1
         const previous = last && random.fraction() < 0.4 ? random.pick(blocks) : last
         last = this.#sign(this.#content(holder, 1), number, number === 1 ? zeroDigest : previous?.digest)
-        blocks.splice(random.integer(0, blocks.length), 0, last)
+        blocks.splice(random.between(0, blocks.length), 0, last)
       }
     }
     return blocks

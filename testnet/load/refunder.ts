@@ -46,7 +46,7 @@ export class Refunder {
   /** Begins to refund a purchase of an honest user, if it is drawn. */
   see({ result, payment, purchase: { vendor, price } }: Outcome): void {
     if (result !== 'delivered' || !payment || this.#random.fraction() >= this.#share) return
-    const part = { amount: BigInt(this.#random.integer(1, Number(price))), reference: 'part' }
+    const part = { amount: BigInt(this.#random.between(1, Number(price))), reference: 'part' }
     const requests = this.#random.pick<RefundRequest[]>([[{}], [part], [part, part], [part, {}, {}]])
     const asked = requests.every(request => request === part) ? part.amount : price
     const sale = { payment, vendor, requests, asked, confirmed: 0n }

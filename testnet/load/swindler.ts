@@ -71,7 +71,7 @@ export class Swindler {
   }
 
   async #present(given: UserPayment): Promise<void> {
-    const late = given.payment.details.deadline + this.#random.integer(-aroundDeadlineMs, aroundDeadlineMs)
+    const late = given.payment.details.deadline + this.#random.between(-aroundDeadlineMs, aroundDeadlineMs)
     if (this.#random.fraction() < 0.5) await pause(late - Date.now(), this.#ending.signal)
     if (!this.#ending.signal.aborted) await present(this.#home, given)
   }

@@ -51,7 +51,7 @@ export class PurchaseDraws {
     const slot = this.#slot++
     const { frequency, costs } = this.#model
     if (this.#random.fraction() >= frequency) return undefined
-    const vendor = this.#random.integer(0, costs.length - 1)
+    const vendor = this.#random.between(0, costs.length - 1)
     const tokens = costs[vendor]!
     return { slot, user: this.#user, vendor, tokens, doubleSpends: this.#doubleSpends(tokens) }
   }

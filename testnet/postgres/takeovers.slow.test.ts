@@ -118,7 +118,7 @@ describe.skipIf(!postgresPrograms())('bank and auditor on PostgreSQL', () => {
       async () => {
         for (let takeover = 0; takeover < 30; takeover++) {
           const machines = await ready(pairs[takeover % 2])
-          await pause(random.integer(0, 200))
+          await pause(random.between(0, 200))
           await faults[takeover % 3](...machines)
           if (takeover % 6 === 5) await crashPostgres()
           await Promise.all(pairs.map(ready))

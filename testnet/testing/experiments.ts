@@ -75,7 +75,7 @@ class Writer {
 
   #tokens(batch: number): TokenSpent[] {
     const { random } = this
-    return Array.from({ length: random.integer(1, 6) }, (): TokenSpent => {
+    return Array.from({ length: random.between(1, 6) }, (): TokenSpent => {
       const payload = digestOf('payment', this.#call, this.#serial)
       const chance = random.fraction()
       if (chance < 0.05 && this.#consumed.length > 0) {
@@ -111,7 +111,7 @@ class Writer {
       this.#call += 1
       invoke(at - 390)
     }
-    const told = at + this.random.integer(3, 12)
+    const told = at + this.random.between(3, 12)
     this.add(told, { type: 'return', call: this.#call, result: 'ok', code: undefined, height, tokens })
     this.add(told, { type: 'verdict', auditor: client, record, latencyMs: told - at + latencyMs })
     this.answers.set(record, digestOf('answer', record))
@@ -123,7 +123,7 @@ class Writer {
   /** One final block. */
   decide(at: number, view: number, waitedMs: number): void {
     const height = this.chain.length + 1
-    const latencyMs = waitedMs + this.random.integer(60, 170)
+    const latencyMs = waitedMs + this.random.between(60, 170)
     const records: string[] = []
     const verdicts: Record<Verdict, number> = { '11': 0, '01': 0, '10': 0, '00': 0 }
     const batch = Math.floor((height - 1) / 4) * 4 + 1
@@ -144,7 +144,7 @@ class Writer {
       seenRecord(digestOf('publication', this.#batchAt), 'publication', 'bank', 'bank', [])
     }
     if (height !== batch)
-      for (let i = this.random.integer(1, 3); i > 0; i--) {
+      for (let i = this.random.between(1, 3); i > 0; i--) {
         const { record, tokens } = this.#spend(at, height, this.#batchAt, latencyMs)
         for (const { verdict } of tokens) verdicts[verdict!] += 1
         seenRecord(record, 'tokenBlock', 'auditor', 'auditor', tokens)
@@ -180,14 +180,14 @@ function writeChain(writer: Writer): void {
     for (const node of honest) {
       if (isAway(node, at)) continue
       const outcome = digestOf('outcome', block.height)
-      const lateMs = random.integer(0, 14)
+      const lateMs = random.between(0, 14)
       for (let height = reached.get(node)! + 1; height <= block.height; height++)
         writer.add(at + lateMs, { ...writer.chain[height - 1]!, node })
       reached.set(node, block.height)
       if (node === 'v5' && at >= 8_800 && at < 11_400) continue
       writer.add(at - 20, { type: 'signed', node, view, kind: 'notarize', digest: block.digest, outcome })
     }
-    at += random.integer(90, 260) + (at > 9_000 && at < 11_500 ? 120 : 0)
+    at += random.between(90, 260) + (at > 9_000 && at < 11_500 ? 120 : 0)
   }
 }
 
@@ -237,22 +237,22 @@ function writeFaults(writer: Writer): void {
 
 function writePayments(writer: Writer): void {
   const { random } = writer
-  for (let at = 400; at < 19_000; at += random.integer(15, 45)) {
+  for (let at = 400; at < 19_000; at += random.between(15, 45)) {
     const waited = random.fraction() < 0.22
     const isCheat = random.fraction() < 0.08
     writer.add(at, {
       type: 'payment',
-      user: `user-${random.integer(1, 12)}`,
-      vendor: `vendor-${random.integer(1, 2)}`,
+      user: `user-${random.between(1, 12)}`,
+      vendor: `vendor-${random.between(1, 2)}`,
       payment: digestOf('pays', at),
-      tokens: random.integer(1, 3),
+      tokens: random.between(1, 3),
       behaviour: isCheat ? 'doubleSpend' : 'honest',
       outcome: isCheat && waited ? 'declined' : 'delivered',
       reason: isCheat && waited ? 'invalid_tokens' : undefined,
       waited,
       latencyMs: waited
-        ? random.integer(90, 380) + (at > splitMs[0] && at < splitMs[1] ? splitMs[1] - at + 900 : 0)
-        : random.integer(8, 24),
+        ? random.between(90, 380) + (at > splitMs[0] && at < splitMs[1] ? splitMs[1] - at + 900 : 0)
+        : random.between(8, 24),
     })
   }
 }

@@ -49,7 +49,7 @@ const drawAmount = ({ market, random }: BankThief): bigint =>
   BigInt(random.pick([1, savings / 2, savings + 1, 1e9])) * market.tokenValue
 
 const book = ({ call, random }: BankThief, route: string, account: string, amount: bigint | string) =>
-  call('POST', route, { account, amount, reference: `${thiefsReference} ${random.word()}` })
+  call('POST', route, { account, amount, reference: `${thiefsReference} ${random.uint32()}` })
 
 const deposit = (thief: BankThief) =>
   book(thief, '/deposits', toHex(drawKey(thief, ['mule', 'mule', 'fence', 'heir']).publicKey), drawAmount(thief))
@@ -80,7 +80,7 @@ async function publish(thief: BankThief, { publicKey: holder }: SigningKey): Pro
   const issuedAt = Date.now()
   const payBy = issuedAt + dayMs
   const terms = { ...heading, value: market.tokenValue, issuedAt, payBy, expiry: payBy + settlementMs }
-  const shares = [{ holder, order: toHex(randomBytes(orderBytes)), start: 0, count: random.integer(1, 3) }]
+  const shares = [{ holder, order: toHex(randomBytes(orderBytes)), start: 0, count: random.between(1, 3) }]
   const { hashes, signatures } = await signTokens({ sequences: new Mutex() }, terms, shares, key)
   const sealed = random.fraction() < 0.8 && { sealedOrders: sealOrders(shares, hashes, key) }
   const record = signRecord<Publication>({ kind: 'publication', ...terms, hashes, ...sealed }, key)

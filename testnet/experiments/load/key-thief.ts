@@ -113,7 +113,7 @@ async function defraud(client: GenesisClient, theft: KeyTheft, market: Market, {
   }
   const play = async (fraud: (thief: BankThief) => Promise<unknown>): Promise<void> => {
     for (;;) {
-      await pause(random.integer(0, fraudPauseMsMax), signal)
+      await pause(random.between(0, fraudPauseMsMax), signal)
       if (signal.aborted) return
       await fraud(thief).catch(unlessBug)
     }

@@ -120,7 +120,7 @@ class Sequence {
     if (due) return due
     const { random, tokens: most } = this.#shared
     const { purse } = this.#holder
-    const tokens = purse.take(Math.min(purse.balance, random.integer(1, most)))
+    const tokens = purse.take(Math.min(purse.balance, random.between(1, most)))
     if (random.fraction() < duelShare && this.other) this.other.#due.push(tokens)
     return tokens
   }

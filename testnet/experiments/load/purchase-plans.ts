@@ -76,8 +76,8 @@ function* purchasesOf(
 ): Generator<Purchase> {
   const { vendors, tokenValue } = about
   for (let number = place; ; number += count) {
-    const price = BigInt(random.integer(1, about.tokens)) * tokenValue
-    const at = random.integer(0, vendors.length - 1)
+    const price = BigInt(random.between(1, about.tokens)) * tokenValue
+    const at = random.between(0, vendors.length - 1)
     const drawn = draw(behaviours, random)
     const purchase = { time: (number * 1_000) / rate, user, vendor: vendors[at]!, item: `item at ${price}`, price }
     if (drawn === 'forged') yield { ...purchase, behaviour: drawn, forgeries: about.forgeries }
@@ -104,7 +104,7 @@ export function plansOf(rates: PurchaseRates, options: PlanOptions, onlyName?: s
       const isHonest = group.name === 'user'
       return {
         name,
-        purchases: purchasesOf(name, group, place, about, new SeededRandom(random.word())),
+        purchases: purchasesOf(name, group, place, about, new SeededRandom(random.uint32())),
         isHonest,
         tokens: Math.min(orderMax, needed),
         spendsLarge: !isHonest,

@@ -81,7 +81,7 @@ const killing =
     for (let done = 1; done <= cycles; done++) {
       signal.throwIfAborted()
       // The pause randomizes the moment of the kill. It does not wait for anything.
-      await pause(random.integer(0, pauseMsMax), signal)
+      await pause(random.between(0, pauseMsMax), signal)
       const name = random.pick(field.parties)
       counts[name] = (counts[name] ?? 0) + 1
       await field.kill(name)
@@ -98,7 +98,7 @@ const losingPower =
     const { random, signal, progress } = context
     for (let done = 1; done <= cycles; done++) {
       await atMost(verdictLimitMs, context.observer.nextDecision())
-      await pause(random.integer(0, 2 * pauseMsMax), signal)
+      await pause(random.between(0, 2 * pauseMsMax), signal)
       signal.throwIfAborted()
       const begun = await beginFault(context, { action: 'powerLoss', nodes: ['all'] })
       await begun.end()

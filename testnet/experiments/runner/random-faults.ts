@@ -10,7 +10,7 @@ const quietMs = { least: 500, most: 4_000 }
 
 const shuffled = <T>(list: readonly T[], random: SeededRandom): T[] =>
   list
-    .map(item => ({ item, rank: random.word() }))
+    .map(item => ({ item, rank: random.uint32() }))
     .sort((a, b) => a.rank - b.rank)
     .map(({ item }) => item)
 
@@ -24,16 +24,16 @@ function drawAction(validators: readonly string[], random: SeededRandom): Action
     { between: [one, two] },
   ])
   const draws: readonly (() => Action)[] = [
-    () => ({ action: 'delay', links, by: random.integer(20, 600), jitter: random.integer(0, 200) }),
-    () => ({ action: 'throttle', links, kilobytesPerSecond: random.integer(4, 200) }),
+    () => ({ action: 'delay', links, by: random.between(20, 600), jitter: random.between(0, 200) }),
+    () => ({ action: 'throttle', links, kilobytesPerSecond: random.between(4, 200) }),
     () => ({ action: 'reset', links }),
     () => ({ action: 'halfOpen', links }),
-    () => ({ action: 'flap', links, down: random.integer(50, 1_500), up: random.integer(50, 1_500) }),
+    () => ({ action: 'flap', links, down: random.between(50, 1_500), up: random.between(50, 1_500) }),
     () => ({ action: 'cut', from: [one], to: [two] }),
     () => ({ action: 'partition', groups: [mixed.slice(0, middle), mixed.slice(middle)] }),
     () => ({ action: 'isolate', nodes: [random.pick([one, 'leader'])] }),
     () => ({ action: 'bridge', via: [one], sides: [mixed.slice(1, middle + 1), mixed.slice(middle + 1)] }),
-    () => ({ action: 'followLeader', looksEvery: random.integer(200, 1_000) }),
+    () => ({ action: 'followLeader', looksEvery: random.between(200, 1_000) }),
   ]
   return random.pick(draws)()
 }
@@ -42,12 +42,12 @@ function drawAction(validators: readonly string[], random: SeededRandom): Action
 export function randomNetworkFaults(validators: number, phaseMs: number, random: SeededRandom): Fault[] {
   const names = validatorNames(validators)
   const faults: Fault[] = []
-  for (let at = random.integer(quietMs.least, quietMs.most); at < phaseMs; ) {
+  for (let at = random.between(quietMs.least, quietMs.most); at < phaseMs; ) {
     const action = drawAction(names, random)
-    const lasts = action.action === 'reset' ? undefined : random.integer(lastsMs.least, lastsMs.most)
+    const lasts = action.action === 'reset' ? undefined : random.between(lastsMs.least, lastsMs.most)
     faults.push({ at, lasts, every: undefined, ...action } as Fault)
     // some begin while the one before still lasts
-    at += random.fraction() < 0.3 ? quietMs.least : (lasts ?? 0) + random.integer(quietMs.least, quietMs.most)
+    at += random.fraction() < 0.3 ? quietMs.least : (lasts ?? 0) + random.between(quietMs.least, quietMs.most)
   }
   return faults
 }

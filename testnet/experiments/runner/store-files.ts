@@ -39,8 +39,8 @@ export function flipBit(store: string, wanted: FileType | 'any', random: SeededR
   const file = random.pick(filesOf(store, type))
   const place = path.join(store, file)
   const bytes = fs.readFileSync(place)
-  const at = random.integer(0, bytes.length - 1)
-  const bit = random.integer(0, 7)
+  const at = random.between(0, bytes.length - 1)
+  const bit = random.between(0, 7)
   bytes[at]! ^= 1 << bit
   fs.writeFileSync(place, bytes)
   return { file, text: `bit ${bit} of byte ${at} of ${bytes.length} in ${file}` }
@@ -52,7 +52,7 @@ export function tearTail(store: string, random: SeededRandom): Damage | undefine
   if (file === undefined) return undefined
   const place = path.join(store, file)
   const { size } = fs.statSync(place)
-  const cut = random.integer(1, Math.min(size, 4_096))
+  const cut = random.between(1, Math.min(size, 4_096))
   fs.truncateSync(place, size - cut)
   return { file, text: `${cut} of ${size} bytes cut off the end of ${file}` }
 }

@@ -79,7 +79,7 @@ export async function crashPayments(
     for (let count = 1; count <= options.kills; count++) {
       signal.throwIfAborted()
       // The pause randomizes the moment of the kill. It does not wait for anything.
-      await pause(random.integer(0, pauseMsMax))
+      await pause(random.between(0, pauseMsMax))
       const victim = random.pick(victims)
       kills[victim] = (kills[victim] ?? 0) + 1
       if (users.includes(victim)) await restart(victim)

@@ -26,7 +26,7 @@ const retryMs = 200
 function* purchases(user: string): Generator<Purchase> {
   const random = new SeededRandom(Number(seed))
   for (;;) {
-    const price = BigInt(random.integer(1, 9))
+    const price = BigInt(random.between(1, 9))
     yield { time: 0, user, vendor: random.pick(vendors), item: `item at ${price}`, price, behaviour: 'honest' }
   }
 }

@@ -102,11 +102,11 @@ export function generateTrace(model: TraceModel): Purchase[] {
     const buys: Purchase[] = []
     for (let user = 0; user < model.users; user++) {
       if (random.fraction() >= probability * weight) continue
-      const vendor = random.integer(0, model.vendors - 1)
+      const vendor = random.between(0, model.vendors - 1)
       const { vendor: name, items } = trades[vendor % trades.length]!
       const [item, price] = random.pick(items)
       buys.push({
-        time: slotStart + random.integer(0, Math.floor(model.slotMs / 1000) - 1) * 1000,
+        time: slotStart + random.between(0, Math.floor(model.slotMs / 1000) - 1) * 1000,
         user: `user-${String(user + 1).padStart(2, '0')}`,
         vendor: vendor < trades.length ? name : `${name}-${Math.floor(vendor / trades.length) + 1}`,
         item,

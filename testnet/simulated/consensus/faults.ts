@@ -20,7 +20,7 @@ const powerLoss: Begin<'powerLoss', ClusterContext> = async ({ field }, { nodes 
 
 const killAtBoundary: Begin<'killAtBoundary', ClusterContext> = async (context, { nodes }) => {
   const lives = nodes.flatMap(name => context.field.node(name).life ?? [])
-  for (const life of lives) life.endAfter(context.random.integer(0, boundaries.most))
+  for (const life of lives) life.endAfter(context.random.between(0, boundaries.most))
   await holdsWithin(boundaries.limitMs, 10, () => lives.every(({ isAlive }) => !isAlive))
   const killed = await kill(context, { action: 'kill', nodes })
   return { ...killed, text: `${named(nodes)} killed between two writes or sends` }

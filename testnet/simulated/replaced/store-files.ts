@@ -6,7 +6,7 @@ import { storeIn } from '../stores.ts'
 export const typesIn = (store: string): FileType[] => (storeIn(store) ? ['log', 'table', 'manifest', 'current'] : [])
 
 export function flipBit(store: string, file: FileType | 'any', random: SeededRandom): Damage | undefined {
-  const place = storeIn(store)?.flipBit(count => random.integer(0, count - 1))
+  const place = storeIn(store)?.flipBit(count => random.between(0, count - 1))
   return place === undefined ? undefined : { file, text: `a bit of ${place}` }
 }
 

@@ -68,7 +68,7 @@ export const remove: Begin<'remove'> = async (context, { member, lastStatement }
 /** Issues another certificate for the key of a vendor or a client, and returns its file. */
 async function reissue({ field, random }: FaultContext, asking: Asking, name: string, days: number): Promise<string> {
   const { kind, folder, certificateFile } = field.actor(name)
-  const out = path.join(folder, `new-${random.word()}`)
+  const out = path.join(folder, `new-${random.uint32()}`)
   const publicKey = toHex(readCertificateFile(certificateFile).facts.publicKey)
   await authority.issue(asking, name, { role: kind === 'vendor' ? kind : 'user', out, publicKey, days })
   return certificateIn(out)
@@ -95,7 +95,7 @@ export const renew: Begin<'renew'> = async (context, { member, validFor }) => {
 /** Gives a user a new key and an empty wallet. The old wallet keeps buying too, as it would in a thief's hands. */
 async function replaceWallet(context: FaultContext, asking: Asking, name: string): Promise<void> {
   const { purchases, random } = context
-  const label = `${name}-${random.word()}`
+  const label = `${name}-${random.uint32()}`
   const out = folderOf(context, label)
   await authority.issue(asking, name, { role: 'user', out, ...month })
   fs.copyFileSync(path.join(folderOf(context, name), 'config.json'), path.join(out, 'config.json'))

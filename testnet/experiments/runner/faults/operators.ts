@@ -69,7 +69,7 @@ function keepFormerKey({ folder, keyFile, configFile, logFile }: Actor, file: st
 export async function replaceKey(context: FaultContext, asking: Asking, name: string): Promise<void> {
   const { field, random } = context
   const { kind, folder } = field.actor(name)
-  const out = path.join(folder, `new-${random.word()}`)
+  const out = path.join(folder, `new-${random.uint32()}`)
   await authority.issue(asking, name, { role: kind === 'bank' || kind === 'vendor' ? kind : 'auditor', out, ...month })
   if (isMember(name)) await authority.admit(asking, certificateIn(out), {})
   else await insist(() => openAccounts(field.files, [{ kind, certificateFile: certificateIn(out) }]), context)

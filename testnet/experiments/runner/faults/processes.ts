@@ -41,7 +41,7 @@ export const kill: Begin<'kill', SharedContext> = async ({ field }, { nodes }) =
 export const killAtBoundary: Begin<'killAtBoundary'> = async ({ field, random }, { nodes }) => {
   for (const name of nodes) {
     const pid = field.pid(name)
-    if (pid !== undefined) endBetweenSteps(pid, random.integer(0, boundaries.most))
+    if (pid !== undefined) endBetweenSteps(pid, random.between(0, boundaries.most))
   }
   await processesUntil(() => !nodes.some(name => field.isRunning(name)), boundaries.limitMs)
   // Kill the processes that have not reached their boundary yet. Otherwise they would die long after the fault.

@@ -97,8 +97,8 @@ export const slowDisk: Begin<'slowDisk'> = async (context, { nodes, by }) => {
   needDisks(context, nodes)
   const stops = nodes.map(name =>
     repeating(signal, async ended => {
-      await disks.stall(name, random.integer(0, by))
-      await pause(random.integer(1, betweenStallsMsMax), ended)
+      await disks.stall(name, random.between(0, by))
+      await pause(random.between(1, betweenStallsMsMax), ended)
     }),
   )
   return { nodes, text: `writes of ${named(nodes)} wait for up to ${by} ms`, end: () => forAll(stops, stop => stop()) }

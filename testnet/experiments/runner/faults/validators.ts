@@ -68,7 +68,7 @@ export const prune: Begin<'prune'> = async (context, { nodes, keep: keepMs }) =>
 export const restore: Begin<'restore'> = async (context, { nodes, from, keep: keepMs }) => {
   const { field, random, signal } = context
   const copy = async (configFile: string): Promise<void> => {
-    const folder = path.join(field.files.dir, 'snapshots', `${from}-${random.word()}`)
+    const folder = path.join(field.files.dir, 'snapshots', `${from}-${random.uint32()}`)
     await whileStopped(context, from, file => snapshotNode(file, folder, { keepMs }))
     await restoreNode(configFile, folder)
   }

@@ -40,7 +40,7 @@ function failSoon(store: WalletStore, random: SeededRandom): Promise<void> {
   const write = store.write.bind(store)
   const isKept = random.fraction() < 0.5
   const failed = withResolvers()
-  let left = random.integer(0, goodWritesMax)
+  let left = random.between(0, goodWritesMax)
   let failing: Promise<void> | undefined
   const fail: typeof write = async operations => {
     await Promise.all([isKept && write(operations), pause(failingMs)])
@@ -69,7 +69,7 @@ export const failWallets: Begin<'failWallets'> = async ({ purchases: { honest },
 
 /** Honest users make backups. When the fault ends they lose their wallets, and go on from those. */
 export const restoreWallets: Begin<'restoreWallets'> = async ({ purchases: { honest }, field, recorder, random }) => {
-  const ending = `-${random.word()}.json`
+  const ending = `-${random.uint32()}.json`
   const fileOf = ({ name }: WalletShopper): string => path.join(field.files.dir, name + ending)
   await Promise.all(honest.map(user => user.backUp(fileOf(user))))
   const restore = async (user: WalletShopper): Promise<void> => {
@@ -90,7 +90,7 @@ export const restoreWallets: Begin<'restoreWallets'> = async ({ purchases: { hon
 export const oldWallet: Begin<'oldWallet'> = async ({ purchases, field, recorder, random }) => {
   const honestUsers = purchases.honest
   const wallets = honestUsers.map(({ wallet }) => wallet)
-  const ending = `.copy-${random.word()}`
+  const ending = `.copy-${random.uint32()}`
   for (const { home } of wallets) await copyStore(home.store, home.store + ending, bytesOfHex(home.network))
   // Sometimes return a token now. The load returns tokens only after payments, so no copy would otherwise miss only a
   // return.
@@ -125,7 +125,7 @@ export const emptyAccounts: Begin<'emptyAccounts'> = async ({ field, purchases: 
   const empty = async ({ key: account, wallet }: WalletShopper) => {
     const bank = market.banks.get(wallet.home.own.bank)!
     const { balance } = (await statementAt(bank, account)).account
-    const cash = { account, amount: balance, reference: `emptied ${random.word()}` }
+    const cash = { account, amount: balance, reference: `emptied ${random.uint32()}` }
     const refill = async (): Promise<void> => void (await bank('POST', '/deposits', cash).catch(unlessBug))
     // Deposit again at the end of the run, in case the bank is down when the fault ends. It books each reference only
     // once.
