@@ -57,7 +57,7 @@ function ownBooks(output: Output, auditor: string, bank: string, partitions: Par
   return withBank(output, async operations => {
     const { accounts } = await operations.accounts()
     const account = accounts.find(({ role, name }) => role === 'auditor' && name === auditor)
-    const page = async (after: number) => (account ? operations.statement(account.key, after) : { rows: [] })
+    const page = async (after: number) => (account ? operations.statement({ key: account.key, after }) : { rows: [] })
     const paid = await paidIn(statementRows(bank, page, Number.POSITIVE_INFINITY), partitions)
     const { check } = (await operations.books()) as unknown as Required<BankBooks>
     return { ...paid, check }

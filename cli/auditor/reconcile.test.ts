@@ -53,7 +53,9 @@ it('the books of auditor, bank and vendors agree, and a difference is named', as
     item: () => {},
     progress: () => {},
   }
-  const { rows } = await withBank(output, operations => wholeStatement(after => operations.statement(account, after)))
+  const { rows } = await withBank(output, operations =>
+    wholeStatement(after => operations.statement({ key: account, after })),
+  )
   expect(await world.bank.statement(account)).toHaveLength(statementRowsMax)
   expect(rows.filter(({ kind }) => kind !== 'deposit')).toHaveLength(3)
   const audit = await auditBooks(auditor)

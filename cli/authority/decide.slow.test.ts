@@ -2,7 +2,6 @@
 import * as fs from 'node:fs'
 import * as path from 'node:path'
 import { expect, it, onTestFinished, vi } from 'vitest'
-import { bankOperations } from '../../node/bank/api/operations.ts'
 import { createBankServer } from '../../node/bank/api/service.ts'
 import { Bank } from '../../node/bank/bank.ts'
 import { openBankHome } from '../../node/bank/home.ts'
@@ -80,7 +79,7 @@ async function serveBank(net: TestNetwork) {
   const home = openBankHome(writeHome(net, 'bank'))
   const bank = await Bank.open({ home })
   const checks = new CertificateChecks(home.roots, home.members)
-  const server = createBankServer(bank, bankOperations(bank, checks), { identity: identityOf(home), checks })
+  const server = createBankServer(bank, { identity: identityOf(home), checks })
   const base = await server.listen({ port: 0, host: '127.0.0.1' })
   onTestFinished(async () => {
     await server.close()

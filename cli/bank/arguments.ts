@@ -82,7 +82,7 @@ export async function accountOf(bank: BooksOperations, dir: string, party: strin
   const own = certificate && toHex(certificate.facts.publicKey)
   // a file stands for its key: another person may have the same name
   if (own && file === party && role !== 'auditor') return own
-  const found = (await bank.accounts(name)).accounts.filter(account => account.role === (role ?? account.role))
+  const found = (await bank.accounts({ name })).accounts.filter(account => account.role === (role ?? account.role))
   if (found.length > 1)
     throw new MupibError('bad_input', `"${party}" is the name of ${found.length} parties`, {
       hint: 'give the key: mupib bank accounts --json',
@@ -104,7 +104,7 @@ export const publicationOf = (text: string): number =>
   /^\d+$/.test(text) ? numberOf(text, 'publication') : parseSerial(text).publication
 
 /** Reads a return file. */
-export const readReturn = (file: string): unknown => readJson(file, 'bad_input')
+export const readReturn = (file: string): object => Object(readJson(file, 'bad_input'))
 
 /**
  * Reads certified answers in hex, from a JSON file {"answers": […]} or […], or one per line; "-" is stdin. Throws

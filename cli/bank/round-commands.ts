@@ -65,7 +65,7 @@ export function addRoundCommands(bank: Command): void {
     )
     .examples('mupib bank applications --out applications.json')
     .does(async (output, { out, approve = [] }: { readonly out: string; readonly approve?: readonly string[] }) => {
-      const batch = await withBank(output, operations => operations.listBatch(approve))
+      const batch = await withBank(output, operations => operations.listBatch({ approved: approve }))
       const { network, applications, renewals, vendors, held, replacements, unpaid } = batch
       ;(await filesModule()).writeBatch(out, network, batch)
       const counts = { file: out, users: applications.length - vendors.length, renewals: renewals.length, unpaid }
@@ -92,7 +92,7 @@ export function addRoundCommands(bank: Command): void {
       await withBank(output, async operations => {
         for (let start = 0; start < certificates.length; start += admissionsPerPage) {
           if (start > 0) output.progress(`admitted ${start} of ${certificates.length}`)
-          const page = await operations.admitAll(certificates.slice(start, start + admissionsPerPage))
+          const page = await operations.admitAll({ certificates: certificates.slice(start, start + admissionsPerPage) })
           for (const outcome of ['opened', 'renewed', 'known'] as const) counts[outcome] += page[outcome]
           skipped.push(...page.skipped.map(each => ({ ...each, row: `certificates[${start + each.row}]` })))
         }

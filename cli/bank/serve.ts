@@ -21,15 +21,13 @@ export async function serveBank(
   { recover = false, standby = false, spending }: ServeOptions,
 ): Promise<void> {
   const home = openBankHome(output.dir)
-  const [{ askingLedger }, { serveMember }, { Bank }, { createBankServer }, { bankOperations }, { measureBank }] =
-    await Promise.all([
-      import('../terminal/serve.ts'),
-      import('../terminal/serve-member.ts'),
-      import('../../node/bank/bank.ts'),
-      import('../../node/bank/api/service.ts'),
-      import('../../node/bank/api/operations.ts'),
-      import('../../node/bank/metrics.ts'),
-    ])
+  const [{ askingLedger }, { serveMember }, { Bank }, { createBankServer }, { measureBank }] = await Promise.all([
+    import('../terminal/serve.ts'),
+    import('../terminal/serve-member.ts'),
+    import('../../node/bank/bank.ts'),
+    import('../../node/bank/api/service.ts'),
+    import('../../node/bank/metrics.ts'),
+  ])
   await serveMember(home, output, { recover, standby }, async ({ log, ...start }) => {
     for (const message of accountWarnings(home)) log({ kind: 'config_warning', message })
     const checks = new CertificateChecks(home.roots, home.members)
@@ -43,7 +41,7 @@ export async function serveBank(
     return {
       title: 'the bank',
       state: () => String(bank.status().state),
-      server: createBankServer(bank, bankOperations(bank, checks), { identity: identityOf(home), checks }),
+      server: createBankServer(bank, { identity: identityOf(home), checks }),
       measure: registry => measureBank(registry, bank),
       peerId: peerIdOf(home.key.publicKey),
       client: bank.client,

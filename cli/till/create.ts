@@ -95,7 +95,9 @@ export async function createVendor(output: Invocation, name: string, chosenBank?
   // An auditor pays vendors at its own bank, so the vendor needs an account at each.
   const accounts: string[] = []
   for (const each of banks.filter(each => running.has(each)))
-    await withBank({ ...output, dir: running.get(each)! }, ({ open }) => open(certificateToText(certificate))).then(
+    await withBank({ ...output, dir: running.get(each)! }, ({ open }) =>
+      open({ certificate: certificateToText(certificate) }),
+    ).then(
       () => accounts.push(each),
       error => output.progress(`${each} has not opened the account: ${error.message}`),
     )

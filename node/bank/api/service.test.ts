@@ -80,9 +80,8 @@ describe('accounts', () => {
     await expect(served.open(await identify(served.net, 'user', 'squatter', coming.key))).rejects.toMatchObject(
       conflict,
     )
-    await expect(served.open(await identify(served.net, 'auditor', 'squatter', coming.key))).rejects.toMatchObject(
-      conflict,
-    )
+    const { certificate } = await identify(served.net, 'auditor', 'squatter', coming.key)
+    await expect(served.bank.openAccount(certificate)).rejects.toMatchObject(conflict)
   })
 
   it('of a revoked key get no new tokens from the operator, but those of an earlier order', async () => {

@@ -1,4 +1,4 @@
-// The bank's routes for joining: two for strangers, and two for the operator's daily round.
+// The bank's routes for joining, which are open to strangers.
 import type { FastifyInstance } from 'fastify'
 import { toHex } from '../../../proto/bytes.ts'
 import { FieldReader } from '../../../proto/field-reader.ts'
@@ -6,10 +6,8 @@ import { genesisToJson } from '../../../proto/genesis.ts'
 import { customerRoles, purposes, readApplication } from '../../../proto/joining/application.ts'
 import { nonceBytes } from '../../../proto/joining/enrolment.ts'
 import { encodeRecordAnswer } from '../../../proto/wire/client-messages.ts'
-import { count, hex, list, object, report, route, text } from '../../common/http/schemas.ts'
-import { bodyLimits, operatorScan } from '../../common/http/server.ts'
+import { hex, object, route, text } from '../../common/http/schemas.ts'
 import type { Bank } from '../bank.ts'
-import { admissionsPerPage } from './round.ts'
 
 const schemas = {
   network: route(
@@ -30,19 +28,6 @@ const schemas = {
       }),
     },
   ),
-  batch: route('drops old unpaid applications, and lists whom the authority should certify', report, {
-    body: object({ approved: list(text) }),
-  }),
-  admit: route(
-    'opens or renews the accounts of certificates, and skips those that would replace a key',
-    object({
-      opened: count,
-      renewed: count,
-      known: count,
-      skipped: list(object({ row: count, code: text, message: text })),
-    }),
-    { body: object({ certificates: list(text, admissionsPerPage) }) },
-  ),
 }
 
 export function addJoiningRoutes(server: FastifyInstance, bank: Bank): void {
@@ -61,15 +46,5 @@ export function addJoiningRoutes(server: FastifyInstance, bank: Bank): void {
       const fields = new FieldReader(query, 'the application', 'bad_input')
       return bank.enrolments.answer(readApplication(fields, { network: home.network, bank: home.name }), query.nonce)
     },
-  )
-  server.post<{ Body: { approved: readonly string[] } }>(
-    '/applications',
-    { ...operatorScan, schema: schemas.batch },
-    ({ body }) => bank.listBatch(body.approved),
-  )
-  server.post<{ Body: { certificates: readonly string[] } }>(
-    '/admissions',
-    { schema: schemas.admit, bodyLimit: bodyLimits.batch },
-    ({ body }) => bank.admitAll(body.certificates),
   )
 }

@@ -7,7 +7,6 @@ import { certificateToText } from '../../../proto/payment/certificate-text.ts'
 import { groupFromJson } from '../../../proto/payment/payment.ts'
 import { keyOf } from '../../../proto/testing/fixtures.ts'
 import type { LooseToken } from '../../../proto/token.ts'
-import { bankOperations } from '../../bank/api/operations.ts'
 import { createBankServer } from '../../bank/api/service.ts'
 import { Bank } from '../../bank/bank.ts'
 import { openBankHome } from '../../bank/home.ts'
@@ -65,7 +64,7 @@ export class ServedBank {
     const bank = await Bank.open({ home, policy: { refusalOf: account => policy().refusalOf(account) } })
     const operator = identityOf(home)
     const checks = new CertificateChecks(home.roots)
-    const server = createBankServer(bank, bankOperations(bank, checks), { identity: operator, checks })
+    const server = createBankServer(bank, { identity: operator, checks })
     const misshapen: string[] = []
     server.addHook('preSerialization', async (request, reply, payload) => {
       const { response } = request.routeOptions.schema as { response?: Record<string, object> }
@@ -109,6 +108,10 @@ export class ServedBank {
   async party(role: 'user' | 'vendor' | 'auditor', money = 0n): Promise<Identity> {
     this.#parties += 1
     const identity = await identify(this.net, role, `${role}-${this.#parties}`)
+    if (role === 'auditor') {
+      admit(this.net, identity.certificate)
+      await until(() => this.bank.home.members.find(role, identity.certificate.name))
+    }
     await this.open(identity)
     const deposit = { account: keyText(identity), amount: money, reference: `r${this.#parties}` }
     if (money > 0n) await this.ask(this.operator, 'POST', '/deposits', deposit)

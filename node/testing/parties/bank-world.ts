@@ -5,7 +5,6 @@ import * as path from 'node:path'
 import type { FastifyInstance } from 'fastify'
 import { certificateToPem } from '../../../proto/certificates.ts'
 import { keyOf } from '../../../proto/testing/fixtures.ts'
-import { bankOperations } from '../../bank/api/operations.ts'
 import { createBankServer } from '../../bank/api/service.ts'
 import { Bank } from '../../bank/bank.ts'
 import { openBankHome } from '../../bank/home.ts'
@@ -29,7 +28,7 @@ export async function foundBank(founding?: Founding, config: Record<string, unkn
 
 function serverOf(bank: Bank): FastifyInstance {
   const checks = new CertificateChecks(bank.home.roots)
-  return createBankServer(bank, bankOperations(bank, checks), { identity: identityOf(bank.home), checks })
+  return createBankServer(bank, { identity: identityOf(bank.home), checks })
 }
 
 export class BankWorld {

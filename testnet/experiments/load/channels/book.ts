@@ -1,7 +1,7 @@
 // Reads how the bank accounts for channels at the end of a run.
 import { Books } from '../../../../node/bank/accounts/books.ts'
 import { type StatementOfJson, wholeStatement } from '../../../../node/bank/api/json.ts'
-import { booksOperations } from '../../../../node/bank/api/operations.ts'
+import { booksCalls } from '../../../../node/bank/api/operations.ts'
 import type { Context } from '../../../../node/bank/context.ts'
 import { readCertificateFile } from '../../../../node/common/party/party-home.ts'
 import { toMupibError } from '../../../../node/common/runtime/errors.ts'
@@ -39,7 +39,7 @@ export const booksIn = (context: Context): ChannelBooks => ({
     const status = context.channels.file(channel)?.status
     return status && { ...status, paid: `${status.paid}`, returned: `${status.returned}` }
   },
-  statement: key => wholeStatement(after => booksOperations(new Books(context)).statement(key, after)),
+  statement: key => wholeStatement(after => booksCalls(new Books(context)).statement({ key, after })),
   reputation: key => context.reputations.of(key),
 })
 
