@@ -28,7 +28,7 @@ type InputOf<D> = (D extends { params: infer P } ? { readonly [K in keyof P]: Va
   (D extends { query: infer Q } ? { readonly [K in keyof Q]?: ValueOf<Q[K]> | undefined } : object) &
   (D extends { body: infer B } ? ValueOf<B> : object)
 
-interface Operation<Party, Input = never, Answer = unknown> extends Declaration {
+export interface Operation<Party, Input = never, Answer = unknown> extends Declaration {
   readonly method: 'GET' | 'POST'
   readonly path: string
   readonly summary: string
