@@ -5,6 +5,8 @@ import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest
 import { headerNames, readPaymentRequired, readPaymentSignature, termsOf } from '../../proto/x402/headers.ts'
 import { isItemFor, passSecondsOf, passText, urlWithPass } from '../../proto/x402/pass.ts'
 import { readPayload } from '../../proto/x402/payload.ts'
+import { createMemoryDatabase } from '../common/storage/memory-database.ts'
+import { kept } from '../testing/parties/stores.ts'
 import { pageOf } from './passes.ts'
 import { paywall } from './paywall.ts'
 import { proxyTo } from './proxy.ts'
@@ -119,6 +121,26 @@ describe('a pass (PW6)', () => {
     const { cookie } = await buy(`${site}/map`)
     const status = async zoom => (await fetch(`${site}/map`, { headers: { cookie, 'x-zoom': zoom } })).status
     expect([await status('1'), await status('2')]).toEqual([200, 402])
+  })
+
+  it('that has cost less than the price holds only where it was bought, also after a restart', async () => {
+    const database = createMemoryDatabase()
+    let [open, walls, at] = [undefined, [], 0]
+    async function start(...prices) {
+      await open?.served.stop()
+      open = await shop.till('two-sites', {}, kept(database))
+      walls = prices.map(price => paywall(open.till, { 'GET /a': { price, passSeconds } }, { wallet }))
+    }
+    await start(1, 5)
+    const origin = await shop.listen((request, response) => walls[at](request, response, () => response.end()))
+    const { pass } = await buy(`${origin}/a`)
+    const statusAt = wall => {
+      at = wall
+      return statusOf('/a', pass, origin)
+    }
+    expect([await statusAt(0), await statusAt(1)]).toEqual([200, 402])
+    await start(2, 5)
+    expect([await statusAt(0), await statusAt(1)]).toEqual([200, 402])
   })
 
   it('counts the segments of a mount path', async () => {

@@ -160,6 +160,19 @@ describe('a paywall', () => {
     expect(await lengthAt(`/a/${'x'.repeat(5_000)}`)).toBeLessThan(2_000)
   })
 
+  it.each([
+    [1_000, ['receipt', 'authorization']],
+    [2_400, ['receipt']],
+    [3_400, []],
+  ])('keeps a paid response with %i bytes of headers below 4 kB, with the statements %j', async (bytes, kept) => {
+    const url = await serve({ '/a': 1 }, (_, response) => response.setHeader('x-own', 'x'.repeat(bytes)).end())
+    const { send } = await shop.prepare(`${url}/a`)
+    for (const response of [await send(), await send()]) {
+      expect([summaryOf(response), Object.keys(paymentOf(response).extra)]).toEqual(['200 paid', kept])
+      expect([...response.headers].flat().join(': ').length).toBeLessThan(4_050)
+    }
+  })
+
   it('lets no gateway cache a paid response or its repeat, whoever has asked it to', async () => {
     const names = ['CDN-Cache-Control', 'Cloudflare-CDN-Cache-Control', 'Surrogate-Control', 'Edge-Control']
     const own = Object.fromEntries(names.map(name => [name, 'max-age=600']))

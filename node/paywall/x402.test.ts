@@ -67,6 +67,7 @@ function theirMiddleware({ paymentMiddleware, x402ResourceServer }, of = till) {
     'POST /ask': { accepts },
     '/fails': { accepts },
     '/text': { accepts },
+    '/wordy': { accepts },
     '/either': { accepts: [upfront, accepts] },
     '/first': { accepts: upfront },
   }
@@ -76,6 +77,7 @@ function theirMiddleware({ paymentMiddleware, x402ResourceServer }, of = till) {
 const servers = {
   express: of =>
     express().use(express.json(), theirMiddleware(x402Express, of), ({ path, body }, response) => {
+      if (path === '/wordy') response.set('x-own', 'x'.repeat(3_400))
       if (path === '/text') response.type('text').send(`run ${++runs}`)
       else response.status(path === '/fails' ? 500 : 200).json({ ...body, run: ++runs })
     }),
@@ -83,6 +85,7 @@ const servers = {
     getRequestListener(
       new Hono().use(theirMiddleware(x402Hono, of)).all('*', async context => {
         const { path, method } = context.req
+        if (path === '/wordy') context.header('x-own', 'x'.repeat(3_400))
         if (path === '/text') return context.text(`run ${++runs}`)
         const body = method === 'POST' ? await context.req.json() : {}
         return context.json({ ...body, run: ++runs }, path === '/fails' ? 500 : 200)
@@ -124,6 +127,11 @@ describe.each(['express', 'hono'])('@x402/%s with our facilitator and scheme', k
     const headers = { [headerNames.signature]: btoa(JSON.stringify(content)) }
     expect(summaryOf(await send(undefined, { headers }))).toBe('200 paid')
     expect([summaryOf(await send()), runs]).toEqual(['402 response_gone', 1])
+  })
+
+  it('leaves out the statements that would not fit through a gateway', async () => {
+    const response = await shop.pay(`${url}/wordy`)
+    expect([summaryOf(response), paymentOf(response).extra]).toEqual(['200 paid', {}])
   })
 
   it('does not charge for a failure', async () => {
