@@ -2,8 +2,8 @@
 
 import { percentile, rounded } from '../../cli/terminal/statistics.ts'
 import { unlessAborted } from '../../node/common/runtime/interrupt.ts'
+import { sum } from '../../node/common/runtime/lists.ts'
 import type { Progress } from '../network/network.ts'
-import { sum } from '../shared/lists.ts'
 import { onCometbft, runCometbft } from './cometbft.ts'
 import { type BenchNetwork, networkCpu, onBenchNetwork } from './load/bench-network.ts'
 import { BlockLoad, prepareBlocks, tokensPerBlock } from './load/block-load.ts'

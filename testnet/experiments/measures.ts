@@ -1,6 +1,7 @@
 // The figures of a report by which runs are compared, across seeds or across the values of a sweep.
+
+import { sum } from '../../node/common/runtime/lists.ts'
 import type { Environment } from '../shared/environment.ts'
-import { sum } from '../shared/lists.ts'
 import { hasProbes, isConsensusAlone } from './file/scope.ts'
 import type { Experiment } from './library.ts'
 import { warningsOf } from './report/text.ts'

@@ -1,6 +1,6 @@
 // Creates users with a wallet or a purse, money and tokens.
 
-import { groupBy } from '../shared/lists.ts'
+import { groupBy } from '../../node/common/runtime/lists.ts'
 import { CheatingShopper } from './cheating-shopper.ts'
 import { type Market, openUser } from './market.ts'
 import type { Customer } from './shop.ts'

@@ -7,6 +7,7 @@ import type { TokenBlock } from '../../../proto/records.ts'
 import type { LooseToken } from '../../../proto/token.ts'
 import type { TransactionVerdict } from '../../../proto/verdict.ts'
 import { codec, column, table } from '../../common/party/table.ts'
+import { groupBy } from '../../common/runtime/lists.ts'
 import type { Database } from '../../common/storage/database.ts'
 import type { Change, Context } from '../context.ts'
 import { openPaymentsIn, type QueueState } from './user-queue.ts'
@@ -25,16 +26,11 @@ const keyOf = ({ group, index }: Place) =>
   [group.expiry, group.holder, group.bank, group.publication, Math.floor(index / rowTokens)] as const
 
 /** Sorts one holder's tokens by their rows, each under a name for its key. */
-function byRow(tokens: readonly Place[]): Map<string, Place[]> {
-  const rows = new Map<string, Place[]>()
-  for (const token of tokens) {
-    const { group, index } = token
-    const name = `${group.expiry}/${group.bank}/${group.publication}/${Math.floor(index / rowTokens)}`
-    if (rows.has(name)) rows.get(name)!.push(token)
-    else rows.set(name, [token])
-  }
-  return rows
-}
+const byRow = (tokens: readonly Place[]): Map<string, Place[]> =>
+  groupBy(
+    tokens,
+    ({ group, index }) => `${group.expiry}/${group.bank}/${group.publication}/${Math.floor(index / rowTokens)}`,
+  )
 
 const byteOf = (index: number): number => (index % rowTokens) >> 3
 const bitOf = (index: number): number => 1 << (index % 8)

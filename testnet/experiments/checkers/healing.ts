@@ -1,8 +1,9 @@
 // I9: once the faults end and a quorum is up, the next verdict comes within (consecutive dead leaders + 2) view
 // timeouts, plus the longest pause between two dials. The view timeout is the one in force when the faults end. Each view
 // that a penalty takes from a living leader adds one, up to f + 1. At the end of the run, every sound node has caught up.
+
+import { sum } from '../../../node/common/runtime/lists.ts'
 import { faultsTolerated, quorumOf } from '../../../proto/chain.ts'
-import { sum } from '../../shared/lists.ts'
 import type { ActionName } from '../file/manifest.ts'
 import type { Checker, Place, Run } from '../history.ts'
 import { counted, endOf, epochAt, eventsOf, firstFinals, honestOf, Inquiry, phaseAt, soundOf } from './inquiry.ts'

@@ -1,10 +1,10 @@
 // Checks what the schema cannot: unknown process names, faults outside the fault phase, more adversaries than the
 // validators tolerate, and shares that add up to more than 1.
 import { channelLimits } from '../../../node/common/channel/limits.ts'
+import { sum } from '../../../node/common/runtime/lists.ts'
 import { faultsTolerated } from '../../../proto/chain.ts'
 import { limits } from '../../../proto/limits.ts'
 import { lockSuite } from '../../../proto/locks/suites.ts'
-import { sum } from '../../shared/lists.ts'
 import { stretchesOf } from '../runner/schedule.ts'
 import { auditorTricks, bankTricks, floodsBy } from './actions.ts'
 import type { Flaw } from './explain.ts'

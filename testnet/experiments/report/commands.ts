@@ -5,8 +5,8 @@ import { quoted } from '../../../cli/terminal/advice.ts'
 import { pairs } from '../../../cli/terminal/output.ts'
 import { outputFile, writeOutput } from '../../../cli/terminal/output-paths.ts'
 import type { Command } from '../../../cli/terminal/program.ts'
+import { sum } from '../../../node/common/runtime/lists.ts'
 import { openNetwork } from '../../network/folders.ts'
-import { sum } from '../../shared/lists.ts'
 
 /** Adds `report` to `testnet`. */
 export function addReportCommand(testnet: Command): void {

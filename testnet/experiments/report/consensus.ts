@@ -5,7 +5,7 @@
 // finality after 160 ms. The probes add a seventh to the messages and almost half to the bytes; `--set probes=0` leaves
 // them out.
 import { rounded } from '../../../cli/terminal/statistics.ts'
-import { sum } from '../../shared/lists.ts'
+import { sum } from '../../../node/common/runtime/lists.ts'
 import { type EventOf, eventsOf, firstFinals, honestFinals, phaseAt } from '../checkers/inquiry.ts'
 import type { Run } from '../history.ts'
 import type { ConsensusFigures } from '../report.ts'

@@ -1,6 +1,6 @@
 // Evaluates the `expect` section of an experiment file, apart from its invariants.
 
-import { sum } from '../../shared/lists.ts'
+import { sum } from '../../../node/common/runtime/lists.ts'
 import { decisionTimes, type Recovery, verdictBoundMs } from '../checkers/healing.ts'
 import { endOf, eventsOf, phaseAt } from '../checkers/inquiry.ts'
 import type { Manifest } from '../file/manifest.ts'

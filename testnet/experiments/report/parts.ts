@@ -1,8 +1,9 @@
 // The sections of a report's page, each from the report to HTML. All text from outside goes through `escapeText`.
+
+import { groupBy, sum } from '../../../node/common/runtime/lists.ts'
 import { geographyLines } from '../../network/relay/geography.ts'
 import { escapeText } from '../../shared/drawing.ts'
 import { environmentText } from '../../shared/environment.ts'
-import { groupBy, sum } from '../../shared/lists.ts'
 import type { Recovery } from '../checkers/healing.ts'
 import { misbehaviourText } from '../file/misbehaviour.ts'
 import { geographyOf } from '../file/regions.ts'

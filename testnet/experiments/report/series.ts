@@ -1,10 +1,10 @@
 // The time series of a run, in intervals of equal length: tokens, blocks, views per block and latencies.
 
 import { percentile, rounded } from '../../../cli/terminal/statistics.ts'
+import { groupBy, sum } from '../../../node/common/runtime/lists.ts'
 import { epochOfView, firstViewOf } from '../../../proto/views.ts'
 import { floodClient } from '../../load/flood-records.ts'
 import { sinceDueMs } from '../../load/shopper.ts'
-import { groupBy, sum } from '../../shared/lists.ts'
 import { type EventOf, endOf, eventsOf, firstFinals, honestFinals } from '../checkers/inquiry.ts'
 import type { Run } from '../history.ts'
 import type { ExperimentReport, Percentiles } from '../report.ts'

@@ -1,10 +1,10 @@
 // The accounts that only runs with refunds or denominations have: what buyers got back, and what wallets ordered as
 // change.
 import { sumOf } from '../../../node/auditor/reports/audit.ts'
+import { groupBy } from '../../../node/common/runtime/lists.ts'
 import { type Market, statementAt } from '../../load/market.ts'
 import type { RefundedSale } from '../../load/refunder.ts'
 import type { WalletShopper } from '../../load/wallet-shopper.ts'
-import { groupBy } from '../../shared/lists.ts'
 import type { MoneySeen } from '../history.ts'
 
 type Account = MoneySeen['books'][number]

@@ -1,7 +1,8 @@
 // The curve of a sweep over the load: latency against the throughput that was reached, with a line for each value of
 // the other swept key.
+
+import { groupBy } from '../../../node/common/runtime/lists.ts'
 import { type ChartPanel, drawChart } from '../../shared/chart.ts'
-import { groupBy } from '../../shared/lists.ts'
 import { isUnknown, mediansOf, type SweepReport, sweptColumns, unknownNote } from './sweep.ts'
 import { placesOf } from './sweep-picture.ts'
 

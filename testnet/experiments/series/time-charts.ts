@@ -1,8 +1,8 @@
 // Charts of many runs over time: for each moment the median of the runs, a band in which most of them are, and what was broken.
 import { isDeepStrictEqual } from 'node:util'
 import { percentile } from '../../../cli/terminal/statistics.ts'
+import { sum } from '../../../node/common/runtime/lists.ts'
 import { type ChartMark, type ChartPoint, drawChart } from '../../shared/chart.ts'
-import { sum } from '../../shared/lists.ts'
 import type { Manifest } from '../file/manifest.ts'
 import type { RunResult, RunsReport } from '../measures.ts'
 import { givesFault } from '../support.ts'

@@ -1,7 +1,8 @@
 // The rules that can be put on each direction of a link between validators, and helpers that build partitions from
 // them.
+
+import { groupBy } from '../../../node/common/runtime/lists.ts'
 import { MupibError } from '../../../proto/errors.ts'
-import { groupBy } from '../../shared/lists.ts'
 
 /** One direction of a link: bytes that flow from a validator to another, whichever of the two dialled. */
 export interface Direction {
