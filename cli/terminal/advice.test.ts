@@ -7,6 +7,7 @@ import { completeAdvice } from './advice.ts'
 it.for([
   ['mupib user recover asks again', "mupib user recover --user alice --dir 'my wallet' asks again"],
   ['mupib channel close --alone', "mupib channel close --user alice --dir 'my wallet' --alone"],
+  ['mupib user two-words ID', "mupib user two-words --user alice --dir 'my wallet' ID"],
   ['mupib user create NAME', "mupib user create --dir 'my wallet' NAME"],
   ['mupib user renew FILE --user bob --dir bob', 'mupib user renew FILE --user bob --dir bob'],
   ['"mupib user balance", or give --dir', `"mupib user balance --user alice --dir 'my wallet'", or give --dir`],

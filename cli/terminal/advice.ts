@@ -16,7 +16,7 @@ export const quoted = (argument: string): string =>
 
 /** A command that needs a folder, its group, and what may be its arguments. */
 const advised =
-  /mupib (user|channel|vendor|bank|auditor|authority|evidence|testnet) (?!generate)(?:frozen )?\w+(?=([^";,\n]{0,200}))/g
+  /mupib (user|channel|vendor|bank|auditor|authority|evidence|testnet) (?!generate)(?:frozen )?\w[\w-]*(?=([^";,\n]{0,200}))/g
 
 const partyOf = (group: string): string => (group === 'channel' ? 'user' : group)
 

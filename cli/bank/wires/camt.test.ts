@@ -90,7 +90,9 @@ it('reads a declared code page, and says what to do with an undeclared one or a 
 const good = camt([{ amount: 100, text: 'words' }])
 it.for([
   ['version 03', good.replace('001.08', '001.03')],
-  ['version 13', good.replace('001.08', '001.13')],
+  ['version 14', good.replace('001.08', '001.14')],
+  ['a wrong declaration of UTF-16', good.replace('UTF-8', 'utf-16')],
+  ['an archive in an archive', zipOf({ 'a.zip': zipOf({ 'empty.txt': '', 'a.xml': good }) })],
   ['the Austrian namespace', good.replace(/urn:[^"]*/, 'ISO:camt.053.001.02:APC:STUZZA:payments:003')],
   ['a report', asReport(good).replace('CLBD', 'ITBD')],
   ['a page between two others', good.replace(/OPBD|CLBD/g, 'ITBD')],
@@ -116,7 +118,13 @@ it.for([
   ['a part of a cent', good.replace('>1.00<', '>1.001<'), 'no amount in EUR'],
   ['a negative amount', good.replace('>1.00<', '>-1.00<'), 'no amount in EUR'],
   ['no closing balance', good.replace('CLBD', 'CLAV'), 'no closing balance'],
-  ['a later version', good.replace('001.08', '001.14'), 'is camt.053.001.14'],
+  ['the first version', good.replace('001.08', '001.01'), 'is camt.053.001.01'],
+  ['an unknown encoding', good.replace('UTF-8', 'klingon'), 'as text in KLINGON'],
+  [
+    'archives within one another',
+    [1, 2, 3, 4].reduce(inner => zipOf({ 'a.zip': inner }), good),
+    'packed in an unusual way',
+  ],
   ['a report without balances', asReport(good).replace(/<Bal>.*<\/Bal>/, ''), 'no opening balance'],
   ['MT940', ':20:X\n:25:37040044/0532013000\n', 'is MT940'],
   ['CSV', Buffer.from('Datum;Betrag;Währung\n', 'latin1'), 'is CSV'],
@@ -133,6 +141,13 @@ it.for([
   ['an endless text', good.replace('words', 'x'.repeat(2 ** 21)), 'too much text'],
 ] as const)('refuses %s, and names the cause', async ([, text, cause]) => {
   expect((await dryRun(text)).error).toMatchObject({ code: 'bad_input', message: expect.stringContaining(cause) })
+})
+
+it("leads from the real bank's status report to cancel-payout", async () => {
+  expect((await dryRun(good.replace('camt.053.001.08', 'pain.002.001.10'))).error).toMatchObject({
+    message: expect.stringContaining('status report'),
+    hint: expect.stringContaining('cancel-payout'),
+  })
 })
 
 it('refuses an oversized file without reading it', async () => {

@@ -1,6 +1,6 @@
 // Reads statements (camt.053), reports (camt.052) and notifications (camt.054), and checks that each adds up.
-// It reads versions 02 to 13, also in the Austrian namespace, and only entries that the real bank has booked. A file may be
-// in UTF-8, UTF-16, or a declared ISO-8859-1, ISO-8859-15 or Windows-1252. An entry with several details is split if
+// It reads versions 02 and later, also in the Austrian namespace, and only entries that the real bank has booked. A file
+// may be in UTF-8, UTF-16, or the code page that it declares. An entry with several details is split if
 // their amounts add up to it, and is otherwise one sum.
 import { createHash } from 'node:crypto'
 import { type StatementHead, type Wire, wireLimits } from '../../../node/bank/wires/wire.ts'
@@ -20,7 +20,7 @@ import {
   textAt,
 } from './xml.ts'
 
-const readKinds = /^camt\.05[234]\.001\.(0[2-9]|1[0-3])$/
+const readKinds = /^camt\.05[234]\.001\.(?!0[01])\d\d$/
 const containers = ['Stmt', 'Rpt', 'Ntfctn']
 
 /** A command holds all wires in memory, because it books nothing before it has checked everything. */
@@ -303,8 +303,14 @@ function checkKind(source: Source): void {
   const format = start.startsWith('<') ? undefined : otherFormats.find(([, pattern]) => pattern.test(start))?.[0]
   const kind = format ?? messageKindOf(source)
   if (readKinds.test(kind)) return
+  if (kind.startsWith('pain.002'))
+    throw new MupibError('bad_input', `${file} is a status report about payouts (${kind}), which books nothing`, {
+      hint: 'leave it out. If it says that the real bank has rejected a payout or a batch (RJCT), run "mupib bank cancel-payout ID --decisions FILE" with the id that it names',
+      reason: 'other_document',
+      file,
+    })
   throw new MupibError('bad_input', `${file} is ${kind || 'no ISO 20022 document'}, and not a statement in camt.053`, {
-    hint: 'ask your real bank for camt.053 (ISO 20022 XML) in a version from 02 to 13, or for camt.052 with balances',
+    hint: 'ask your real bank for camt.053 (ISO 20022 XML) in version 02 or later, or for camt.052 with balances',
     reason: format ? 'unreadable' : 'other_document',
     file,
   })

@@ -11,7 +11,7 @@ import { statOf } from '../../../node/common/runtime/files.ts'
 import { toLatin1 } from '../../../proto/bytes.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import { textPieces } from '../../../proto/text.ts'
-import { type Member, membersOf } from './zip.ts'
+import { isArchive, type Member, membersOf } from './zip.ts'
 
 const xmlLimits = {
   /** Enough for 100,000 entries with indentation. */
@@ -103,31 +103,22 @@ export function startOf(source: Source): string {
 
 /** Returns the files in an archive; undefined if the file is none. Throws like `checkFile` and `membersOf`. */
 export const archiveIn = (file: string): Iterable<Member> | undefined =>
-  startOf(file).startsWith('PK') ? membersOf(file, readFileSync(file), xmlLimits.fileBytes) : undefined
-
-/** Windows-1252 from 0x80 to 0x9f. Some versions of Node decode these bytes as control characters, and others do not. */
-const windowsSigns = '€\x81‚ƒ„…†‡ˆ‰Š‹Œ\x8dŽ\x8f\x90‘’“”•–—˜™š›œ\x9džŸ'
-
-const decoded = (bytes: Buffer, codePage: string): string =>
-  codePage.endsWith('-15')
-    ? new TextDecoder(codePage).decode(bytes)
-    : bytes.toString('latin1').replace(/[\x80-\x9f]/g, sign => windowsSigns[sign.charCodeAt(0) - 0x80]!)
+  isArchive(startOf(file))
+    ? membersOf({ name: file, bytes: readFileSync(file) }, { bytes: xmlLimits.fileBytes })
+    : undefined
 
 /** Yields the text of a file in pieces. Throws `bad_input`, `too_large`, `permission`. */
 export function* piecesOf(source: Source): Generator<string> {
   const file = nameOf(source)
   if (typeof source === 'string') checkFile(source)
   const read = (position: number, length: number): Buffer => bytesAt(source, position, length)
-  const codePage = /^<\?xml[^>]*encoding\s*=\s*["'](iso-8859-15?|windows-1252)["']/i.exec(toLatin1(read(0, 200)))?.[1]
+  const declared = /^<\?xml[^>]*encoding\s*=\s*["']([\w.-]+)["']/.exec(toLatin1(read(0, 200)))?.[1]
   try {
-    if (!codePage) return yield* textPieces(read, file, 'bad_input')
-    for (let at = 0, bytes = read(0, 65_536); bytes.length > 0; bytes = read(at, 65_536)) {
-      at += bytes.length
-      yield decoded(bytes, codePage)
-    }
+    // A declaration that can be read byte by byte is not in UTF-16, although some programs write that there.
+    yield* textPieces(read, file, 'bad_input', /^utf/i.test(declared ?? '') ? undefined : declared)
   } catch (error) {
     // The decoder's hint is for spreadsheets.
-    if (error instanceof MupibError && error.fields.line)
+    if (error instanceof MupibError && error.code === 'bad_input')
       throw unreadable(
         file,
         error.message,

@@ -1,8 +1,6 @@
-// Unpacks a ZIP archive in memory. It checks each file's sum, and never unpacks more than the archive has declared.
-//
-// It reads the archive's directory itself, without a library, because it has to refuse an archive by its unpacked size
-// before it unpacks anything. It reads neither ZIP64 nor encrypted archives; the operator unpacks those.
-import { crc32, inflateRawSync } from 'node:zlib'
+// Unpacks a ZIP archive in memory, together with the archives in it. The library checks each file's sum, and never
+// inflates more than a file declares.
+import AdmZip from 'adm-zip'
 import { MupibError } from '../../../proto/errors.ts'
 
 export interface Member {
@@ -11,60 +9,43 @@ export interface Member {
   readonly bytes: Buffer
 }
 
-const endOfDirectory = 'PK\x05\x06'
-const isStored = 0
+/** An archive can contain itself, so the reader follows only this many levels. */
+const levelsMax = 3
 
-/** Yields the files of an archive. Throws `too_large` if they have over `bytesMax` together, and `bad_input`. */
-export function* membersOf(file: string, archive: Buffer, bytesMax: number): Generator<Member> {
+export const isArchive = (start: string): boolean => start.startsWith('PK\x03\x04')
+
+/** Yields the files of an archive. Throws `too_large` if they have over `room.bytes` together, and `bad_input`. */
+export function* membersOf({ name: file, bytes }: Member, room: { bytes: number }, level = 1): Generator<Member> {
+  const hint = 'unpack it, and name the files in it'
+  const refuse = (cause?: unknown): never => {
+    const message = `${file} is a ZIP archive that is damaged, encrypted or packed in an unusual way`
+    throw new MupibError('bad_input', message, {
+      hint: `fetch it again, or ${hint}`,
+      reason: 'unreadable',
+      file,
+      cause,
+    })
+  }
   const readable = <T>(read: () => T): T => {
     try {
       return read()
     } catch (cause) {
-      throw new MupibError(
-        'bad_input',
-        `${file} is a ZIP archive that is damaged, encrypted or packed in an unusual way`,
-        {
-          hint: 'fetch it again, or unpack it and name the files in it',
-          reason: 'unreadable',
-          file,
-          cause,
-        },
-      )
+      return refuse(cause)
     }
   }
-  const entries = readable(() => directoryOf(archive))
-  const total = entries.reduce((sum, { size }) => sum + size, 0)
-  if (total > bytesMax)
-    throw new MupibError('too_large', `${file} unpacks to ${total} bytes where at most ${bytesMax} are allowed`, {
-      hint: 'unpack it, and name the files in it',
-      file,
-    })
-  for (const entry of entries) yield { name: `${file}/${entry.name}`, bytes: readable(() => unpacked(archive, entry)) }
-}
-
-type Entry = { readonly name: string } & Readonly<Record<'method' | 'crc' | 'packed' | 'size' | 'offset', number>>
-
-function directoryOf(archive: Buffer): Entry[] {
-  const end = archive.lastIndexOf(endOfDirectory, undefined, 'latin1')
-  if (end < 0) throw new Error('it has no directory')
-  let at = archive.readUInt32LE(end + 16)
-  const entries = Array.from({ length: archive.readUInt16LE(end + 10) }, () => {
-    const record = archive.subarray(at)
-    const [short, long] = [(from: number) => record.readUInt16LE(from), (from: number) => record.readUInt32LE(from)]
-    if (long(0) !== 0x02014b50) throw new Error('its directory is damaged')
-    at += 46 + short(28) + short(30) + short(32)
-    const name = record.toString('utf8', 46, 46 + short(28))
-    return { name, method: short(10), crc: long(16), packed: long(20), size: long(24), offset: long(42) }
-  })
+  const entries = readable(() => new AdmZip(bytes, { noSort: true }).getEntries())
+  const total = (field: 'size' | 'compressedSize'): number => entries.reduce((sum, of) => sum + of.header[field], 0)
   // Files that share their bytes would have the reader inflate the whole archive once for each.
-  if (entries.reduce((sum, { packed }) => sum + packed, 0) > archive.length) throw new Error('its files overlap')
-  return entries
-}
-
-function unpacked(archive: Buffer, { method, crc, packed, size, offset }: Entry): Buffer {
-  const start = offset + 30 + archive.readUInt16LE(offset + 26) + archive.readUInt16LE(offset + 28)
-  const data = archive.subarray(start, start + packed)
-  const bytes = method === isStored ? data : inflateRawSync(data, { maxOutputLength: size + 1 })
-  if (bytes.length !== size || crc32(bytes) !== crc) throw new Error('a file differs from its checksum')
-  return bytes
+  if (level > levelsMax || total('compressedSize') > bytes.length) refuse()
+  if (total('size') > room.bytes) {
+    const message = `${file} unpacks to ${total('size')} bytes where at most ${room.bytes} are allowed`
+    throw new MupibError('too_large', message, { hint, file })
+  }
+  room.bytes -= total('size')
+  for (const entry of entries) {
+    const member = { name: `${file}/${entry.entryName}`, bytes: readable(() => entry.getData()) }
+    if (member.bytes.length !== entry.header.size) refuse()
+    if (isArchive(member.bytes.toString('latin1', 0, 4))) yield* membersOf(member, room, level + 1)
+    else yield member
+  }
 }

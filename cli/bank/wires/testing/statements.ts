@@ -149,11 +149,11 @@ export const asNotification = (text: string): string =>
     .replace(/<Bal>.*<\/Bal>/g, '')
 
 /** Returns a ZIP archive. With `size`, it declares that for each file. */
-export function zipOf(files: Record<string, string>, size?: number): Buffer {
+export function zipOf(files: Record<string, string | Buffer>, size?: number): Buffer {
   const words = (...values: number[]) => Buffer.from(Uint32Array.from(values).buffer)
   const [bodies, directory]: [Buffer[], Buffer[]] = [[], []]
   for (const [name, text] of Object.entries(files)) {
-    const [plain, packed] = [Buffer.from(text), deflateRawSync(text)]
+    const [plain, packed] = [Buffer.from(text), text.length > 0 ? deflateRawSync(text) : Buffer.alloc(0)]
     const shared = Buffer.concat([
       Buffer.of(20, 0, 0, 0, 8, 0),
       words(0, crc32(plain), packed.length, size ?? plain.length, name.length),
