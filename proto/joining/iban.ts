@@ -1,5 +1,5 @@
 // Accounts at real banks: IBANs (ISO 13616), and the names of their holders.
-import { isQRIBAN, isSEPACountry, isValidIBAN } from 'ibantools'
+import { countrySpecs, isQRIBAN, isSEPACountry, isValidIBAN } from 'ibantools'
 import { type ErrorCode, MupibError } from '../errors.ts'
 
 /** An account at a real bank. */
@@ -32,6 +32,9 @@ export function checkAddress(address: PostalAddress, code: ErrorCode): void {
   if (!/^[A-Z]{2}$/.test(address.country))
     throw new MupibError(code, 'the country of an address is two capitals, such as CH', { field: 'country' })
 }
+
+/** Returns whether ISO 3166 has a code. It has GB, and not UK. */
+export const isCountry = (code: string): boolean => Object.hasOwn(countrySpecs, code)
 
 /** Returns an IBAN in capitals and without spaces; undefined if its form or its check digits are wrong. */
 export function ibanOf(text: string): string | undefined {

@@ -147,6 +147,13 @@ it('BW2, BW3: statements mark payouts as paid, and credit back once what returns
   expect((await payOut('b')).notices).toContainEqual(expect.stringContaining('kiosk has come back'))
 })
 
+it('BW3: a return that exceeds its payout waits', async () => {
+  const { cli, book, payOut, balances } = await withPayees()
+  const [kiosk] = (await payOut('a')).payouts
+  await book(debitOf(kiosk), { amount: 501, endToEndId: kiosk.id, isReturn: true })
+  expect([await balances(), await cli('unmatched')]).toMatchObject([{}, [{ amount: '501', reason: 'payout_differs' }]])
+})
+
 it('BW2: one debit pays a whole batch, less what is cancelled; a payout that leaves again is charged', async () => {
   const { cli, book, payOut, balances, books, decide, refusal, file } = await withPayees()
   const {
@@ -354,6 +361,7 @@ it('a payout beyond the EEA warns until both sides have an address, and its file
   expect(await refusal(...swiss, '--town', 'Bern')).toMatchObject({ code: 'usage' })
   for (const wrong of [
     ['--country', 'Swiss'],
+    ['--country', 'UK'],
     ['--town', 'x'.repeat(36)],
     ['--bic', 'UBS'],
   ])
@@ -376,6 +384,8 @@ it('a payout beyond the EEA warns until both sides have an address, and its file
     address,
     warnings: [expect.stringContaining('"Zurich"')],
   })
+  configure({ address: { town: 'London', country: 'UK' } })
+  expect(await notices()).toContain('has the country UK')
   configure({ address: { town: 'Köln', country: 'DE' } })
   expect(await notices()).not.toContain('address')
   await payOut('a')

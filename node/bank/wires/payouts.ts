@@ -4,7 +4,7 @@
 // BW10 Payouts are on no ledger, so an old copy of the store shows paid balances again. The bank therefore makes no batch
 //    unless it has the previous one, nor while a statement shows a payout that it does not know.
 import { MupibError } from '../../../proto/errors.ts'
-import { checkAddress, isBic, isHolder, parseIban } from '../../../proto/joining/iban.ts'
+import { checkAddress, isBic, isCountry, isHolder, parseIban } from '../../../proto/joining/iban.ts'
 import { type Currency, parseCurrency } from '../../../proto/money.ts'
 import type { AccountId } from '../accounts/accounts.ts'
 import type { Context } from '../context.ts'
@@ -46,6 +46,8 @@ export async function setPayee(context: Context, order: PayeeOrder): Promise<Pay
   if (iban && !isHolder(holder))
     throw new MupibError('bad_input', "the holder's name is one line of at most 70 characters", { field: 'holder' })
   if (order.address) checkAddress(order.address, 'bad_input')
+  if (order.address && !isCountry(order.address.country))
+    throw new MupibError('bad_input', 'the country is no code of ISO 3166, such as CH or GB', { field: 'country' })
   if (order.bic !== undefined && !isBic(order.bic))
     throw new MupibError('bad_input', 'a BIC has 8 or 11 capitals and digits', { field: 'bic' })
   const before = context.wires.payee(account)
