@@ -71,7 +71,6 @@ describe('the tree', () => {
     expect(outside.filter(file => /from '[./]*\/recovery\//.test(fs.readFileSync(file, 'utf8'))).sort()).toEqual([
       'node/auditor/auditor.ts',
       'node/auditor/context.ts',
-      'node/auditor/operations.ts',
       'node/bank/accounts/books-report.ts',
       'node/bank/accounts/books.ts',
       'node/bank/bank.ts',

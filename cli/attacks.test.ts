@@ -3,7 +3,6 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { Auditor } from '../node/auditor/auditor.ts'
 import { openAuditorHome } from '../node/auditor/home.ts'
-import { auditorOperations } from '../node/auditor/operations.ts'
 import { createAuditorServer } from '../node/auditor/service.ts'
 import { signedCall } from '../node/common/http/client.ts'
 import { CertificateChecks, type Identity } from '../node/common/http/identity.ts'
@@ -43,7 +42,7 @@ async function startAuditor(name: string): Promise<void> {
   const auditor = await Auditor.open({ home })
   auditors.set(name, auditor)
   const served = { identity: identityOf(home), checks: auditor.checks }
-  await world.serve(name, createAuditorServer(auditor, await auditorOperations(auditor), served))
+  await world.serve(name, createAuditorServer(auditor, served))
   world.onClose(() => auditor.close())
   await openAccount(world.bank, world.net, 'auditor', name, 1_000_000, keyOf(name))
 }

@@ -6,7 +6,7 @@ import type { Json } from '../../proto/formatting.ts'
 import { type Money, moneyIn } from '../bank/money.ts'
 import { pairs, table } from '../terminal/output.ts'
 import type { Command } from '../terminal/program.ts'
-import { withAuditor } from './lazy.ts'
+import { digestOf, withAuditor } from './lazy.ts'
 import type { Reconciled } from './reconcile.ts'
 
 function booksText(books: Json, money: Money): string {
@@ -135,8 +135,9 @@ export function addFrozen(auditor: Command): void {
       .option('--anyway', "even if another bank than the auditor's own does not answer; to pay, also if one has ended")
       .examples(`mupib auditor frozen ${name} 5d1e…(64 hex characters)`)
       .does(async (output, payment: string, { anyway = false }: { anyway?: boolean }) => {
+        const digest = await digestOf(payment)
         await withAuditor(output, async operations => {
-          output.result(await operations.unfreeze(payment, name, anyway), ({ ruled }) => ruledTexts[ruled])
+          output.result(await operations.unfreeze({ digest, ruling: name, anyway }), ({ ruled }) => ruledTexts[ruled])
         })
       })
   }
@@ -174,7 +175,7 @@ export function addWindUp(auditor: Command): void {
       const money = await moneyIn(output.dir)
       await withAuditor(output, async operations => {
         output.progress(`comparing the books with the last statement of ${bank}`)
-        output.result(await operations.windUp(bank, pay), tallies =>
+        output.result(await operations.windUp({ bank, pay }), tallies =>
           table(Object.keys(woundUpTexts) as (keyof typeof woundUpTexts)[], [
             { head: 'count', cell: kind => tallies[kind].count, right: true },
             { head: 'amount', cell: kind => money(tallies[kind].amount), right: true },

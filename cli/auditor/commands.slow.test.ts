@@ -1,6 +1,7 @@
 import * as path from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 import { allBlocks, auditorOperations } from '../../node/auditor/operations.ts'
+import { localCalls } from '../../node/common/http/operation.ts'
 import { partsOf } from '../../node/common/runtime/parts.ts'
 import { writeRunFile } from '../../node/common/runtime/run-file.ts'
 import { AuditorWorld } from '../../node/testing/parties/auditor.ts'
@@ -50,13 +51,13 @@ it('lists blocks in pages, each block once', async () => {
       await world.buy(auditor, user, tokens)
       await auditor.queues.flush()
     }
-  const { blocks } = await auditorOperations(auditor)
+  const { blocks } = localCalls(auditorOperations, auditor)
   expect(await blocks()).toHaveLength(4)
   const keys = users.map(({ key }) => key).sort()
-  expect(await allBlocks(after => blocks(undefined, after))).toMatchObject(
+  expect(await allBlocks(after => blocks({ after }))).toMatchObject(
     keys.flatMap(user => [1, 2, 3].map(number => ({ user, number }))),
   )
-  await expect(blocks(undefined, 'alice')).rejects.toMatchObject({ code: 'bad_input' })
+  await expect(blocks({ after: 'alice' })).rejects.toMatchObject({ code: 'bad_input' })
 })
 
 it.for([

@@ -6,7 +6,7 @@ import { linksText } from '../terminal/links-text.ts'
 import { type Output, pairs, table } from '../terminal/output.ts'
 import type { Command } from '../terminal/program.ts'
 import { addBooks, addFrozen, addWindUp } from './books-commands.ts'
-import { withAuditor } from './lazy.ts'
+import { digestOf, withAuditor } from './lazy.ts'
 import { addRisk, addTrust, userColumn } from './trust-commands.ts'
 
 /** Adds `auditor` with its subcommands. */
@@ -74,7 +74,7 @@ function addSubmit(auditor: Command): void {
     .examples('mupib auditor flush')
     .does(async (output, user: string | undefined) => {
       await withAuditor(output, async operations => {
-        const done = await operations.flush(user)
+        const done = await operations.flush({ user })
         output.result(done, ({ flushed, refused, outbox, forgottenBy }) =>
           pairs([
             ['users with something to send', flushed],
@@ -147,7 +147,8 @@ function addLists(auditor: Command): void {
       .does(async (output, user: string | undefined) => {
         await withAuditor(output, async operations => {
           const { allBlocks } = await import('../../node/auditor/operations.ts')
-          const listing = name === 'queue' ? operations.queue(user) : allBlocks(after => operations.blocks(user, after))
+          const listing =
+            name === 'queue' ? operations.queue({ user }) : allBlocks(after => operations.blocks({ user, after }))
           output.result(await listing, rows => text(rows, output))
         })
       })
@@ -193,8 +194,9 @@ function addProof(auditor: Command): void {
     .option('--payment <digest>', 'the verdict in this payment, where the token stands in several')
     .examples('mupib auditor proof bank-12-7 > proof.json && mupib verify proof.json --genesis .mupib/genesis.json')
     .does(async (output, serial: string, options: { payment?: string }) => {
+      const payload = options.payment === undefined ? undefined : await digestOf(options.payment)
       await withAuditor(output, async operations => {
-        const proof = await operations.proof(serial, options.payment)
+        const proof = await operations.proof({ serial, payload })
         output.result(proof, shown => JSON.stringify(shown, undefined, 2))
       })
     })
@@ -205,9 +207,10 @@ function addPayload(auditor: Command): void {
     .command('payload <digest>')
     .description('a payment as it was presented and is kept, to answer a dispute with')
     .examples('mupib auditor payload 5d1e…(64 hex characters) --json > payment.json')
-    .does(async (output, digest: string) => {
+    .does(async (output, payment: string) => {
+      const digest = await digestOf(payment)
       await withAuditor(output, async operations => {
-        output.result(await operations.payload(digest), shown => JSON.stringify(shown, undefined, 2))
+        output.result(await operations.payload({ digest }), shown => JSON.stringify(shown, undefined, 2))
       })
     })
 }

@@ -17,21 +17,14 @@ export async function serveAuditor(
 ): Promise<void> {
   if (without.length > 0 && !recover) throw new MupibError('usage', '--without needs --recover')
   const home = openAuditorHome(output.dir)
-  const [
-    { askingLedger },
-    { serveMember },
-    { Auditor },
-    { createAuditorServer },
-    { auditorOperations },
-    { measureAuditor },
-  ] = await Promise.all([
-    import('../terminal/serve.ts'),
-    import('../terminal/serve-member.ts'),
-    import('../../node/auditor/auditor.ts'),
-    import('../../node/auditor/service.ts'),
-    import('../../node/auditor/operations.ts'),
-    import('../../node/auditor/reports/metrics.ts'),
-  ])
+  const [{ askingLedger }, { serveMember }, { Auditor }, { createAuditorServer }, { measureAuditor }] =
+    await Promise.all([
+      import('../terminal/serve.ts'),
+      import('../terminal/serve-member.ts'),
+      import('../../node/auditor/auditor.ts'),
+      import('../../node/auditor/service.ts'),
+      import('../../node/auditor/reports/metrics.ts'),
+    ])
   await serveMember(home, output, { recover, standby }, async ({ log, ...start }) => {
     const { idleMs } = home.genesis.timing
     const open = (log: PartyLog) => Auditor.open({ home, recover, without, log, ...start })
@@ -39,7 +32,7 @@ export async function serveAuditor(
     const options = { identity: identityOf(home), checks: auditor.checks }
     return {
       title: 'the auditor',
-      server: createAuditorServer(auditor, await auditorOperations(auditor), options),
+      server: createAuditorServer(auditor, options),
       measure: registry => measureAuditor(registry, auditor),
       peerId: peerIdOf(home.key.publicKey),
       client: auditor.client,

@@ -85,9 +85,9 @@ export function addTrust(auditor: Command): void {
         })
       await withAuditor(output, async operations => {
         if (user === undefined) return output.result(await operations.trust(), trustTable)
-        const trust = await operations.trustOf(user)
+        const trust = await operations.trustOf({ user })
         if (options.out !== undefined)
-          writeAtomic(options.out, `${toJson(await operations.trustFile(user), 2)}\n`, 0o600)
+          writeAtomic(options.out, `${toJson(await operations.trustFile({ user }), 2)}\n`, 0o600)
         const shown = options.explain ? trust : withoutProofs(trust)
         output.result(shown, options.explain ? historyText : trustPairs)
       })
@@ -167,7 +167,7 @@ export function addRisk(auditor: Command): void {
             await operations.risk(),
             ({ users, banks }) => `${userRisks(users, money)}\n\n${bankRisks(banks, money)}\n\n${riskLegend}`,
           )
-        else output.result(await operations.riskOf(user), risk => userRiskText(risk, money))
+        else output.result(await operations.riskOf({ user }), risk => userRiskText(risk, money))
       })
     })
 }

@@ -1,7 +1,7 @@
 // The auditor's HTTP API. Vendors present payments and ask about them, holders ask about their own, and banks and
-// others ask how far a user is trusted. The operator's routes are in operator-routes.ts.
+// others ask how far a user is trusted. The operator's routes follow from operations.ts.
 import type { FastifyInstance } from 'fastify'
-import { bytesOfHex, fromHex } from '../../proto/bytes.ts'
+import { bytesOfHex, fromHex, toHex } from '../../proto/bytes.ts'
 import { decodeTerms } from '../../proto/channel/terms.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { checkDigest, presentedFromJson } from '../../proto/payment/payment.ts'
@@ -11,26 +11,24 @@ import { channelSchemas } from '../common/channel/escrow/schemas.ts'
 import { channelWork } from '../common/channel/limits.ts'
 import { answerEach, workOfEach } from '../common/http/batcher.ts'
 import { addOpenApiRoute } from '../common/http/openapi.ts'
+import { addOperationRoutes } from '../common/http/operation.ts'
 import { paymentFields } from '../common/http/payment-schemas.ts'
-import { list, object, report, route, schemaFault, wait } from '../common/http/schemas.ts'
+import { hex, list, object, report, route, wait } from '../common/http/schemas.ts'
 import { bodyLimits, callerOf, createServer, type ServerOptions } from '../common/http/server.ts'
 import { addMemberRoutes } from '../common/party/members/member-routes.ts'
 import type { Auditor } from './auditor.ts'
 import { addTokenStateRoute } from './authorization/token-state.ts'
-import { presentedMaterial } from './evidence/findings.ts'
-import { type AuditorOperations, answerJson, isOwnKey, presentedOf } from './operations.ts'
-import { addOperatorRoutes } from './operator-routes.ts'
+import { answerJson, presentedOf } from './json.ts'
+import { auditorOperations } from './operations.ts'
 import { trustJson } from './reports/reports.ts'
-import {
-  answer,
-  type ByDigest,
-  type ByUser,
-  ofPayment,
-  ofUser,
-  presentedFields,
-  shownFields,
-  userTrust,
-} from './schemas.ts'
+import { answer, presentedFields, shownFields, user, userTrust } from './schemas.ts'
+
+const ofPayment = { params: object({ digest: hex(32) }) }
+
+interface ByDigest {
+  Params: { digest: string }
+  Querystring: { wait?: string }
+}
 
 /**
  * What a listing of evidence costs of its caller's rate limit, which then allows a few a second. The route is not
@@ -38,41 +36,21 @@ import {
  */
 const findingsWork = 1_000
 
-/** Creates the routes of an auditor. `operations` are its operator's, on the same auditor. */
-export function createAuditorServer(
-  auditor: Auditor,
-  operations: AuditorOperations,
-  options: ServerOptions,
-): FastifyInstance {
+/** Creates the routes of an auditor. */
+export function createAuditorServer(auditor: Auditor, options: ServerOptions): FastifyInstance {
   const server = createServer(options)
-  server.setSchemaErrorFormatter(schemaFault)
   server.addHook<{ Querystring: { newest?: unknown } }>('preHandler', async ({ caller, query: { newest } }) => {
     if (caller?.role === 'vendor' && typeof newest === 'string')
       await auditor.storeCheck.checkNewest(caller.name, newest)
   })
   addOpenApiRoute(server, `auditor ${auditor.home.name}`)
-  addStatusRoute(server, operations)
   addPaymentRoutes(server, auditor)
   addDisputeRoutes(server, auditor)
-  addOperatorRoutes(server, operations)
+  addOperationRoutes(server, auditorOperations, auditor)
   addTokenStateRoute(server, auditor)
   addMemberRoutes(server, auditor.members, () => auditor.context.store.recoveredAt())
   addChannelRoutes(server, auditor)
   return server
-}
-
-function addStatusRoute(server: FastifyInstance, operations: AuditorOperations): void {
-  server.get(
-    '/status',
-    {
-      config: {
-        access: 'anyone',
-        isScan: true,
-        description: route('what it has taken, queued and had decided', report),
-      },
-    },
-    () => operations.status(),
-  )
 }
 
 function addPaymentRoutes(server: FastifyInstance, auditor: Auditor): void {
@@ -168,31 +146,23 @@ function addPaymentRoutes(server: FastifyInstance, auditor: Auditor): void {
 
 /** Adds the routes by which others check a user's trust or settle a dispute. */
 function addDisputeRoutes(server: FastifyInstance, auditor: Auditor): void {
-  server.get<ByUser>(
+  server.get<{ Params: { user: string } }>(
     '/trust/:user',
     {
       config: {
         access: ['vendor', 'bank', 'auditor', 'user', 'self'],
-        description: route('how far a user is trusted; a user may ask only about itself', userTrust, ofUser),
+        description: route('how far a user is trusted; a user may ask only about itself', userTrust, {
+          params: object({ user }),
+        }),
       },
     },
     async request => {
       const user = auditor.trustTracker.people.keyOf(request.params.user)
       const caller = callerOf(request)
-      if (caller.role === 'user' && !isOwnKey(user, caller))
+      if (caller.role === 'user' && user !== toHex(caller.facts.publicKey))
         throw new MupibError('wrong_role', 'a user asks about the own trust only')
       return trustJson(auditor, user)
     },
-  )
-  server.get<ByDigest>(
-    '/payloads/:digest',
-    {
-      config: {
-        access: ['vendor', 'user', 'bank', 'auditor'],
-        description: route('a payment as it was presented, for a dispute', report, ofPayment),
-      },
-    },
-    async request => presentedMaterial(auditor.intake.payload(checkDigest(request.params.digest), callerOf(request))),
   )
   // Users and vendors may not list evidence, because it contains whole payments of other people.
   server.get(

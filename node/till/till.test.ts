@@ -124,7 +124,7 @@ describe('a till', () => {
     await eachSale(page, sale => numbers.push(sale.number), 9, 1)
     await eachSale(page, sale => numbers.push(sale.number), 1, 5)
     expect(numbers).toEqual([2, 1, 2])
-    await expect(ask('limit=0')).rejects.toThrow('limit is a whole number')
+    await expect(ask('limit=0')).rejects.toMatchObject({ code: 'bad_input', fields: { field: 'limit' } })
   })
 
   it("presents only so many payments of one user at a time, who would use up everybody's share", async () => {

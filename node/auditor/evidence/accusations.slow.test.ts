@@ -32,7 +32,7 @@ import { PartyWorld } from '../../testing/parties/party-world.ts'
 import { until } from '../../testing/waiting.ts'
 import { Auditor } from '../auditor.ts'
 import { openAuditorHome } from '../home.ts'
-import { auditorOperations } from '../operations.ts'
+import { tokenProof } from '../reports/token-proof.ts'
 import { createAuditorServer } from '../service.ts'
 import { TrustStore } from '../trust/trust-store.ts'
 import * as shown from './findings.ts'
@@ -57,7 +57,7 @@ async function open(name: string): Promise<Auditor> {
 
 async function serve(which: Auditor): Promise<void> {
   const { home, checks } = which
-  const server = createAuditorServer(which, await auditorOperations(which), { identity: identityOf(home), checks })
+  const server = createAuditorServer(which, { identity: identityOf(home), checks })
   const http = await world.serve(home.name, server)
   bases.set(which, http)
   writeRunFile(home.runFile, { pid: process.pid, startedAt: '', peerId: '', multiaddrs: [], http })
@@ -339,7 +339,7 @@ it('users and vendors make evidence of the files that they have', async () => {
       signStatement({ kind: 'authorization', ...heading, answer, reason: '', block: 0 }, auditor.home.key),
     )
   }
-  const proof = file('proof.json', await (await auditorOperations(auditor)).proof(serialOf(user.tokens[0]!), undefined))
+  const proof = file('proof.json', await tokenProof(auditor, serialOf(user.tokens[0]!), undefined))
   const kept = file('kept.json', json(await run('auditor', 'payload', digest)))
   const other = file('other.json', statementToJson(presentationOf(payment, kiosk, { time: 1 })))
   const plain = file('plain.json', statementToJson(presentation))

@@ -1,5 +1,6 @@
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest'
 import { toHex } from '../../../proto/bytes.ts'
+import { localCalls } from '../../common/http/operation.ts'
 import { createMemoryDatabase } from '../../common/storage/memory-database.ts'
 import { AuditorWorld, type TestUser } from '../../testing/parties/auditor.ts'
 import { identify, revoke } from '../../testing/parties/bank.ts'
@@ -151,17 +152,17 @@ it('operators name users as their certificates do', async () => {
   const auditor = await open()
   const user = await world.user(1)
   const { name } = user.identity.certificate
-  const operations = await auditorOperations(auditor)
-  expect(() => operations.trustOf(name)).toThrow(expect.objectContaining({ code: 'not_found' }))
+  const operations = localCalls(auditorOperations, auditor)
+  await expect(operations.trustOf({ user: name })).rejects.toMatchObject({ code: 'not_found' })
   await world.buy(auditor, user, user.tokens)
-  expect(await operations.trustOf(name)).toMatchObject({ user: user.key, name })
-  expect(await operations.queue(name)).toMatchObject([{ user: user.key, queuedTokens: 1 }])
+  expect(await operations.trustOf({ user: name })).toMatchObject({ user: user.key, name })
+  expect(await operations.queue({ user: name })).toMatchObject([{ user: user.key, queuedTokens: 1 }])
   const second = await withNewKey(name, [user])
   await world.buy(auditor, second, second.tokens)
-  expect(await operations.riskOf(name)).toMatchObject({ user: second.key })
+  expect(await operations.riskOf({ user: name })).toMatchObject({ user: second.key })
   const namesake = await identify(world.net, 'user', name, userKey('a namesake'))
   auditor.queues.introduce(namesake.certificate)
-  await expect(operations.riskOf(name)).rejects.toThrow(`2 users are called ${name}`)
+  await expect(operations.riskOf({ user: name })).rejects.toThrow(`2 users are called ${name}`)
   const stranger = 'ab'.repeat(32)
   for (const ask of [
     operations.riskOf,
@@ -170,7 +171,7 @@ it('operators name users as their certificates do', async () => {
     operations.settled,
     operations.payload,
   ])
-    await expect(ask(stranger)).rejects.toMatchObject({ code: 'not_found' })
+    await expect(ask({ user: stranger, digest: stranger })).rejects.toMatchObject({ code: 'not_found' })
 })
 
 it('an auditor may require an account, which a signed token proves', async () => {

@@ -7,7 +7,6 @@ import { bytesOfHex, fromHex, toHex } from '../../../proto/bytes.ts'
 import { decodeStatement, type StatementJson, statementToJson as signedToJson } from '../../../proto/statements.ts'
 import { addOpenApiRoute } from '../../common/http/openapi.ts'
 import { addOperationRoutes } from '../../common/http/operation.ts'
-import { schemaFault } from '../../common/http/schemas.ts'
 import { bodyLimits, callerOf, createServer, type ServerOptions } from '../../common/http/server.ts'
 import { addMemberRoutes } from '../../common/party/members/member-routes.ts'
 import { partyRoles } from '../accounts/account-tables.ts'
@@ -29,7 +28,6 @@ const transferWork = (body: unknown): number => (body as { transfers: readonly u
 /** Creates the routes of a bank. */
 export function createBankServer(bank: Bank, options: ServerOptions): FastifyInstance {
   const server = createServer(options)
-  server.setSchemaErrorFormatter((faults, part) => schemaFault(faults, part))
   addOpenApiRoute(server, `bank ${bank.home.name}`)
   addPartyRoutes(server, bank)
   for (const operations of [bankOperations, wireOperations])

@@ -17,7 +17,6 @@ import type { SignedAuthorization } from '../../auditor/authorization/authorizat
 import type { Presented } from '../../auditor/authorization/payment-store.ts'
 import type { AuditorHome } from '../../auditor/home.ts'
 import { openAuditorHome } from '../../auditor/home.ts'
-import { auditorOperations } from '../../auditor/operations.ts'
 import { createAuditorServer } from '../../auditor/service.ts'
 import type { Identity } from '../../common/http/identity.ts'
 import { identityOf } from '../../common/party/party-home.ts'
@@ -96,7 +95,7 @@ export class AuditorWorld extends BankWorld {
 
   async serveAuditor(auditor: Auditor): Promise<string> {
     const { home, checks } = auditor
-    const server = createAuditorServer(auditor, await auditorOperations(auditor), {
+    const server = createAuditorServer(auditor, {
       identity: identityOf(home),
       checks,
     })

@@ -19,7 +19,6 @@ import { type AnswerName, type StatementJson, signStatement, statementToJson } f
 import { keyOf } from '../../../proto/testing/fixtures.ts'
 import { Auditor } from '../../auditor/auditor.ts'
 import { openAuditorHome } from '../../auditor/home.ts'
-import { auditorOperations } from '../../auditor/operations.ts'
 import { createAuditorServer } from '../../auditor/service.ts'
 import { answerEach } from '../../common/http/batcher.ts'
 import { CertificateChecks, type Identity } from '../../common/http/identity.ts'
@@ -216,7 +215,7 @@ export class PartyWorld extends BankWorld {
     const home = openAuditorHome(folder)
     const auditor = await Auditor.open({ home, recover, without })
     const options = { identity: identityOf(home), checks: auditor.checks }
-    const server = createAuditorServer(auditor, await auditorOperations(auditor), options)
+    const server = createAuditorServer(auditor, options)
     this.#auditors.set(home.name, { auditor, server })
     await this.serve(home.name, server)
     return auditor

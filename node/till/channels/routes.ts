@@ -9,7 +9,7 @@ import { checkDigest } from '../../../proto/payment/payment.ts'
 import { terms as termsSchema } from '../../common/channel/escrow/schemas.ts'
 import { channelWork } from '../../common/channel/limits.ts'
 import { anyHex, hex, list, object, report, route } from '../../common/http/schemas.ts'
-import { bodyLimits, callerOf, operatorScan } from '../../common/http/server.ts'
+import { bodyLimits, callerOf } from '../../common/http/server.ts'
 import type { StreamChannels } from './streams.ts'
 
 const params = object({ channel: hex(32) })
@@ -72,7 +72,7 @@ export function addChannelRoutes(server: FastifyInstance, channels: StreamChanne
   )
   server.get(
     '/channels',
-    { config: { ...operatorScan.config, description: route('its channels', object({ channels: list(report) })) } },
+    { config: { isScan: true, description: route('its channels', object({ channels: list(report) })) } },
     async () => ({ channels: await channels.list() }),
   )
 }
