@@ -2,7 +2,8 @@
 
 import { hasLapsed } from '../../node/common/channel/limits.ts'
 import type { Reputation } from '../../node/common/channel/relays.ts'
-import { type CallLimits, ownService, silentMs, wholeStoreMs } from '../../node/common/http/client.ts'
+import { silentMs } from '../../node/common/http/client.ts'
+import { type Calls, remoteCalls } from '../../node/common/http/operation.ts'
 import { identityOf, runningService } from '../../node/common/party/party-home.ts'
 import { renewIfDue } from '../../node/common/party/renewal.ts'
 import { toMupibError } from '../../node/common/runtime/errors.ts'
@@ -10,6 +11,7 @@ import { interruptible, unlessAborted } from '../../node/common/runtime/interrup
 import { atMost } from '../../node/common/runtime/timers.ts'
 import type { VendorChannelShown } from '../../node/till/channels/streams.ts'
 import { openVendorHome, vendorFolder } from '../../node/till/home.ts'
+import { channelOperations } from '../../node/till/operations.ts'
 import type { ClientRule } from '../../node/wallet/channels/client-rules.ts'
 import {
   type ClientChannelShown,
@@ -200,14 +202,8 @@ export async function showChannel(
   })
 }
 
-/** Calls a vendor's running till. Throws `refused`, `unreachable`. */
-function askVendor<T>(
-  dir: string,
-  vendor: string,
-  method: 'GET' | 'POST',
-  path: string,
-  limits?: CallLimits,
-): Promise<T> {
+/** Returns the operations on the channels of a vendor's running till. Throws `refused`, `unreachable`. */
+function tillChannels(dir: string, vendor: string): Calls<typeof channelOperations> {
   const home = openVendorHome(dir, vendor)
   if (!home.own.channels)
     throw new MupibError('refused', `${vendor} takes no channels`, { hint: 'its config.json has no "channels"' })
@@ -216,7 +212,7 @@ function askVendor<T>(
     throw new MupibError('unreachable', `the vendor ${vendor} does not run`, {
       hint: `mupib vendor serve --vendor ${vendor} starts it`,
     })
-  return ownService(identityOf(home), running.http, limits)(method, path)
+  return remoteCalls(channelOperations, identityOf(home), running.http)
 }
 
 /** Returns the channels of a vendor whose till is running, or the one that is named. Throws `unreachable`, `not_found`. */
@@ -225,10 +221,9 @@ export async function vendorChannels(
   vendor: string,
   given?: string,
 ): Promise<readonly VendorChannelJson[]> {
-  if (given !== undefined && isDigest(given)) return [await askVendor(dir, vendor, 'GET', `/channels/${given}`)]
-  const reply = await askVendor<{ readonly channels: readonly VendorChannelJson[] }>(dir, vendor, 'GET', '/channels', {
-    limitMs: wholeStoreMs,
-  })
+  const till = tillChannels(dir, vendor)
+  if (given !== undefined && isDigest(given)) return [await till.channel({ channel: given })]
+  const reply = await till.channels()
   if (given === undefined) return reply.channels
   const found = reply.channels.filter(({ channel }) => channel.startsWith(given))
   if (found.length === 1) return found
@@ -238,7 +233,7 @@ export async function vendorChannels(
 /** Has a vendor end a channel alone and claim what it was paid. Throws `unreachable`, `not_found`. */
 export async function endVendorChannel(dir: string, vendor: string, given: string): Promise<VendorChannelJson> {
   const found = await vendorChannels(dir, vendor, given)
-  return askVendor(dir, vendor, 'POST', `/channels/${found[0]!.channel}/close`)
+  return tillChannels(dir, vendor).close({ channel: found[0]!.channel })
 }
 
 /** A channel as the till sends it, with amounts as text. */

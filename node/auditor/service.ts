@@ -4,7 +4,7 @@ import type { FastifyInstance } from 'fastify'
 import { bytesOfHex, fromHex, toHex } from '../../proto/bytes.ts'
 import { decodeTerms } from '../../proto/channel/terms.ts'
 import { MupibError } from '../../proto/errors.ts'
-import { checkDigest, presentedFromJson } from '../../proto/payment/payment.ts'
+import { presentedFromJson } from '../../proto/payment/payment.ts'
 import { channelToJson } from '../common/channel/escrow/json.ts'
 import { addChannelTrackerRoutes, callerKey } from '../common/channel/escrow/routes.ts'
 import { channelSchemas } from '../common/channel/escrow/schemas.ts'
@@ -85,44 +85,37 @@ function addPaymentRoutes(server: FastifyInstance, auditor: Auditor): void {
   server.get(
     '/payments/newest',
     {
-      config: {
-        access: ['user'],
-        isScan: true,
-        description: route("the caller's newest payment here, which shows whether its wallet is an old copy", report),
-      },
+      config: { access: ['user'], isScan: true },
+      schema: route("the caller's newest payment here, which shows whether its wallet is an old copy", report),
     },
     async request => ({ payment: await intake.newestOf(callerOf(request).facts.publicKey) }),
   )
   server.get<ByDigest>(
     '/payments/:digest',
     {
-      config: {
-        access: ['vendor', 'user'],
-        description: route("the answer to a payment of the caller's; wait=1 waits while it is pending", answer, {
-          ...ofPayment,
-          querystring: object({}, { wait }),
-        }),
-      },
+      config: { access: ['vendor', 'user'] },
+      schema: route("the answer to a payment of the caller's; wait=1 waits while it is pending", answer, {
+        ...ofPayment,
+        querystring: object({}, { wait }),
+      }),
     },
     async request => {
-      const digest = checkDigest(request.params.digest)
+      const { digest } = request.params
       return answerJson(auditor, await intake.authorization(digest, request.query.wait === '1', callerOf(request)))
     },
   )
   server.post<ByDigest>(
     '/payments/:digest/verify',
     {
-      config: {
-        access: ['vendor'],
-        description: route(
-          "sends a payment of the caller's to the ledger now, as a refund needs it, and waits for the verdict",
-          object({}),
-          { ...ofPayment, body: object({}) },
-        ),
-      },
+      config: { access: ['vendor'] },
+      schema: route(
+        "sends a payment of the caller's to the ledger now, as a refund needs it, and waits for the verdict",
+        object({}),
+        { ...ofPayment, body: object({}) },
+      ),
     },
     async request => {
-      await intake.verify(checkDigest(request.params.digest), callerOf(request))
+      await intake.verify(request.params.digest, callerOf(request))
       return {}
     },
   )
@@ -149,12 +142,10 @@ function addDisputeRoutes(server: FastifyInstance, auditor: Auditor): void {
   server.get<{ Params: { user: string } }>(
     '/trust/:user',
     {
-      config: {
-        access: ['vendor', 'bank', 'auditor', 'user', 'self'],
-        description: route('how far a user is trusted; a user may ask only about itself', userTrust, {
-          params: object({ user }),
-        }),
-      },
+      config: { access: ['vendor', 'bank', 'auditor', 'user', 'self'] },
+      schema: route('how far a user is trusted; a user may ask only about itself', userTrust, {
+        params: object({ user }),
+      }),
     },
     async request => {
       const user = auditor.trustTracker.people.keyOf(request.params.user)
@@ -168,11 +159,8 @@ function addDisputeRoutes(server: FastifyInstance, auditor: Auditor): void {
   server.get(
     '/findings',
     {
-      config: {
-        access: ['self', 'auditor', 'bank', 'authority'],
-        work: () => findingsWork,
-        description: route('the evidence that it has against others', list(report)),
-      },
+      config: { access: ['self', 'auditor', 'bank', 'authority'], work: () => findingsWork },
+      schema: route('the evidence that it has against others', list(report)),
     },
     () => auditor.accusations.all(),
   )

@@ -4,7 +4,6 @@
 // a recovery.
 import type { FastifyInstance } from 'fastify'
 import { toHex } from '../../../proto/bytes.ts'
-import { FieldReader } from '../../../proto/field-reader.ts'
 import { limits } from '../../../proto/limits.ts'
 import { banksOf } from '../../../proto/payment/serial.ts'
 import { parseSerial } from '../../../proto/serial.ts'
@@ -82,18 +81,15 @@ function work(body: unknown): number {
 
 /** Adds `POST /tokens/state`: {serials} → {states: {serial: unknown|unsure|queued|consumed}}, for the caller's own tokens. */
 export function addTokenStateRoute(server: FastifyInstance, auditor: Auditor): void {
-  server.post(
+  server.post<{ Body: { serials: string[] } }>(
     '/tokens/state',
     {
-      config: { access: ['user'], work, isScan: true, description: tokenStateRoute(text, 'auditor') },
+      config: { access: ['user'], work, isScan: true },
+      schema: tokenStateRoute(text, 'auditor'),
       bodyLimit: bodyLimits.payment,
     },
     async request => {
-      const fields = new FieldReader(request.body, 'request', 'bad_input')
-      const serials = fields.array('serials', limits.blockTokens)
-      fields.end()
-      if (!serials.every(serial => typeof serial === 'string')) fields.fail('serials', 'a list of serials')
-      return { states: await tokenStates(auditor, toHex(callerOf(request).facts.publicKey), serials as string[]) }
+      return { states: await tokenStates(auditor, toHex(callerOf(request).facts.publicKey), request.body.serials) }
     },
   )
 }

@@ -92,6 +92,9 @@ export function addOperationRoutes<Party>(
         ...(body && { body }),
       }),
       ...(bodyLimit && { bodyLimit }),
+      async preValidation(request) {
+        if (body) request.body ??= {}
+      },
       handler(request, reply) {
         const input = {
           ...(request.body as object),

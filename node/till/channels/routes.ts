@@ -1,27 +1,23 @@
 // The till's HTTP routes for channels: clients offer terms and show openings, the operator lists and closes channels.
 // Payments do not come this way, but over a stream (vendor.ts).
-import type { FastifyInstance, FastifyRequest } from 'fastify'
+import type { FastifyInstance } from 'fastify'
 import { fromHex, toHex } from '../../../proto/bytes.ts'
 import { decodeTerms } from '../../../proto/channel/terms.ts'
-import { FieldReader } from '../../../proto/field-reader.ts'
 import { limits } from '../../../proto/limits.ts'
-import { checkDigest } from '../../../proto/payment/payment.ts'
 import { terms as termsSchema } from '../../common/channel/escrow/schemas.ts'
 import { channelWork } from '../../common/channel/limits.ts'
-import { anyHex, hex, list, object, report, route } from '../../common/http/schemas.ts'
+import { addOperationRoutes } from '../../common/http/operation.ts'
+import { anyHex, hex, object, report, route } from '../../common/http/schemas.ts'
 import { bodyLimits, callerOf } from '../../common/http/server.ts'
+import { channelOperations } from '../operations.ts'
 import type { StreamChannels } from './streams.ts'
 
-const params = object({ channel: hex(32) })
-
 /** Options of a route that clients post to. `work` is what a request costs, in signature checks. */
-const ofClient = (work: number, description: object) =>
-  ({ config: { access: ['user'], work: () => work, description }, bodyLimit: bodyLimits.payment }) as const
-
-const clientOf = (request: FastifyRequest): Uint8Array => callerOf(request).facts.publicKey
+const ofClient = (work: number, schema: object) =>
+  ({ config: { access: ['user'], work: () => work }, schema, bodyLimit: bodyLimits.payment }) as const
 
 export function addChannelRoutes(server: FastifyInstance, channels: StreamChannels): void {
-  server.post(
+  server.post<{ Body: Record<'terms' | 'client', string> }>(
     '/channels',
     ofClient(
       channelWork.offer,
@@ -30,49 +26,20 @@ export function addChannelRoutes(server: FastifyInstance, channels: StreamChanne
       }),
     ),
     async request => {
-      const body = new FieldReader(request.body, 'the offer', 'bad_input')
-      const [terms, signature] = [decodeTerms(fromHex(body.text('terms'))), fromHex(body.text('client'))]
-      body.end()
+      const [terms, signature] = [decodeTerms(fromHex(request.body.terms)), fromHex(request.body.client)]
       return { vendor: toHex(await channels.accept(callerOf(request).facts, terms, signature)) }
     },
   )
-  server.post<{ Params: { channel: string } }>(
+  server.post<{ Params: { channel: string }; Body: { answer: string } }>(
     '/channels/:channel/opening',
     ofClient(
       channelWork.opening,
       route("takes the ledger's answer that a channel is open", report, {
-        params,
+        params: object({ channel: hex(32) }),
         body: object({ answer: anyHex(limits.clientFrameBytes) }),
       }),
     ),
-    async request => {
-      const body = new FieldReader(request.body, 'the opening', 'bad_input')
-      const answer = body.text('answer')
-      body.end()
-      return channels.opened(checkDigest(request.params.channel), clientOf(request), answer)
-    },
+    request => channels.opened(request.params.channel, callerOf(request).facts.publicKey, request.body.answer),
   )
-  server.get<{ Params: { channel: string } }>(
-    '/channels/:channel',
-    {
-      config: {
-        access: ['user', 'self'],
-        description: route('a channel; a user sees only its own', report, { params }),
-      },
-    },
-    request => {
-      const { role, facts } = callerOf(request)
-      return channels.show(checkDigest(request.params.channel), role === 'user' ? facts.publicKey : undefined)
-    },
-  )
-  server.post<{ Params: { channel: string } }>(
-    '/channels/:channel/close',
-    { config: { description: route('ends a channel, and claims what was paid', report, { params }) } },
-    request => channels.end(checkDigest(request.params.channel)),
-  )
-  server.get(
-    '/channels',
-    { config: { isScan: true, description: route('its channels', object({ channels: list(report) })) } },
-    async () => ({ channels: await channels.list() }),
-  )
+  addOperationRoutes(server, channelOperations, channels)
 }

@@ -4,7 +4,7 @@ import { realpathSync } from 'node:fs'
 import type { FastifyInstance } from 'fastify'
 import { bytesOfHex, Reader, toBase64, Writer } from '../../../../proto/bytes.ts'
 import { MupibError } from '../../../../proto/errors.ts'
-import { FieldReader } from '../../../../proto/field-reader.ts'
+import { count, hex, object, route, text } from '../../http/schemas.ts'
 import { openHere, pagesToCopy } from '../../storage/copying.ts'
 import type { Put } from '../../storage/database.ts'
 import { openLevelDatabase } from '../../storage/level-database.ts'
@@ -68,12 +68,15 @@ export function addPagesRoute(server: FastifyInstance, home: PartyHome): void {
     await copy?.pages.return().catch(() => {})
   }
   server.addHook('onClose', () => Promise.all([...copies.keys()].map(drop)))
-  server.post('/copies/pages', async (request): Promise<PageReply> => {
-    const fields = new FieldReader(request.body, 'the copy', 'bad_input')
-    const [name, store] = [fields.hex('copy', 16), fields.text('store')]
-    const page = fields.integer('page', 0, Number.MAX_SAFE_INTEGER)
-    if (store !== 'store' && store !== 'channels') fields.fail('store', '"store" or "channels"')
-    fields.end()
+  const schema = route(
+    'gives mupib backup the next rows of a store, until there are none',
+    object({}, { rows: text }),
+    {
+      body: object({ copy: hex(16), store: { type: 'string', enum: ['store', 'channels'] }, page: count }),
+    },
+  )
+  server.post<{ Body: PageRequest }>('/copies/pages', { schema }, async (request): Promise<PageReply> => {
+    const { copy: name, store, page } = request.body
     if (page === 0 && !copies.has(name)) {
       const pages = pagesOf(store === 'store' ? home.store : channelsFolder(home), home.network)
       copies.set(name, { pages, timer: setTimeout(() => void drop(name), idleMs).unref() })
