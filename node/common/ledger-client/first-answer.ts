@@ -1,5 +1,5 @@
 // Asks one question of several who can all answer it, so that a silent one does not use up the available time.
-import { following } from './deadline.ts'
+import { following } from '../runtime/deadline.ts'
 
 /**
  * Asks the next one as soon as one fails, or if the last one asked has been silent for `patienceMs`. Those that
