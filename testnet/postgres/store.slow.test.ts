@@ -15,6 +15,7 @@ import { Connection } from '../../node/common/postgres/connection.ts'
 import { Follower } from '../../node/common/postgres/follower.ts'
 import { exportStore, importStore, ownStore } from '../../node/common/postgres/ownership.ts'
 import { withResolvers } from '../../node/common/runtime/with-resolvers.ts'
+import { formatKey, newestFormat } from '../../node/common/storage/format.ts'
 import { prefixes } from '../../node/common/storage/keys.ts'
 import { describeDatabase, rowsOf } from '../../node/testing/storage/database-suite.ts'
 import { until } from '../../node/testing/waiting.ts'
@@ -163,6 +164,24 @@ describe.skipIf(!postgresPrograms())('a store in PostgreSQL', () => {
     const deletions = 'SELECT FROM mupib_rows JOIN mupib_stores ON store = id WHERE network = $1 AND value IS NULL'
     expect(await ask(deletions)).toEqual([])
     expect(await visit(on('old'))).toEqual(['2=1', '3=1'])
+  })
+
+  test('an earlier format is stamped at the first write, and a later one is refused', async () => {
+    const on = newParty()
+    const connection = new Connection(on('a').postgres)
+    onTestFinished(() => connection.close())
+    const row = 'key = $2 AND store = (SELECT id FROM mupib_stores WHERE network = $1)'
+    const ask = (text, ...values) => connection.query(text, [on('a').network, formatKey, ...values])
+    const stamp = format => ask(`UPDATE mupib_rows SET value = $3 WHERE ${row}`, Uint8Array.of(format))
+    const format = async () => (await ask(`SELECT value FROM mupib_rows WHERE ${row}`))[0].value[0]
+    await visit(on('a'), [[put(1, 1)]])
+    await stamp(8)
+    expect(await visit(on('b'))).toEqual(['1=1'])
+    expect(await format()).toBe(8)
+    await visit(on('b'), [[put(2, 2)]])
+    expect(await format()).toBe(newestFormat)
+    await stamp(newestFormat + 1)
+    await failing(ownStore(on('c')), 'store_newer')
   })
 
   test('nobody takes the store from a live owner, and no command from a silent one', async () => {

@@ -3,7 +3,6 @@ import { bytesOfHex, toHex } from '../../../proto/bytes.ts'
 import { keyOf } from '../../../proto/testing/fixtures.ts'
 import { groupDigest, type LooseToken, signToken } from '../../../proto/token.ts'
 import { signedCall } from '../../common/http/client.ts'
-import { formatKey, packedFormat } from '../../common/storage/format.ts'
 import { auditBooks } from '../../testing/parties/audit.ts'
 import { AuditorWorld, type TestUser } from '../../testing/parties/auditor.ts'
 import { eventually } from '../../testing/waiting.ts'
@@ -44,9 +43,7 @@ describe('tokens of several values', () => {
       [world.vendor.key, auditor.home.key].map(({ publicKey }) => world.bank.account(toHex(publicKey)).balance)
     const [vendor, own] = balances()
     const [small, large] = [[...user.tokens, ...(await mix(user, 64n))], await mix(user, 1024n, 512n, 4n)]
-    expect(auditor.context.store.database.get(formatKey)).toEqual(Uint8Array.of(3))
     expect((await buy(auditor, user, small)).said).toBe('approved')
-    expect(auditor.context.store.database.get(formatKey)).toEqual(Uint8Array.of(packedFormat))
     expect((await buy(auditor, user, large)).said).toBe('pending')
     await eventually(() => expect(balances()).toEqual([vendor! + 1_284n, own! + 321n]))
     const books = { received: 1_605n, covered: 0n, risk: '-321' }
@@ -56,7 +53,6 @@ describe('tokens of several values', () => {
     await opened.pop()!.close()
     const recovered = await open()
     expect(await riskJson(recovered)).toMatchObject([books])
-    expect(recovered.context.store.database.get(formatKey)).toEqual(Uint8Array.of(packedFormat))
     expect(await failedChecks(recovered)).toEqual([])
     expect(balances()).toEqual([vendor! + 1_284n, own! + 321n])
   })

@@ -7,7 +7,7 @@ import { MupibError } from '../../../proto/errors.ts'
 import { makeFolder, syncPath } from '../runtime/folders.ts'
 import { type Database, type WriteOp, wholeRange } from '../storage/database.ts'
 import { toStoreError } from '../storage/errors.ts'
-import { formatKey, formatOperation, newestFormat } from '../storage/format.ts'
+import { formatKey, formatStamp, newestFormat } from '../storage/format.ts'
 import { metaKey, prefixes } from '../storage/keys.ts'
 import { type OpenOptions, openLevelDatabase } from '../storage/level-database.ts'
 import { emptyStore, finishReplacement } from '../storage/replacement.ts'
@@ -36,9 +36,6 @@ const read = <T>(database: Database, key: Uint8Array): T | undefined => {
 }
 
 export const isCache = (database: Database): boolean => database.has(termsKey)
-
-/** The first format whose programs know what a cache is. */
-const cacheFormat = 4
 
 const pageBytes = 1024 * 1024
 
@@ -138,7 +135,7 @@ export class Cache {
 
   /**
    * Stores rows that were fetched, and the position that the cache then has; none if more must follow. Throws
-   * `store_newer`. The format keeps programs that know no PostgreSQL from running on the cache.
+   * `store_newer`. The fetched rows may hold an earlier format, which must not replace the cache's own.
    */
   load(rows: readonly Row[], position: Position | undefined): Promise<void> {
     const format = rows.find(({ key }) => key[0] === prefixes.meta && bytesEqual(key, formatKey))?.value?.[0] ?? 0
@@ -147,11 +144,7 @@ export class Cache {
         hint: 'Use the version of mupib that wrote it, or a newer one.',
       })
     const { terms = [], batch = 0 } = position ?? {}
-    return this.#write(rows, [
-      put(termsKey, terms),
-      put(batchKey, batch),
-      formatOperation(Math.max(format, cacheFormat)),
-    ])
+    return this.#write(rows, [put(termsKey, terms), put(batchKey, batch), formatStamp])
   }
 
   #write(rows: readonly Row[], own: readonly WriteOp[]): Promise<void> {
