@@ -119,7 +119,7 @@ export class Transport implements Peers {
       listen: this.#listen,
       networkTag: network.slice(0, 16),
       isAdmitted: peerId => this.#roleOf(peerId),
-      log: ({ kind, ...fields }) => log('debug', { event: kind, ...fields }, kind),
+      log: ({ kind, ...fields }) => log(kind === 'upgrade_needed' ? 'warn' : 'debug', { event: kind, ...fields }, kind),
     })
     this.#host = host
     const { random } = Math

@@ -84,7 +84,7 @@ test('a key that neither genesis nor a membership record names cannot connect', 
     stranger.dial(peerId, multiaddrs).catch(() => {}),
   )
   await within('the stranger is out', cutOff(stranger, 'v1'))
-  await expect(stranger.openStream(peerId, stranger.protocol('client'))).rejects.toThrow()
+  await expect(stranger.openStream(peerId, stranger.protocol('client', 2))).rejects.toThrow()
 })
 
 test('an admitted key on another network does not get through', async () => {
@@ -94,7 +94,7 @@ test('an admitted key on another network does not get through', async () => {
     'the foreign host is refused',
     foreign.dial(peerId, multiaddrs).catch(() => {}),
   )
-  await expect(foreign.openStream(peerId, foreign.protocol('client'))).rejects.toThrow()
+  await expect(foreign.openStream(peerId, foreign.protocol('client', 2))).rejects.toThrow()
 })
 
 describe('records that are refused outright', () => {
@@ -244,7 +244,7 @@ test(
       const gone = await intruder(readIdentity(network.actor('auditor').keyFile).seed)
       const { peerId, multiaddrs } = addressOf('v1')
       await gone.dial(peerId, multiaddrs).catch(() => {})
-      await expect(gone.openStream(peerId, gone.protocol('client'))).rejects.toThrow()
+      await expect(gone.openStream(peerId, gone.protocol('client', 2))).rejects.toThrow()
     } finally {
       await client.close()
     }

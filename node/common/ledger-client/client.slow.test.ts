@@ -29,6 +29,7 @@ import {
 import { eventually, until } from '../../testing/waiting.ts'
 import { createHost } from '../p2p/host.ts'
 import { createSessionServer } from '../p2p/sessions.ts'
+import { reachLedger } from '../party/reach-ledger.ts'
 import { connectLedger, networkTagOf } from './client.ts'
 import { highestConfirmed } from './questions.ts'
 import { clientSettings } from './settings.ts'
@@ -753,26 +754,37 @@ describe('follow', () => {
     expect(value).toMatchObject({ answers: [{ digest: record.digest }] })
   })
 
-  it.each([true, false])(
-    'asks only validators since 0.4.0 to leave payments out; payments wanted: %s',
-    async payments => {
-      const net = await createTestNetwork({ validators: 4 })
-      toClose.push(net)
-      const old = net.validators.slice(0, 2)
-      for (const { host } of old) await host.unhandle(host.protocol('client', 2))
-      const client = await connect(net)
-      net.ledger.take(publication(net).bytes)
-      const follows = () =>
-        net.validators.flatMap(one => one.frames.flatMap(frame => (frame.type === 'follow' ? [{ one, frame }] : [])))
-      for await (const { answers } of client.follow(1, ['publication'], new AbortController().signal, { payments })) {
-        expect(answers).toHaveLength(1)
-        await until(() => follows().length >= 3)
-        break
-      }
-      for (const { one, frame } of follows())
-        expect(frame.withoutPayments === true).toBe(!payments && !old.includes(one))
-    },
-  )
+  it.each([true, false])('asks validators to leave payments out unless they are wanted: %s', async payments => {
+    const { net, client } = await setUp()
+    net.ledger.take(publication(net).bytes)
+    const follows = () => net.validators.flatMap(one => one.frames.filter(frame => frame.type === 'follow'))
+    for await (const { answers } of client.follow(1, ['publication'], new AbortController().signal, { payments })) {
+      expect(answers).toHaveLength(1)
+      await until(() => follows().length >= 3)
+      break
+    }
+    for (const frame of follows()) expect(frame.withoutPayments === true).toBe(!payments)
+  })
+
+  it('names validators before 0.4.0 in one error, and takes them once they are upgraded', async () => {
+    const net = await createTestNetwork({ validators: 4 })
+    toClose.push(net)
+    const old = net.validators.slice(1)
+    for (const { host } of old) {
+      for (const version of [1, 2]) await host.unhandle(host.protocol('client', version))
+      await host.handle(host.protocol('client', 1), ['bank'], () => {})
+    }
+    const client = await connect(net, 1)
+    await until(() => client.tooOld().length === 3)
+    const refusal = { code: 'upgrade_needed', message: expect.stringContaining(client.tooOld().join(', ')) }
+    await expect(reachLedger(client, 10)).rejects.toMatchObject(refusal)
+    for (const { host } of old) {
+      await host.unhandle(host.protocol('client', 1))
+      await createSessionServer({ host, onSession: () => ({ onFrame() {} }) })
+    }
+    await client.ready(4)
+    expect(client.tooOld()).toEqual([])
+  })
 
   it('goes on from a height with what comes after it', async () => {
     const { net, client } = await setUp()

@@ -92,6 +92,8 @@ export interface LedgerClient {
   height(): Promise<number>
   /** The validators of the present epoch. */
   connections(): readonly ValidatorConnection[]
+  /** Returns the names of the validators that run a release which this one cannot talk to. */
+  tooOld(): string[]
   /** Resolves once `count` validators are connected (default f+1). */
   ready(count?: number): Promise<void>
   close(): Promise<void>

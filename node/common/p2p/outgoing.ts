@@ -9,13 +9,15 @@ export interface OutgoingOptions {
   host: Host
   /** Several are offered in this order. */
   protocol: string | string[]
+  /** Returns whether a stream in the protocol that the peer has chosen is of use. If not, it is tried again later. */
+  accepts?: (protocol: string) => boolean
   /** Which connected peers get a stream. */
   isWanted: (peerId: string) => boolean
   /** Uniform in [0, 1). */
   random: () => number
   /** Options for a stream to this peer; `onEnd` is added here. */
   framing: (peerId: string) => Omit<FramedStreamOptions, 'onEnd'>
-  onUp: (peerId: string, stream: FramedStream, protocol: string) => void
+  onUp: (peerId: string, stream: FramedStream) => void
   onDown: (peerId: string, end: StreamEnd, error?: Error) => void
 }
 
@@ -71,6 +73,10 @@ export function createOutgoing(options: OutgoingOptions): Outgoing {
     host.openStream(peerId, options.protocol).then(
       raw => {
         opening.delete(peerId)
+        if (options.accepts?.(raw.protocol) === false) {
+          raw.abort(new Error('upgrade needed'))
+          return openLater(peerId)
+        }
         const openedAt = performance.now()
         const stream: FramedStream = new FramedStream(raw, {
           ...options.framing(peerId),
@@ -87,7 +93,7 @@ export function createOutgoing(options: OutgoingOptions): Outgoing {
           return
         }
         streams.set(peerId, stream)
-        options.onUp(peerId, stream, raw.protocol)
+        options.onUp(peerId, stream)
       },
       () => {
         opening.delete(peerId)

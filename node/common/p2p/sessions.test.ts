@@ -50,6 +50,20 @@ function open(client: TestHost, server: TestHost, onFrame: (frame: Uint8Array) =
 }
 
 describe('client sessions', () => {
+  it('are refused to a client before 0.4.0, which the log names once', async () => {
+    const server = await createServer(() => ({ onFrame() {} }))
+    const client = await createClient(2)
+    await client.host.dial(server.host.peerId, server.host.multiaddrs())
+    for (let attempt = 0; attempt < 3; attempt++) {
+      const stream = await client.host.openStream(server.host.peerId, server.host.protocol('client', 1))
+      await until(() => stream.status !== 'open')
+    }
+    expect(server.events.filter(({ kind }) => kind === 'upgrade_needed')).toMatchObject([
+      { peerId: client.host.peerId },
+    ])
+    expect(server.server.sessions()).toEqual([])
+  })
+
   it('carry frames both ways, in order, and tell the role', async () => {
     const seen: string[] = []
     const server = await createServer(session => ({
@@ -146,7 +160,7 @@ describe('client sessions', () => {
     const client = await createClient(2)
     // a client that never reads
     await client.host.dial(server.host.peerId, server.host.multiaddrs())
-    const stream = await client.host.openStream(server.host.peerId, server.host.protocol('client'))
+    const stream = await client.host.openStream(server.host.peerId, server.host.protocol('client', 2))
     stream.pause()
     await until(() => session !== undefined)
     let sent = 0
@@ -168,7 +182,7 @@ describe('client sessions', () => {
     await client.host.dial(server.host.peerId, server.host.multiaddrs())
     const streams: Stream[] = []
     for (let count = 0; count < networkLimits.sessionsPerPeer + 3; count += 1) {
-      streams.push(await client.host.openStream(server.host.peerId, server.host.protocol('client')))
+      streams.push(await client.host.openStream(server.host.peerId, server.host.protocol('client', 2)))
     }
     await until(() => streams.filter(stream => stream.status !== 'open').length === 3)
     expect(server.server.sessions()).toHaveLength(networkLimits.sessionsPerPeer)
@@ -182,7 +196,7 @@ describe('client sessions', () => {
     const greedy = await createClient(2)
     await greedy.host.dial(server.host.peerId, server.host.multiaddrs())
     for (let count = 0; count < 3; count += 1)
-      await greedy.host.openStream(server.host.peerId, server.host.protocol('client'))
+      await greedy.host.openStream(server.host.peerId, server.host.protocol('client', 2))
     await until(() => server.events.some(({ kind }) => kind === 'session_refused'))
     open(await createClient(3), server)
     await until(() => server.server.sessions().length === 3)
@@ -207,7 +221,7 @@ describe('client sessions', () => {
     const server = await createServer(() => ({ onFrame: () => {} }))
     const validator = await createClient(5)
     await validator.host.dial(server.host.peerId, server.host.multiaddrs())
-    const stream = await validator.host.openStream(server.host.peerId, server.host.protocol('client'))
+    const stream = await validator.host.openStream(server.host.peerId, server.host.protocol('client', 2))
     await until(() => stream.status !== 'open')
     const stranger = await createClient(6)
     const { session } = open(stranger, server)
@@ -280,7 +294,7 @@ describe('client sessions', () => {
     await bad.host.dial(server.host.peerId, server.host.multiaddrs())
     for (const bytes of [Uint8Array.of(255, 255, 255, 255), Uint8Array.of(0, 0, 0, 0), Uint8Array.of(0, 0, 0, 9, 1)]) {
       const before = server.host.score.points(peerIdOf(3))
-      const stream = await bad.host.openStream(server.host.peerId, server.host.protocol('client'))
+      const stream = await bad.host.openStream(server.host.peerId, server.host.protocol('client', 2))
       stream.send(bytes)
       await stream.close()
       await until(() => server.host.score.points(peerIdOf(3)) > before + 5)

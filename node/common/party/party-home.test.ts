@@ -2,8 +2,8 @@ import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it } from 'vitest'
 import { withTempFolder } from '../../testing/storage/temp-folder.ts'
-import { runFileOf } from '../runtime/run-file.ts'
-import { channelsFolder } from './party-home.ts'
+import { runFileOf, writeRunFile } from '../runtime/run-file.ts'
+import { channelsFolder, runningService } from './party-home.ts'
 
 it('keeps channels beside the store, unless an earlier release has made them beside the config', () =>
   withTempFolder(async top => {
@@ -31,4 +31,16 @@ it('finds the run.json of a service that could not write beside its config', () 
     writeFileSync(join(top, 'run.json'), '{}')
     expect(runFileOf(config, 'run.json', store)).toBe(join(top, 'run.json'))
     expect(runFileOf(config, '/run/shop.json', store)).toBe('/run/shop.json')
+  }))
+
+it('refuses to call a service of another release', () =>
+  withTempFolder(async dir => {
+    writeFileSync(join(dir, 'config.json'), JSON.stringify({ role: 'bank' }))
+    const running = { pid: process.pid, startedAt: '', peerId: '', multiaddrs: [], http: 'http://127.0.0.1:9' }
+    writeRunFile(join(dir, 'run.json'), running)
+    expect(runningService(dir, 'bank')).toMatchObject(running)
+    for (const version of [undefined, '9.0.0']) {
+      writeFileSync(join(dir, 'run.json'), JSON.stringify({ ...running, version }))
+      expect(() => runningService(dir, 'bank')).toThrow(expect.objectContaining({ code: 'upgrade_needed' }))
+    }
   }))

@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs'
 import { MupibError } from '../../../proto/errors.ts'
 import { besideFile, readJson, removeFile, unlessMissing, writeAtomic } from './files.ts'
 import { writablePlace } from './folders.ts'
+import { version } from './version.ts'
 
 export interface RunInfo {
   readonly pid: number
@@ -10,6 +11,8 @@ export interface RunInfo {
   readonly peerId: string
   readonly multiaddrs: readonly string[]
   readonly http: string
+  /** The release that the process runs, which `writeRunFile` adds. Releases before 0.5.0 do not tell. */
+  readonly version?: string | undefined
 }
 
 /** Returns the run.json of a config's process, from its setting `runFile` and the path of its store. */
@@ -68,11 +71,12 @@ export function readRunFile(file: string): RunInfo | undefined {
     peerId: value.peerId ?? '',
     multiaddrs: value.multiaddrs ?? [],
     http: value.http,
+    version: value.version,
   }
 }
 
 export function writeRunFile(file: string, info: RunInfo): void {
-  writeAtomic(file, `${JSON.stringify({ ...info, birth: birthOf(info.pid) })}\n`)
+  writeAtomic(file, `${JSON.stringify({ ...info, version, birth: birthOf(info.pid) })}\n`)
 }
 
 /** Removes the run.json of this process, but not another's. */
