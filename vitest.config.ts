@@ -5,6 +5,9 @@ import { BaseSequencer, type TestSpecification } from 'vitest/node'
 /** Tests of how soon a page shows something. Beside other tests they would measure those. */
 const timed = ['testnet/console/console.test.ts']
 
+/** Tests of pure rules. They start no process, so they wait for no build. */
+const rules = ['{proto,consensus,node/ledger}/**/*.test.ts']
+
 /** `npm run test:slow` runs these and the timed ones; `npm test` runs all others. */
 const slow = ['{node,cli,testnet}/**/*.slow.test.ts']
 
@@ -52,7 +55,8 @@ export default defineConfig({
         extends: true,
         test: {
           name: 'rules',
-          include: ['{proto,consensus}/**/*.test.ts'],
+          include: rules,
+          exclude: slow,
         },
       },
       {
@@ -60,7 +64,7 @@ export default defineConfig({
         test: {
           name: 'programs',
           include: ['{node,cli,testnet}/**/*.test.ts', '*.test.ts'],
-          exclude: [...slow, ...timed],
+          exclude: [...rules, ...slow, ...timed],
           // Tests start hundreds of processes: the program is built for them first.
           globalSetup: 'cli/build.js',
         },

@@ -1,4 +1,5 @@
 // The bundles that a checkout builds when it needs them, and that the package brings ready in dist/prebuilt/.
+import { copyFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { BuildOptions } from 'esbuild'
 import { alias, prebuiltFile, root } from '../../cli/built.js'
@@ -9,7 +10,7 @@ import { consensusBugs } from '../search/consensus/bugs.ts'
 import { plantedBugs } from '../search/planted-bugs.ts'
 import { shortDays } from '../search/spent-budgets.ts'
 import { tightLimits } from '../search/tight-limits.ts'
-import { prebuiltSimulation, simulatedBuild } from '../simulated/build.ts'
+import { buildSimulated, prebuiltSimulation, simulatedBuild } from '../simulated/build.ts'
 
 const consolePages = ['cli/console/page/main.tsx', 'testnet/console/page/main.tsx'].map(page => join(root, page))
 
@@ -23,9 +24,10 @@ const simulations = {
 export const prebuilds = (libraries: readonly string[]): BuildOptions[] => [
   ...consolePages.map(page => ({ ...pageBuild(page), outfile: prebuiltFile(page, 'js') })),
   { ...walletBuild, outfile: prebuiltFile(walletEntry, 'js') },
-  ...Object.entries(simulations).flatMap(([entry, all]) =>
-    [[], all].map(patches => ({ ...simulatedBuild(entry, patches), outfile: prebuiltSimulation(entry, patches) })),
-  ),
+  ...Object.entries(simulations).map(([entry, patches]) => ({
+    ...simulatedBuild(entry, patches),
+    outfile: prebuiltSimulation(entry, patches),
+  })),
   // A user's adversary may import any of our sources, and is bundled on the user's machine with their libraries.
   ...libraries.map(library => ({
     entryPoints: [library],
@@ -38,3 +40,9 @@ export const prebuilds = (libraries: readonly string[]): BuildOptions[] => [
     external: ['pg-native'],
   })),
 ]
+
+/** Copies the checkout's own simulations without patches into the package, so that its first experiment finds them built. */
+export async function copySimulations(): Promise<void> {
+  for (const entry of Object.keys(simulations))
+    await copyFile(new URL(await buildSimulated(entry)), prebuiltSimulation(entry, []))
+}
