@@ -11,7 +11,7 @@ const filesOf = (folder: string): string[] =>
 
 const sources = folders.flatMap(filesOf).filter(file => /\.tsx?$/.test(file) && !file.includes('generated'))
 
-const pages = ['README.md', 'CONTRIBUTING.md', ...filesOf('docs').filter(file => file.endsWith('.md'))]
+const pages = ['README.md', 'CHANGELOG.md', 'CONTRIBUTING.md', ...filesOf('docs').filter(file => file.endsWith('.md'))]
 
 /** The sources outside the simulated machine, whose clock and chance are of its own. */
 const onRealMachines = sources.filter(file => !file.startsWith('testnet/simulated'))
