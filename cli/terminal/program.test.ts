@@ -57,21 +57,3 @@ it.each(['5.00', '5,00', '-5€'])('explains minor units to whoever deposits %s'
   const { errors } = await run('bank', 'deposit', 'ann', amount)
   expect(JSON.parse(errors).error).toMatchObject({ code: 'bad_input', hint: expect.stringMatching(/whole minor.*500/) })
 })
-
-it('takes the flags and commands of the first release, and shows none of them', async () => {
-  expect(await parsed('channel open --session 5d1e')).toEqual(await parsed('channel open --channel 5d1e'))
-  expect(await parsed('evidence make broken_ruling --ruling a --other-ruling=b --out c')).toEqual(
-    await parsed('evidence make broken_ruling --authorization a --other-authorization b --out c'),
-  )
-  const { errors } = await run('testnet', 'session-client', '--dir', 'nowhere')
-  expect(errors).toEqual((await run('testnet', 'channel-client', '--dir', 'nowhere')).errors)
-  const program = await createProgram('all')
-  const helps = program.commands
-    .flatMap(group => [group, ...group.createHelp().visibleCommands(group)])
-    .map(each => each.helpInformation())
-  const write = vi.spyOn(process.stdout, 'write').mockImplementation(script => helps.push(String(script)) > 0)
-  onTestFinished(() => write.mockRestore())
-  await program.parseAsync(['completion', 'bash'], { from: 'user' })
-  expect(helps.at(-1)).toContain('--other-authorization')
-  expect(helps.join('\n')).not.toMatch(/--session|session-client|ruling/)
-})

@@ -11,7 +11,7 @@ export async function epochsAt(http: string, genesis: Genesis, limits: CallLimit
   return proving(`the charters of ${http}`, () => new Epochs(genesis, parseCharters(JSON.stringify(page), 'the page')))
 }
 
-/** Returns the longest chain of charters that any of these validators proves. Skips those that fail, as one of an earlier release does. */
+/** Returns the longest chain of charters that any of these validators proves. Skips validators that fail. */
 export async function newestEpochs(addresses: readonly string[], genesis: Genesis): Promise<Epochs> {
   const told = await Promise.allSettled(addresses.map(http => epochsAt(http, genesis, { limitMs: silentMs })))
   const all = told.flatMap(one => (one.status === 'fulfilled' ? [one.value] : []))

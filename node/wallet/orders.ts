@@ -22,7 +22,7 @@ const orderRefusals: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   'token_value',
 ])
 
-/** Returns an order that is not stored yet. It names no base value, because banks of earlier versions take none. */
+/** Returns an order that is not stored yet. Without a value, it asks for the bank's base value. */
 export function newOrder(
   { home, state }: Pick<WalletContext, 'home' | 'state'>,
   bank: string,

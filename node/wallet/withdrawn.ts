@@ -84,7 +84,7 @@ function checkPublication(
   if (record.kind !== 'publication' || record.refusal !== undefined) fail('the proof is not of a publication')
   if (record.signer !== group.bank || record.number !== group.publication || publication !== group.publication)
     fail('the proof is of another publication')
-  if (typeof shown !== 'string') return fail('their publication is missing, as it is from a bank of an earlier version')
+  if (typeof shown !== 'string') return fail('their publication is missing')
   const bytes = fromHex(shown)
   if (digestOfRecordBytes(bytes) !== record.record) fail('the proof is of another publication')
   return { published: decodeHashedRecord(bytes, record.record).record as Publication, publishedAt: time }

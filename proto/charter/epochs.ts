@@ -12,8 +12,7 @@
 // verdict for whoever knows no later charter, so operators destroy retired keys.
 //
 // Limit: A quorum of the keys of a past epoch can certify anything for whoever knows no later charter. That includes a
-// node that is behind, a party that reaches only retired validators, `mupib verify` without `--charters`, and release
-// 7235c2e, which believes the validators of genesis for ever.
+// node that is behind, a party that reaches only retired validators, and `mupib verify` without `--charters`.
 //
 // Limit: A proof file carries every charter up to its epoch, and may have 4 MiB. That is room for an estimated thousand
 // charters.
@@ -181,7 +180,7 @@ export class Epochs implements Certifiers {
 
   /**
    * Returns the charters that a file must carry so that genesis alone checks certificates up to this epoch. There are
-   * none as long as the validators have been those of genesis, so that older programs can still read the file.
+   * none as long as the validators have been those of genesis.
    */
   chartersFor(epoch: number): readonly Uint8Array[] {
     const { keys: first } = this.#epochs[0]!

@@ -4,7 +4,6 @@ import * as path from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { readText, statOf } from '../../node/common/runtime/files.ts'
 import { MupibError } from '../../proto/errors.ts'
-import { currentName } from './file/aliases.ts'
 import type { Manifest } from './file/manifest.ts'
 import { nearest } from './file/nearest.ts'
 import { parseManifest } from './file/parse.ts'
@@ -47,7 +46,6 @@ export function findExperiment(reference: string): Experiment {
   const names = shippedNames()
   if (names.includes(reference)) return read(path.join(libraryFolder, `${reference}${ending}`), reference)
   if (/[/\\]|\.ya?ml$/.test(reference) || statOf(reference)?.isFile()) return read(reference, reference)
-  if (names.includes(currentName(reference))) return findExperiment(currentName(reference))
   const close = nearest(reference, names)
   const hint = close === undefined ? 'mupib experiment list shows what there is' : `did you mean ${close}?`
   throw new MupibError('bad_input', `no experiment "${reference}" ships with mupib`, { hint })

@@ -13,10 +13,10 @@ import { readValidatorConfig } from '../../node/validator/config.ts'
 import { openWalletHome } from '../../node/wallet/home.ts'
 import { createNetwork } from '../network/create.ts'
 import { editConfig, type NetworkFiles } from '../network/folders.ts'
-import { configTables } from '../releases/config-keys.ts'
 import { commandsPage } from './commands-page.ts'
 import { generatedPages } from './pages.ts'
 import { environment } from './settings-page.ts'
+import { configTables } from './testing/config-keys.ts'
 
 it('has generated pages that are up to date', async () => {
   for (const [file, text] of await generatedPages()) expect(fs.readFileSync(file, 'utf8'), 'npm run docs').toBe(text)
@@ -39,15 +39,11 @@ describe('the page of commands', () => {
     check(program, 'mupib')
   })
 
-  it('leaves out hidden commands and former flags', async () => {
+  it('leaves out hidden commands', async () => {
     const program = await createProgram('')
     const group = program.command('shop').description('a group')
     group.command('secret', { hidden: true })
-    group
-      .command('sell <item>')
-      .description('sells')
-      .option('--to <name>', 'whom', 'bob')
-      .formerOption('--buyer <name>', 'to')
+    group.command('sell <item>').description('sells').option('--to <name>', 'whom', 'bob')
     expect(commandsPage(program).split('## shop\n\n')[1]).toBe(
       '- **`mupib shop sell <item>`**: sells\n  - `--to <name>`: whom (default: bob)\n',
     )

@@ -18,8 +18,7 @@
 //
 // Limit: Release 0.1.0 (7235c2e) did not list redeemed payments. Before the bank refunds a payment from that time, it
 // can check only two things: the vendor got a transfer for it, and its tokens are used. So a vendor can refund such a
-// payment although its tokens were spent twice or returned. A payment that 7235c2e books after a downgrade cannot be
-// refunded.
+// payment although its tokens were spent twice or returned.
 
 import { toHex } from '../../../proto/bytes.ts'
 import type { Certificate } from '../../../proto/certificates.ts'

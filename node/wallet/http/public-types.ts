@@ -48,7 +48,7 @@ export interface FetchOptions extends SpendingLimits {
  * What a wallet may put into tabs. It opens, renews and closes them by itself.
  *
  * A body with a fixed price that is cut midway is charged, and fails as with any `fetch`: with a `TypeError`, which has
- * no code. Wallets of 0.2.0 and earlier fail with `wrong_network` on a route that only a tab can pay.
+ * no code.
  * @example
  * const pay = wallet.fetch({ maxPrice: 50, tab: { deposit: '5EUR' } })
  */

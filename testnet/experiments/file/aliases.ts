@@ -1,5 +1,5 @@
-// Keeps experiment files and commands of the first release working. Its names are translated before the schema sees
-// them, so help, hints and docs know only today's.
+// Reads experiment files of the first release, which people keep, also inside reports. Its names are translated before
+// the schema sees them, so help, hints and docs know only today's.
 
 import { floodsBy } from './actions.ts'
 import type { Flaw } from './explain.ts'
@@ -13,17 +13,10 @@ const isMapping = (value: unknown): value is Mapping =>
 const at = (value: unknown, key: string | number | undefined): unknown =>
   isMapping(value) && key !== undefined ? value[key] : undefined
 
-/** Returns today's name of an experiment that ships. */
-export const currentName = (name: string): string => name.replace(/^session-/, 'channel-')
-
 const keyNames: ReadonlyMap<unknown, string> = new Map([
   ['sessions', 'channels'],
   ['wrong_session', 'wrong_channel'],
 ])
-
-/** Returns today's path of a value that is set from the command line. */
-export const currentPath = (path: Path): Path =>
-  path[0] === 'load' || path[0] === 'expect' ? path.map(part => keyNames.get(part) ?? part) : path
 
 /** Returns a path with the keys that a file uses for it, given the file's content. */
 export function keysAsWritten(path: Path, content: unknown): Path {

@@ -2,7 +2,7 @@
 import { Document, isScalar, parseDocument } from 'yaml'
 import { MupibError } from '../../../proto/errors.ts'
 import type { Experiment } from '../library.ts'
-import { currentPath, keysAsWritten } from './aliases.ts'
+import { keysAsWritten } from './aliases.ts'
 import { nearest } from './nearest.ts'
 import { parseManifest } from './parse.ts'
 import { isScalarAt, keysAt, type Path, pathText } from './schema.ts'
@@ -25,9 +25,7 @@ const isOfAdversary = (path: Path): boolean => path.length === 4 && path[0] === 
 /** The path that a name stands for: `validators`, `network.delay`, `faults[0].delay.by`. Throws `usage`. */
 export function parameterPath(name: string): Path {
   const written = name.split(/\.|\[|\]\.?/).filter(part => part !== '')
-  const path = currentPath(
-    written.map((part, at) => (/^\d+$/.test(part) && written[at - 1] !== 'verdicts' ? Number(part) : part)),
-  )
+  const path = written.map((part, at) => (/^\d+$/.test(part) && written[at - 1] !== 'verdicts' ? Number(part) : part))
   if (isScalarAt(path) || isOfAdversary(path)) return path
   const home = homes.find(one => path.length === 1 && keysAt(one).includes(name) && isScalarAt([...one, name]))
   if (home) return [...home, name]
