@@ -42,5 +42,10 @@ it('the code of the tutorial runs, and prints what the page says', { timeout: 40
       if (code === 'node client.mjs\n') expect(await shell(code)).toBe(printed)
     }
   }
+  for (const [method, page] of [
+    ['GET', 'reports'],
+    ['POST', 'articles/1'],
+  ])
+    expect((await fetch(`http://127.0.0.1:${ports[0]}/${page}`, { method })).status).toBe(404)
   expect(served.match(/^sold for \d+/gm)).toEqual(['sold for 2', 'sold for 1999'])
 })

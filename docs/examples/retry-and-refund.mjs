@@ -8,7 +8,7 @@ const net = await startTestnet({ validators: 1, users: ['alice'], vendors: ['sho
 
 let reports = 0
 const till = await openTill(net.vendorDir('shop'))
-const wall = paywall(till, { 'POST /reports': '19.99EUR' })
+const wall = paywall(till, { 'POST /reports': '19.99EUR' }, { refuseUnpriced: true })
 const server = createServer((request, response) => wall(request, response, () => response.end(`report ${++reports}`)))
 await once(server.listen(0, '127.0.0.1'), 'listening')
 

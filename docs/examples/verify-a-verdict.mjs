@@ -8,7 +8,7 @@ import { openTill, openWallet, paywall, startTestnet, verify } from 'mupib'
 
 const net = await startTestnet({ validators: 1, users: ['alice'], vendors: ['shop'], denominations: false })
 const till = await openTill(net.vendorDir('shop'))
-const wall = paywall(till, { 'GET /tea': 1 })
+const wall = paywall(till, { 'GET /tea': 1 }, { refuseUnpriced: true })
 const server = createServer((request, response) => wall(request, response, () => response.end('tea')))
 await once(server.listen(0, '127.0.0.1'), 'listening')
 const wallet = await openWallet(net.userDir('alice'))
