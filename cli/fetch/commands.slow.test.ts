@@ -42,6 +42,34 @@ it('a buyer that is killed before it reads the paid response pays once, and keep
   expect([market.runs, market.charged]).toEqual([1, [2]])
 }, 120_000)
 
+it('a buyer without a key that is killed, or whose body is cut, pays once for the same command', async () => {
+  const market = await Market.start()
+  const limits = ['--max-price', '2', '--top-up', '10']
+  const killed = startFetch(market, '/a', ...limits)
+  market.loseResponse = killed.kill
+  await killed.ended
+  market.loseResponse = undefined
+  const file = path.join(market.world.net.dir, 'output')
+  const fetch = async (url = market.url) => {
+    const { exitCode } = await run('fetch', `${url}/a`, '--dir', market.folder, '--quiet', '-o', file, ...limits)
+    return exitCode === 0 ? fs.readFileSync(file, 'utf8') : 'cut'
+  }
+  expect([await fetch(), await fetch()]).toEqual(['answer 1', 'answer 2'])
+
+  // This line holds the end of each body back until the wallet has closed, and cuts the first.
+  let bodies = 0
+  const slow = await market.listen(async (request, response) => {
+    const header = request.headers['payment-signature']
+    const answer = await globalThis.fetch(`${market.url}/a`, { headers: header ? { 'payment-signature': header } : {} })
+    response.writeHead(answer.status, Object.fromEntries(answer.headers)).write('a')
+    const rest = (await answer.text()).slice(1)
+    if (!header) response.end(rest)
+    else setTimeout(() => (++bodies === 1 ? response.destroy() : response.end(rest)), 800)
+  })
+  expect([await fetch(slow), await fetch(slow), await fetch(slow)]).toEqual(['cut', 'answer 3', 'answer 4'])
+  expect(market.charged).toHaveLength(4)
+}, 120_000)
+
 it('a buyer that is killed during a call that fails gets its tokens back with its next command', async () => {
   const market = await Market.start({ '/*': { price: 2, timeoutSeconds: 4 } })
   const killed = startFetch(market, '/a', '--max-price', '2', '--top-up', '10')

@@ -11,6 +11,7 @@ import type { ReadableStream } from 'node:stream/web'
 import { currencyOf } from '../../node/common/party/currency.ts'
 import { exitCodes, toMupibError } from '../../node/common/runtime/errors.ts'
 import { readBytes } from '../../node/common/runtime/files.ts'
+import { atMost } from '../../node/common/runtime/timers.ts'
 import { type FetchLimits, PayingClient } from '../../node/wallet/http/paying-client.ts'
 import type { PaidRequestInit } from '../../node/wallet/http/public-types.ts'
 import { RepeatableRequest } from '../../node/wallet/http/repeatable-request.ts'
@@ -49,6 +50,9 @@ export interface FetchFlags extends LimitFlags {
 
 const jsonHint = `--json only chooses the output; send JSON with -H 'content-type: application/json' -d DATA`
 
+/** The wallet closes if a body takes longer than this many milliseconds, so that a download keeps no other command waiting. */
+const shortBodyMs = 500
+
 export async function runFetch(output: Output, operands: readonly string[], flags: FetchFlags): Promise<void> {
   const [url, ...excess] = operands as [string, ...string[]]
   if (excess.length > 0)
@@ -61,30 +65,41 @@ export async function runFetch(output: Output, operands: readonly string[], flag
   const init = await requestOf(flags, file)
   const print = (response: Response, isOnTab: boolean): Promise<void> =>
     printResponse(response, file, flags.include === true).catch(cause => Promise.reject(incomplete(cause, isOnTab)))
-  let printLater: (() => Promise<void>) | undefined
+  let printed: Promise<void> | undefined
+  /** The number of a payment whose body was still arriving when the wallet closed. */
+  let unanswered: number | undefined
   const call = async (wallet: WalletCore): Promise<void> => {
     await wallet.learnCurrency()
     const limits = limitsOf(wallet, flags)
-    if (flags.dryRun) return showPrice(output, wallet, await RepeatableRequest.of(url, init), limits)
-    const fetched = await new PayingClient(wallet).fetch(limits, url, init)
+    const request = await RepeatableRequest.of(url, init)
+    if (flags.dryRun) return showPrice(output, wallet, request, limits)
+    const fetched = await new PayingClient(wallet).begin(limits, request)
     const told = paidText(fetched, currencyOf(wallet.home))
     if (told) output.progress(told)
     if (fetched.response.status >= 400) process.exitCode = exitCodes.refused
-    const { response, call: onTab } = fetched
+    const { response, entry, call: onTab } = fetched
     // A stream on a tab needs the wallet until its end.
     const isStream = onTab !== undefined && onTab.charged === undefined
     try {
-      if (isStream) await print(response, true)
-      else printLater = () => print(response, onTab !== undefined)
+      if (isStream) return await print(response, true)
     } finally {
       if (onTab) output.progress(await tabPaidText(onTab, currencyOf(wallet.home)))
     }
+    printed = print(response, onTab !== undefined)
+    const isWhole = await atMost(
+      shortBodyMs,
+      printed.then(() => true),
+    )
+    if (isWhole && entry) await wallet.state.store.dropUnansweredCall(entry.number)
+    else if (request.key === undefined) unanswered = entry?.number
   }
-  await withWallet(output.dir, flags.user, call, output.json ? undefined : output.progress).catch(error => {
-    throw inCommandWords(error)
-  })
-  // The wallet is closed by now, so a long download does not keep other commands waiting.
-  await printLater?.()
+  const inWallet = (work: typeof call): Promise<void> =>
+    withWallet(output.dir, flags.user, work, output.json ? undefined : output.progress)
+  await inWallet(call).catch(error => Promise.reject(inCommandWords(error)))
+  await printed
+  // The body is whole, so the command succeeds even if the wallet does not open again.
+  if (unanswered !== undefined)
+    await inWallet(({ state }) => state.store.dropUnansweredCall(unanswered!)).catch(() => {})
 }
 
 /** With these headers, curl's users choose how a body travels. Here it is always sent at once, with its length. */
@@ -191,9 +206,11 @@ async function printResponse(response: Response, file: string | undefined, withH
 
 function incomplete(cause: unknown, isOnTab: boolean): MupibError {
   const { code, message, hint } = toMupibError(cause)
-  const onTab = (code !== 'bug' && hint) || 'a tab keeps no responses, so a repeat is a new call'
+  const onTab = (code !== 'bug' && hint) || 'on a tab, a repeat without an idempotency key is a new call'
   return new MupibError(code === 'bug' ? 'unreachable' : code, `the body is incomplete: ${message}`, {
-    hint: isOnTab ? onTab : 'a call with --idempotency-key can be repeated without paying again',
+    hint: isOnTab
+      ? onTab
+      : 'give the same command again within ten minutes; if the seller can repeat the response, that costs nothing',
     cause,
   })
 }

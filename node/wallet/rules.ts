@@ -28,7 +28,7 @@
 //    auditor alone, because a till that got the payment in another way would charge for a call that has failed.
 // U11 An idempotency key has one payment. It gets another only if the auditor has rejected the first, or if the server
 //    says that it will never present the first and the auditor has not seen it. A request without a key gets the payment
-//    of an equal one whose caller has given up in the last minute, unless that payment brings no response.
+//    of an equal one whose caller has just given up or died, unless that payment brings no response.
 // U12 A payment for an HTTP call counts against budgets from the write that stores it until the auditor rejects it.
 // U13 A wallet that cannot pay a price exactly returns tokens, and orders others of the same worth. It stores those orders
 //    in the write that ends the return, and only if the bank has refunded every token. So change is ordered once, and

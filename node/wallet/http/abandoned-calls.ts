@@ -1,21 +1,23 @@
-// The paid calls without an idempotency key whose callers have seen no status line. An SDK that times out sends such a
-// request again, and should get the response that is already paid for (U11). These calls are kept only in memory.
-import type { KeyedCall } from '../store.ts'
+// The paid calls without an idempotency key whose callers have got no response. An SDK that times out sends such a
+// request again, and so does a person after Ctrl-C. They should get the response that is already paid for (U11).
+// Each call without a key is stored with its payment, so whatever a wallet finds on opening was abandoned.
+import type { KeyedCall, UnansweredCall, WalletStore } from '../store.ts'
 import type { RepeatableRequest } from './repeatable-request.ts'
 
-/** How long an abandoned call waits for its retry, in milliseconds. */
+/** How long an abandoned call waits for its retry while the wallet stays open, in milliseconds. */
 const keptMs = 60_000
-
-interface Abandoned {
-  readonly fingerprint: string
-  readonly call: KeyedCall
-  /** When the caller gave up, in milliseconds since 1970. */
-  readonly time: number
-}
+/** How long after its payment's deadline a call waits for the next program that opens the wallet. */
+export const storedMs = 600_000
 
 export class AbandonedCalls {
+  readonly #store: WalletStore
   /** By the number of their payment, oldest first. */
-  readonly #calls = new Map<number, Abandoned>()
+  readonly #calls = new Map<number, UnansweredCall>()
+  #loaded: Promise<void> | undefined
+
+  constructor(store: WalletStore) {
+    this.#store = store
+  }
 
   /** Runs `send`, and keeps the call if its caller aborts it, or gets an error in place of a response. */
   async watch<T>(request: RepeatableRequest, call: KeyedCall, send: () => Promise<T>): Promise<T> {
@@ -23,10 +25,8 @@ export class AbandonedCalls {
     if (key !== undefined) return send()
     let isKept = false
     const keep = (): void => {
-      if (isKept) return
+      if (!isKept) this.#calls.set(call.entry, { call, fingerprint: request.fingerprint, endsAt: Date.now() + keptMs })
       isKept = true
-      this.#dropOld()
-      this.#calls.set(call.entry, { fingerprint: request.fingerprint, call, time: Date.now() })
     }
     // A caller may retry right after its abort, before `send` has failed.
     signal?.addEventListener('abort', keep)
@@ -34,29 +34,28 @@ export class AbandonedCalls {
       return await send()
     } catch (error) {
       // A payment whose header is too long would fail again, and a new one may be shorter.
-      if ((error as { code?: unknown })?.code !== 'header_too_large') keep()
+      if ((error as { code?: unknown })?.code === 'header_too_large') await this.forget(call)
+      else keep()
       throw error
     } finally {
       signal?.removeEventListener('abort', keep)
     }
   }
 
-  /** Removes and returns the oldest call that was abandoned by an equal request. So only one request gets its response. */
-  take(request: RepeatableRequest): KeyedCall | undefined {
-    this.#dropOld()
-    if (this.#calls.size === 0) return undefined
-    const { fingerprint } = request
-    const call = [...this.#calls.values()].find(each => each.fingerprint === fingerprint)?.call
-    if (call) this.forget(call)
+  /** Hands out the oldest call that was abandoned by an equal request. Only one request gets it. */
+  async take(request: RepeatableRequest): Promise<KeyedCall | undefined> {
+    this.#loaded ??= this.#store.unansweredCalls().then(stored => {
+      for (const each of stored) this.#calls.set(each.call.entry, each)
+    })
+    await this.#loaded
+    for (const { call, endsAt } of this.#calls.values()) if (Date.now() > endsAt) void this.forget(call)
+    const call = [...this.#calls.values()].find(each => each.fingerprint === request.fingerprint)?.call
+    if (call) this.#calls.delete(call.entry)
     return call
   }
 
-  forget({ entry }: KeyedCall): void {
+  forget({ entry }: Pick<KeyedCall, 'entry'>): Promise<void> {
     this.#calls.delete(entry)
-  }
-
-  #dropOld(): void {
-    const now = Date.now()
-    for (const [entry, { time }] of this.#calls) if (Math.abs(now - time) > keptMs) this.#calls.delete(entry)
+    return this.#store.dropUnansweredCall(entry)
   }
 }

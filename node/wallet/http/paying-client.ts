@@ -40,17 +40,26 @@ export class PayingClient {
   readonly #wallet: WalletCore
   /** Calls with the same idempotency key take turns, so that the second finds the payment of the first. */
   readonly #keys = new KeyedMutex<string>()
-  readonly #abandoned = new AbandonedCalls()
+  readonly #abandoned: AbandonedCalls
   readonly #onTabs: TabFetch
 
+  /** Only one client may pay from an open wallet, because it takes the unanswered calls in the store as abandoned. */
   constructor(wallet: WalletCore) {
     this.#wallet = wallet
+    this.#abandoned = new AbandonedCalls(wallet.state.store)
     this.#onTabs = new TabFetch(wallet)
   }
 
   /** Returns the server's response, whatever its status. Throws if the call could not be paid, or has no response. */
   async fetch(limits: FetchLimits, input: string | URL | Request, init?: PaidRequestInit): Promise<Fetched> {
     const request = await RepeatableRequest.of(input, init)
+    const fetched = await this.begin(limits, request)
+    if (fetched.entry && request.key === undefined) await this.#abandoned.forget({ entry: fetched.entry.number })
+    return fetched
+  }
+
+  /** Like `fetch`, but a call without a key stays in the store as unanswered, until the caller drops it there. */
+  async begin(limits: FetchLimits, request: RepeatableRequest): Promise<Fetched> {
     this.#wallet.checkOpen()
     const { key, signal } = request
     signal?.throwIfAborted()
@@ -96,8 +105,8 @@ export class PayingClient {
     const url = request.urlToPay(response, limits.allowsPlainHttp)
     request.signal?.throwIfAborted()
     const paid = { url, request: request.digest }
-    const { entry, header } = await this.#wallet.calls.sign(demand, limits, { ...paid, key: request.key })
-    request.signal?.throwIfAborted()
+    const { key, fingerprint } = request
+    const { entry, header } = await this.#wallet.calls.sign(demand, limits, { ...paid, key, fingerprint })
     const call = { ...paid, entry: entry.number, header }
     return resultOf(await this.#abandoned.watch(request, call, () => sendPayment(this.#wallet, request, call)))
   }
@@ -107,11 +116,13 @@ export class PayingClient {
    * is none, or if that payment brings no response.
    */
   async #takeOver(request: RepeatableRequest): Promise<Fetched | undefined> {
-    const call = this.#abandoned.take(request)
+    const call = await this.#abandoned.take(request)
     if (!call) return undefined
     const repeat = () =>
       this.#repeat(request, call).catch(error => (finalCodes.includes(error?.code) ? undefined : Promise.reject(error)))
-    return this.#abandoned.watch(request, call, repeat)
+    const fetched = await this.#abandoned.watch(request, call, repeat)
+    if (!fetched) await this.#abandoned.forget(call)
+    return fetched
   }
 
   /** Sends the payment of an earlier call again. Returns undefined if that call was not charged, and never will be. */
@@ -126,7 +137,7 @@ export class PayingClient {
     const answer = await sendPayment(this.#wallet, request, call)
     if (isUsedUp(answer)) return this.#confirmUncharged(answer)
     // The caller has come back with the key from an error, so a later request without a key is a new call.
-    if (request.key !== undefined) this.#abandoned.forget(call)
+    if (request.key !== undefined) await this.#abandoned.forget(call)
     return { ...(await resultOf(answer)), isRepeat: true }
   }
 

@@ -67,6 +67,31 @@ describe('a request without a key (U11)', () => {
     expect(await bodyOf(init)).toBe('answer 5')
   })
 
+  it.each(['baggage', 'x-correlation-id'])('gets no response of another user, whom %s names', async name => {
+    const { bodyOf, abandon } = await start()
+    ;(await abandon({ headers: { [name]: 'user=1' } }))()
+    expect(await bodyOf({ headers: { [name]: 'user=2' } })).toBe('answer 2')
+    expect(await bodyOf({ headers: { [name]: 'user=1' } })).toBe('abandoned')
+  })
+
+  it('gets the response of one that was abandoned before the wallet opened, once and not for ever', async () => {
+    const { market, wallet, bodyOf, abandon } = await start()
+    for (const method of ['GET', 'PUT']) (await abandon({ method }, method))()
+    expect(await bodyOf({ method: 'POST' })).toBe('answer 3')
+    await wallet.close()
+    const afterOpening = async (method: string) => {
+      const opened = publicWallet(await market.world.openWallet(market.folder))
+      const body = await (await opened.fetch({ maxPrice: 2 })(`${market.url}/`, { method })).text()
+      await opened.close()
+      return body
+    }
+    skipTime(300_000)
+    expect([await afterOpening('GET'), await afterOpening('GET')]).toEqual(['GET', 'answer 4'])
+    expect(await afterOpening('POST')).toBe('answer 5')
+    skipTime(400_000)
+    expect(await afterOpening('PUT')).toBe('answer 6')
+  })
+
   it('pays anew if the abandoned call has failed, or its response is not stored', async () => {
     const { market, wallet, bodyOf, abandon } = await start()
     ;(await abandon({}, 'broken', 500))()
