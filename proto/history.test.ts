@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
 import { toHex } from './bytes.ts'
-import { leafHash, merklePath, merkleRoot } from './crypto/merkle.ts'
+import { leafHash, merklePath, merkleRoot, nodeHash, rootFromPath } from './crypto/merkle.ts'
 import {
   appendToHistory,
   earlierPath,
@@ -49,4 +49,19 @@ it('gives the paths of a leaf and all before it although the leaves from it on a
         expect(found.map(toHex)).toEqual(pathOf(earlier).map(toHex))
       }
     }
+})
+
+it.for([2 ** 31, 2 ** 32 + 5, 2 ** 48 - 1])('proves blocks in a chain of %i', size => {
+  // All leaves are equal, so a complete subtree depends only on its level.
+  const subtrees = [leafHash(Uint8Array.of(1))]
+  while (subtrees.length < 49) subtrees.push(nodeHash(subtrees.at(-1)!, subtrees.at(-1)!))
+  const [leaf, completed] = [subtrees[0]!, () => subtrees]
+  const root = historyRoot(restoreHistory(size, completed))
+  const last = { index: size - 1, leaf, path: historyPath(size - 1, size, completed) }
+  expect(rootFromPath(leaf, last.index, size, last.path)).toEqual(root)
+  for (const index of [0, size - 3, size - 2]) {
+    const path = historyPath(index, size, completed)
+    expect(rootFromPath(leaf, index, size, path)).toEqual(root)
+    expect(earlierPath(index, last, size, completed)).toEqual(path)
+  }
 })

@@ -5,13 +5,9 @@
 // Any number of blocks can become final under one certificate, so a proof through their headers would have no maximum
 // length. A Merkle path takes a few hundred bytes. It also lets a validator fetch a long chain in pieces, from any
 // peer, and verify each piece as it arrives. The tree costs two hashes and about 64 bytes for each block.
-//
-// Limit: A proof normally links its block to a certified one by one Merkle path. A validator that is still catching up
-// needs two paths in a row. Proofs with such paths work only for the
-// first 2³¹ blocks, which take 250 days at a hundred blocks a second.
 import { bytesOfHex } from './bytes.ts'
 import type { Digest } from './crypto/hash.ts'
-import { leafHash, merkleRoot, nodeHash } from './crypto/merkle.ts'
+import { leafHash, merkleRoot, nodeHash, siblingOf } from './crypto/merkle.ts'
 
 /** Returns a block's leaf: its digest and certified outcome. */
 export const historyLeaf = (digest: Digest, outcome: Digest): Uint8Array =>
@@ -65,7 +61,7 @@ export const restoreHistory = (size: number, completed: Completed): History => (
 export function historyPath(index: number, size: number, completed: Completed): Uint8Array[] {
   const path: Uint8Array[] = []
   for (let span = 1; span < size; span *= 2) {
-    const start = (Math.floor(index / span) ^ 1) * span
+    const start = siblingOf(Math.floor(index / span)) * span
     if (start >= size) continue
     path.push(historyRoot({ peaks: subtrees(start, Math.min(start + span, size), completed) }))
   }
@@ -104,9 +100,9 @@ export function earlierPath(
   let node = later.leaf
   for (let level = 0, span = 1; span < size; level++, span *= 2) {
     const [own, other] = [Math.floor(index / span), Math.floor(later.index / span)]
-    const sibling = (other ^ 1) * span < size ? siblings.shift() : undefined
-    if ((own ^ 1) === other) path.push(node)
-    else if (own !== other) path.push(completed(((own ^ 1) + 1) * span)[level]!)
+    const sibling = siblingOf(other) * span < size ? siblings.shift() : undefined
+    if (siblingOf(own) === other) path.push(node)
+    else if (own !== other) path.push(completed((siblingOf(own) + 1) * span)[level]!)
     else if (sibling) path.push(sibling)
     if (sibling) node = other % 2 === 1 ? nodeHash(sibling, node) : nodeHash(node, sibling)
   }

@@ -114,8 +114,8 @@ export const limits = {
   fetchBlocks: 1_024,
   /** Digests in one announcement. */
   announceDigests: 1_024,
-  /** Levels of a Merkle path. */
-  merkleDepth: 32,
+  /** Levels of a Merkle path. At a thousand blocks a second, the history tree needs more after 8,900 years. */
+  merkleDepth: 48,
   /** Steps from a block to the one whose certificate proves it final. */
   finalitySteps: 2,
   /** Bytes of a proof file. */
