@@ -39,7 +39,7 @@ export function endEpoch(turn: Turn, certificate: QuorumCertificate): void {
   core.fetching.clear()
 }
 
-/** Rule 11c: returns what the next epoch's core starts from. It inherits the pace, and whether this store lost votes. */
+/** Rule 11c: returns what the next epoch's core starts from. It inherits the pace, lost votes and a split. */
 export function restoredAfter(core: Core, seal: FinalBlock): Restored {
   const { timeoutDoublings, ageDoublings } = core.pace
   const journal: JournalEntry[] = [
@@ -47,5 +47,6 @@ export function restoredAfter(core: Core, seal: FinalBlock): Restored {
     { type: 'signFrom', view: core.signFrom },
   ]
   if (core.suspendedView !== undefined) journal.push({ type: 'suspended', view: core.suspendedView })
+  if (core.split) journal.push({ type: 'split', certificate: core.split })
   return { tip: seal, certificate: undefined, journal, rejoin: core.rejoin }
 }

@@ -333,6 +333,20 @@ describe('8d: rejoining', () => {
   })
 })
 
+test.for([0, 1])('a node that has seen a split stays stopped after a restart, with %i earlier faults', faults => {
+  const lone = new Lone()
+  if (faults > 0) lone.answer = () => zeroDigest
+  lone.propose(one)
+  lone.certificate('finalize', one)
+  const other = child(genesis.block, 1)
+  lone.certificate('finalize', other)
+  const again = lone.restarted()
+  again.work(3)
+  again.wait(5 * timeoutMs)
+  expect([again.core.signing, votesIn(again.log)]).toEqual(['stopped', []])
+  expect(eventsIn(again.log)).toContainEqual({ type: 'split', certificate: certificate('finalize', other) })
+})
+
 describe('8e: a new link', () => {
   test('gets the newest certificates and own messages that are not decided', () => {
     const lone = new Lone()

@@ -100,5 +100,5 @@ test('once it has stopped, neither its memory nor its journal grows', () => {
   lone.feed({ type: 'split', certificate: certificate('finalize', one) })
   othersGoOn(lone)
   expect(lone.core.blocks.size).toBeLessThanOrEqual(voteWindow)
-  expect(only(lone.log, 'persist').flatMap(({ entries }) => entries)).toEqual([])
+  expect(only(lone.log, 'persist').flatMap(({ entries }) => entries)).toMatchObject([{ type: 'split' }])
 })

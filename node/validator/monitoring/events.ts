@@ -151,7 +151,7 @@ export function eventOf(effect: Effect, nameOf: (validator: number) => string): 
     case 'split':
       return logEvent(
         'fatal',
-        'a finalization contradicts the final chain here: more than f validators lie; votes no more',
+        'a finalization contradicts the final chain here: more than f validators lie or were set back; votes no more',
         {
           type: 'split',
           view: event.certificate.view,

@@ -105,8 +105,9 @@ export class Status {
 
   #state(): Explained {
     const { core, roster } = this.#sources
+    if (core().split) return { state: 'halted', reason: 'the chain is split: two different blocks have become final' }
     if (core().signing === 'stopped')
-      return { state: 'halted', reason: 'the own outcome differs from the certified one, or the chain is split' }
+      return { state: 'halted', reason: 'its own outcome differs from the certified one' }
     const { standing, epoch } = roster
     switch (standing) {
       case 'validator':

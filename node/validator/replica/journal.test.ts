@@ -45,6 +45,7 @@ const everything: JournalEntry[] = [
   { type: 'ownProposal', proposal: proposalOf(3) },
   { type: 'ownVote', vote: voteOf('finalize', 3) },
   { type: 'pace', timeoutDoublings: 3, ageDoublings: 9 },
+  { type: 'split', certificate: certificateOf('finalize', 3) },
 ]
 
 describe('the journal', () => {
