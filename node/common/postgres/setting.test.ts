@@ -32,3 +32,13 @@ test.for([
   const refusal = expect.objectContaining({ code: 'bad_config', message: expect.not.stringContaining('secret') })
   expect(() => read({ postgres })).toThrow(refusal)
 })
+
+test.for(['channel_binding=require', 'require_auth=scram-sha-256', 'sslcrl=revoked.pem', 'sslmod=verify-full'])(
+  'a URL with %s is refused, since the client would ignore it',
+  parameter => {
+    const postgres = 'postgres://bank:secret@db/books?connect_timeout=9&channel_binding=prefer'
+    expect(read({ postgres }).url).toBe(postgres)
+    const refusal = { code: 'bad_config', message: expect.stringContaining(`parameter ${parameter.split('=')[0]},`) }
+    expect(() => read({ postgres: `${postgres}&${parameter}` })).toThrow(expect.objectContaining(refusal))
+  },
+)

@@ -18,14 +18,32 @@ export const postgresVariable = 'MUPIB_POSTGRES'
 /** Unlike `URL`, PostgreSQL takes a user without a host, as in `postgres://bank@/bank?host=/run/postgresql`. */
 const withHost = (url: string): string => url.replace('@/', '@localhost/')
 
+/** The parameters that `pg` obeys, and those that it ignores at no cost in safety. */
+const safeParameter = new RegExp(
+  [
+    '^(host|port|user|password|options|client_encoding|(fallback_)?application_name|\\w+_timeout)=',
+    '^(ssl|sslmode|sslrootcert|sslcert|sslkey|sslnegotiation|uselibpqcompat)=',
+    '^(keepalives\\w*|target_session_attrs)=',
+    '^(channel_binding|gssencmode)=(disable|prefer)$',
+  ].join('|'),
+)
+
 /** Returns the URL unchanged. Throws `bad_config` without quoting it. */
 export function checkedUrl(url: string, where: string): string {
   // With a stray "/", "?" or "#" in the password, a part of it would pass for the host, and be shown.
-  if (/^postgres(ql)?:\/\/([^/?#]*@)?[^@]*$/.test(url) && URL.canParse(withHost(url))) return url
-  throw new MupibError('bad_config', `${where} must be a URL such as postgres://USER:PASSWORD@HOST:5432/DATABASE`, {
-    field: 'postgres',
-    hint: 'percent-encode the characters @ / ? # in a password',
-  })
+  if (!/^postgres(ql)?:\/\/([^/?#]*@)?[^@]*$/.test(url) || !URL.canParse(withHost(url)))
+    throw new MupibError('bad_config', `${where} must be a URL such as postgres://USER:PASSWORD@HOST:5432/DATABASE`, {
+      field: 'postgres',
+      hint: 'percent-encode the characters @ / ? # in a password',
+    })
+  // `pg` ignores what it does not know. Despite `require_auth`, it would send the password in the clear if asked.
+  const ignored = [...new URL(withHost(url)).searchParams].find(parameter => !safeParameter.test(parameter.join('=')))
+  if (ignored)
+    throw new MupibError('bad_config', `${where} has the parameter ${ignored[0]}, which mupib cannot obey`, {
+      field: 'postgres',
+      hint: 'take it out; with sslmode=verify-full, only the named server gets the password',
+    })
+  return url
 }
 
 const fileParameters = /(?<=[?&])(sslrootcert|sslcert|sslkey)=[^&#]+/g
