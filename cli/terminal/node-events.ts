@@ -2,6 +2,7 @@
 import { request as httpRequest, type IncomingMessage } from 'node:http'
 import { request as httpsRequest } from 'node:https'
 import { createParser } from 'eventsource-parser'
+import { secretFor } from '../../node/common/http/client.ts'
 import type { NodeEvent } from '../../node/validator/monitoring/http.ts'
 import { MupibError } from '../../proto/errors.ts'
 
@@ -14,7 +15,7 @@ const eventCharsMax = 1024 * 1024
  */
 export async function* nodeEvents(http: string, signal: AbortSignal): AsyncGenerator<NodeEvent> {
   const url = new URL('/events', http)
-  const request = (url.protocol === 'https:' ? httpsRequest : httpRequest)(url, { signal })
+  const request = (url.protocol === 'https:' ? httpsRequest : httpRequest)(url, { signal, headers: secretFor(url) })
   // Node leaves nobody to hear of an abort that comes just as the response ends
   request.once('socket', socket => socket.on('error', () => {}))
   let response: IncomingMessage

@@ -54,14 +54,15 @@ export const validatorSettings = {
   logLevel: byDefault(oneOf(logLevels), 'info', '`debug`, `info`, `warn`, `error` or `silent`'),
 }
 
-export type ValidatorConfig = Values<typeof validatorSettings>
+/** `dir` is the folder of the config file. */
+export type ValidatorConfig = Values<typeof validatorSettings> & { readonly dir: string }
 
 /** Reads a validator's config file, resolving paths relative to it. Throws `bad_config` with the field. */
 export function readValidatorConfig(file: string): ValidatorConfig {
   const json = parseJson(readTextFile(file, 'the config file'), file)
   if (typeof json !== 'object' || json === null || Array.isArray(json)) fail(file, '(all)', 'an object')
   const config = readAll(validatorSettings, new FieldReader(json, file, 'bad_config'), { file })
-  return { ...config, runFile: runFileOf(resolve(file), config.runFile, config.store) }
+  return { ...config, dir: dirname(resolve(file)), runFile: runFileOf(resolve(file), config.runFile, config.store) }
 }
 
 /**

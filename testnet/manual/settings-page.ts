@@ -18,6 +18,7 @@ import { code, page, table } from './markdown.ts'
 
 export const environment: readonly (readonly string[])[] = [
   ['MUPIB_DEBUG', 'if set, errors come with their stack and causes', 'off'],
+  ['MUPIB_METRICS_TOKEN', 'the secret with which commands read the ledger at a validator on another host', 'none'],
   ['MUPIB_POSTGRES', 'takes the place of the setting `postgres`', 'none'],
   ['NODE_EXTRA_CA_CERTS', 'PEM file of a private CA to trust', 'none'],
   ['TMPDIR', 'folder for temporary networks, and for the rows of a large `books --reconcile`', '`/tmp`'],

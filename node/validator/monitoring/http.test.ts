@@ -4,6 +4,7 @@ import { once } from 'node:events'
 import * as http from 'node:http'
 import * as net from 'node:net'
 import { afterEach, expect, it, onTestFinished, vi } from 'vitest'
+import { readPage } from '../../common/http/client.ts'
 import { stopAfter } from '../../testing/p2p.ts'
 import { until } from '../../testing/waiting.ts'
 import { type NodeEvent, type NodeReader, startHttp } from './http.ts'
@@ -120,4 +121,26 @@ it.for([
   const { url, stop } = await startHttp({ ...reader, status: () => ({ state }) }, { host: '127.0.0.1', port: 0 })
   stopAfter(stop)
   expect([(await fetch(`${url}/alive`)).status, (await fetch(`${url}/health`)).status]).toEqual([200, health])
+})
+
+it("beyond loopback, the ledger's pages need the secret; the operator's commands have a port of their own", async () => {
+  const free = net.createServer().listen(0, '127.0.0.1')
+  await once(free, 'listening')
+  const { port } = free.address()
+  await once(free.close(), 'close')
+  // `isLoopback` does not know this spelling of 127.0.0.1, so the test need not listen on a real network.
+  const address = { host: '127.1', port }
+  const isOperator = header => header === 'Bearer secret'
+  const { url, stop } = await startHttp({ ...reader, charters: () => [] }, address, undefined, isOperator)
+  stopAfter(stop)
+  const outer = `http://127.0.0.1:${address.port}`
+  const statuses = (pages: string[]) => Promise.all(pages.map(async page => (await fetch(outer + page)).status))
+  expect(await statuses(['/alive', '/status', '/metrics', '/charters'])).toEqual(Array(4).fill(200))
+  const closed = ['/blocks', '/blocks/1', '/tokens/bank-1-0', '/records/ab', '/evidence', '/events']
+  expect(await statuses(closed)).toEqual(Array(6).fill(403))
+  expect(await readPage(url, '/evidence')).toEqual([])
+  await expect(readPage(outer, '/evidence')).rejects.toThrow('MUPIB_METRICS_TOKEN')
+  vi.stubEnv('MUPIB_METRICS_TOKEN', 'secret\n')
+  onTestFinished(() => void vi.unstubAllEnvs())
+  expect(await readPage(outer, '/evidence')).toEqual([])
 })
