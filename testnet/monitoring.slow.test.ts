@@ -58,10 +58,16 @@ describe.skipIf(!hasPrometheus || !postgresPrograms())('Prometheus beside a netw
   const valuesOf = async (query: string): Promise<number[]> =>
     (await ask('query', { query })).result.map(({ value }) => Number(value[1]))
 
+  const writeToken = (folder: string) => fs.writeFileSync(path.join(folder, 'metrics.token'), `${'ab'.repeat(32)}\n`)
+
   /** Starts Prometheus with the shipped configuration, but quicker. */
   async function startPrometheus(folder: string): Promise<void> {
     fs.cpSync(shipped, folder, { recursive: true })
-    fs.writeFileSync(path.join(folder, 'prometheus.yml'), read('prometheus.yml').replaceAll('15s', '2s'))
+    fs.writeFileSync(
+      path.join(folder, 'prometheus.yml'),
+      read('prometheus.yml').replaceAll('15s', '2s').replace('# authorization', 'authorization'),
+    )
+    writeToken(folder)
     const targets = addresses.map(address => new URL(address).host)
     fs.writeFileSync(path.join(folder, 'targets.json'), JSON.stringify([{ targets }]))
     const listen = `127.0.0.1:${(await reservePorts(network.files.dir, 1))[0]}`
@@ -77,8 +83,12 @@ describe.skipIf(!hasPrometheus || !postgresPrograms())('Prometheus beside a netw
     network = await upNetwork(path.join(scratch.folder, 'net'), options, () => {})
     const { files } = network
     editConfig(files.auditor.configFile, () => ({ limits: { banks: { bank: '1000' } } }))
-    await restartActor(files.auditor)
+    for (const actor of [files.bank, files.auditor]) {
+      writeToken(actor.folder)
+      await restartActor(actor)
+    }
     const standby = await addSecondMachine(files, files.bank)
+    writeToken(standby.folder)
     await restartActor(standby, asStandby)
     addresses = [...files.validators, files.bank, standby, files.auditor, ...files.vendors].map(addressOf)
     await startPrometheus(path.join(scratch.folder, 'prometheus'))
@@ -104,6 +114,7 @@ describe.skipIf(!hasPrometheus || !postgresPrograms())('Prometheus beside a netw
 
   test("every process's metrics pass Prometheus' checker, and show the purchase", async () => {
     for (const address of addresses) promtool(['check', 'metrics'], await getText('/metrics', address))
+    expect(await getText('/metrics', addressOf(network.files.bank))).not.toContain('mupib_bank_liabilities')
     await soon(async () => {
       expect(await valuesOf('mupib_auditor_approved_total')).toEqual([1])
       expect(await valuesOf('mupib_bank_liabilities{to="tokens"}')).toEqual([90])

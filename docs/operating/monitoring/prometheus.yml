@@ -10,7 +10,7 @@ scrape_configs:
     # For services with TLS:
     # scheme: https
     # tls_config: { ca_file: ca.pem }
-    # For the amounts of banks and auditors that have a metrics.token:
+    # For the amounts of banks and auditors:
     # authorization: { credentials_file: metrics.token }
     file_sd_configs:
       - files: [targets.json]
