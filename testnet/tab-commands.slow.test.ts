@@ -148,8 +148,10 @@ it('fetch pays the four kinds of price on one tab, which all commands show and o
   await eventually(async () => expect((await statement()).output).toMatch(/channels and tabs +12\n/), 30_000)
 })
 
-async function startProxy(folder: string, ...flags: string[]) {
-  const words = ['user', 'proxy', `${wall.url}/v1`, '--dir', folder, '--port', '0', '--tab', '100', ...flags]
+const startProxy = (folder: string, ...flags: string[]) => startProxyFor(wall.url, folder, ...flags)
+
+async function startProxyFor(seller: string, folder: string, ...flags: string[]) {
+  const words = ['user', 'proxy', `${seller}/v1`, '--dir', folder, '--port', '0', '--tab', '100', ...flags]
   const child = spawn(process.execPath, [programFile, ...words])
   onTestFinished(() => void child.kill('SIGKILL'))
   const ended = Promise.all([once(child, 'close'), text(child.stderr)]).then(([[exitCode], said]) => ({
@@ -219,6 +221,22 @@ it('user proxy says why it has cut a stream that reaches --max-price', { timeout
   const { url, stop } = await startProxy(await newBuyer('heidi'), '--max-price', '2')
   await expect((await fetch(`${url}/feed`)).text()).rejects.toThrow()
   expect((await stop()).said).toMatch(/GET \/v1\/feed: the stream costs more than 2, .*\[price_too_high\]/)
+})
+
+it("user proxy keeps OpenAI's SDK from repeating a call whose connection has broken", { timeout }, async () => {
+  let paid = 0
+  const gateway = createServer((request, response) => {
+    if (request.url.startsWith('/v1/') && request.headers['payment-signature'] && ++paid) return response.destroy()
+    const passed = request.pipe(send(wall.url + request.url, { method: request.method, headers: request.headers }))
+    passed.on('response', answer => answer.pipe(response.writeHead(answer.statusCode, answer.headers)))
+  }).listen(0, '127.0.0.1')
+  await once(gateway, 'listening')
+  onTestFinished(() => void gateway.close().closeAllConnections())
+  const seller = `http://127.0.0.1:${gateway.address().port}`
+  const { url } = await startProxyFor(seller, await newBuyer('ivan'), '--max-price', '5')
+  const openai = new OpenAI({ baseURL: url.href, apiKey: 'none' })
+  await expect(openai.chat.completions.create({ messages: [] })).rejects.toMatchObject({ status: 502 })
+  expect(paid).toBe(1)
 })
 
 it('vendor paywall --per-token sells an LLM server, and nothing else of it', { timeout }, async () => {

@@ -23,6 +23,7 @@ import { endToEnd, folderOf } from '../../node/paywall/proxy-headers.ts'
 import { peekBody } from '../../node/paywall/request-body.ts'
 import { hopHeaders, sendAnswer } from '../../node/paywall/sending.ts'
 import { type Fetched, type FetchLimits, PayingClient } from '../../node/wallet/http/paying-client.ts'
+import { retryHeader } from '../../node/wallet/tabs/tab-fetch.ts'
 import type { WalletCore } from '../../node/wallet/wallet.ts'
 import { sha256 } from '../../proto/crypto/hash.ts'
 import { type ErrorCode, MupibError } from '../../proto/errors.ts'
@@ -85,7 +86,9 @@ class PayingProxy {
       if (isOurs || !hangUp.signal.aborted) this.#log(`${name}: ${failure.message} [${failure.code}]`)
       // Many programs hang up once they have what they need, which is no failure.
       else if (!fetched) this.#log(`${name}: the program has hung up before the response; the call may be charged`)
-      sendAnswer(response, errorAnswer(statusOf(failure), failure))
+      // An error that names a payment may be charged, and so may each repeat of the call.
+      const headers = 'payment' in failure.fields ? { [retryHeader]: 'false' } : {}
+      sendAnswer(response, errorAnswer(statusOf(failure), failure, headers))
       hangUp.abort()
     }
     const currency = currencyOf(this.#wallet.home)

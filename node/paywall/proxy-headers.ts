@@ -12,6 +12,7 @@ import { hopHeaders } from './sending.ts'
 import { chargesOf } from './tabs/charges.ts'
 import type { CallInfo } from './types.ts'
 import { chargeField } from './upstream-charge.ts'
+import type { UpstreamHeaders } from './upstream-headers.ts'
 
 export type ProxiedRequest = IncomingMessage & { readonly payment?: CallInfo }
 type Headers = Record<string, string | string[]>
@@ -42,17 +43,31 @@ const ownHeaders = /^(mupib[^a-z0-9]|x[^a-z0-9]forwarded[^a-z0-9]|forwarded$|hos
 /** Headers with which some frameworks route a request elsewhere than its first line says, and so past its price. */
 const rerouting = /^x[^a-z0-9]((http[^a-z0-9])?method([^a-z0-9]override)?|(original|rewrite)[^a-z0-9]url)$/
 
+/** Headers that would defeat the counting of tokens. With the second, llama.cpp writes on after a hang-up. */
+const uncountable = /^(content-encoding|x-conversation-id)$/
+
 /** Returns the headers that the upstream gets. `body` is set if the proxy counts tokens. Throws `bad_input`. */
-export function requestHeaders(request: ProxiedRequest, trustsProxy: boolean, body?: Buffer): Headers {
+export function requestHeaders(
+  request: ProxiedRequest,
+  trustsProxy: boolean,
+  ofSeller: UpstreamHeaders | undefined,
+  body?: Buffer,
+): Headers {
   const { headers, socket, payment } = request
   const coding = headers['transfer-encoding']?.toLowerCase()
   if (coding && coding !== 'chunked') throw new MupibError('bad_input', 'the only transfer coding here is chunked')
   const passed = endToEnd(request).filter(
-    ([name]) => !ownHeaders.test(name) && !rerouting.test(name) && name !== headerNames.signature,
+    ([name]) =>
+      !ownHeaders.test(name) &&
+      !rerouting.test(name) &&
+      name !== headerNames.signature &&
+      !(body && uncountable.test(name)),
   )
   const { scheme, host } = originOf(request, trustsProxy)
   return {
     ...Object.fromEntries(passed),
+    ...(body && { 'content-type': 'application/json' }),
+    ...ofSeller,
     'x-forwarded-for': [headers['x-forwarded-for'], socket.remoteAddress].filter(Boolean).join(', '),
     'x-forwarded-host': host,
     'x-forwarded-proto': scheme,

@@ -45,6 +45,18 @@ it('tells the upstream payer and payment, in headers that a client cannot forge'
   expect(sensitive(await (await fetch(`${url}/free`, { headers })).json())).toEqual([])
 })
 
+it("sends the seller's headers in place of a client's, and refuses TRACE, which would show them", async () => {
+  const url = await proxyFor(echo, '', { headers: { authorization: 'Bearer secret' } })
+  const response = await shop.pay(`${url}/api/a`, { headers: { Authorization: 'Bearer none' } })
+  expect((await response.json()).headers.authorization).toBe('Bearer secret')
+  expect((await raw(url, '/free', { method: 'TRACE' })).resume().statusCode).toBe(400)
+})
+
+it.for(['http://me:secret@host', 'http://:secret@host', 'http://host?key=secret', 'me:secret@host'])(
+  'refuses the upstream %s without printing it',
+  address => expect(() => upstreamOf(address)).toThrow(/^(?!.*secret).*without a password/),
+)
+
 it('passes on the path that it has priced, and keeps a body framed', async () => {
   const url = await proxyFor(echo)
   const statusOf = async path => (await raw(url, path)).resume().statusCode

@@ -1,12 +1,13 @@
 // An unmodified LLM server behind the proxy. A token costs 1 micro on the way in, and 1,000 on the way out.
 import { once } from 'node:events'
-import { text } from 'node:stream/consumers'
+import { request as send } from 'node:http'
 import { brotliCompressSync, deflateSync, gzipSync } from 'node:zlib'
-import { afterAll, beforeAll, expect, it } from 'vitest'
-import { eventually, until } from '../../testing/waiting.ts'
-import { Bar, startWorld } from '../../wallet/tabs/testing/bar.ts'
-import { proxyTo, upstreamOf } from '../proxy.ts'
+import OpenAI from 'openai'
+import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest'
+import { until } from '../../testing/waiting.ts'
+import { startWorld } from '../../wallet/tabs/testing/bar.ts'
 import { answers, eventsOf } from '../testing/llm-answers.ts'
+import { asking, json, sellLlm, sse } from '../testing/llm-shop.ts'
 
 let world
 beforeAll(async () => {
@@ -14,34 +15,8 @@ beforeAll(async () => {
 })
 afterAll(() => world.close())
 
-const sse = { 'content-type': 'text/event-stream' }
-const json = { 'content-type': 'application/json' }
 const { chat } = answers
-/** The estimate makes 10 tokens of this request. */
-const asking = { messages: [{ content: 'x'.repeat(40) }], stream: true }
-
-async function sell() {
-  const bar = await Bar.start(world, { 'POST /v1/*': { upTo: 5 }, 'GET /v1/models': 0 }, { refuseUnpriced: true })
-  const llm = { bodies: [], response: undefined, answer: () => {} }
-  const upstream = await bar.listen(async (request, response) => {
-    llm.bodies.push(await text(request))
-    llm.response = response
-    llm.answer(response)
-  })
-  const perToken = { input: '1micro', output: '1000micro' }
-  bar.url = await bar.listen(proxyTo(upstreamOf(upstream), bar.wall, line => bar.warnings.push(line), { perToken }))
-  const pay = bar.fetch()
-  const post = (path, body = asking, signal = undefined) =>
-    pay(path, { method: 'POST', body: typeof body === 'string' ? body : JSON.stringify(body), signal })
-  let total = 0n
-  async function costs({ input = 0, output = 0 }) {
-    total += BigInt(input + 1_000 * output)
-    const sums = async () => [await bar.served.tabs.list(), await (await bar.core.tabs()).list()]
-    await eventually(async () => expect(await sums()).toMatchObject([[{ spent: total }], [{ spent: total }]]), 10_000)
-    await until(async () => (await bar.sellerTab()).books.reserved === 0n, 10_000)
-  }
-  return { bar, llm, pay, post, costs }
-}
+const sell = (...settings) => sellLlm(world, ...settings)
 
 it('charges the tokens of each API, streamed or not, and compressed or not', async () => {
   const { bar, llm, post, costs } = await sell()
@@ -79,19 +54,98 @@ it('asks for the usage of a streamed chat whatever the buyer says, and withholds
   }
 })
 
-it('refuses a chat that a server might stream without a usage', async () => {
-  const { llm, post, costs } = await sell()
-  for (const body of [
-    'no JSON',
-    'null',
-    '\ufeff{"stream":true}',
-    '{"stream":1}',
-    '{"stream":"true"}',
-    '{"Stream":true}',
-  ])
-    expect((await (await post(chat.path, body)).json()).error.code, body).toBe('bad_input')
+it('refuses what it cannot count, free of charge and before the server sees it', async () => {
+  const { llm, pay, costs } = await sell({ '/*': { upTo: 5 } })
+  const upload = new FormData()
+  upload.set('file', new Blob(['sound']))
+  const refusals = {
+    'no JSON object': ['no JSON', 'null', '', '\ufeff{"stream":true}', upload].map(body => [chat.path, body]),
+    'lower case': ['{"Stream":true}', '{"\u017ftream":true}', '{"N":4}'].map(body => [chat.path, body]),
+    'true or false': ['{"stream":1}', '{"stream":"true"}'].map(body => [chat.path, body]),
+    'is not 1': ['{"n":4}', '{"n":"4"}', '{"n_cmpl":2}', '{"best_of":2}'].map(body => [chat.path, body]),
+    'a single prompt': ['{"prompt":["a","b"]}', '{"prompt":[[1],[2]]}'].map(body => ['/v1/completions', body]),
+    'is not false': ['{"background":true}', '{"background":1}'].map(body => ['/v1/responses', body]),
+    'method or path': [
+      ...['/v1/audio/speech', '/v1/audio/transcriptions', '/v1/images/generations', '/v1/threads/1/messages'],
+      ...['/api/chat', '/api/generate', '/api/embed', '/api/embeddings', '/completions'],
+      ...['/v1/chat/completions/stored-1', '/v1/responses/1/cancel', '/v1/audio/speech;/v1/messages'],
+    ]
+      .map(path => [path, '{}'])
+      .concat([
+        ['/v1/responses/1', undefined, 'GET'],
+        [chat.path, undefined, 'GET'],
+        [chat.path, '{}', 'PUT'],
+      ]),
+  }
+  for (const [why, calls] of Object.entries(refusals))
+    for (const [path, body, method = 'POST'] of calls) {
+      const response = await pay(path, { method, body })
+      const error = {
+        code: 'bad_input',
+        message: expect.stringContaining(why),
+        hint: expect.stringContaining('--price'),
+      }
+      expect([response.status, await response.json()], `${path} ${body}`).toMatchObject([400, { error }])
+    }
   expect(llm.bodies).toEqual([])
   await costs({})
+})
+
+it('sells single choices and prompts, under the prefixes of other providers too, and any call with a price of its own', async () => {
+  const { llm, post, costs } = await sell({ '/*': { upTo: 5 }, 'POST /v1/audio/speech': '7micro' })
+  llm.answer = response => response.writeHead(200, json).end(JSON.stringify(chat.whole))
+  for (const [path, body] of [
+    ['/chat/completions', { n: 1, background: false, stream: null }],
+    ['/api/v1/completions', { prompt: [1, 2, 3], n: null }],
+    ['/v1/completions?a=b', { prompt: ['one'] }],
+    ['/v1beta/openai/embeddings', { input: ['one', 'two'] }],
+    ['/openai/deployments/small/embeddings', {}],
+  ]) {
+    expect((await post(path, body)).status, path).toBe(200)
+    await costs(chat.tokens)
+  }
+  await post('/v1/audio/speech', 'any')
+  await costs({ input: 7 })
+})
+
+it('drops the headers with which a server would work on, or read another request in the body', async () => {
+  const { llm, pay } = await sell()
+  llm.answer = response => response.writeHead(200, json).end(JSON.stringify(chat.whole))
+  const headers = { 'x-conversation-id': '1', 'content-encoding': 'br', 'content-type': 'text/plain', 'x-own': 'kept' }
+  await pay(chat.path, { method: 'POST', body: '{}', headers })
+  expect(Object.keys(headers).map(name => llm.response.req.headers[name])).toEqual([
+    undefined,
+    undefined,
+    'application/json',
+    'kept',
+  ])
+})
+
+it('stops the upstream if it goes on with another block after the buyer has left', async () => {
+  const { llm, post, costs } = await sell()
+  const { path, events, tokens } = answers.messages
+  llm.answer = response =>
+    response.writeHead(200, sse).write(eventsOf([...events.slice(0, 4), { type: 'content_block_stop' }]))
+  const reader = (await post(path)).body.getReader()
+  await reader.read()
+  await reader.cancel()
+  await until(() => llm.proxied.payment.signal.aborted)
+  expect(llm.response.destroyed).toBe(false)
+  await once(llm.response.write(eventsOf([{ type: 'content_block_start' }])) && llm.response, 'close')
+  await costs({ input: tokens.input, output: 12 })
+})
+
+it.for([
+  ['nothing after a finish', chat.path, chat.events.slice(0, 4), {}],
+  ['the estimate after a block', '/v1/responses', answers.responses.events.slice(0, 4), { input: 10, output: 12 }],
+])('charges %s if the buyer leaves and the usage is too late', async ([, path, events, tokens]) => {
+  const { llm, post, costs } = await sell(undefined, 1)
+  llm.answer = response => response.writeHead(200, sse).write(eventsOf(events))
+  const reader = (await post(path)).body.getReader()
+  await reader.read()
+  await reader.cancel()
+  await costs(tokens)
+  await until(() => llm.response.destroyed)
 })
 
 it('charges nothing for a stream that the seller ends before any output', async () => {
@@ -142,7 +196,6 @@ it('charges only the output that has passed if the upstream fails, and nothing w
   for (const [status, answer] of [
     [200, response => response.writeHead(200, sse).end(eventsOf([{ error: { message: 'overloaded' } }]))],
     [200, response => response.writeHead(200, json).end('{"error":{"message":"overloaded"}}')],
-    [200, response => response.writeHead(200, json).end('{"input_tokens":7}')],
     [400, response => response.writeHead(400, json).end(JSON.stringify(chat.whole))],
     [307, response => response.writeHead(307, { location: '/v1/' }).end()],
     [502, response => response.destroy()],
@@ -157,15 +210,43 @@ it('charges only the output that has passed if the upstream fails, and nothing w
   }
 })
 
-it("estimates an answer without a usage, and prefers an upstream's own charge", async () => {
-  const { llm, post, costs } = await sell()
+it('refuses a buyer the same kind of call for ten minutes after an answer without a usage', async () => {
+  const { bar, llm, post, costs } = await sell()
   llm.answer = response => response.writeHead(200, json).end(JSON.stringify({ choices: chat.whole.choices }))
-  await post(chat.path)
-  await costs({ input: 10, output: 12 })
+  expect((await post(chat.path, {})).status).toBe(502)
+  expect(bar.warnings).toContainEqual(expect.stringContaining('its answer has no usage'))
+  expect([(await (await post(chat.path, {})).json()).error.code, llm.bodies.length]).toEqual(['refused', 1])
+  llm.answer = response => response.writeHead(200, json).end(JSON.stringify(chat.whole))
+  await post('/v1/embeddings', {})
+  await costs(chat.tokens)
+  const later = vi.spyOn(Date, 'now').mockReturnValue(Date.now() + 600_000)
+  onTestFinished(() => later.mockRestore())
+  expect((await post(chat.path, {})).status).toBe(200)
+})
+
+it("prefers an upstream's own charge", async () => {
+  const { llm, post, costs } = await sell()
   llm.answer = response =>
     response.writeHead(200, { ...json, 'mupib-charge': '3micro' }).end(JSON.stringify(chat.whole))
   await post(chat.path)
   await costs({ input: 3 })
+})
+
+it("keeps OpenAI's SDK from repeating a call that a gateway has given up on", async () => {
+  const { bar, llm, costs } = await sell()
+  const wall = bar.url
+  const gateway = await bar.listen((request, response) => {
+    const passed = request.pipe(send(wall + request.url, { method: request.method, headers: request.headers }))
+    passed.on('response', answer => answer.pipe(response.writeHead(answer.statusCode, answer.headers)))
+    passed.on('error', () => response.writeHead(504).end())
+    if (request.url === chat.path) llm.answer = () => passed.destroy()
+  })
+  const fetch = bar.wallet.fetch({ maxPrice: 50, tab: { deposit: 500 } })
+  const openai = new OpenAI({ baseURL: `${gateway}/v1`, apiKey: 'none', fetch })
+  await expect(openai.chat.completions.create({ messages: [] })).rejects.toMatchObject({ status: 504 })
+  expect(llm.bodies).toHaveLength(1)
+  llm.response.writeHead(200, json).end(JSON.stringify(chat.whole))
+  await costs(chat.tokens)
 })
 
 it('refuses whatever has no price, and opens what has a price of 0', async () => {

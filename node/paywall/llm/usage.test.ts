@@ -17,7 +17,8 @@ function readEvents(text, { places = [], withholds = false, isWhole = true } = {
   const reader = new EventReader(usage, withholds)
   const passed = cut(Buffer.from(text), places).map(chunk => reader.read(chunk))
   if (isWhole) passed.push(reader.end())
-  return { ...usage.tokens(request, isWhole), passed: Buffer.concat(passed).toString() }
+  const reported = usage.reported(isWhole)
+  return { ...(reported ?? usage.estimate(request)), isEstimate: !reported, passed: Buffer.concat(passed).toString() }
 }
 
 const anyPlaces = fc.array(fc.nat(), { maxLength: 200 })
@@ -55,7 +56,7 @@ describe.for(Object.keys(answers))('the usage of %s', api => {
     const [usage, part] = [new Usage(), new Part()]
     part.scanner.write(Buffer.from(JSON.stringify(whole)))
     usage.add(part)
-    expect(usage.tokens(request, true)).toEqual({ ...tokens, isEstimate: false })
+    expect(usage.reported(true)).toEqual(tokens)
   })
 
   it.skipIf(!events)('is read from a stream with any line ends, however that is cut', () => {
@@ -118,6 +119,12 @@ it('counts output that follows a usage, also reasoning and the arguments of tool
   const deltas = [{ reasoning_content: 'x'.repeat(40) }, { tool_calls: [{ function: { arguments: 'x'.repeat(40) } }] }]
   const text = eventsOf([{ usage: { prompt_tokens: 7 } }, ...deltas.map(delta => ({ choices: [{ delta }] }))])
   expect(readEvents(text)).toMatchObject({ input: 7, output: 20, isEstimate: true })
+})
+
+it('counts reasoning once that comes under several keys', () => {
+  const text = 'x'.repeat(40)
+  const delta = { reasoning: text, reasoning_content: text, reasoning_details: [{ text }] }
+  expect(readEvents(eventsOf([{ choices: [{ delta }] }]))).toMatchObject({ output: 10, isEstimate: true })
 })
 
 it('estimates a picture in a request at 1,000 tokens, and a long text or a list of tokens by its length', () => {

@@ -28,6 +28,8 @@ export class Charges {
   isComplete = false
   /** The call's cost is decided, and further charges change nothing. */
   isFinal = false
+  /** Called when a call that has ended early can wait no longer. A charge that this adds still counts. */
+  onLastChance: (() => void) | undefined
   /** Called once the cost is decided. */
   onFinal: (() => void) | undefined
   readonly #currency: Currency | undefined

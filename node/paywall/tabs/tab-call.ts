@@ -212,6 +212,7 @@ export class TabCall implements CallListener {
   /** TC4, TC5. */
   #endInterrupted(): void {
     if (this.#hasEnded()) return
+    this.#charges?.onLastChance?.()
     if (this.#hasBuyerLeftWithBody && this.#charges?.isDue) {
       this.#call!.chargeUpTo(this.#price.amount)
       this.#warn('has charged its maximum to a buyer who stopped a stream, because no final charge came in time')

@@ -37,6 +37,9 @@ interface Begun {
   readonly item: string
 }
 
+/** The SDKs of OpenAI and Anthropic repeat a failed call twice unless this header of its answer is `false`. */
+export const retryHeader = 'x-should-retry'
+
 /** A restart of the till, a new price and a new tab may each cost one voucher. */
 const vouchersMax = 5
 const pricesMax = 4_096
@@ -172,7 +175,11 @@ export class TabFetch {
     void call.inquire()
     // No paywall has counted this response, so a seller cannot charge a window for it.
     if (isMetered(call.price) && response.status < 400) call.end(0n)
-    return { response }
+    if (response.status < 400 || response.status > 599) return { response }
+    // A gateway has failed in the paywall's place, so the call may be charged.
+    const failed = Object.defineProperty(new Response(response.body, response), 'url', { value: response.url })
+    failed.headers.set(retryHeader, 'false')
+    return { response: failed }
   }
 
   /**
