@@ -50,6 +50,30 @@ export const articles: ReadonlyMap<string, Article> = new Map([
       ],
     },
   ],
+  [
+    'daily-limit',
+    {
+      title: 'Fifty cents a day',
+      price: 20,
+      hue: 120,
+      paragraphs: [
+        'A site that need not ask could empty your account. A daily limit stops it.',
+        'To try the limit, allow this site when you pay for this article or the next one. The other articles then open without a question, until one would take your day’s spending here above 50 cents.',
+      ],
+    },
+  ],
+  [
+    'site-down',
+    {
+      title: 'When somebody does not answer',
+      price: 20,
+      hue: 330,
+      paragraphs: [
+        'A purchase needs a site, an auditor and sometimes a bank. Any of them can be down.',
+        'Your wallet then tells you who it is waiting for. It has stored your payment before sending it, so you can close the tab and come back later without paying twice.',
+      ],
+    },
+  ],
 ])
 
 const style = `${palette}
