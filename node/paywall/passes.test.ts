@@ -3,33 +3,39 @@ import { text } from 'node:stream/consumers'
 import express from 'express'
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest'
 import { headerNames, readPaymentRequired, readPaymentSignature, termsOf } from '../../proto/x402/headers.ts'
-import { isItemFor, passSecondsOf, passText, urlWithPass } from '../../proto/x402/pass.ts'
+import { itemOf } from '../../proto/x402/item.ts'
+import { isItemFor, passSecondsOf, passText, urlWithTicket } from '../../proto/x402/pass.ts'
 import { readPayload } from '../../proto/x402/payload.ts'
 import { createMemoryDatabase } from '../common/storage/memory-database.ts'
 import { kept } from '../testing/parties/stores.ts'
 import { pageOf } from './passes.ts'
 import { paywall } from './paywall.ts'
 import { proxyTo } from './proxy.ts'
-import { paymentOf, Shop } from './testing/shop.ts'
+import { sellerOf } from './seller.ts'
+import { paymentOf, Shop, summaryOf } from './testing/shop.ts'
 
 const wallet = 'https://wallet.example/'
 const passSeconds = 600
 let shop: Shop
 let till
+let served
 let wall
 let site: string
 let network
 
 function handler(request, response) {
+  const location = request.headers['x-moved-to']
+  if (location) return response.writeHead(302, { location }).end(`see ${location}`)
+  if (request.headers['x-fails']) throw new Error('broken')
   const status = request.url.includes('missing') ? 404 : 200
   response.writeHead(status, { 'cache-control': 'public, s-maxage=60, max-age=5', 'cdn-cache-control': 'max-age=60' })
   response.end(`${request.url} for ${request.payment?.payment ?? request.headers['mupib-payment']}`)
 }
 
 beforeAll(async () => {
-  shop = await Shop.start(100)
+  shop = await Shop.start(150)
   network = shop.world.net.ledger.network
-  till = (await shop.till('kiosk')).till
+  ;({ till, served } = await shop.till('kiosk'))
   const prices = {
     '/articles/:id/*': { price: 2, passSeconds },
     'GET /articles/:id/video': 3,
@@ -43,12 +49,18 @@ beforeAll(async () => {
 afterAll(() => shop.world.close())
 afterEach(() => vi.useRealTimers())
 
+const ticketFor = async (url, pass) =>
+  (await fetch(url, { headers: { 'mupib-pass': passText(pass) } })).headers.get('mupib-ticket')
+
+const arrive = (url, ticket, headers = {}) => fetch(urlWithTicket(url, ticket), { redirect: 'manual', headers })
+
 async function buy(url) {
   const paid = await shop.prepare(url)
   const payment = paymentOf(await paid.send()).transaction
   const pass = { payment, secret: readPayload(readPaymentSignature(paid.header, network), network).secret }
-  const back = await fetch(urlWithPass(url, pass), { redirect: 'manual' })
-  return { pass, back, cookie: back.headers.getSetCookie()[0]?.split(';')[0] }
+  const ticket = await ticketFor(url, pass)
+  const back = await arrive(url, ticket)
+  return { pass, ticket, back, cookie: back.headers.getSetCookie()[0]?.split(';')[0] }
 }
 
 /** Sends a path as it is written. The pass goes under the cookie's name that the path's own page has. */
@@ -110,7 +122,7 @@ describe('a pass (PW6)', () => {
     // The readable part of an item ends within these slashes, which routes ignore.
     const [cheap, dear] = ['api?', 'articles/7'].map(path => '/'.repeat(64) + path)
     const { pass } = await buy(site + cheap + dear)
-    const request = { path: urlWithPass(dear, pass), headers: { host: new URL(site).host + cheap } }
+    const request = { path: dear, headers: { host: new URL(site).host + cheap, 'mupib-pass': passText(pass) } }
     const reply = await new Promise(resolve => get(site, request, resolve))
     expect(reply.resume().statusCode).toBe(402)
   })
@@ -151,17 +163,56 @@ describe('a pass (PW6)', () => {
   })
 
   it('does not come with a call that has failed, and ends in time', async () => {
-    expect((await buy(`${site}/articles/missing`)).back.status).toBe(402)
+    expect((await buy(`${site}/articles/missing`)).ticket).toBeNull()
     const { pass } = await buy(`${site}/articles/5`)
     vi.useFakeTimers({ toFake: ['Date'], now: Date.now() + 1_000 * passSeconds })
     expect(await statusOf('/articles/5', pass)).toBe(402)
+  })
+
+  it('is not got with a ticket from a log: one that is used, old, or for another page', async () => {
+    const url = `${site}/articles/20`
+    const { pass, ticket } = await buy(url)
+    const [old, foreign] = [await ticketFor(url, pass), await ticketFor(url, pass)]
+    const refused = [await arrive(url, ticket), await arrive(`${site}/articles/21`, foreign)]
+    refused.push(await arrive(url, passText(pass)))
+    vi.useFakeTimers({ toFake: ['Date'], now: Date.now() + 31_000 })
+    refused.push(await arrive(url, old))
+    expect(refused.map(({ status, headers }) => [status, headers.get('set-cookie')])).toEqual(
+      Array(4).fill([303, null]),
+    )
+    expect((await fetch(`${url}?mupib-pass=${passText(pass)}`, { redirect: 'manual' })).status).toBe(402)
+  })
+
+  it('ends once its sale is refunded in full', async () => {
+    const { pass } = await buy(`${site}/articles/22`)
+    const refund = (reference, refunded) =>
+      served.till.store.putRefund(pass.payment, { time: Date.now(), amount: 1n, reference, refunded })
+    await refund('one half', 1n)
+    expect(await statusOf('/articles/22', pass)).toBe(200)
+    await refund('the other half', 2n)
+    expect([await statusOf('/articles/22', pass), await ticketFor(`${site}/articles/22`, pass)]).toEqual([402, null])
+  })
+
+  it('opens a URL with and without a slash at its end, also if the stored sale names the slash', async () => {
+    const { pass, back } = await buy(`${site}/story/?id=4`)
+    expect(back.headers.get('set-cookie')).toContain('Path=/story;')
+    expect([await statusOf('/story?id=4', pass), await statusOf('/story/?id=4', pass)]).toEqual([200, 200])
+    const url = `${site}/story/?id=5`
+    const item = itemOf({ method: 'GET', url, path: '/story/', body: new Uint8Array() })
+    const { calls } = sellerOf(till)
+    const call = calls.callOf(
+      readPayload(readPaymentSignature((await shop.prepare(url, {}, { item })).header, network), network),
+    )
+    await calls.serve(call, { item, price: 1n, timeoutSeconds: 30, settlesFirst: false }, async () => ({ status: 200 }))
+    const cookie = `mupib-pass-${item.slice(-12)}=${passText({ payment: call.digest, secret: call.secret })}`
+    expect((await fetch(url, { headers: { cookie } })).status).toBe(200)
   })
 
   it('makes room among the cookies of its path', async () => {
     const { pass } = await buy(`${site}/story?id=3`)
     const names = Array.from({ length: 16 }, (_, at) => `mupib-pass-${String(at).padStart(12, '0')}`)
     const headers = { cookie: names.map(name => `${name}=old`).join('; ') }
-    const back = await fetch(urlWithPass(`${site}/story?id=3`, pass), { redirect: 'manual', headers })
+    const back = await arrive(`${site}/story?id=3`, await ticketFor(`${site}/story?id=3`, pass), headers)
     expect(back.headers.getSetCookie().slice(1)).toEqual([
       expect.stringMatching(`^${names[0]}=; Max-Age=0; Path=/story`),
     ])
@@ -174,6 +225,54 @@ describe('a pass (PW6)', () => {
     expect(await page.text()).toBe(`/articles/6 for ${pass.payment}`)
     expect(page.headers.get('cache-control')).toBe('private, max-age=5')
   })
+})
+
+describe('a redirect', () => {
+  const pay = (path, location, origin = new URL(wallet).origin) =>
+    shop.pay(site + path, { redirect: 'manual', headers: { origin, 'x-moved-to': location } })
+
+  it.for([
+    ['/story', '/story/', '302 paid', null],
+    ['/articles/30', '30/index.html', '302 paid', null],
+    ['/story', '/articles/31', '402 not_charged redirect', '/articles/31'],
+    ['/story', '/login', '402 not_charged redirect', null],
+    ['/story', '/api?key=secret', '402 not_charged redirect', null],
+    ['/story', 'https://files.example/articles/31', '402 not_charged redirect', null],
+  ])("from %s to %s is, for the wallet's page, %s", async ([path, location, summary, named]) => {
+    const reply = await pay(path, location)
+    expect([summaryOf(reply), reply.headers.get('mupib-moved-to')]).toEqual([summary, named && site + named])
+    expect(reply.headers.has('location') || (await reply.text()).includes(location)).toBe(summary === '302 paid')
+  })
+
+  it('is sold to a program like any other response', async () => {
+    expect(summaryOf(await pay('/story', '/login', 'null'))).toBe('302 paid')
+  })
+})
+
+describe('a paid page that fails', () => {
+  it('is a page for a person, and JSON for a program', async () => {
+    const dropping = await shop.listen(request => request.socket.destroy())
+    let isDown = false
+    const down = proxyTo(new URL(dropping), wall, () => {})
+    const origin = await shop.listen((request, response) =>
+      isDown ? down(request, response) : wall(request, response, () => handler(request, response)),
+    )
+    const { cookie } = await buy(`${origin}/articles/40`)
+    const read = async accept =>
+      (await fetch(`${origin}/articles/40`, { headers: { cookie, accept, 'x-fails': '1' } })).text()
+    for (isDown of [false, true]) {
+      expect(await read('text/html')).toMatch(/<h1>This site is down.*stays paid/s)
+      expect(JSON.parse(await read('*/*')).error.code).toBe('unreachable')
+    }
+  })
+})
+
+it('keeps passes from the server behind the proxy', async () => {
+  const upstream = await shop.listen(({ headers }, response) => response.end(`${headers.cookie}`))
+  const proxy = await shop.listen(proxyTo(new URL(upstream), wall, () => {}))
+  const { cookie } = await buy(`${proxy}/articles/41`)
+  const page = await fetch(`${proxy}/articles/41`, { headers: { cookie: `a=1; ${cookie}; b="2 3"` } })
+  expect(await page.text()).toBe('a=1; b="2 3"')
 })
 
 it('lets only the wallet read across origins, and only pages with passes', async () => {

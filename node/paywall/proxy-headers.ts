@@ -1,6 +1,6 @@
 // Which headers the reverse proxy passes on in each direction, and which it sets or rewrites.
 //
-// The proxy drops a client's own `Mupib-` headers, also on free paths, and the payment itself. It drops headers that
+// The proxy drops a client's own `Mupib-` headers, also on free paths, the payment itself, and passes. It drops headers that
 // could lead a request past its price, and those that describe one connection. It rewrites a `Location` or
 // `Content-Location` within the upstream's address. A response without a `Date` gets one.
 
@@ -8,6 +8,7 @@ import type { IncomingMessage } from 'node:http'
 import { MupibError } from '../../proto/errors.ts'
 import { headerNames } from '../../proto/x402/headers.ts'
 import { type Origin, originOf } from './origin.ts'
+import { cookiePrefix, withoutPasses } from './passes.ts'
 import { hopHeaders } from './sending.ts'
 import { chargesOf } from './tabs/charges.ts'
 import type { CallInfo } from './types.ts'
@@ -66,6 +67,7 @@ export function requestHeaders(
   const { scheme, host } = originOf(request, trustsProxy)
   return {
     ...Object.fromEntries(passed),
+    ...(headers.cookie?.includes(cookiePrefix) && { cookie: withoutPasses(headers.cookie) }),
     ...(body && { 'content-type': 'application/json' }),
     ...ofSeller,
     'x-forwarded-for': [headers['x-forwarded-for'], socket.remoteAddress].filter(Boolean).join(', '),

@@ -1,5 +1,8 @@
 // Passes, with which a browser opens a page that its wallet has paid for. The terms of such a page have
-// `extra.passSeconds`, and their item names the page. The pass is the digest and the secret of the payment.
+// `extra.pass.seconds`, and their item names the page. The pass is the digest and the secret of the payment.
+//
+// Servers log URLs, so no URL holds a pass. The wallet shows its pass in a header and gets a ticket, which works once. The
+// browser brings the ticket in the page's query, and gets the pass as a cookie.
 import { bytesOfHex, toHex } from '../bytes.ts'
 import type { Digest } from '../crypto/hash.ts'
 import { FieldReader } from '../field-reader.ts'
@@ -19,24 +22,35 @@ export function readPass(text: string): Pass | undefined {
   return payment && secret ? { payment, secret: bytesOfHex(secret) } : undefined
 }
 
-/** Returns the address at which the paywall takes a pass, and then sends the browser on to `url`. */
-export const urlWithPass = (url: string, pass: Pass): string =>
-  `${url}${url.includes('?') ? '&' : '?'}mupib-pass=${passText(pass)}`
+export const passHeaders = {
+  /** In the wallet's request. */
+  pass: 'mupib-pass',
+  /** In the answer to that request. */
+  ticket: 'mupib-ticket',
+  /** In the answer to a payment that is not charged because the page redirects to this one. */
+  movedTo: 'mupib-moved-to',
+} as const
 
-/** Takes apart what `urlWithPass` has joined. */
-export function splitOffPass(url: string): { readonly url: string; readonly brought: string | undefined } {
-  const found = /[?&]mupib-pass=([^&]*)$/.exec(url)
-  return { url: found ? url.slice(0, found.index) : url, brought: found?.[1] }
+/** Returns the address at which the paywall takes a ticket, and then sends the browser on to `url`. */
+export const urlWithTicket = (url: string, ticket: string): string =>
+  `${url}${url.includes('?') ? '&' : '?'}mupib-ticket=${encodeURIComponent(ticket)}`
+
+/** Takes apart what `urlWithTicket` has joined. */
+export function splitOffTicket(url: string): { readonly url: string; readonly ticket: string | undefined } {
+  const found = /[?&]mupib-ticket=([^&]*)$/.exec(url)
+  return { url: found ? url.slice(0, found.index) : url, ticket: found?.[1] }
 }
 
-export const withPassSeconds = (requirements: Requirements, passSeconds: number): Requirements => ({
+export const withPassSeconds = (requirements: Requirements, seconds: number): Requirements => ({
   ...requirements,
-  extra: { ...requirements.extra, passSeconds },
+  extra: { ...requirements.extra, pass: { seconds } },
 })
 
 /** Returns for how long a payment opens the page; 0 if it brings no pass. Throws `malformed`. */
-export const passSecondsOf = ({ extra }: Requirements): number =>
-  new FieldReader(extra, 'the terms of payment', 'malformed').integer('passSeconds', 0, 2 ** 32, 0)
+export function passSecondsOf({ extra }: Requirements): number {
+  const terms = new FieldReader(extra, 'the terms of payment', 'malformed')
+  return terms.has('pass') ? terms.object('pass').integer('seconds', 0, 2 ** 32) : 0
+}
 
 const noBody = new Uint8Array()
 
@@ -44,9 +58,18 @@ const noBody = new Uint8Array()
 export const folderItem = (origin: string, path: string, body: Uint8Array = noBody): string =>
   itemOf({ method: 'GET', url: `${origin}${path}#`, path, body })
 
+/** Servers redirect between a path with and without a slash at its end, so the two are one page. */
+export const withoutEndSlash = (path: string): string => path.replace(/(?<=[^/])\/$/, '')
+
+/** Returns the item for one URL. `query` is empty, or begins with a question mark. */
+export function urlItem(origin: string, given: string, query: string, body: Uint8Array = noBody): string {
+  const path = withoutEndSlash(given)
+  return itemOf({ method: 'GET', url: origin + path + query, path, body })
+}
+
 /** Returns whether an item is that of a GET of this URL, or of a folder in which the URL lies. */
 export function isItemFor(item: string, { href, origin, pathname }: URL): boolean {
-  if (item === itemOf({ method: 'GET', url: href, path: pathname, body: noBody })) return true
+  if (item === urlItem(origin, pathname, href.slice((origin + pathname).length).replace(/#.*/s, ''))) return true
   const segments = pathname.split('/')
   return segments.some((_, at) => item === folderItem(origin, segments.slice(0, at + 1).join('/')))
 }

@@ -39,12 +39,20 @@ describe.skipIf(!chromium)(`a person in a browser${chromiumNote}`, { timeout: 12
         .writeHead(200, { 'content-type': 'image/svg+xml' })
         .end('<svg xmlns="http://www.w3.org/2000/svg" width="9" height="9"/>')
     if (url.endsWith('/moved')) return response.writeHead(302, { location: `${url}/here` }).end()
+    const location = { '/b/guide': '/b/guide/', '/b/old': '/b/new', '/b/members': '/login' }[url]
+    if (location) return response.writeHead(301, { location }).end()
     response.writeHead(url.endsWith('/missing') ? 404 : 200, { 'content-type': 'text/html' })
-    response.end(`<article><img src="${url}/a.svg"></article>${url.endsWith('/long') ? ' '.repeat(2 ** 21) : ''}`)
+    response.end(
+      `<article><img src="${url.startsWith('/b/') ? '' : url}/a.svg"></article>${url.endsWith('/long') ? ' '.repeat(2 ** 21) : ''}`,
+    )
   }
 
   function selling(price, { till = shop.till, passSeconds = 3_600, wallet = shop.wallet } = {}) {
-    const wall = paywall(till, { 'GET /a/:id/*': { price, passSeconds } }, { wallet })
+    const wall = paywall(
+      till,
+      { 'GET /a/:id/*': { price, passSeconds }, 'GET /b/*': { price, passSeconds } },
+      { wallet },
+    )
     return (request, response) => wall(request, response, () => page(request, response))
   }
 
@@ -83,14 +91,14 @@ describe.skipIf(!chromium)(`a person in a browser${chromiumNote}`, { timeout: 12
 
   async function home() {
     await reader.tab.goto(shop.wallet)
-    return reader.sees('In this browser')
+    return reader.seesWallet()
   }
 
   /** Opens the wallet, and waits until it has the tokens back that were pledged to a page that was not charged. */
   async function settledHome() {
     await home()
     await browser.until('!document.body.innerText.includes("Being checked")', 60_000)
-    return reader.sees('In this browser')
+    return reader.seesWallet()
   }
 
   async function emptyWallet() {
@@ -151,6 +159,9 @@ describe.skipIf(!chromium)(`a person in a browser${chromiumNote}`, { timeout: 12
     await reader.reads(url)
     expect(await reader.fits('article')).toBe(true)
     expect(sold('/articles/two-cents')).toEqual([2])
+    // Whoever reads the site's log finds only a ticket, which is used up.
+    const logged = browser.requests.find(each => each.includes('?mupib-'))
+    expect((await fetch(logged, { redirect: 'manual' })).headers.has('set-cookie')).toBe(false)
     const known = [shop.site, shop.wallet, services.bank, services.auditor].map(each => new URL(each).origin)
     const asked = browser.requests.filter(each => each.startsWith('http')).map(each => new URL(each).origin)
     expect([...new Set(asked)].sort()).toEqual(known.sort())
@@ -195,8 +206,17 @@ describe.skipIf(!chromium)(`a person in a browser${chromiumNote}`, { timeout: 12
     expect(await browser.read('document.querySelector("li a").href')).toBe(`${shop.site}articles/spent-twice`)
     expect([cents(text, 'In your account'), cents(text, 'In this browser')]).toEqual([1_900, 81])
     expect(await reader.fits('home')).toBe(true)
+    const line = { latency: 0, downloadThroughput: -1, uploadThroughput: -1 }
+    await browser.call('Network.emulateNetworkConditions', { ...line, offline: true })
+    onTestFinished(() => browser.call('Network.emulateNetworkConditions', { ...line, offline: false }))
     await reader.clicks('Remove')
-    await reader.sees('None. You can allow')
+    expect(await reader.sees('None. You can allow')).toContain('has to ask again')
+  })
+
+  it("reaches the daily limit with the shop's own articles", async () => {
+    await allow(`${shop.site}articles/daily-limit`)
+    await reader.follows(`${shop.site}articles/site-down`)
+    expect(await reader.isAsked()).toContain("exceed the site's daily limit")
   })
 
   it('pays once for a redirect and for a long page, and nothing for a missing one', async () => {
@@ -213,6 +233,34 @@ describe.skipIf(!chromium)(`a person in a browser${chromiumNote}`, { timeout: 12
     await reader.sees('could not deliver this page')
     await reader.follows(`${honest}/a/größe\u202e/é`)
     expect(await reader.isAsked()).toContain('/a/größe%E2%80%AE/é')
+  })
+
+  it('pays once for a page that a redirect leads to, and nothing for the redirect', async () => {
+    await reader.follows(`${honest}/b/guide`)
+    await reader.confirms()
+    await reader.reads(`${honest}/b/guide/`)
+    await browser.call('Network.clearBrowserCookies')
+    await reader.follows(`${honest}/b/guide/`)
+    await reader.reads(`${honest}/b/guide/`)
+    await reader.follows(`${honest}/b/old`)
+    await reader.confirms()
+    expect(await reader.sees('only leads to this page')).toMatch(/Page\s+\/b\/new/)
+    expect(await reader.fits('moved')).toBe(true)
+    await reader.confirms()
+    await reader.reads(`${honest}/b/new`)
+    await reader.follows(`${honest}/b/members`)
+    await reader.confirms()
+    await reader.sees('perhaps to a login')
+    expect(['guide', 'guide/', 'old', 'new', 'members'].map(id => sold(`/b/${id}`))).toEqual([[2], [], [], [2], []])
+  })
+
+  it('loses a page whose sale is refunded', async () => {
+    const url = `${await serve(selling(2, { till: otherTill }))}/a/refunded`
+    await buy(url)
+    await mupib('bank', 'deposit', 'other', '2', '--dir', files.dir)
+    await otherTill.refund(sales.at(-1).payment)
+    await reader.follows(url)
+    expect(await reader.isAsked()).toContain('refunded')
   })
 
   it('buys a page of another server through `vendor paywall`', async () => {
@@ -313,7 +361,7 @@ describe.skipIf(!chromium)(`a person in a browser${chromiumNote}`, { timeout: 12
     const withoutBank = `{ const send = fetch; fetch = (url, init) => send(String(url).replace('${services.bank}/time', '${services.bank}/none'), init) }`
     const wrong = await newTab(clockAhead(1_800_000) + withoutBank)
     await wrong.follows(`${honest}/a/one-witness`)
-    await wrong.sees('The payment service cannot be reached')
+    await wrong.sees('Your bank does not answer')
     // Nor in small steps, each of which is within the drift.
     await wrong.inRecord('clockOffsetMs', '() => -1_798_100')
     await wrong.clicks('Try again')
@@ -451,7 +499,8 @@ describe.skipIf(!chromium)(`a person in a browser${chromiumNote}`, { timeout: 12
 
   it('has lost nothing and spent no token twice after all that', async () => {
     await emptyWallet()
-    const spent = sales.reduce((sum, { price }) => sum + price, 0)
+    const kept = sales.filter(({ item }) => !item.includes('/refunded'))
+    const spent = kept.reduce((sum, { price }) => sum + price, 0)
     expect(cents(await home(), 'In your account')).toBe(Number(playMoney) - spent)
     await emptyQueue()
     expect((await openMarket(files).auditor('GET', '/trust')).map(({ gamma }) => gamma)).toEqual([0])
@@ -535,29 +584,49 @@ describe.skipIf(!chromium)(`a person in a browser${chromiumNote}`, { timeout: 12
     await reader.reads(url)
     await round('365')
     await browser.goto(wallet)
+    await reader.seesWallet()
     await reader.clicks('Add money')
     const { certificate } = await reader.inRecord('identity', 'same => same')
     expect(parseCertificate(Uint8Array.from(Object.values(certificate))).facts.notAfter).toBeGreaterThan(
       Date.now() + 300 * 86_400_000,
     )
     expect(await referenceShown()).toBe(reference)
-    const text = await reader.sees('If this browser is cleared')
+    const text = await reader.seesWallet()
     expect(cents(text, 'In this browser')).toBe(8)
 
     const name = /Write it down now: (\S+)/.exec(text)[1]
     await run('authority', 'revoke', name, '--reason', 'device lost')
     await soon(async () => {
       await browser.goto(wallet)
-      expect(await reader.sees('In this browser')).toContain('it has expired or was replaced')
+      expect(await reader.seesWallet()).toContain('has been replaced')
     })
+    const shutOut = await reader.seesWallet()
+    expect(shutOut.match(/has been replaced/g)).toHaveLength(1)
+    expect(shutOut).not.toMatch(/Move |Try again|does not answer/)
+    expect(await reader.fits('replaced')).toBe(true)
+    await browser.goto(`${wallet}#pay=${encodeURIComponent(url.replace('joined', 'shut-out'))}`)
+    await reader.confirms()
+    await reader.sees('has been replaced')
+
     await browser.call('Storage.clearDataForOrigin', { origin: wallet, storageTypes: 'all' })
+    // The bank takes an application for a new account, but its answer gets lost.
+    const mistaken = await newTab(`{ const send = fetch; fetch = (url, init) =>
+      send(url, init).then(reply => String(url).includes('/enrolments') ? Promise.reject(new TypeError()) : reply) }`)
+    await mistaken.tab.goto(wallet)
+    await mistaken.clicks('Open an account')
+    await mistaken.sees('Your bank does not answer')
     await browser.goto(wallet)
     await reader.clicks('I have lost my wallet')
     await reader.clicks('The name of your account')
-    await browser.call('Input.insertText', { text: name })
+    await browser.call('Input.insertText', { text: name.toUpperCase().slice(0, -1) })
+    await reader.presses('Enter')
+    await reader.sees('Your bank does not know this account')
     expect(await reader.fits('lost')).toBe(true)
+    await browser.call('Input.insertText', { text: name.slice(-1) })
     await reader.presses('Enter')
     await referenceShown()
+    await mistaken.clicks('Open an account')
+    expect(await mistaken.sees('in another tab')).toContain('with which you first joined')
     const [replacement] = (await run('bank', 'applications', '--out', batch)).replacements
     expect(replacement.name).toBe(name)
     await run(
@@ -573,7 +642,7 @@ describe.skipIf(!chromium)(`a person in a browser${chromiumNote}`, { timeout: 12
     )
     await run('bank', 'open', join(folder, 'new', 'certificate.pem'))
     await browser.goto(wallet)
-    expect(cents(await reader.sees('In your account'), 'In your account')).toBe(490)
+    expect(cents(await reader.seesWallet(), 'In your account')).toBe(490)
   })
 })
 

@@ -1,11 +1,9 @@
 // The wallet's own page: balance, allowances and purchases.
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
-import { endAllowance } from './allowances.ts'
 import { transferDetails } from './joining.ts'
-import { type Overview, readOverview, returnTokens } from './overview.ts'
-import { Facts, Problem, Title, Transfer, useRepeat, useWork, Waiting, type Work } from './parts.tsx'
-import { sentenceFor } from './sentences.ts'
+import { type Overview, openOverview, readOverview, removeSite, returnTokens } from './overview.ts'
+import { Delay, Facts, Problem, Title, Transfer, useRepeat, useWork, Waiting, type Work } from './parts.tsx'
 import { settings } from './settings.ts'
 
 interface Shown {
@@ -23,15 +21,9 @@ const timeOf = (time: number): string =>
 const focus = (element: HTMLElement | null): void => element?.focus()
 
 function Balance({ overview, work }: Shown): JSX.Element {
-  const {
-    inAccount = overview.isShutOut ? undefined : 'your bank does not answer',
-    inBrowser,
-    waiting,
-    probablySpent,
-    expiry,
-    topUp,
-    isChecking,
-  } = overview
+  const { heard, inBrowser, waiting, probablySpent, expiry, topUp, isChecking } = overview
+  const { inAccount = work.isBusy ? 'asking your bank…' : 'not known now', isShutOut } = heard
+  if (isShutOut) return <Facts of={{ 'In this browser': `${inBrowser}, which it can no longer spend` }} />
   return (
     <>
       <Facts
@@ -53,7 +45,7 @@ function Balance({ overview, work }: Shown): JSX.Element {
         {expiry !== undefined &&
           ` What it holds expires from ${dayOf(expiry)} on, so move it back if you take a break.`}
       </p>
-      {expiry !== undefined && (
+      {expiry !== undefined && heard.inAccount !== undefined && (
         <button type="button" onClick={() => work.run(returnTokens)}>
           Move {inBrowser} back to the account
         </button>
@@ -62,7 +54,8 @@ function Balance({ overview, work }: Shown): JSX.Element {
   )
 }
 
-function Allowances({ overview: { allowances }, work }: Shown): JSX.Element {
+function Allowances({ overview, work }: Shown): JSX.Element {
+  const { allowances } = overview
   return (
     <section>
       <h2>Sites that need not ask</h2>
@@ -70,13 +63,7 @@ function Allowances({ overview: { allowances }, work }: Shown): JSX.Element {
       <ul>
         {allowances.map(allowance => {
           const { host } = new URL(allowance.site)
-          const end = (): void =>
-            work.run(() =>
-              endAllowance(allowance).then(async () => ({
-                ...(await readOverview()),
-                done: `${host} has to ask again.`,
-              })),
-            )
+          const end = (): void => work.run(() => removeSite(overview, allowance))
           return (
             <li key={`${allowance.site} ${allowance.vendor}`}>
               <span>
@@ -124,7 +111,13 @@ function Purchases({ overview: { purchases } }: Pick<Shown, 'overview'>): JSX.El
 function PayingIn(): JSX.Element {
   const { result, failure, isBusy } = useWork(transferDetails)
   if (failure) return <Problem error={failure.error} />
-  if (isBusy) return <Waiting>Asking your bank…</Waiting>
+  if (isBusy)
+    return (
+      <>
+        <Waiting>Asking your bank…</Waiting>
+        <Delay />
+      </>
+    )
   return result ? <Transfer order={result} /> : <p>Your bank takes no transfers. Ask it how to pay in.</p>
 }
 
@@ -157,21 +150,22 @@ function Advice({ overview: { name } }: Pick<Shown, 'overview'>): JSX.Element {
 }
 
 export function HomeView(): JSX.Element {
-  const work = useWork(readOverview)
+  const work = useWork(openOverview)
   const { result: overview, failure, isBusy } = work
-  useRepeat(work, readOverview, overview?.isUnfinished === true, recoverAgainMs)
+  const isShutOut = overview?.heard.isShutOut === true
+  const error = failure?.error ?? overview?.heard.trouble
+  useRepeat(work, readOverview, overview?.isUnfinished === true && !isShutOut, recoverAgainMs)
   return (
     <>
       <Title>Your wallet</Title>
-      {failure && <Problem error={failure.error} retry={() => work.run(readOverview)} />}
+      {error ? (
+        <Problem error={error} retry={isShutOut ? undefined : () => work.run(openOverview)} />
+      ) : (
+        isBusy && <Delay />
+      )}
       {!overview && isBusy && <Waiting>One moment…</Waiting>}
       {overview && (
         <div aria-busy={isBusy}>
-          {overview.isShutOut && (
-            <p role="alert" class="problem">
-              {sentenceFor({ code: 'certificate_dead' })}
-            </p>
-          )}
           {overview.done && (
             <p key={overview.done} role="status" tabIndex={-1} ref={focus}>
               {overview.done}
@@ -180,7 +174,7 @@ export function HomeView(): JSX.Element {
           <Balance overview={overview} work={work} />
           <Allowances overview={overview} work={work} />
           <Purchases overview={overview} />
-          <Advice overview={overview} />
+          {!isShutOut && <Advice overview={overview} />}
         </div>
       )}
     </>

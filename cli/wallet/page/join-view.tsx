@@ -1,7 +1,7 @@
 // Shown until this browser has an account.
 import type { JSX } from 'preact'
 import { join, type Standing, standing, startOver } from './joining.ts'
-import { Problem, Title, Transfer, useRepeat, useWork, Waiting, type Work } from './parts.tsx'
+import { Delay, Problem, Title, Transfer, useRepeat, useWork, Waiting, WayBack, type Work } from './parts.tsx'
 import { settings } from './settings.ts'
 
 type Joining = Work<Standing | undefined>
@@ -23,7 +23,7 @@ function Welcome({ work: { run, isBusy } }: { readonly work: Joining }): JSX.Ele
           : 'You open an account by bank transfer, which usually takes a day.'}{' '}
         Your wallet is kept in this browser, so do not use a private window.
       </p>
-      <button type="button" class="main" disabled={isBusy} onClick={() => run(join)}>
+      <button type="button" class="main" disabled={isBusy} onClick={() => run(() => join())}>
         {settings.playMoney ? 'Get a wallet with play money' : 'Open an account'}
       </button>
       {!settings.playMoney && (
@@ -45,14 +45,18 @@ function Welcome({ work: { run, isBusy } }: { readonly work: Joining }): JSX.Ele
 }
 
 function Applied({ work, now }: { readonly work: Joining; readonly now: Standing }): JSX.Element {
-  const { state, transfer, isReplacement } = now
+  const { state, transfer, isReplacement, isFromOtherTab } = now
   const toDo = isReplacement
     ? 'Transfer any amount with this reference, from the bank account with which you first joined. Then tell the operator the reference.'
     : 'Transfer any amount with this reference. It becomes your balance.'
   return (
     <>
       <Title>{state === 'paid' ? 'Your transfer has arrived' : 'Waiting for your transfer'}</Title>
-      <p>{state === 'unpaid' && toDo} Your account usually opens within a day. You can close this page meanwhile.</p>
+      {isFromOtherTab && <p class="notice">You have made this application in another tab, so it still stands.</p>}
+      <p>
+        {state === 'unpaid' && transfer && toDo} Your account usually opens within a day. You can close this page
+        meanwhile.
+      </p>
       {transfer && <Transfer order={transfer} />}
       <button type="button" onClick={() => work.run(standing)}>
         Check now
@@ -73,14 +77,16 @@ function Applied({ work, now }: { readonly work: Joining; readonly now: Standing
 /** Shows its children once the account is open. */
 export function WithAccount({ children }: { readonly children: JSX.Element }): JSX.Element {
   const work = useWork(standing)
-  const { result, failure, isBusy, run } = work
+  const { result, failure, isBusy, isBlank } = work
   useRepeat(work, standing, result !== undefined && result.state !== 'admitted', askAgainMs)
   if (result?.state === 'admitted') return children
-  if (!result && isBusy) return <Waiting>One moment…</Waiting>
+  if (isBlank) return <Waiting>One moment…</Waiting>
   return (
     <>
-      {failure && <Problem error={failure.error} retry={() => run(standing)} />}
+      {failure && <Problem error={failure.error} />}
+      {isBusy && <Delay />}
       {result ? <Applied work={work} now={result} /> : <Welcome work={work} />}
+      <WayBack />
     </>
   )
 }

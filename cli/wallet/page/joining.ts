@@ -20,9 +20,12 @@ import { certificateBytes } from '../../../proto/payment/certificate-text.ts'
 import { isName } from '../../../proto/records.ts'
 import { Trouble } from './sentences.ts'
 import { genesis, network, settings } from './settings.ts'
-import { type Identity, type PageStore, withStore } from './store.ts'
+import { type Identity, type PageStore, peekAtStore, withStore } from './store.ts'
 
-export type Standing = Pick<Joined, 'state' | 'transfer'> & { readonly isReplacement?: boolean }
+export type Standing = Pick<Joined, 'state' | 'transfer'> & {
+  readonly isReplacement?: boolean
+  readonly isFromOtherTab?: boolean
+}
 
 const admitted: Standing = { state: 'admitted', transfer: undefined }
 
@@ -44,17 +47,29 @@ async function applyFor({ bank: name, seed }: Identity, wish: Wish): Promise<Joi
 /** With these, the bank signs that it has not taken an application. The key may then ask for something else. */
 const refusals: readonly ErrorCode[] = ['no_account', 'name_taken', 'refused']
 
-/** Sends the stored application, and stores the certificate once it comes. Returns undefined if there is no application. */
-async function standingIn(store: PageStore): Promise<Standing | undefined> {
-  const { identity } = store.records
+/** Returns what the bank has last said; undefined if it has taken no application. */
+function knownIn({ records: { identity } }: PageStore): Standing | undefined {
   if (identity?.certificate) return admitted
   if (!identity?.wish) return undefined
-  const { state, transfer, certificate } = await applyFor(identity, identity.wish).catch(async error => {
+  const { standing = { state: 'unpaid', transfer: undefined }, wish } = identity
+  return { ...standing, isReplacement: wish.purpose === 'replace' }
+}
+
+/** Sends an application, and stores it with the bank's answer. So a wish that has failed binds nobody. */
+async function send(store: PageStore, identity: Identity, wish: Wish): Promise<Standing | undefined> {
+  const { state, transfer, certificate } = await applyFor(identity, wish).catch(async error => {
     if (refusals.includes(error.code)) await store.keep({ identity: { ...identity, wish: undefined } })
     throw error
   })
-  if (certificate) await store.keep({ identity: { ...identity, certificate: certificate.der.slice() } })
-  return { state, transfer, isReplacement: identity.wish.purpose === 'replace' }
+  const answer = certificate ? { certificate: certificate.der.slice() } : { standing: { state, transfer } }
+  await store.keep({ identity: { ...identity, wish, ...answer } })
+  return knownIn(store)
+}
+
+/** Asks what has become of the application, if there is one. */
+async function standingIn(store: PageStore): Promise<Standing | undefined> {
+  const { identity } = store.records
+  return identity?.wish && !identity.certificate ? send(store, identity, identity.wish) : knownIn(store)
 }
 
 /** A test network's page opens the account at once. */
@@ -64,26 +79,42 @@ async function takePlayMoney(store: PageStore, identity: Identity, key: string):
   return admitted
 }
 
-/** Returns where this browser stands; undefined if it has not applied. */
-export const standing = (): Promise<Standing | undefined> => withStore(standingIn)
+/** Returns where this browser stands; undefined if it has not applied. Shows what it knows before it asks the bank. */
+export async function standing(show: (known: Standing) => void): Promise<Standing | undefined> {
+  const known = await peekAtStore(async store => knownIn(store))
+  if (!known || known === admitted) return known
+  show(known)
+  return withStore(standingIn)
+}
+
+/** Applies for a new account, or for the one with this name. */
+async function applyWith(
+  store: PageStore,
+  identity: Identity,
+  lost: string | undefined,
+): Promise<Standing | undefined> {
+  await store.keep({ identity })
+  const key = toHex(signingKeyFromSeed(identity.seed).publicKey)
+  if (settings.playMoney) return takePlayMoney(store, identity, key)
+  const name = lost ?? nameOfKey(network, 'user', key)
+  return send(store, identity, { purpose: lost ? 'replace' : 'join', role: 'user', name })
+}
 
 /** Applies for a new account, or for the one that has this name or first payment reference. */
 export function join(lost?: string): Promise<Standing | undefined> {
   // Some browsers then keep the key when they need room. Others refuse, or ask the reader first.
   void navigator.storage?.persist?.().catch(() => {})
   return withStore(async store => {
-    const name = lost === undefined ? undefined : (nameOfReference('user', lost) ?? lost.trim())
+    const name = lost === undefined ? undefined : (nameOfReference('user', lost) ?? lost.trim().toLowerCase())
     if (name !== undefined && !isName(name)) throw new Trouble('no_name')
-    const before = store.records.identity ?? { seed: randomSeed(), bank: settings.bank }
-    if (before.certificate || before.wish) return standingIn(store)
-    const key = toHex(signingKeyFromSeed(before.seed).publicKey)
-    const wish: Wish = {
-      purpose: name ? 'replace' : 'join',
-      role: 'user',
-      name: name ?? nameOfKey(network, 'user', key),
-    }
-    await store.keep({ identity: settings.playMoney ? before : { ...before, wish } })
-    return settings.playMoney ? takePlayMoney(store, before, key) : standingIn(store)
+    // Another browser tab has shown its reference, and the reader may have transferred money with it.
+    const known = knownIn(store)
+    if (known) return { ...known, isFromOtherTab: true }
+    const fresh = { seed: randomSeed(), bank: settings.bank }
+    // With `conflict`, the bank has taken an earlier wish, whose answer got lost. Nobody has seen that key's reference.
+    return applyWith(store, store.records.identity ?? fresh, name).catch(error =>
+      error.code === 'conflict' ? applyWith(store, fresh, name) : Promise.reject(error),
+    )
   })
 }
 
@@ -98,7 +129,7 @@ export const startOver = (): Promise<Standing | undefined> =>
 
 /** Returns how to pay into an open account; undefined if the bank has no IBAN. */
 export const transferDetails = (): Promise<Standing['transfer']> =>
-  withStore(async ({ records: { identity } }) => {
+  peekAtStore(async ({ records: { identity } }) => {
     if (!identity?.certificate) throw new Trouble('no_wallet')
     const { name } = parseCertificate(identity.certificate)
     return (await applyFor(identity, { purpose: 'renew', role: 'user', name })).transfer

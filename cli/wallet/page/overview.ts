@@ -3,10 +3,11 @@ import { silentMs } from '../../../node/common/http/client.ts'
 import { amountText } from '../../../node/common/party/currency.ts'
 import type { PaymentEntry } from '../../../node/wallet/entries.ts'
 import { isPaid, worthOf } from '../../../node/wallet/rules.ts'
-import { dailyBudgetOf, spentAt, topUpOf } from './allowances.ts'
+import { dailyBudgetOf, endAllowance, spentAt, topUpOf } from './allowances.ts'
 import { callOf } from './purchase.ts'
-import { readable } from './sentences.ts'
-import { isUnfinished, type Session, withWallet } from './session.ts'
+import { readable, Trouble } from './sentences.ts'
+import { isUnfinished, peekAtWallet, type Session, shutOutBy, withWallet } from './session.ts'
+import { silentServices } from './silence.ts'
 import type { Allowance } from './store.ts'
 
 export interface Bought {
@@ -19,14 +20,22 @@ export interface Bought {
   readonly note: string
 }
 
+/** What bank and auditor have last said. It is empty until they have been asked. */
+interface Heard {
+  readonly inAccount?: string | undefined
+  /** Who does not answer, or that the bank no longer accepts this browser's key. */
+  readonly trouble?: Trouble | undefined
+  readonly isShutOut?: boolean
+  /** Whether both have told what they know of an old copy's tokens. */
+  readonly hasRecovered?: boolean
+}
+
 /** Amounts are formatted for people. Those that are 0 or unknown are undefined. */
 export interface Overview {
   readonly name: string
   /** What the reader's last click has done. */
   readonly done?: string
-  /** The bank no longer accepts this browser's key. */
-  readonly isShutOut: boolean
-  readonly inAccount: string | undefined
+  readonly heard: Heard
   readonly inBrowser: string
   /** Tokens that are pledged, being checked or on their way back. */
   readonly waiting: string | undefined
@@ -44,17 +53,12 @@ export interface Overview {
 
 const entriesShown = 200
 
-async function overviewOf({ wallet, store }: Session, hasRecovered: boolean): Promise<Overview> {
+async function overviewOf({ wallet, store }: Session, heard: Heard): Promise<Overview> {
   const { state, home } = wallet
   const text = (amount: bigint): string => amountText(home, amount)
-  let isShutOut = false
-  const account = await wallet.account({ limitMs: silentMs }).catch((error): undefined => {
-    // The bank does not sign its answer to a dead certificate. Believing it costs nothing, because it is only shown.
-    isShutOut = [error.code, error.cause?.code].includes('certificate_dead')
-  })
   const free = state.tokensIn('free').filter(({ group }) => group.expiry > Date.now())
   const unchecked = worthOf(state.tokensIn('unchecked'))
-  const spent = hasRecovered ? unchecked : 0n
+  const spent = heard.hasRecovered ? unchecked : 0n
   const waiting = worthOf([...state.usable].filter(token => token.state.kind !== 'free')) - spent
   const boughtOf = ({ time, vendor, payment: { details }, state }: PaymentEntry): Bought => ({
     time,
@@ -71,8 +75,7 @@ async function overviewOf({ wallet, store }: Session, hasRecovered: boolean): Pr
   }
   return {
     name: home.name,
-    isShutOut,
-    inAccount: /^-?\d{1,20}$/.test(String(account?.balance)) ? text(BigInt(String(account!.balance))) : undefined,
+    heard,
     inBrowser: text(worthOf(free)),
     waiting: waiting > 0n ? text(waiting) : undefined,
     probablySpent: spent > 0n ? text(spent) : undefined,
@@ -86,17 +89,51 @@ async function overviewOf({ wallet, store }: Session, hasRecovered: boolean): Pr
 }
 
 async function recovered(session: Session): Promise<Overview> {
-  const { problem } = await session.wallet.recover(true)
-  return overviewOf(session, problem === undefined)
+  const { wallet } = session
+  const { problem } = await wallet.recover(true)
+  let shutOut: Trouble | undefined
+  const account = await wallet.account({ limitMs: silentMs }).catch((error): undefined => {
+    shutOut = shutOutBy(error, wallet.home)
+  })
+  const balance = String(account?.balance)
+  const silent = silentServices()
+  return overviewOf(session, {
+    inAccount: /^-?\d{1,20}$/.test(balance) ? amountText(wallet.home, BigInt(balance)) : undefined,
+    trouble: shutOut ?? (silent.length > 0 || !account ? new Trouble(silent) : undefined),
+    isShutOut: shutOut !== undefined,
+    hasRecovered: problem === undefined,
+  })
 }
+
+const stored = (heard: Heard): Promise<Overview> => peekAtWallet(session => overviewOf(session, heard))
 
 export const readOverview = (): Promise<Overview> => withWallet(recovered)
 
-/** Returns all free tokens to the bank. */
-export const returnTokens = (): Promise<Overview> =>
+type Show = (known: Overview) => void
+
+/** Shows what the store knows, and then asks bank and auditor. */
+export async function openOverview(show: Show): Promise<Overview> {
+  // A wallet whose bank has joined after genesis cannot open before it has stored that news.
+  await stored({}).then(show, () => {})
+  return readOverview()
+}
+
+/** Needs neither bank nor auditor. */
+export async function removeSite({ heard }: Overview, allowance: Allowance): Promise<Overview> {
+  await endAllowance(allowance)
+  return { ...(await stored(heard)), done: `${new URL(allowance.site).host} has to ask again.` }
+}
+
+/** Returns all free tokens to the bank. After a failure, shows how far it has come. */
+export const returnTokens = (show: Show): Promise<Overview> =>
   withWallet(async session => {
-    await session.wallet.reachBank()
-    const problem = (await session.wallet.returnTokens()).find(outcome => outcome.problem)?.problem
-    if (problem) throw problem
+    try {
+      await session.wallet.reachBank()
+      const problem = (await session.wallet.returnTokens()).find(outcome => outcome.problem)?.problem
+      if (problem) throw problem
+    } catch (error) {
+      show(await overviewOf(session, { isShutOut: shutOutBy(error, session.wallet.home) !== undefined }))
+      throw error
+    }
     return { ...(await recovered(session)), done: 'The money is back in your account.' }
   })

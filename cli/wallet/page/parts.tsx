@@ -2,24 +2,36 @@
 import type { ComponentChildren, JSX } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
 import { qrModules, type TransferOrder } from '../../../proto/joining/transfer.ts'
-import { detailsOf, sentenceFor, Trouble } from './sentences.ts'
+import { detailsOf, sentenceFor, silenceOf, Trouble } from './sentences.ts'
+import { patienceMs, silentParties } from './silence.ts'
+
+/** An action can `show` what it knows before it has ended. */
+export type Action<T> = (show: (known: T) => void) => Promise<T>
 
 export interface Work<T> {
   /** The last result. It stays while the next action runs, and if that fails. */
   readonly result: T | undefined
   readonly failure: { readonly error: unknown } | undefined
   readonly isBusy: boolean
-  run(action: () => Promise<T>): void
+  /** Whether the first action has neither ended nor shown anything. */
+  readonly isBlank: boolean
+  run(action: Action<T>): void
 }
 
-/** Runs `first` when the view appears, and later actions on request. */
-export function useWork<T>(first: () => Promise<T>): Work<T> {
-  const [state, setState] = useState<Omit<Work<T>, 'run'>>({ result: undefined, failure: undefined, isBusy: true })
-  const run = (action: () => Promise<T>): void => {
-    setState(before => ({ ...before, failure: undefined, isBusy: true }))
-    action().then(
-      result => setState({ result, failure: undefined, isBusy: false }),
-      error => setState(before => ({ ...before, failure: { error }, isBusy: false })),
+/** Runs `first` when the view appears, and later actions on request. Only the newest action changes the view. */
+export function useWork<T>(first: Action<T>): Work<T> {
+  type State = Omit<Work<T>, 'run'>
+  const [state, setState] = useState<State>({ result: undefined, failure: undefined, isBusy: true, isBlank: true })
+  const newest = useRef(0)
+  const run = (action: Action<T>): void => {
+    const number = ++newest.current
+    const change = (changed: Partial<State>): void => {
+      if (number === newest.current) setState(before => ({ ...before, ...changed }))
+    }
+    change({ failure: undefined, isBusy: true })
+    action(result => change({ result, isBlank: false })).then(
+      result => change({ result, isBusy: false, isBlank: false }),
+      error => change({ failure: { error }, isBusy: false, isBlank: false }),
     )
   }
   useEffect(() => run(first), [])
@@ -27,7 +39,7 @@ export function useWork<T>(first: () => Promise<T>): Work<T> {
 }
 
 /** Repeats an action after each result, while `isWanted` holds. */
-export function useRepeat<T>({ run, isBusy }: Work<T>, action: () => Promise<T>, isWanted: boolean, ms: number): void {
+export function useRepeat<T>({ run, isBusy }: Work<T>, action: Action<T>, isWanted: boolean, ms: number): void {
   useEffect(() => {
     const timer = isWanted && !isBusy ? setTimeout(() => run(action), ms) : undefined
     return () => clearTimeout(timer)
@@ -51,7 +63,51 @@ export const Waiting = ({ children }: { readonly children: ComponentChildren }):
   </p>
 )
 
-export function Problem({ error, retry }: { readonly error: unknown; readonly retry?: () => void }): JSX.Element {
+/** Returns the page that the link to the wallet names. It may be any text. */
+export const linkedPage = (): string => new URLSearchParams(location.hash.slice(1)).get('pay') ?? ''
+
+/** Leads out of a purchase. Shows nothing on the wallet's own page. */
+export function WayBack(): JSX.Element | null {
+  const page = linkedPage()
+  const site = /^https?:/.test(page) && URL.canParse(page) ? new URL(page) : undefined
+  return location.hash.startsWith('#pay=') ? (
+    <>
+      <p class="centred">
+        <a href="./">Open your wallet</a>
+      </p>
+      <p class="centred">{site && <a href={site.origin}>Back to {site.host}</a>}</p>
+    </>
+  ) : null
+}
+
+/** Belongs to every view that waits. After some seconds, it names who is silent, and shows its children. */
+export function Delay({ children }: { readonly children?: ComponentChildren }): JSX.Element | null {
+  const [sentence, setSentence] = useState('')
+  useEffect(() => {
+    const since = performance.now()
+    const timer = setInterval(() => {
+      const parties = performance.now() - since < patienceMs ? [] : silentParties()
+      setSentence(parties.length > 0 ? silenceOf(parties) : '')
+    }, 250)
+    return () => clearInterval(timer)
+  }, [])
+  return sentence ? (
+    <>
+      <p role="alert" class="notice">
+        {sentence} You can wait, or come back later.
+      </p>
+      {children}
+    </>
+  ) : null
+}
+
+export function Problem({
+  error,
+  retry,
+}: {
+  readonly error: unknown
+  readonly retry?: (() => void) | undefined
+}): JSX.Element {
   const details = detailsOf(error)
   // Without a wallet, only the page's start leads on. It keeps the link to what the reader wanted to buy.
   const isGone = error instanceof Trouble && error.kind === 'no_wallet'

@@ -1,14 +1,16 @@
 // Asks whether to pay for a page, and sends the reader back to it.
 import type { JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
-import { Facts, Problem, Title, useWork, Waiting } from './parts.tsx'
+import { Delay, Facts, linkedPage, Problem, Title, useWork, Waiting, WayBack } from './parts.tsx'
 import { beginPurchase, confirmPurchase, pageIn, type Question, type Step } from './purchase.ts'
 import { readable } from './sentences.ts'
+import { beginWait } from './silence.ts'
 
 const warnings: Record<NonNullable<Question['warning']>, string> = {
   pass_ended: 'You have bought this page before, and that time has run out.',
   pass_refused:
-    'You have paid for this page already, but the site does not open it. Ask the seller before you pay again.',
+    'You have paid for this page already, but the site does not open it. Unless you were refunded, ask the seller before you pay again.',
+  moved: 'The address that you came from only leads to this page, and the site says that it charges nothing for that.',
   old_copy:
     'This browser has gone back to older data, so your wallet cannot tell whether you have bought this page before.',
 }
@@ -102,11 +104,13 @@ function comesFrom({ origin }: URL, link: string): boolean {
 
 /** `link` is the fragment `#pay=URL`. */
 export function PayView({ link }: { readonly link: string }): JSX.Element {
-  const page = new URLSearchParams(link.slice(1)).get('pay') ?? ''
-  const site = /^https?:/.test(page) && URL.canParse(page) ? new URL(page) : undefined
+  const page = linkedPage()
   const leaving = async (next: Promise<Step>): Promise<Step> => {
     const step = await next
-    if ('address' in step) location.replace(step.address + (site?.hash ?? ''))
+    if ('question' in step) return step
+    // The browser shows this page until the site answers.
+    beginWait('server')
+    location.replace(step.address + new URL(page).hash)
     return step
   }
   const begin = async (isFirst: boolean): Promise<Step> => {
@@ -118,14 +122,18 @@ export function PayView({ link }: { readonly link: string }): JSX.Element {
     return (
       <>
         <Problem error={failure.error} retry={() => run(() => begin(false))} />
-        <p class="centred">
-          <a href="./">Open your wallet</a>
-        </p>
-        <p class="centred">{site && <a href={site.origin}>Back to {site.host}</a>}</p>
+        <WayBack />
       </>
     )
-  if (isBusy || !result) return <Waiting>One moment…</Waiting>
-  if ('address' in result) return <Waiting>Paid. Opening the page…</Waiting>
+  if (isBusy || !result || 'address' in result)
+    return (
+      <>
+        <Waiting>{result && 'address' in result ? 'Paid. Opening the page…' : 'One moment…'}</Waiting>
+        <Delay>
+          <WayBack />
+        </Delay>
+      </>
+    )
   const { question } = result
   return <Asking question={question} pay={allows => run(() => leaving(confirmPurchase(question, allows)))} />
 }

@@ -9,8 +9,9 @@
 import { CertificateChecks } from '../../../node/common/http/identity.ts'
 import { amountText } from '../../../node/common/party/currency.ts'
 import { deadline } from '../../../node/common/runtime/deadline.ts'
+import { atMost } from '../../../node/common/runtime/timers.ts'
 import { isOpenEntry, type PaymentEntry } from '../../../node/wallet/entries.ts'
-import { discard } from '../../../node/wallet/http/paid-answer.ts'
+import { discard, type PaidAnswer } from '../../../node/wallet/http/paid-answer.ts'
 import { sendPayment } from '../../../node/wallet/http/payment-sender.ts'
 import { keyDigest, RepeatableRequest } from '../../../node/wallet/http/repeatable-request.ts'
 import { isPaid } from '../../../node/wallet/rules.ts'
@@ -26,13 +27,14 @@ import {
   type Terms,
   termsOf,
 } from '../../../proto/x402/headers.ts'
-import { isItemFor, passSecondsOf, urlWithPass } from '../../../proto/x402/pass.ts'
+import { isItemFor, passHeaders, passSecondsOf, passText, urlWithTicket } from '../../../proto/x402/pass.ts'
 import { readPayload } from '../../../proto/x402/payload.ts'
 import { isPrivateLine } from '../addresses.ts'
 import { allowanceOf, dailyBudgetOf, isSmall, setAllowance, topUpOf, type Verdict, verdictOn } from './allowances.ts'
-import { Trouble } from './sentences.ts'
-import { isUnfinished, type Session, withWallet } from './session.ts'
-import { network, roots } from './settings.ts'
+import { Trouble, type TroubleKind } from './sentences.ts'
+import { isUnfinished, readClock, type Session, withWallet } from './session.ts'
+import { network, roots, settings } from './settings.ts'
+import { answerOf, beginWait, silentParties } from './silence.ts'
 
 /** What a site asks for a page. */
 export interface Offer extends Terms {
@@ -50,15 +52,15 @@ export interface Question {
   /** The number of the payment that a click would sign. */
   readonly number: number
   readonly priceText: string
-  /** Why this may be a second purchase. */
-  readonly warning: 'pass_ended' | 'pass_refused' | 'old_copy' | undefined
+  /** Why this may be a second purchase, or looks like one. */
+  readonly warning: 'pass_ended' | 'pass_refused' | 'old_copy' | 'moved' | undefined
   /** What the site's allowance says to this price. */
   readonly verdict?: Verdict
   /** The allowance that the reader can grant, if the price is small. */
   readonly allowance: { readonly maxPrice: bigint; readonly text: string; readonly isGranted: boolean } | undefined
 }
 
-/** Where the reader goes next with the pass, or what has to be asked first. */
+/** Where the reader goes next with a ticket, or what has to be asked first. */
 export type Step = { readonly address: string } | { readonly question: Question }
 
 /** A site gets no cookie, and cannot send the wallet elsewhere. */
@@ -68,11 +70,13 @@ const asPage = { headers: { accept: 'text/html' }, credentials: 'omit', cache: '
 const siteMsMax = 45_000
 
 /** Returns a site's answer without its body, which is never shown at the wallet's origin. */
-async function headAt(url: string, redirect: RequestRedirect): Promise<Response> {
-  const response = await fetch(url, { ...asPage, redirect, signal: deadline(siteMsMax) }).catch(cause => {
-    throw new Trouble('site_unreachable', cause)
+async function headAt(url: URL, more: Record<string, string> = {}): Promise<Response> {
+  const request = fetch(url, { ...asPage, headers: { ...asPage.headers, ...more }, signal: deadline(siteMsMax) })
+  const response = await answerOf('site', request).catch(cause => {
+    throw new Trouble(['site'], cause)
   })
   await discard(response)
+  if (response.status >= 500) throw new Trouble(['site'], `status ${response.status}`)
   return response
 }
 
@@ -85,7 +89,7 @@ export function pageIn(link: string): URL {
 }
 
 async function offerAt(url: URL): Promise<Offer> {
-  const { status, headers } = await headAt(url.href, 'error')
+  const { status, headers } = await headAt(url)
   const required = headers.get(headerNames.required)
   if (status !== 402 || required === null) throw new Trouble('not_for_sale')
   const accepted = readPaymentRequired(required, network)
@@ -132,29 +136,76 @@ async function sign(wallet: WalletCore, offer: Offer, number: number): Promise<v
   await wallet.calls.sign({ accepted: offer.accepted }, limits, { url, request: digest, key })
 }
 
-/** Sends a stored payment, unless it is finished. Returns it once auditor or vendor have decided it, and throws until then. */
-async function send(wallet: WalletCore, offer: Offer, number: number): Promise<PaymentEntry> {
+/**
+ * Finds out who keeps a payment waiting. It may be the paywall, the auditor or the server behind the paywall, so the
+ * wallet keeps asking the first two for something that they answer at once.
+ */
+async function watchDelay({ url }: Offer, sending: Promise<unknown>): Promise<void> {
+  const ended = sending.then(() => true)
+  for (let ms = 500; !(await atMost(ms, ended)); ms = 2_000) {
+    await Promise.allSettled([readClock('auditor', settings.auditor), headAt(url)])
+    void ended.then(beginWait('server'))
+  }
+}
+
+/** Returns whom to blame if this answer, or the error in its place, has left the payment unpaid. */
+function troubleOf(answer: PaidAnswer | Error): TroubleKind {
+  if (answer instanceof Error) {
+    const isPending = (answer as MupibError).code === 'payment_pending' || silentParties().includes('auditor')
+    return [isPending ? 'auditor' : 'site']
+  }
+  const { errorReason, extra } = answer.report ?? {}
+  if (extra?.reason === 'auditor_down') return ['auditor']
+  if (errorReason === 'payment_declined') return extra?.reason === 'deadline_passed' ? ['auditor'] : 'declined'
+  if (errorReason !== 'not_charged') return silentParties().includes('auditor') ? ['auditor'] : 'undecided'
+  if (extra?.reason === 'redirect') return 'redirect'
+  return [404, 410].includes(answer.response.status) ? 'no_page' : 'page_failed'
+}
+
+interface Sent {
+  readonly entry: PaymentEntry
+  /** What to tell the reader unless the payment is paid. */
+  readonly trouble: Trouble
+  /** The page to which the site has redirected free of charge. */
+  readonly movedTo?: string | null | undefined
+}
+
+/** Sends a stored payment, unless it is finished. */
+async function send(wallet: WalletCore, offer: Offer, number: number): Promise<Sent> {
   const call = callOf(wallet, offer, number)!
   const stored = (): PaymentEntry => wallet.state.entry(call.entry) as PaymentEntry
-  if (!isOpenEntry(stored())) return stored()
-  let trouble: 'undecided' | 'no_page' | 'page_failed' = 'undecided'
-  const failure: unknown = await sendPayment(wallet, await requestFor(call.url, keyOf(offer, number)), call)
-    .then(({ response, report }) => {
-      if (report?.errorReason === 'not_charged')
-        trouble = [404, 410].includes(response.status) ? 'no_page' : 'page_failed'
-      return discard(response)
-    })
-    .catch(error => error)
+  if (!isOpenEntry(stored())) return { entry: stored(), trouble: new Trouble('declined') }
+  const sending = sendPayment(wallet, await requestFor(call.url, keyOf(offer, number)), call).catch(
+    (error: Error) => error,
+  )
+  void watchDelay(offer, sending)
+  const answer = await sending
+  const response = answer instanceof Error ? undefined : answer.response
+  await discard(response)
   await wallet.state.written()
   // A browser hides the receipt that comes with a redirect, and a site may send none. The auditor knows in any case.
   const { entry } = await wallet.calls.inquire(stored())
-  if (entry.state === 'open') throw new Trouble(trouble, failure, entry.payment.details.deadline - Date.now())
-  return entry
+  const cause = response ? entry.authorization?.statement.reason : answer
+  const waitMs = entry.state === 'open' ? entry.payment.details.deadline - Date.now() : 0
+  return {
+    entry,
+    trouble: new Trouble(troubleOf(answer), cause, waitMs),
+    movedTo: response?.headers.get(passHeaders.movedTo),
+  }
 }
 
-function addressWithPass(wallet: WalletCore, offer: Offer, number: number, { digest }: PaymentEntry): string {
+/** Shows the site a payment's pass. Returns the address at which the reader gets in; undefined if the site refuses. */
+async function addressFor(
+  wallet: WalletCore,
+  offer: Offer,
+  number: number,
+  { digest }: PaymentEntry,
+): Promise<string | undefined> {
   const { secret } = readPayload(readPaymentSignature(callOf(wallet, offer, number)!.header, network), network)
-  return urlWithPass(offer.url.href, { payment: digest, secret })
+  const { status, headers } = await headAt(offer.url, { [passHeaders.pass]: passText({ payment: digest, secret }) })
+  const ticket = headers.get(passHeaders.ticket)
+  if (ticket === null && status !== 402) throw new Trouble(['site'], `status ${status}`)
+  return ticket === null ? undefined : urlWithTicket(offer.url.href, ticket)
 }
 
 function questionOf({ wallet, store }: Session, offer: Offer, number: number, given?: Question['warning']): Question {
@@ -177,25 +228,33 @@ async function look(session: Session, offer: Offer): Promise<Step> {
   if (isUnfinished(wallet) || wallet.state.tokensIn('unchecked').length > 0) await wallet.recover(false)
   const number = nextNumber(wallet, offer)
   for (let earlier = number - 1; earlier >= 0; earlier--) {
-    const entry = await send(wallet, offer, earlier)
+    const { entry, trouble } = await send(wallet, offer, earlier)
+    if (entry.state === 'open') throw trouble
     if (!isPaid(entry.state)) continue
-    const address = addressWithPass(wallet, offer, earlier, entry)
-    const { type, status } = await headAt(address, 'manual')
-    if (type === 'opaqueredirect') return { address }
-    if (status !== 402) throw new Trouble('site_unreachable')
+    const address = await addressFor(wallet, offer, earlier, entry)
+    if (address) return { address }
     const hasEnded = Date.now() > entry.time + 1_000 * offer.passSeconds
     return { question: questionOf(session, offer, number, hasEnded ? 'pass_ended' : 'pass_refused') }
   }
   return { question: questionOf(session, offer, number) }
 }
 
+/** Goes on at the page to which a site has redirected. It has terms of its own, so it needs a click of its own (U20). */
+async function lookAtMoved(session: Session, from: Offer, url: URL): Promise<Step> {
+  if (url.origin !== from.site) throw new Trouble('redirect')
+  const step = await look(session, await offerAt(url))
+  return 'address' in step ? step : { question: { ...step.question, warning: step.question.warning ?? 'moved' } }
+}
+
 async function buy(session: Session, { offer, number }: Question): Promise<Step> {
   const { wallet } = session
   try {
     await sign(wallet, offer, number)
-    const entry = await send(wallet, offer, number)
-    if (!isPaid(entry.state)) throw new Trouble('declined', entry.authorization?.statement.reason)
-    return { address: addressWithPass(wallet, offer, number, entry) }
+    const { entry, trouble, movedTo } = await send(wallet, offer, number)
+    if (!isPaid(entry.state) && movedTo) return await lookAtMoved(session, offer, pageIn(movedTo))
+    if (!isPaid(entry.state)) throw trouble
+    const address = await addressFor(wallet, offer, number, entry)
+    return address ? { address } : { question: questionOf(session, offer, number + 1, 'pass_refused') }
   } catch (error) {
     if ((error as MupibError).code !== 'store_behind') throw error
     // The old tokens stay unchecked for some minutes. The next click pays with new ones.

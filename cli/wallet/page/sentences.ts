@@ -1,18 +1,33 @@
 // What the page says when something fails, for people who know nothing of tokens.
 import type { ErrorCode } from '../../../proto/errors.ts'
+import { type Party, silentServices } from './silence.ts'
 
-const unreachable = 'The payment service cannot be reached. It may be down, or you may be offline. No money is lost.'
+const ofParties: Record<Party, string> = {
+  bank: 'Your bank does not answer.',
+  auditor: 'The auditor, which approves your payments, does not answer.',
+  site: 'The site does not answer your wallet.',
+  server: 'The site takes payments, but its server has not delivered the page.',
+  tab: 'Your wallet is busy with an earlier step, perhaps in another tab of this browser.',
+}
+
+/** Says who does not answer. Waiting for a site's server or for a tab may be a mere consequence of another's silence. */
+export function silenceOf(parties: readonly Party[]): string {
+  if (navigator.onLine === false) return 'You are offline. No money is lost, and you will not pay twice.'
+  const causes = parties.filter(party => party !== 'server' && party !== 'tab')
+  const named = (causes.length > 0 ? causes : parties).toSorted().map(party => ofParties[party])
+  return `${named.join(' ') || 'The payment service does not answer.'} No money is lost, and you will not pay twice.`
+}
+
 const cannotSave =
   'This browser cannot save your wallet. Free some space, allow this site to keep data, or leave the private window.'
 const badTerms = 'This site asks for payment in a way that this wallet does not accept. Nothing was paid.'
 const tooLittle = 'Your account has too little money for this. Nothing was paid. You can add money in your wallet.'
+const replaced =
+  'This wallet has been replaced or revoked, and can no longer pay. Use your new wallet, or contact your bank.'
 const noChange = 'Your wallet could not get the exact amount from your bank. Nothing was paid. Try again later.'
 
 /** By the codes of the wallet's errors. Once a payment is signed, purchase.ts throws only a `Trouble`. */
 const ofCodes: Partial<Record<ErrorCode, string>> = {
-  unreachable,
-  timeout: unreachable,
-  stopped: unreachable,
   rate_limited: 'The payment service is busy. Try again in a minute.',
   insufficient_funds: tooLittle,
   insufficient_tokens: tooLittle,
@@ -22,7 +37,7 @@ const ofCodes: Partial<Record<ErrorCode, string>> = {
   refused: 'Your bank or the seller has refused this. Nothing was paid.',
   blocked: 'Your bank has blocked your account. Please contact it.',
   no_account: 'Your bank does not know this account. Check what you have typed, or contact the bank.',
-  certificate_dead: 'This wallet is no longer accepted: it has expired or was replaced. Please contact your bank.',
+  certificate_dead: replaced,
   store_behind:
     'This browser has gone back to older data. Your wallet is checking its money, which takes some minutes.',
   store_missing: cannotSave,
@@ -31,14 +46,12 @@ const ofCodes: Partial<Record<ErrorCode, string>> = {
 }
 
 const ofTroubles = {
-  unreachable,
+  replaced,
+  expired: 'This wallet has expired, and cannot pay until your bank renews it. Please contact your bank.',
   clocks_differ: 'The payment service is not sure what time it is, so paying would not be safe. Try again later.',
   no_wallet: 'This browser no longer has a wallet. Its data was cleared.',
   no_name: 'That is neither the name of an account nor a payment reference. Check what you have typed.',
   bad_link: 'This link does not lead to a page that can be paid for safely. Nothing was paid.',
-  site_unreachable:
-    'The site does not answer your wallet, or you are offline. Try again later; you will not pay twice.',
-  offline: 'You are offline. Try again once you are connected; you will not pay twice.',
   not_for_sale: 'The site asks for no payment for this page.',
   wrong_network: 'This site uses another payment service than your wallet. Nothing was paid.',
   bad_terms: badTerms,
@@ -47,26 +60,31 @@ const ofTroubles = {
   declined: 'The payment was declined, and you were not charged.',
   undecided: 'The site has not delivered the page or confirmed the payment. You will not pay twice.',
   no_page: 'This page does not exist. The site says that it charges nothing for it.',
-  page_failed: 'The site could not deliver this page, and says that it charges nothing for it.',
+  page_failed: "The site's server could not deliver this page. The site says that it charges nothing for it.",
+  redirect:
+    'This address only leads elsewhere, perhaps to a login, where your wallet cannot follow. The site says that it charges nothing for it.',
 } as const
+
+/** What has gone wrong, or who has not answered. */
+export type TroubleKind = keyof typeof ofTroubles | readonly Party[]
 
 /** A failure that only the page knows. */
 export class Trouble extends Error {
-  readonly kind: keyof typeof ofTroubles
+  readonly kind: TroubleKind
 
   /** `waitMs`: how long the site can still take the payment. */
-  constructor(kind: keyof typeof ofTroubles, cause?: unknown, waitMs = 0) {
+  constructor(kind: TroubleKind, cause?: unknown, waitMs = 0) {
     const wait = ` Unless the site takes the money within ${Math.ceil(waitMs / 1_000)} seconds, you can spend it again.`
-    const isOffline = ['unreachable', 'site_unreachable', 'undecided'].includes(kind) && navigator.onLine === false
-    super(ofTroubles[isOffline ? 'offline' : kind] + (waitMs > 0 ? wait : ''), { cause })
+    super((typeof kind === 'string' ? ofTroubles[kind] : silenceOf(kind)) + (waitMs > 0 ? wait : ''), { cause })
     this.kind = kind
   }
 }
 
 export function sentenceFor(error: unknown): string {
   if (error instanceof Trouble) return error.message
-  const known = ofCodes[(error as { code?: ErrorCode } | undefined)?.code ?? 'bug']
-  return known ?? 'Something has gone wrong. Try again later; you will not pay twice.'
+  const code = (error as { code?: ErrorCode } | undefined)?.code ?? 'bug'
+  if (['unreachable', 'timeout', 'stopped'].includes(code)) return silenceOf(silentServices())
+  return ofCodes[code] ?? 'Something has gone wrong. Try again later; you will not pay twice.'
 }
 
 /** Decodes the letters in an address. All else stays encoded, because invisible characters could reorder the text. */

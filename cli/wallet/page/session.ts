@@ -18,13 +18,15 @@ import { toHex } from '../../../proto/bytes.ts'
 import { parseCertificate } from '../../../proto/certificates.ts'
 import { Epochs } from '../../../proto/charter/epochs.ts'
 import { signingKeyFromSeed } from '../../../proto/crypto/keys.ts'
+import type { MupibError } from '../../../proto/errors.ts'
 import { FieldReader } from '../../../proto/field-reader.ts'
 import { Members } from '../../../proto/payment/members.ts'
 import { agreedOrigin, deviceNow, type Reading, setOrigin } from './clock.ts'
 import { renewIfDue } from './joining.ts'
 import { Trouble } from './sentences.ts'
 import { genesis, network, roots, settings } from './settings.ts'
-import { type Identity, type PageStore, withStore } from './store.ts'
+import { givenUp, silentServices } from './silence.ts'
+import { type Identity, type PageStore, peekAtStore, withStore } from './store.ts'
 
 export interface Session {
   readonly wallet: WalletCore
@@ -38,7 +40,7 @@ const timeLimitMs = 5_000
 const checks = new CertificateChecks(roots)
 
 /** Returns undefined if the service does not answer in time, or has not signed. */
-async function readClock(role: MemberRole, name: string): Promise<Reading | undefined> {
+export async function readClock(role: MemberRole, name: string, onTimeout?: () => void): Promise<Reading | undefined> {
   const nonce = toHex(crypto.getRandomValues(new Uint8Array(nonceBytes)))
   const request = { method: 'GET', headers: {}, body: new Uint8Array(), signal: undefined, replyBytesMax: 1_024 }
   try {
@@ -54,17 +56,19 @@ async function readClock(role: MemberRole, name: string): Promise<Reading | unde
     const time = told.integer('time', 0, Number.MAX_SAFE_INTEGER)
     verifyReply(checks, peer, timeRequest(network, nonce), reply, time)
     return { earliest: time - receivedAt, latest: time - sentAt }
-  } catch {
+  } catch (error) {
+    if ((error as MupibError).code === 'timeout') onTimeout?.()
     return undefined
   }
 }
 
 async function setClock(store: PageStore, bank: string): Promise<void> {
-  const readings = await Promise.all([readClock('bank', bank), readClock('auditor', settings.auditor)])
+  const read = (role: MemberRole, name: string) => readClock(role, name, () => givenUp.add(role))
+  const readings = await Promise.all([read('bank', bank), read('auditor', settings.auditor)])
   const { clockOffsetMs = 0 } = store.records
   const { driftMs } = genesis.timing
   const origin = agreedOrigin(readings, deviceNow() + clockOffsetMs - performance.now(), driftMs)
-  if (origin === undefined) throw new Trouble(readings.includes(undefined) ? 'unreachable' : 'clocks_differ')
+  if (origin === undefined) throw new Trouble(readings.includes(undefined) ? silentServices() : 'clocks_differ')
   setOrigin(origin)
   const offset = Date.now() - deviceNow()
   // One service must not change the offset. It could otherwise move the clock by the drift at each action, without end.
@@ -90,19 +94,47 @@ function homeOf({ seed, bank }: Identity, der: Uint8Array): WalletHome {
   return { ...user, ...ofNetwork, ...files, fingerprint: facts.fingerprint, own: { bank, auditor: settings.auditor } }
 }
 
+function identityIn({ records: { identity } }: PageStore): Identity & { readonly certificate: Uint8Array } {
+  if (!identity?.certificate) throw new Trouble('no_wallet')
+  return { ...identity, certificate: identity.certificate }
+}
+
+/** Returns what to tell the reader if the error shows that this wallet's certificate is no longer taken. */
+export function shutOutBy(error: unknown, { certificate }: WalletHome): Trouble | undefined {
+  // A service does not sign its answer to a dead certificate. Believing it costs nothing, because it is only shown.
+  const { code, fields } = error as Partial<MupibError>
+  if (code !== 'certificate_dead' && fields?.fault !== 'certificate_dead') return undefined
+  return new Trouble(Date.now() > certificate.facts.notAfter ? 'expired' : 'replaced')
+}
+
+async function onWallet<T>(home: WalletHome, store: PageStore, work: (session: Session) => Promise<T>): Promise<T> {
+  const wallet = await WalletCore.open({ home, database: store })
+  try {
+    return await work({ wallet, store })
+  } catch (error) {
+    throw shutOutBy(error, home) ?? error
+  } finally {
+    await wallet.close()
+  }
+}
+
 export const withWallet = <T>(work: (session: Session) => Promise<T>): Promise<T> =>
   withStore(async store => {
-    const { identity } = store.records
-    if (!identity?.certificate) throw new Trouble('no_wallet')
-    await setClock(store, identity.bank)
-    const home = homeOf(identity, await renewIfDue(store, identity, identity.certificate))
-    const wallet = await WalletCore.open({ home, database: store })
+    const identity = identityIn(store)
     try {
-      await catchUpWithHistory(wallet)
-      return await work({ wallet, store })
+      await setClock(store, identity.bank)
+      const home = homeOf(identity, await renewIfDue(store, identity, identity.certificate))
+      return await onWallet(home, store, session => catchUpWithHistory(session.wallet).then(() => work(session)))
     } finally {
-      await wallet.close()
+      givenUp.clear()
     }
+  })
+
+/** Reads the wallet as it is stored, without waiting for anybody. It cannot write, and so cannot pay. */
+export const peekAtWallet = <T>(read: (session: Session) => Promise<T>): Promise<T> =>
+  peekAtStore(async store => {
+    const identity = identityIn(store)
+    return onWallet(homeOf(identity, identity.certificate), store, read)
   })
 
 /** Returns whether a closed browser tab has left an order, a payment or a return undecided. */

@@ -7,15 +7,19 @@ import { formatKey, newestFormat } from '../../../node/common/storage/format.ts'
 import { fromLatin1 } from '../../../node/common/storage/keys.ts'
 import { toLatin1 } from '../../../proto/bytes.ts'
 import { MupibError } from '../../../proto/errors.ts'
+import type { Joined } from '../../../proto/joining/applicant.ts'
 import type { Wish } from '../../../proto/joining/application.ts'
 import { network } from './settings.ts'
+import { beginWait } from './silence.ts'
 
 export interface Identity {
   readonly seed: Uint8Array
   /** The bank that has the account. It stays when the page's operator chooses another for newcomers. */
   readonly bank: string
-  /** What the key has applied for, unless the bank has refused that. */
+  /** The application that the bank has taken. */
   readonly wish?: Wish | undefined
+  /** What the bank has last said about it. */
+  readonly standing?: Pick<Joined, 'state' | 'transfer'> | undefined
   /** DER, once the account is open. */
   readonly certificate?: Uint8Array
 }
@@ -61,6 +65,8 @@ export class PageStore implements Database {
   /** Once it has rejected, every later write does. */
   #lastWrite = Promise.resolve()
   #isClosed = false
+  /** Without the lock, another browser tab may be writing, and this copy may be out of date. */
+  #isReadOnly = false
 
   private constructor(disk: IDBDatabase, rows: Map<string, Uint8Array>, records: Records) {
     this.#disk = disk
@@ -69,7 +75,7 @@ export class PageStore implements Database {
   }
 
   /** Throws `store_missing` if the browser keeps no data for the page, `store_newer`. */
-  static async open(): Promise<PageStore> {
+  static async open(isReadOnly: boolean): Promise<PageStore> {
     let disk: IDBDatabase | undefined
     try {
       const opening = indexedDB.open(storeName, 1)
@@ -84,6 +90,7 @@ export class PageStore implements Database {
         entriesOf<unknown>(reading.objectStore('records')),
       ])
       const store = new PageStore(disk, new Map(rows), Object.fromEntries(records))
+      store.#isReadOnly = isReadOnly
       if ((store.get(formatKey)?.[0] ?? 0) <= newestFormat) return store
       throw new MupibError('store_newer', 'a later version of this page has written the store')
     } catch (cause) {
@@ -132,6 +139,7 @@ export class PageStore implements Database {
   /** Deletes the keys whose value is undefined. Stamps the store with this page's format, so that older pages refuse it. */
   #commit(table: Table, changes: readonly (readonly [string, unknown])[]): Promise<void> {
     this.#checkOpen()
+    if (this.#isReadOnly) throw new MupibError('stopped', 'the store is open only for reading')
     const commit = (): Promise<void> =>
       new Promise<void>((resolve, reject) => {
         const transaction = this.#disk.transaction(tables, 'readwrite', { durability: 'strict' })
@@ -169,13 +177,25 @@ export class PageStore implements Database {
   }
 }
 
+async function onStore<T>(work: (store: PageStore) => Promise<T>, isReadOnly: boolean): Promise<T> {
+  const store = await PageStore.open(isReadOnly)
+  try {
+    return await work(store)
+  } finally {
+    await store.close()
+  }
+}
+
 /** Runs work on the store, once no other browser tab does. The browser frees the lock when its holder is closed. */
-export const withStore = <T>(work: (store: PageStore) => Promise<T>): Promise<T> =>
-  navigator.locks.request(storeName, async () => {
-    const store = await PageStore.open()
-    try {
-      return await work(store)
-    } finally {
-      await store.close()
-    }
-  })
+export function withStore<T>(work: (store: PageStore) => Promise<T>): Promise<T> {
+  const endWait = beginWait('tab')
+  return navigator.locks
+    .request(storeName, () => {
+      endWait()
+      return onStore(work, false)
+    })
+    .finally(endWait)
+}
+
+/** Reads the store as it is now, without waiting for other browser tabs. */
+export const peekAtStore = <T>(read: (store: PageStore) => Promise<T>): Promise<T> => onStore(read, true)

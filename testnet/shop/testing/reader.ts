@@ -17,6 +17,11 @@ export class Reader {
     return this.tab.readWhenSet(`document.body.innerText.includes(${JSON.stringify(text)}) && document.body.innerText`)
   }
 
+  /** Waits until the wallet's own page has asked bank and auditor, and returns all that it says. */
+  seesWallet(): Promise<string> {
+    return this.tab.readWhenSet('document.querySelector("[aria-busy=false]") && document.body.innerText')
+  }
+
   /** Clicks with the pointer on the control whose text begins like this, once it takes clicks. */
   async clicks(text: string): Promise<void> {
     const control = `[...document.querySelectorAll('a, button:enabled, label, summary')].find(each =>
@@ -153,4 +158,19 @@ export const stuckAt = (moment: 'before' | 'after', kind: 'withdrawals' | 'retur
     window.isStuck = true
     return new Promise(() => {})
   }
+}`
+
+/**
+ * Returns a script that logs what a page says whenever that changes, as `said NAME MILLISECONDS TEXT`. Unlike a question
+ * to the page, that also works while the browser waits for the next one. A stalled machine adds no time.
+ */
+export const loggingAs = (name: string): string => `{
+  let [ticks, said] = [0, '']
+  addEventListener('click', () => { ticks = 0 }, true)
+  setInterval(() => {
+    const text = document.body?.innerText
+    ticks += 1
+    if (text !== said) console.log('said ${name} ' + 100 * ticks + ' ' + text)
+    said = text
+  }, 100)
 }`

@@ -2,6 +2,8 @@
 import type { HttpReply, HttpRequest } from '../../../../node/common/http/exchange.ts'
 import { deadline } from '../../../../node/common/runtime/deadline.ts'
 import { MupibError } from '../../../../proto/errors.ts'
+import { genesis, settings } from '../settings.ts'
+import { answerOf, givenUp, type Party } from '../silence.ts'
 
 /** A browser does not tell a page why a connection has failed. */
 export const tlsHint = (): undefined => undefined
@@ -20,8 +22,7 @@ async function bodyOf({ body }: Response, { url, replyBytesMax }: HttpRequest): 
   return Buffer.concat(chunks)
 }
 
-/** Throws `unreachable`, `timeout`, `too_large` (the reply), and `stopped` if the signal aborts. */
-export async function exchange(request: HttpRequest): Promise<HttpReply> {
+async function send(request: HttpRequest): Promise<HttpReply> {
   const { url, party = url.origin, method, headers, body, limitMs, signal: stop } = request
   const signal = deadline(Math.max(0, limitMs), ...(stop ? [stop] : []))
   try {
@@ -33,4 +34,22 @@ export async function exchange(request: HttpRequest): Promise<HttpReply> {
     if (stop?.aborted) throw new MupibError('stopped', `the call of ${url} was ended`)
     throw new MupibError(signal.aborted ? 'timeout' : 'unreachable', `${party} does not answer`, { cause })
   }
+}
+
+/** Returns whom the reader knows by this address. A test network's page stands for the bank when it opens accounts. */
+function partyAt({ origin, pathname }: URL): Party | undefined {
+  const isAt = (name: string): boolean =>
+    [settings.services[name] ?? []].flat().some(url => new URL(String(url)).origin === origin)
+  // A standby fails its health check, and a former auditor may be gone for good.
+  if (pathname === '/health') return undefined
+  if (isAt(settings.auditor)) return 'auditor'
+  return genesis.members.some(({ name, role }) => role === 'auditor' && isAt(name)) ? undefined : 'bank'
+}
+
+/** Throws `unreachable`, `timeout`, `too_large` (the reply), and `stopped` if the signal aborts. */
+export async function exchange(request: HttpRequest): Promise<HttpReply> {
+  const party = partyAt(request.url)
+  if (!party) return send(request)
+  if (givenUp.has(party)) throw new MupibError('timeout', `${request.url.origin} does not answer`)
+  return answerOf(party, send(request))
 }
