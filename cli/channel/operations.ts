@@ -108,8 +108,10 @@ export function closeChannel(whose: Whose, given: string | undefined, options: C
       if (failure.code !== 'timeout' || failure.hint !== undefined) throw error
       throw new MupibError('timeout', `${failure.message}; the close may have been begun`, { hint })
     })
-    if (!options.wait || status.state === 'settled') return status
-    return unlessAborted(interrupted, channels.settled(channel))
+    if (status.state === 'settled') return status
+    if (options.wait) return unlessAborted(interrupted, channels.settled(channel))
+    if (status.state === 'closing') await channels.consent(channel, status.index)
+    return status
   })
 }
 

@@ -30,7 +30,4 @@ export interface RecoveryHooks {
 
   /** Collects debts from the parties whom these stored changes have paid. The caller holds the `books` mutex. */
   collectFromPayouts(changes: readonly ChannelChange[]): Promise<void>
-
-  /** Returns whether a channel has no escrow and may have been signed by a thief of the bank's key. */
-  mayBeForged(file: EscrowChannel): boolean
 }

@@ -11,7 +11,6 @@ import { digestOf } from '../../../proto/crypto/hash.ts'
 import type { SigningKey } from '../../../proto/crypto/keys.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import { lockSuite } from '../../../proto/locks/suites.ts'
-import { createAmount } from '../../../proto/money.ts'
 import { createProof, verifyProof } from '../../../proto/proof.ts'
 import { type LedgerRecord, signRecord, unnumbered } from '../../../proto/records.ts'
 import { createTestChannel, settleClaim, type TestChannel } from '../../../proto/testing/channel.ts'
@@ -618,24 +617,6 @@ describe('a claim that is too late', () => {
       await expect(bank.channels.close(party.channel, party.byVendor(4))).rejects.toMatchObject({ code: 'too_late' })
     expect(submit).toHaveBeenCalledOnce()
     submit.mockRestore()
-  })
-})
-
-// near the end, because its channels stay open
-describe('a client with 256 channels that are not paid out', () => {
-  it('opens no other, at whichever vendor, until one of them is', async () => {
-    const small = { unit: 1n, paymentsMax: 1, openBy: Date.now() + 3_600_000 }
-    const first = await agree(small)
-    await bank.deposit(first.user, createAmount(200n), 'for many channels')
-    const vendors = [first.vendor, (await agree()).vendor]
-    const another = (at: number) => agree(small, { client: first.client, vendor: vendors[at % 2]! })
-    const open = await Promise.all(Array.from({ length: 256 }, (_, at) => another(at)))
-    await Promise.all(open.map(party => bank.openChannel(party)))
-    await expect(bank.openChannel(first)).rejects.toMatchObject({ code: 'too_many' })
-    await reopen()
-    await expect(bank.openChannel(first)).rejects.toMatchObject({ code: 'too_many' })
-    await bank.channels.close(open[0]!.channel, open[0]!.joint(0))
-    await bank.openChannel(first)
   })
 })
 

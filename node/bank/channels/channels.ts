@@ -37,7 +37,6 @@ import { askAgainAt, checkOpening, type OpeningRequest } from './channel-rules.t
 import { postEscrow, postPayout } from './escrow.ts'
 import { isFormerKey } from './reputation.ts'
 import { checkReputation } from './reputation-store.ts'
-import { UnsettledChannels } from './unsettled-channels.ts'
 
 const settle: ChannelClaim = { form: 'settle' }
 
@@ -58,7 +57,6 @@ export class Channels implements ChannelOwner {
    * submitted.
    */
   readonly #openings = new KeyedMutex<AccountId>(32)
-  readonly #unsettled = new UnsettledChannels()
   readonly #alarm = new Alarm({
     next: () => this.#nextDue(),
     ring: () => this.#askDue(),
@@ -82,7 +80,6 @@ export class Channels implements ChannelOwner {
     const { channels } = this.#context
     for await (const { channel } of channels.due()) {
       const file = channels.file(channel)!
-      this.#track(file)
       // Ask at once: the ledger may now accept what it refused before the start, for example under a renewed
       // certificate.
       if ((file.status?.windowEnd ?? 0) < Date.now()) void this.#ask(channel)
@@ -93,7 +90,7 @@ export class Channels implements ChannelOwner {
   /**
    * Puts the client's money into escrow, signs the terms, and submits the opening. Resolves once the ledger has opened
    * the channel. Idempotent. Throws `bad_input`, `channel_terms`, `bad_signature`, `too_late`, `no_account`,
-   * `wrong_role`, `blocked` (reputation), `insufficient_funds`, `rate_limited`, `too_many`, and the ledger's refusal.
+   * `wrong_role`, `blocked` (reputation), `insufficient_funds`, `rate_limited`, and the ledger's refusal.
    */
   open(request: OpeningRequest): Promise<ChannelShown> {
     return this.#openings.run(toHex(request.terms.client), () => this.#escrowAndOpen(request))
@@ -133,7 +130,6 @@ export class Channels implements ChannelOwner {
     await this.#checkParty(terms.vendor, 'vendor')
     await this.#context.checkSpendable(toHex(terms.client), channelEscrow(terms))
     this.#context.shares.check(toHex(terms.client))
-    this.#unsettled.checkRoom(terms.client)
     const signatures = { ...request.signatures, bank: signChannel(channel, 'bank', home.key) }
     const file = signedChannel(channel, terms, signatures, terms.openBy)
     const draft = this.#context.draft()
@@ -143,7 +139,6 @@ export class Channels implements ChannelOwner {
     draft.add(...channels.putFile(file, undefined))
     // BE1: the signature is in the file, and nobody sees it before this is on disk
     await this.#context.write(draft.operations)
-    this.#unsettled.note(file)
     this.#context.log({ kind: 'channel_signed', channel, escrow })
     await this.#alarm.set()
     return file
@@ -213,14 +208,8 @@ export class Channels implements ChannelOwner {
       if (file.status?.contestedAt !== undefined) this.#recordContestedClose(draft, file)
     }
     await this.#context.write(draft.operations)
-    for (const { file } of changes) this.#track(file)
     await recovery.collectFromPayouts(changes)
     if (changes.length > 0) await this.#alarm.set()
-  }
-
-  /** Updates the count of a client's unsettled channels. A thief's do not count, because they may stay open for ever. */
-  #track(file: EscrowChannel): void {
-    if (!this.#context.recovery.mayBeForged(file) || isPaidOut(file)) this.#unsettled.note(file)
   }
 
   #recordContestedClose(draft: BooksDraft, { channel, terms }: EscrowChannel): void {

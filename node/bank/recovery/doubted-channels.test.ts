@@ -13,7 +13,6 @@ import { AuditorWorld } from '../../testing/parties/auditor.ts'
 import { identify, openAccount, revoke } from '../../testing/parties/bank.ts'
 import { userKey } from '../../testing/parties/homes.ts'
 import type { BooksJson } from '../api/json.ts'
-import { UnsettledChannels } from '../channels/unsettled-channels.ts'
 
 const [alice, shop] = [userKey('alice'), userKey('shop')]
 const settled = { client: 'alice', vendor: 'shop', channels: 1, open: '0' }
@@ -90,11 +89,9 @@ it('lets the operator take the thief’s deposit back first, and charges what is
   expect([balance(alice), balance(shop)]).toEqual([0n, 6n])
 })
 
-it('lists the channels of made-up keys in one row, and spends neither room nor scans on them', async () => {
+it('lists the channels of made-up keys in one row, and spends no scans on them', async () => {
   const channels = ['a', 'b', 'c'].map(name => thiefOpens(userKey(name), userKey(`${name}'s`)))
-  const noted = vi.spyOn(UnsettledChannels.prototype, 'note')
   await world.replaceBankKey()
-  expect(noted).not.toHaveBeenCalled()
   const scanned = vi.spyOn(ChannelStore.prototype, 'unbacked')
   await claim(channels[0]!, 0)
   await claim(channels[1]!, 1)

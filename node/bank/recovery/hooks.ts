@@ -2,7 +2,6 @@
 import type { Context } from '../context.ts'
 import type { RecoveryHooks } from '../recovery-hooks.ts'
 import { checkUnpledged, collectDebts, collectFromPayouts } from './debts.ts'
-import { isDoubted } from './doubted-channels.ts'
 import { bookLostChannel, restoreChannel } from './lost-channels.ts'
 import { deferRefund } from './lost-tokens.ts'
 
@@ -13,5 +12,4 @@ export const createRecoveryHooks = (context: Context): RecoveryHooks => ({
   bookLostChannel: (draft, change) => bookLostChannel(context, draft, change),
   collectDebts: accounts => collectDebts(context, accounts),
   collectFromPayouts: changes => collectFromPayouts(context, changes),
-  mayBeForged: file => isDoubted(context, file) && context.channels.isUnbacked(file.channel),
 })

@@ -637,7 +637,7 @@ describe('a vendor', () => {
     expect(types(new Pair(testChannel()).tellVendor({ type: 'end' }))).toEqual(['persist'])
   })
 
-  it('takes no more once the ledger closes the channel, and claims what a close leaves out (CV9)', () => {
+  it('takes no more once the ledger closes the channel, and claims what it holds (CV9)', () => {
     const closing = (index: number) => {
       const { pair, made } = payments(3)
       take(pair, made[1]!, made[2]!)
@@ -646,9 +646,7 @@ describe('a vendor', () => {
       expect(refusals(take(pair, made[3]!))).toEqual(['closed'])
       return types(effects)
     }
-    expect(closing(1)).toEqual(['persist', 'claim'])
-    expect(closing(2)).toEqual(['persist'])
-    expect(closing(3)).toEqual(['persist'])
+    for (const index of [1, 2, 3]) expect(closing(index)).toEqual(['persist', 'claim'])
   })
 })
 

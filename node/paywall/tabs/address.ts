@@ -4,7 +4,7 @@
 // Limit: A paywall does not limit the rate of messages to a tab's address, and each costs it a few signature checks.
 import type { IncomingMessage } from 'node:http'
 import { fromHex, toHex } from '../../../proto/bytes.ts'
-import { decodeTerms } from '../../../proto/channel/terms.ts'
+import { channelDigest, decodeTerms } from '../../../proto/channel/terms.ts'
 import { signatureBytes } from '../../../proto/crypto/keys.ts'
 import { MupibError, transientCodes } from '../../../proto/errors.ts'
 import { FieldReader } from '../../../proto/field-reader.ts'
@@ -41,20 +41,24 @@ export function tabOfferOf(seller: Seller, request: Mounted, route: string, pric
 
 async function replyTo(tabs: TillTabs, body: Buffer): Promise<object> {
   const message = new FieldReader(parseBounded(body, bodyValuesMax), 'the message', 'bad_input')
+  const joint = message.has('joint') ? fromHex(message.hex('joint', signatureBytes)) : undefined
   switch (message.oneOf('type', ['offer', 'opening', 'voucher'])) {
     case 'offer': {
       const certificate = certificateBytes(message.text('certificate'))
       const [terms, signature] = [decodeTerms(fromHex(message.text('terms'))), fromHex(message.text('client'))]
-      return { vendor: toHex(await tabs.accept(certificate, terms, signature)) }
+      const vendor = await tabs.accept(certificate, terms, signature)
+      if (joint) await tabs.takeConsent(channelDigest(terms), joint)
+      return { vendor: toHex(vendor) }
     }
     case 'opening':
       await tabs.opened(message.hex('channel', 32), message.text('answer'))
       return {}
     case 'voucher': {
       const voucher = readVoucher(message.text('voucher'))
-      const joint = message.has('joint') ? fromHex(message.hex('joint', signatureBytes)) : undefined
       const tab = tabs.find(voucher.channel)
-      return typeof tab === 'string' ? { refusal: tab } : tab.hear(voucher, joint)
+      if (typeof tab === 'string') return { refusal: tab }
+      if (joint) await tabs.takeConsent(voucher.channel, joint)
+      return tab.hear(voucher)
     }
   }
 }

@@ -99,7 +99,7 @@ export class ChannelWatcher {
 
   /** Keeps asking relays to submit a claim, until the channel is settled by this claim or another. */
   submitClaim(channel: Digest, terms: ChannelTerms, claim: ChannelClaim): void {
-    this.#run(`${claim.form === 'settle' ? 'end' : 'claim'} ${channel}`, () => this.#submitClaim(channel, terms, claim))
+    this.#run(`${claim.form} ${channel}`, () => this.#submitClaim(channel, terms, claim))
   }
 
   /** Reports evidence to the bank until it is accepted or refused. */
@@ -168,8 +168,8 @@ export class ChannelWatcher {
 
   async #submitClaim(channel: Digest, terms: ChannelTerms, claim: ChannelClaim): Promise<void> {
     const { ledger, store, ending, learn, isSettled, log } = this.#options
-    // If the client has closed at a higher index, the vendor's claim is not needed. The bank settles that close after
-    // the window.
+    // If the client has closed at a higher index, the vendor's claim is not needed. A joint close settles that
+    // one, or else the bank does after the window.
     const isOutbid = (): boolean =>
       claim.form === 'vendor' && (store.certified(channel)?.status.index ?? 0) > claim.index
     const isEarly = (): boolean =>

@@ -4,7 +4,7 @@
 import { setMaxListeners } from 'node:events'
 import { bytesEqual } from '../../../proto/bytes.ts'
 import { decodeHeader } from '../../../proto/chain.ts'
-import type { ChannelClaim } from '../../../proto/channel/claims.ts'
+import { type ChannelClaim, signClose, verifyClose } from '../../../proto/channel/claims.ts'
 import { type ChannelTerms, channelDigest } from '../../../proto/channel/terms.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'
 import { MupibError } from '../../../proto/errors.ts'
@@ -12,7 +12,7 @@ import type { CertificateFacts } from '../../../proto/records.ts'
 import { type ChannelStatus, channelStage } from '../../../proto/verdict.ts'
 import { hasLapsed } from '../../common/channel/limits.ts'
 import { ChannelLedger } from '../../common/channel/relays.ts'
-import type { CertifiedStatus, ChannelStore, StoredChannel } from '../../common/channel/store.ts'
+import type { CertifiedStatus, ChannelStore, Consent, StoredChannel } from '../../common/channel/store.ts'
 import { FailStop } from '../../common/party/fail-stop.ts'
 import type { PartyLog } from '../../common/party/party-log.ts'
 import { KeyedMutex } from '../../common/runtime/mutex.ts'
@@ -35,6 +35,8 @@ export interface Live extends Accepted {
   isEnded?: boolean
   /** It was accepted for goods that are no longer on sale. */
   readonly isOfOtherGoods?: boolean
+  /** The index of the till's own claim, or 0 if it has none. Undefined while the till still takes payments. */
+  claimed?: number
   /** Its client's certificate, once that has been read. */
   certificate?: Digest | undefined
 }
@@ -211,8 +213,35 @@ export class LiveChannels {
   /** Has the claim of a channel that has ended submitted, or notes that it needs none. */
   readonly onClosed = (channel: Digest, claim?: ChannelClaim): void => {
     const live = this.#live.get(channel)
-    if (live && claim) this.watcher.submitClaim(channel, live.terms, claim)
-    else if (live) live.needsNoClaim = true
+    if (!live) return
+    live.claimed = claim && claim.form !== 'settle' ? claim.index : 0
+    if (claim) this.watcher.submitClaim(channel, live.terms, claim)
+    else live.needsNoClaim = true
+    this.#closeJointly(channel, live)
+  }
+
+  /** Stores a client's consent to a joint close, and uses it once that is due. Throws `bad_signature`. */
+  async takeConsent(channel: Digest, consent: Consent): Promise<void> {
+    const live = this.#live.get(channel)
+    if (!live || consent.index <= (this.store.consent(channel)?.index ?? -1)) return
+    if (!verifyClose(channel, 'joint', consent.index, live.terms.client, consent.signature))
+      throw new MupibError('bad_signature', "the client's signature on a joint close does not hold")
+    await this.failStop.guard(this.store.putConsent(channel, consent))
+    this.#closeJointly(channel, live)
+  }
+
+  /**
+   * Settles an ended channel that no claim of the till can settle: nothing was paid, or the client has closed above what
+   * the till holds. The till signs the index that the ledger would settle at after the window, so nobody has to wait.
+   */
+  #closeJointly(channel: Digest, { terms, claimed }: Live): void {
+    if (claimed === undefined) return
+    const { key } = this.home
+    const [consent, index] = [this.store.consent(channel), this.store.certified(channel)?.status.index]
+    if (!consent || consent.index !== index || !bytesEqual(terms.vendor, key.publicKey)) return
+    if (claimed > 0 && claimed >= index) return
+    const vendor = signClose(channel, 'joint', index, key)
+    this.watcher.submitClaim(channel, terms, { form: 'joint', index, client: consent.signature, vendor })
   }
 
   isOfRevokedClient(live: Live): boolean {
@@ -265,6 +294,7 @@ export class LiveChannels {
     const server = await live.kind.ready()
     // not awaited, so that a channel busy with payments does not delay the others
     server.learn(status)?.catch(this.failStop.stop)
+    if (state !== 'settled') this.#closeJointly(channel, live)
     this.watcher.follow(live.terms)
     // If the timer is set, it checks this channel within seconds. Scanning all channels here each time would slow down
     // a burst of claims.

@@ -7,7 +7,7 @@ import { limits } from '../../../proto/limits.ts'
 import { terms as termsSchema } from '../../common/channel/escrow/schemas.ts'
 import { channelWork } from '../../common/channel/limits.ts'
 import { addOperationRoutes } from '../../common/http/operation.ts'
-import { anyHex, hex, object, report, route } from '../../common/http/schemas.ts'
+import { anyHex, count, hex, object, report, route } from '../../common/http/schemas.ts'
 import { bodyLimits, callerOf } from '../../common/http/server.ts'
 import { channelOperations } from '../operations.ts'
 import type { StreamChannels } from './streams.ts'
@@ -40,6 +40,21 @@ export function addChannelRoutes(server: FastifyInstance, channels: StreamChanne
       }),
     ),
     request => channels.opened(request.params.channel, callerOf(request).facts.publicKey, request.body.answer),
+  )
+  server.post<{ Params: { channel: string }; Body: { index: number; client: string } }>(
+    '/channels/:channel/consent',
+    ofClient(
+      channelWork.consent,
+      route("takes the caller's signature on a joint close, for a channel that no claim of the till settles", report, {
+        params: object({ channel: hex(32) }),
+        body: object({ index: { ...count, maximum: limits.channelPayments }, client: hex(64) }),
+      }),
+    ),
+    async request => {
+      const consent = { index: request.body.index, signature: fromHex(request.body.client) }
+      await channels.takeConsent(request.params.channel, callerOf(request).facts.publicKey, consent)
+      return {}
+    },
   )
   addOperationRoutes(server, channelOperations, channels)
 }

@@ -8,7 +8,7 @@ import { MupibError } from '../../../proto/errors.ts'
 import type { CertificateFacts } from '../../../proto/records.ts'
 import type { ChannelState } from '../../../proto/verdict.ts'
 import { type MisconductJson, misconductToJson } from '../../common/channel/relays.ts'
-import type { ChannelStore, StoredChannel } from '../../common/channel/store.ts'
+import type { ChannelStore, Consent, StoredChannel } from '../../common/channel/store.ts'
 import { Pace } from '../../common/channel/turns.ts'
 import type { Host } from '../../common/p2p/host.ts'
 import { onceAMinute } from '../../common/party/party-log.ts'
@@ -92,6 +92,12 @@ export class StreamChannels implements ChannelKind {
     this.#stored(channel, client)
     await this.#channels.learnOpening(channel, answer)
     return this.show(channel)
+  }
+
+  /** Takes a client's consent to a joint close. Throws `not_found`, `bad_signature`. */
+  takeConsent(channel: Digest, client: Uint8Array, consent: Consent): Promise<void> {
+    this.#stored(channel, client)
+    return this.#channels.takeConsent(channel, consent)
   }
 
   /** Ends a channel without its client, and claims what was paid. `show` reports the progress. Throws `not_found`, `bad_key`. */

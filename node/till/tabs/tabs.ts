@@ -95,6 +95,11 @@ export class TillTabs {
     return live.accept(tabs, facts, terms, signature)
   }
 
+  /** Takes the buyer's signature on a joint close at 0. Throws `not_found`, `bad_signature`. */
+  takeConsent(channel: Digest, signature: Uint8Array): Promise<void> {
+    return this.#holding(channel).live.takeConsent(channel, { index: 0, signature })
+  }
+
   /** Takes the ledger's answer that a tab is open. Throws `not_found`, and like `LiveChannels.learnOpening`. */
   async opened(channel: Digest, answer: unknown): Promise<void> {
     const { live } = this.#holding(channel)

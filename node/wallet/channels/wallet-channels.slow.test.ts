@@ -266,9 +266,6 @@ describe('a channel of a wallet', () => {
     expect(await run('channel close --user alice')).toBe(
       'settled after 2 payments (vendor): 4 to the vendor, 14 back\n',
     )
-    // the names that the first release printed
-    const [shown] = JSON.parse(await run('channel show --user alice', '--json'))
-    expect(shown).toMatchObject({ session: shown.channel, standing: { session: shown.channel, paid: '4' } })
   })
 
   it('is charged to its client for the work that offer, opening and claim cause', async () => {
@@ -541,17 +538,9 @@ describe('a channel of a wallet', () => {
     expect(await pair.pay(1)).toMatchObject({ served: 1 })
   })
 
-  it('has no window that keeps its vendor waiting for more than an hour', async () => {
-    const { whose } = await Pair.start()
-    const terms = { vendor: 'kiosk', suite: 'schnorr', expiresInMs: 3_600_000, windowMs: 3_600_001 } as const
-    await expect(openChannel(whose, terms)).rejects.toMatchObject({
-      code: 'channel_terms',
-      fields: { field: 'windowMs' },
-    })
-  })
-
   it('is not paid from once its vendor has ended it, although the ledger does not know', async () => {
     const pair = await Pair.start()
+    vi.spyOn(ChannelLedger.prototype, 'close').mockRejectedValue(new MupibError('unreachable', 'away'))
     await pair.till.channels!.end(await pair.open())
     expect(await pair.pay(64, { ahead: 64 })).toMatchObject({ paid: 0, ended: 'the vendor has ended the channel' })
   })
@@ -1467,13 +1456,6 @@ describe('a channel of a wallet', () => {
     write()
     expect(await copies).toMatchObject([{ status: 'fulfilled' }, { reason: { code: 'bad_signature' } }])
     expect(refusal).toMatchObject({ code: 'rate_limited' })
-  })
-
-  it('locks its money for no longer than an hour after a close, unless its user accepts that', async () => {
-    const windowMs = 2 * 3_600_000
-    const pair = await Pair.start({ channels: { ...channelTerms, windowMs } })
-    await expect(pair.open(10)).rejects.toMatchObject({ code: 'refused' })
-    await pair.open(10, { windowMs })
   })
 
   it('is not opened if the vendor or the bank refuses it, and costs nothing', async () => {

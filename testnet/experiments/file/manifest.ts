@@ -190,6 +190,7 @@ const expectedOfChannels = z.strictObject({
     .partialRecord(z.enum(['joint', 'vendor', 'client', 'expiry']), whole(1))
     .default({})
     .describe('At least so many channels are settled by each of `joint`, `vendor`, `client` and `expiry`.'),
+  settledIn: optional(duration, 'Every channel is settled at most this long after all faults have ended.'),
   contested: optional(whole(1), 'At least so many closes name an earlier payment than the till then proves.'),
   refused: z
     .record(named(/^[a-z_]+$/, 'a code, such as bad_proof'), whole(1))

@@ -38,14 +38,31 @@ const atLeast = (least: number, what: string, count: number): Expectation => ({
   holds: count >= least,
 })
 
+/** Returns when the ledger settled the last of the channels that it has opened; infinity if one stays open, or none opened. */
+function lastSettlementAt(run: Run): number {
+  const finalAt = new Map([...eventsOf(run, 'final')].reverse().map(({ height, at }) => [height, at]))
+  const settledAt = new Map<string, number>()
+  for (const { channel: step, refusal, height } of eventsOf(run, 'record')) {
+    if (!step || refusal !== undefined) continue
+    const isSettled = step.form !== 'open' && step.form !== 'client'
+    settledAt.set(step.channel, (isSettled ? finalAt.get(height) : undefined) ?? Number.POSITIVE_INFINITY)
+  }
+  return settledAt.size > 0 ? Math.max(...settledAt.values()) : Number.POSITIVE_INFINITY
+}
+
 /** What is expected of all channels together. */
 function channelExpectations({ expect: { channels } }: Manifest, run: Run): Expectation[] {
   if (!channels) return []
-  const { settled, contested, refused, served, reputation } = channels
+  const { settled, settledIn, contested, refused, served, reputation } = channels
   const settlements = [...eventsOf(run, 'channelStatus')].filter(({ state }) => state === 'settled')
   const found: Expectation[] = []
   for (const [by, least] of Object.entries(settled))
     found.push(atLeast(least, `channels settled by ${by}`, settlements.filter(each => each.by === by).length))
+  if (settledIn !== undefined) {
+    const took = lastSettlementAt(run) - faultPhase(run)[1]
+    const seen = Number.isFinite(took) ? `${Math.round(took)} ms` : 'not all were settled'
+    found.push({ text: `every channel settled within ${settledIn} ms of healing: ${seen}`, holds: took <= settledIn })
+  }
   if (contested !== undefined) {
     const count = settlements.filter(({ contestedAt }) => contestedAt !== undefined).length
     found.push(atLeast(contested, 'closes certified as contested', count))

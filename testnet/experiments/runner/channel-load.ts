@@ -25,6 +25,8 @@ import type { Field } from './field.ts'
 
 /** The time that settling may take after the longest channel, in milliseconds. Only a failing run waits this long. */
 const drainMarginMs = 30_000
+/** A run waits out no more of a dispute window than this, in milliseconds. A till that is there needs none of it. */
+const awaitedWindowMsMax = 600_000
 
 /** Adds tills, running, and clients with accounts and money, not running yet. */
 export async function addChannelParties(
@@ -94,7 +96,9 @@ export async function drainChannels(
     linesOf(client)
       .slice(oldLines.get(client))
       .some(({ type }) => type === 'over')
-  await holdsWithin(each * (lasts + window) + drainMarginMs, 250, () => clients.every(isOver))
+  await holdsWithin(each * (lasts + Math.min(window, awaitedWindowMsMax)) + drainMarginMs, 250, () =>
+    clients.every(isOver),
+  )
   return clients.every(client => isOver(client) || field.revoked.has(client.name))
 }
 

@@ -1,0 +1,28 @@
+import { expect, it } from 'vitest'
+import { parseManifest } from '../file/parse.ts'
+import { findExperiment } from '../library.ts'
+import { expectationsOf } from './expectations.ts'
+
+const manifest = parseManifest(findExperiment('channel-absent-till').text, 'absent.yaml')
+
+/** Judges a run whose faults end at 20 s, and whose block n is final at n s and has this record of a channel. */
+function isSettledInTime(records: Record<number, string>): boolean {
+  const history = Object.entries(records).flatMap(([height, text]) => {
+    const [channel, form, refusal] = text.split(' ')
+    const block = { height: Number(height), at: 1_000 * Number(height) }
+    return [
+      { type: 'final', ...block },
+      { type: 'record', ...block, channel: { channel, form }, refusal },
+    ]
+  })
+  const run = { history: [{ type: 'phase', phase: 'healed', at: 20_000 }, ...history] }
+  return expectationsOf(manifest, run, {}, undefined)[0].holds
+}
+
+it('settledIn holds only if every channel that has opened is settled in time', () => {
+  const opened = { 1: 'a open', 2: 'b open', 21: 'a vendor' }
+  expect(isSettledInTime({ ...opened, 35: 'b joint' })).toBe(true)
+  for (const last of [{ 36: 'b joint' }, { 22: 'b client' }, { 22: 'b vendor too_late' }, {}])
+    expect(isSettledInTime({ ...opened, ...last })).toBe(false)
+  expect(isSettledInTime({})).toBe(false)
+})
