@@ -184,3 +184,34 @@ test('a store in which no link can be made is verified before it opens', () =>
     fs.symlinkSync('nowhere/at-all', join(folder, 'unverified'))
     await expect(serve(folder)).rejects.toThrow(corrupt)
   }))
+
+test.for(['table', 'value log'])('the patrol finds damage in a %s that no start verifies', where =>
+  withTempFolder(async folder => {
+    storeLimits.tableBytesVerifiedAtOpen = 0
+    await fill(folder, where !== 'table')
+    if (where === 'table') hideRow(folder)
+    else fs.writeFileSync(join(folder, 'VALUES'), 'x', { flag: 'r+' })
+    const { database, onDamage } = await serve(folder)
+    vi.advanceTimersByTime(storeLimits.patrolMs.delay - 1)
+    expect(onDamage).not.toHaveBeenCalled()
+    vi.advanceTimersByTime(10_000)
+    expect(onDamage.mock.calls).toEqual([[corrupt]])
+    expect(() => database.get(blockKey(0))).toThrow(corrupt)
+    await database.close()
+    if (where === 'table') await expectBlocked(folder)
+  }),
+)
+
+test('the patrol outlasts a compaction, and its next round finds what was damaged since', () =>
+  withTempFolder(async folder => {
+    await fill(folder)
+    const { database, onDamage } = await serve(folder)
+    vi.advanceTimersByTime(storeLimits.patrolMs.delay + 200)
+    await compactAll(database)
+    vi.advanceTimersByTime(10_000)
+    expect(onDamage).not.toHaveBeenCalled()
+    hideRow(folder)
+    vi.advanceTimersByTime(storeLimits.patrolMs.round + 10_000)
+    expect(onDamage.mock.calls).toEqual([[corrupt]])
+    await database.close()
+  }))

@@ -11,16 +11,21 @@
 // with the check for some seconds, and a compaction meanwhile can hold up one read for part of a second. A start after
 // a crash in those seconds waits for the whole check.
 //
-// Limit: At its start, a service verifies only the newest 2 GiB of its store's files. In older files, it never uses a
-// damaged value, but a damaged key can hide its row.
+// Afterwards the service patrols all of its files, at 10 MiB a second, and again a day after each round (patrol.ts).
+//
+// Limit: Beyond the newest 2 GiB of a store, a damaged key can hide its row until the service's patrol reaches its file,
+// and for good if a compaction gets there first. A damaged value is never used.
 import { existsSync, linkSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
+import { systemCodeOf } from '../runtime/errors.ts'
 import { statOf } from '../runtime/files.ts'
 import { makeFolder, syncPath } from '../runtime/folders.ts'
+import { CorruptionError } from './errors.ts'
 import { LazyTables } from './lazy-tables.ts'
 import { type FilesReport, type TableFile, verifyStoreFiles, watchTables } from './leveldb-files.ts'
 import { verifyTable } from './leveldb-table.ts'
 import { storeLimits } from './limits.ts'
+import { patrol } from './patrol.ts'
 import { type ValueLog, valueLogName } from './value-log.ts'
 
 const linksName = 'unverified'
@@ -40,7 +45,7 @@ export function resumeCheck(location: string): boolean {
 export const endCheck = (location: string): void => rmSync(join(location, linksName), { recursive: true, force: true })
 
 /** Returns whether it could put the links on disk. */
-function link(location: string, tables: readonly TableFile[]): boolean {
+function link(location: string, tables: readonly Pick<TableFile, 'file'>[]): boolean {
   const links = join(location, linksName)
   try {
     makeFolder(links)
@@ -61,6 +66,22 @@ function upTo(bytes: number, tables: readonly TableFile[]): TableFile[] {
   })
 }
 
+/** Takes a patrol's next steps. Returns false if its round is over. Throws only if a file is damaged. */
+function verifySlice(round: Generator<number>): boolean {
+  try {
+    for (let bytes = 0; bytes < storeLimits.bytesVerifiedAtOnce; ) {
+      const step = round.next()
+      if (step.done) return false
+      bytes += step.value
+    }
+    return true
+  } catch (error) {
+    if (error instanceof CorruptionError || systemCodeOf(error) === 'EIO') throw error
+    // A lack of descriptors must not stop the service. The next round tries again.
+    return false
+  }
+}
+
 /** What an opening has verified before LevelDB opens the store, and what remains. */
 export interface Verified {
   readonly report: FilesReport
@@ -75,8 +96,11 @@ export class BackgroundCheck extends LazyTables {
   readonly #onDamage: (error: unknown) => void
   /** Returns LevelDB's tables if they have changed. Set from when LevelDB is open until the check has passed. */
   #changedTables: ReturnType<typeof watchTables> | undefined
-  /** Set from when the opening has succeeded. */
+  /** Set if the opening has succeeded, and has left files to verify. */
   #timer: NodeJS.Timeout | undefined
+  /** Set from when the opening has succeeded. */
+  #patrolTimer: NodeJS.Timeout | undefined
+  #round: Generator<number> | undefined
   #damage: unknown
 
   constructor(location: string, onDamage: (error: unknown) => void) {
@@ -124,6 +148,20 @@ export class BackgroundCheck extends LazyTables {
     after(storeLimits.checkDelayMs)
   }
 
+  /** Verifies all files slowly, round after round. The link to a damaged table makes later openings fail too. */
+  beginPatrol(values: ValueLog, waitMs: number = storeLimits.patrolMs.delay): void {
+    this.#patrolTimer = setTimeout(() => {
+      this.#round ??= patrol(this.#location, values, file => link(this.#location, [{ file }]))
+      try {
+        const isOver = this.#noting(() => !verifySlice(this.#round!))
+        if (isOver) this.#round = undefined
+        this.beginPatrol(values, storeLimits.patrolMs[isOver ? 'round' : 'slice'])
+      } catch {
+        // `onDamage` has been told.
+      }
+    }, waitMs).unref()
+  }
+
   override verify(first: Uint8Array, last: Uint8Array): void {
     this.#noting(() => super.verify(first, last))
   }
@@ -144,7 +182,7 @@ export class BackgroundCheck extends LazyTables {
     } catch (error) {
       this.#damage = error
       // An opening throws it instead, and its caller may go on with a new cache.
-      if (this.#timer) this.#onDamage(error)
+      if (this.#patrolTimer) this.#onDamage(error)
       throw error
     }
   }
@@ -157,6 +195,8 @@ export class BackgroundCheck extends LazyTables {
   /** Call it once LevelDB has closed. The next opening takes on the tables that are still there, so it need not wait. */
   override close(): void {
     clearTimeout(this.#timer)
+    clearTimeout(this.#patrolTimer)
+    this.#round?.return(undefined)
     try {
       this.afterRead()
       // An opening that has failed may have found damage in the value log.

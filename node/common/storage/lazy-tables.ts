@@ -30,6 +30,16 @@ interface Table extends Span {
 
 const overlap = (a: Span, b: Span): boolean => a.first <= b.last && b.first <= a.last
 
+/** Reads a table from its open file. */
+export const tableBytes = (file: string, size: number, descriptor: number): TableBytes => ({
+  file,
+  size,
+  read(offset, length) {
+    const buffer = Buffer.allocUnsafe(length)
+    return buffer.subarray(0, readSync(descriptor, buffer, 0, length, offset))
+  },
+})
+
 export class LazyTables {
   #tables: Table[] = []
   /** The bytes of each of LevelDB's levels, up to the deepest that has a table. */
@@ -49,11 +59,8 @@ export class LazyTables {
   add(location: string, { file, level, size, smallest, largest }: TableFile): void {
     this.#levelBytes[level] = (this.#levelBytes[level] ?? 0) + size
     const descriptor = openSync(join(location, file), 'r')
-    const read = (offset: number, length: number): Uint8Array => {
-      const buffer = Buffer.allocUnsafe(length)
-      return buffer.subarray(0, readSync(descriptor, buffer, 0, length, offset))
-    }
-    this.#tables.push({ first: toLatin1(smallest), last: toLatin1(largest), descriptor, bytes: { file, size, read } })
+    const bytes = tableBytes(file, size, descriptor)
+    this.#tables.push({ first: toLatin1(smallest), last: toLatin1(largest), descriptor, bytes })
   }
 
   /** Verifies every block that may hold a key outside these ranges, which must be sorted. Throws CorruptionError. */

@@ -10,7 +10,7 @@ export const storeLimits = {
   recentBatches: 64,
   /**
    * Bytes of tables whose checksums are verified at every start (one to three seconds per GiB), newest files first;
-   * `check` verifies the rest. Even in the rest, a damaged value is never returned, but damage between values may
+   * a service's patrol verifies the rest. Until then, a damaged value is never returned, but damage between values may
    * make LevelDB abort the process.
    */
   tableBytesVerifiedAtOpen: 2048 * MiB,
@@ -19,6 +19,8 @@ export const storeLimits = {
   bytesVerifiedAtOnce: MiB,
   /** The slices begin after so many milliseconds, in which the service has its thread for the rest of its start. */
   checkDelayMs: 2_000,
+  /** The patrol of all files begins after so many milliseconds, and pauses after each slice and after each round. */
+  patrolMs: { delay: 60_000, slice: 100, round: 86_400_000 },
   /** Bytes in LevelDB's two upper levels from which a store with a history is verified whole and compacted as it opens. */
   backlogBytes: 2 * MiB,
   /** LevelDB's log and memory table. A larger one means fewer rewrites of hot pages, and more to replay at a start. */
