@@ -437,6 +437,27 @@ it("a change of a bank's currency or its decimals has to be confirmed", async ()
   await admit(asking, file, { yes: true })
 })
 
+it('admits no second currency while a bank with the first is live', async () => {
+  const { net, asking } = await start()
+  const [EUR, JPY] = [
+    { code: 'EUR', decimals: 2 },
+    { code: 'JPY', decimals: 0 },
+  ]
+  const admitIn = async currency => {
+    const options = { role: 'bank', days: 1, out: path.join(net.dir, currency.code), currency }
+    return admit(asking, (await issue(asking, `bank-${currency.code.toLowerCase()}`, options)).file, {
+      tokenValue: '1',
+    })
+  }
+  const refusal = 'a network has one currency, and bank has EUR'
+  await renew(asking, 'bank', { days: 1, currency: EUR })
+  await expect(admitIn(JPY)).rejects.toThrow(refusal)
+  await admitIn(EUR)
+  await expect(renew(asking, 'bank-eur', { days: 1, currency: JPY, yes: true })).rejects.toThrow(refusal)
+  await end(asking, 'bank')
+  await renew(asking, 'bank-eur', { days: 1, currency: JPY, yes: true })
+})
+
 it('any command finishes a revocation that waits', async () => {
   const { net, asking } = await start()
   await interrupted(net, () => revoke(asking, 'auditor', 'stolen'), false)

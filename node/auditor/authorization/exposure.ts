@@ -1,11 +1,8 @@
 // The auditor's money at risk: paid for deliveries, but not verified or redeemed yet. For users it is limited in
 // proportion to their trust. A separate limit for each bank covers a bank that does not pay for its tokens.
-//
-// Limit: Tills and auditors add up the minor units of all banks. Nothing converts between currencies, so their totals
-// and limits mean little if the banks' currencies differ.
 
-import type { Members } from '../../../proto/payment/members.ts'
 import type { TokenVerdict } from '../../../proto/verdict.ts'
+import { haveOtherCurrencies, type Knowledge } from '../../common/party/currency.ts'
 
 /** Minor units, by the name of the tokens' bank. */
 export type Worth = ReadonlyMap<string, bigint>
@@ -51,22 +48,22 @@ export interface BankRisk {
 
 /**
  * Adds up what is at risk with each bank: delivered payments of all users, open redemptions, and tokens that the bank
- * signed but never published, for which it will never pay. The auditor accepts no tokens of a bank that has no limit or
- * whose membership has ended.
+ * signed but never published, for which it will never pay. The auditor accepts no tokens of a bank that has no limit,
+ * whose membership has ended, or whose currency is not that of the auditor's own bank.
  */
 export class BankExposure {
   readonly #own: string
   readonly #limits: ReadonlyMap<string, bigint>
-  readonly #members: Members
+  readonly #home: Knowledge
   readonly #atRisk = new Map<string, bigint>()
 
   /**
    * `own` is the bank that pays the auditor's vendors. Once its membership has ended, no bank's tokens are accepted.
    */
-  constructor(own: string, limits: ReadonlyMap<string, bigint>, members: Members) {
+  constructor(own: string, limits: ReadonlyMap<string, bigint>, home: Knowledge) {
     this.#own = own
     this.#limits = limits
-    this.#members = members
+    this.#home = home
   }
 
   add(bank: string, amount: bigint): void {
@@ -81,8 +78,9 @@ export class BankExposure {
   }
 
   of(bank: string): BankRisk {
-    const hasEnded = this.#members.hasEnded('bank', bank) || this.#members.hasEnded('bank', this.#own)
-    const limit = hasEnded ? undefined : this.#limits.get(bank)
+    const { members } = this.#home
+    const hasEnded = members.hasEnded('bank', bank) || members.hasEnded('bank', this.#own)
+    const limit = hasEnded || haveOtherCurrencies(this.#home, bank, this.#own) ? undefined : this.#limits.get(bank)
     return { bank, atRisk: this.#atRisk.get(bank) ?? 0n, limit: limit ?? 0n }
   }
 
