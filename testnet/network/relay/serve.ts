@@ -1,4 +1,5 @@
-// The relay as a process: its config and ports in a folder, its control over HTTP on loopback.
+// The relay as a process: its config and ports in a folder, its control over HTTP on loopback. The control asks for no
+// secret, since a local network holds only play money.
 import * as path from 'node:path'
 import Fastify, { type FastifyInstance } from 'fastify'
 import { checkSource } from '../../../node/common/http/http-server.ts'
