@@ -6,7 +6,7 @@ import { MupibError } from '../../proto/errors.ts'
 import { FieldReader } from '../../proto/field-reader.ts'
 import { toJson } from '../../proto/formatting.ts'
 import { certificateToText } from '../../proto/payment/certificate-text.ts'
-import { writeOutput, writePrivateOutput } from '../terminal/output-paths.ts'
+import { writePrivateOutput } from '../terminal/output-paths.ts'
 
 const formats = { batch: 'mupib-applications/1', certificates: 'mupib-certificates/1' } as const
 const writers = { batch: 'mupib bank applications', certificates: 'mupib authority certify' } as const
@@ -51,7 +51,7 @@ export function readBatch(file: string, network: Digest): BatchFile {
 }
 
 export const writeCertificates = (file: string, network: Digest, certificates: readonly Certificate[]): void =>
-  writeOutput(
+  writePrivateOutput(
     file,
     `${toJson({ format: formats.certificates, network, certificates: certificates.map(certificateToText) }, 1)}\n`,
   )

@@ -32,6 +32,7 @@ it('gets a user the evidence of a forged payment without the auditor, and believ
   fs.writeFileSync(file, (await prove({}, 'bank-1-1')).output)
   const made = await run('evidence', 'make', 'forgery', '--proof', file, '--out', join(dir, 'e.json'), '--dir', dir)
   expect(JSON.parse(made.output)).toMatchObject({ guilty: 'auditor auditor' })
+  expect(fs.statSync(join(dir, 'e.json')).mode & 0o777).toBe(0o600)
   // the kinds and fields of the first release
   const make = (...args: string[]) => run('evidence', 'make', ...args, file, '--out', join(dir, 'f.json'), '--dir', dir)
   expect((await make('shown_payload', '--payment')).errors).toContain('shown_payload is gone')
