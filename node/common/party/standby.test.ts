@@ -4,15 +4,13 @@ import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { Standby } from './standby.ts'
 
-test('a standby says that there is no store only once PostgreSQL has answered', async () => {
+test('the first standby of a new party creates its store', async () => {
   const dir = join(tmpdir(), randomUUID())
   const party = { name: 'bank', role: 'bank', certificate: { facts: { notAfter: 0 } } }
-  const stopping = new AbortController()
-  const withoutStore = { follow: async () => stopping.abort() }
+  const created = {}
+  const withoutStore = { follow: async () => undefined, takeLease: async () => created }
   const standby = new Standby(withoutStore, console)
   const server = standby.createServer({ ...party, dir, store: dir, http: { host: '127.0.0.1' } })
-  const reason = async () => (await server.inject('/status')).json().postgres.reason
-  expect(await reason()).toMatch(/connecting/)
-  await standby.takeOver(stopping.signal)
-  expect(await reason()).toMatch(/no store yet/)
+  expect((await server.inject('/status')).json().postgres.reason).toMatch(/connecting/)
+  expect(await standby.takeOver(new AbortController().signal)).toBe(created)
 })

@@ -18,8 +18,6 @@ export class Standby {
   readonly #log: ServerLog
   /** Why the last attempt to follow failed. */
   #outage: MupibError | undefined
-  /** Set once PostgreSQL has answered. Until then, a missing head does not mean that there is no store. */
-  #hasFollowed = false
   /** As of the last attempt, because the cache is closed for a moment when it is loaded anew. */
   #batch = 0
 
@@ -33,11 +31,10 @@ export class Standby {
     let store: OwnedStore | undefined
     const attempt = async (): Promise<boolean> => {
       try {
-        // A standby never creates the store: its operator may be about to import one.
         const head = await this.#follower.follow()
-        this.#hasFollowed = true
         this.#batch = head?.batch ?? 0
-        store = head && !signal.aborted ? await this.#follower.takeLease() : undefined
+        // If there is no store yet, the first of the party's processes creates it.
+        store = signal.aborted ? undefined : await this.#follower.takeLease()
         this.#outage = undefined
       } catch (error) {
         if (!(error instanceof MupibError) || error.code !== 'unreachable') throw error
@@ -56,10 +53,7 @@ export class Standby {
 
   #status({ name }: ActorHome): Record<string, unknown> {
     const { head } = this.#follower
-    const withoutHead = this.#hasFollowed
-      ? 'there is no store yet: start once without --standby'
-      : 'it is connecting to PostgreSQL'
-    const reason = this.#outage?.message ?? (head ? null : withoutHead)
+    const reason = this.#outage?.message ?? (head ? null : 'it is connecting to PostgreSQL')
     const epoch = head ? lastTerm(head).epoch : null
     const postgres = { isOwner: false, epoch, batch: this.#batch, lagBatches: this.#lagBatches, reason }
     return { name, pid: process.pid, state: 'standby', postgres }
