@@ -3,6 +3,7 @@
 import { Option } from 'commander'
 import { parseCurrency } from '../../proto/money.ts'
 import { references, skippedText } from '../bank/round-commands.ts'
+import { confirm } from '../node/confirm.ts'
 import { timeIn } from '../terminal/durations.ts'
 import { type Output, pairs } from '../terminal/output.ts'
 import { checkNotInput, followLinks, outputFile, outputFolder } from '../terminal/output-paths.ts'
@@ -70,6 +71,7 @@ function addRevoke(authority: Command): void {
       'mupib authority revoke vendor.pem --reason "sold twice"',
     )
     .does(async (output, certificate: string, options: PlaceOptions & { reason: string }) => {
+      await confirm(output, `Revoke ${certificate} for good? Its holder can then use its money only with a new key.`)
       const { revoke } = await authorityModule()
       const revoked = await revoke(await asking(output, options), certificate, options.reason)
       output.result(revoked, shown)
@@ -92,6 +94,7 @@ function addMembership(authority: Command): void {
     .description('end the membership of a bank or an auditor, for good')
     .examples('mupib authority end auditor')
     .does(async (output, name: string, options: PlaceOptions) => {
+      await confirm(output, `End the membership of ${name} for good?`)
       const { end } = await authorityModule()
       output.result(await end(await asking(output, options), name), shown)
       output.progress(`${name} is no member any more: have its operator stop it`)
