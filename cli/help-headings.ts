@@ -7,7 +7,7 @@ export const headings: Readonly<Record<string, Readonly<Record<string, string>>>
     'Try it': 'testnet',
     'Pay and sell': 'user fetch vendor channel',
     'Run a service': 'node bank auditor',
-    Govern: 'key authority charter',
+    Govern: 'key genesis authority charter',
     Inspect: 'console token evidence verify',
     Research: 'experiment search simulate trust bench',
     Maintain: 'backup postgres migrate completion',

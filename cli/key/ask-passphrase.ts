@@ -36,3 +36,22 @@ export async function newPassphrase({ passphraseFile }: PassphraseOptions): Prom
   if (first !== second) throw new MupibError('bad_passphrase', 'the two passphrases differ')
   return first
 }
+
+export interface NewKeyOptions extends PassphraseOptions {
+  /** False with `--no-encrypt`. */
+  readonly encrypt?: boolean
+}
+
+/** Returns the passphrase for a new key of the authority or of a governor; undefined only with `--no-encrypt`. Throws `usage`. */
+export async function passphraseForNewKey(options: NewKeyOptions): Promise<string | undefined> {
+  const hasFile = options.passphraseFile !== undefined
+  if (options.encrypt === false) {
+    if (hasFile) throw new MupibError('usage', 'either --no-encrypt or --passphrase-file')
+    return undefined
+  }
+  if (!hasFile && process.stdin.isTTY !== true)
+    throw new MupibError('usage', 'the new key needs a passphrase, and there is no terminal to ask for it', {
+      hint: 'name a file that holds it with --passphrase-file, or leave the key unprotected with --no-encrypt',
+    })
+  return newPassphrase(options)
+}

@@ -14,7 +14,13 @@ import { isName } from '../../proto/records.ts'
 import { pairs } from '../terminal/output.ts'
 import { followLinks, outputFolder } from '../terminal/output-paths.ts'
 import type { Command } from '../terminal/program.ts'
-import { newPassphrase, type PassphraseOptions, passphraseOf } from './ask-passphrase.ts'
+import {
+  type NewKeyOptions,
+  newPassphrase,
+  type PassphraseOptions,
+  passphraseForNewKey,
+  passphraseOf,
+} from './ask-passphrase.ts'
 import { encryptedKeyText, isEncryptedKey, openKey, writeKey } from './encrypted-key.ts'
 import {
   defaultPorts,
@@ -27,11 +33,11 @@ import {
   nodeAddress,
   parseHost,
 } from './member-file.ts'
+import { writeMetricsToken } from './metrics-token.ts'
 
-interface KeyOptions extends PassphraseOptions {
+interface KeyOptions extends NewKeyOptions {
   readonly role: MemberKind | 'governor'
   readonly host?: string
-  readonly encrypt?: boolean
   readonly out: string
   readonly tokenValue?: string
 }
@@ -75,10 +81,11 @@ async function createKey(name: string, options: KeyOptions): Promise<Record<stri
   const member = { ...described, publicKey: key.publicKey }
   const keyFile = join(options.out, 'key.json')
   const memberFile = join(options.out, 'member.json')
-  const isEncrypted = options.encrypt === true || options.passphraseFile !== undefined
-  const content = isEncrypted ? encryptedKeyText(seed, await newPassphrase(options)) : seed
+  const passphrase = member.role === 'governor' ? await passphraseForNewKey(options) : undefined
+  const content = passphrase === undefined ? seed : encryptedKeyText(seed, passphrase)
   makeFolder(options.out)
   createKeyFile(keyFile, content, () => writeAtomic(memberFile, memberToText(member, key)))
+  if (member.role !== 'governor') writeMetricsToken(options.out)
   const host = member.role === 'governor' ? {} : { host: hostText(member.host) }
   const address = member.role === 'validator' && { address: nodeAddress(member.host, key.publicKey) }
   return {
@@ -141,12 +148,13 @@ export function addKeyCommands(program: Command): void {
     .option('--host <host>', 'where others reach it: a name or an address, with :PORT if it is not the usual one')
     .requiredOption('--out <dir>', 'folder for key.json and member.json', outputFolder)
     .option('--token-value <amount>', 'what a token of a bank is worth, in minor units (default: 1)')
-    .option('--encrypt', "protect a governor's key with a passphrase, and ask for it")
-    .option('--passphrase-file <file>', 'the same, with the passphrase from this file')
+    .option('--encrypt', "ask for a passphrase that protects a governor's key (the default)")
+    .option('--passphrase-file <file>', 'take that passphrase from this file')
+    .option('--no-encrypt', "leave a governor's key unprotected")
     .examples(
       'mupib key create v1 --role validator --host a.example.org --out ./v1',
-      'mupib key create governor-1 --role governor --encrypt --out ./governor-1',
-      'mupib testnet generate --members v1/member.json v2/member.json bank/member.json auditor/member.json --out ./net',
+      'mupib key create governor-1 --role governor --out ./governor-1',
+      'mupib testnet generate --members v1/member.json v2/member.json bank/member.json auditor/member.json --fee 1.5% --out ./net',
     )
     .does(async (output, name: string, options: KeyOptions) => output.result(await createKey(name, options), shown))
   addPassphrases(key)

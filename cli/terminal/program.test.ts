@@ -24,7 +24,7 @@ it('expands ~ in paths, and in no other text', async () => {
     args: ['/tmp/home-of-ann/proof.json'],
     genesis: '~ann/g',
   })
-  expect(await parsed('testnet generate --out ~/net --members ~/a b/~/c')).toMatchObject({
+  expect(await parsed('testnet generate --fee 1% --out ~/net --members ~/a b/~/c')).toMatchObject({
     members: ['/tmp/home-of-ann/a', 'b/~/c'],
   })
   expect(await parsed('bank deposit ann 5 --reference ~/rent')).toMatchObject({ reference: '~/rent' })

@@ -1,7 +1,7 @@
 // Types the commands of docs/operating/production.md. It substitutes only:
 // - hosts: each is a folder with its own /etc, /var and so on, and has its own address on loopback (`localize`);
 // - what needs root or a registry: users, `npm ci` and systemd (`standIns`, testing/systemd.ts);
-// - what the page asks its reader for: TLS certificates, PostgreSQL, a server to sell, a statement, variables and a passphrase.
+// - what the page asks its reader for: TLS certificates, PostgreSQL, a server to sell, a statement, variables and answers.
 import { execFile, execFileSync } from 'node:child_process'
 import { randomInt } from 'node:crypto'
 import { once, setMaxListeners } from 'node:events'
@@ -12,20 +12,26 @@ import * as path from 'node:path'
 import { text as textOf } from 'node:stream/consumers'
 import { promisify } from 'node:util'
 import { expect, it, onTestFinished } from 'vitest'
-import { bankIban, camtOf } from '../../cli/bank/wires/testing/statements.ts'
+import { bankIban, camtOf, senderIban } from '../../cli/bank/wires/testing/statements.ts'
 import { root as checkout } from '../../cli/built.js'
 import { PostgresServer, postgresPrograms } from '../postgres/server.ts'
 import { Systemd } from './testing/systemd.ts'
 
 const hostNames = 'v1 v2 v3 v4 b1 b2 a1 a2 db shop g1 g2 g3 authority laptop'.split(' ')
 const memberAt = { b1: 'bank', b2: 'bank', a1: 'auditor', a2: 'auditor' }
-const chosen = { FEE: '150', CREDIT: '500', BANK_PASSWORD: 'of-bank', AUDITOR_PASSWORD: 'of-auditor' }
+const chosen = { BANK_PASSWORD: 'of-bank', AUDITOR_PASSWORD: 'of-auditor' }
 
 const standIns = `
 npm() { :; }; useradd() { :; }; chown() { :; }
 runuser() { shift 3; "$@"; }
 systemctl() { curl --fail-with-body -sS --data "$*" "$SYSTEMD"; }
-mupib() { case "$*" in authority* | *--encrypt*) set -- "$@" --passphrase-file "$PASSPHRASE" ;; esac; command mupib "$@"; }`
+mupib() {
+  case "$*" in
+    authority* | *'--role governor'* | 'testnet generate'*) set -- "$@" --passphrase-file "$PASSPHRASE" ;;
+    'bank payout'*) set -- "$@" --yes ;;
+  esac
+  command mupib "$@"
+}`
 
 /** Returns the commands of the page, in parts that each run on some hosts. */
 function partsOfPage() {
@@ -83,6 +89,8 @@ function createHost(name, { scratch, subnet, database, port, certify }) {
   const env = {
     ...chosen,
     IBAN: bankIban,
+    SHOP_IBAN: 'DE75512108001245126199',
+    USER_IBAN: senderIban,
     HOLDER: 'Tokens & Co',
     ...(name === 'db' && { PGHOST, PGPORT, PGUSER, PGPASSWORD, PGDATABASE: 'postgres' }),
     NAME: member,
@@ -94,8 +102,10 @@ function createHost(name, { scratch, subnet, database, port, certify }) {
     TMPDIR: path.join(root, 'tmp'),
   }
   const type = async (script, signal) => {
-    const login = 'if [ -e /etc/profile.d/mupib.sh ]; then . /etc/profile.d/mupib.sh; fi'
-    const args = ['--norc', '-eo', 'pipefail', '-c', `${standIns}\n${localize(`${login}\n${script}`)}`]
+    const login = 'if [ -e /etc/profile.d/mupib.sh ]; then . /etc/profile.d/mupib.sh; cd /var/lib/mupib; fi'
+    // The shell would go on after a failure on the left of `&&`.
+    const strict = script.replace(/^(?!\w+\(\)).*$/gm, line => line.replaceAll(' && ', '; '))
+    const args = ['--norc', '-eo', 'pipefail', '-c', `${standIns}\n${localize(`${login}\n${strict}`)}`]
     return (await promisify(execFile)('bash', args, { cwd: env.HOME, env, signal })).stdout
   }
   return { type, systemd: new Systemd({ root, localize }) }
@@ -136,7 +146,7 @@ async function createHosts() {
 const canRun = process.platform === 'linux' && postgresPrograms() && fs.existsSync('/usr/bin/jq')
 
 it.skipIf(!canRun)(
-  'the production page leads to paid calls, a takeover and a restore',
+  'the production page leads to paid calls, a takeover, a restore and a payout',
   { timeout: 600_000 },
   async ({ signal }) => {
     setMaxListeners(hostNames.length + 10, signal)
@@ -145,15 +155,15 @@ it.skipIf(!canRun)(
     const printed = Object.fromEntries(hostNames.map(name => [name, '']))
     let beforeTakeover = 'no takeover'
     for (const { hosts: named, script } of partsOfPage()) {
-      if (script.includes('# on b1 a1\nsystemctl stop')) {
-        beforeTakeover = journals()
-        const car = 'mupib user pay --vendor shop --item car --price 1 --dir wallet 2>&1'
-        await expect(hosts.laptop.type(car, signal)).rejects.toMatchObject({ stdout: expect.stringMatching(/list/) })
-      }
+      if (script.includes('# on b1 a1\nsystemctl stop')) beforeTakeover = journals()
       if (script.includes('bank import')) {
         const entries = [{ amount: 5_000, text: JSON.parse(printed.laptop).reference }]
         const statement = camtOf([{ id: '1', date: '2027-01-04', opening: 0, entries }])
         await hosts.b1.type(`cat > /media/stick/statement.xml <<'END'\n${statement}\nEND`, signal)
+      }
+      if (script.includes('user return')) {
+        const refund = `cd shop; mupib vendor refund "$(mupib vendor sales | jq -r '.[0].payment')" --vendor shop`
+        expect(JSON.parse(await hosts.shop.type(refund, signal))).toMatchObject({ amount: '199' })
       }
       const results = await Promise.allSettled(named.map(name => hosts[name].type(script, signal)))
       for (const [at, { value, reason }] of results.entries()) {
@@ -170,17 +180,22 @@ it.skipIf(!canRun)(
     for (const host of ['b1', 'b2', 'a1', 'a2']) expect(printed[host]).toContain('"state":"standby"')
     expect(printed.laptop.match(/the content of \/api\/report/g)).toHaveLength(3)
     const user = (await hosts.laptop.type('cat /media/stick/user.txt', signal)).trim()
-    const accounts = JSON.parse(await hosts.b2.type('as_service bank accounts', signal))
-    // The shop has sold for 30 + 3 × 199 cents, and gets 98.5 % of that.
+    const accounts = JSON.parse(await hosts.b1.type('as_service bank accounts', signal))
     expect(Object.fromEntries(accounts.map(({ name, balance }) => [name, balance]))).toMatchObject({
-      shop: '617',
-      [user]: '3000',
+      shop: '0',
+      [user]: '0',
     })
-    const refund = `cd /var/lib/mupib/shop
-      mupib vendor refund "$(mupib vendor sales | jq -r '.[0].payment')" --vendor shop`
-    expect(JSON.parse(await hosts.shop.type(refund, signal))).toMatchObject({ buyer: user, amount: '199' })
-    const status = 'mupib node status --config /var/lib/mupib/$NAME/config.json'
-    expect(await hosts.v1.type(status, signal)).toContain('"voting"')
-    expect(await hosts.g1.type('cat g1/genesis.json', signal)).toContain('"governors"')
+    expect(JSON.parse(await hosts.laptop.type('mupib user balance --dir wallet', signal))).toMatchObject({
+      amount: '0',
+    })
+    // The shop has sold for 30 + 3 × 199 cents, gets 98.5 % of that, and has refunded 199. The user has the rest of 50 EUR.
+    const payout = await hosts.b1.type('cat kept/payout-1.xml', signal)
+    expect(payout.match(/(?<=<InstdAmt Ccy="EUR">)[\d.]+/g).sort()).toEqual(['4.18', '45.72'])
+    expect(await hosts.v1.type('mupib node status --config $NAME/config.json', signal)).toContain('"voting"')
+    const hashes = ['authority', 'v4', 'b1', 'g1'].map(name => /"network": ?"(\w+)"/.exec(printed[name])[1])
+    expect(new Set(hashes).size).toBe(1)
+    const keysOn = (host, folders) => hosts[host].type(`find ${folders} -name key.json -o -name '*.enc'`, signal)
+    expect(await keysOn('b1', '. ~ /media/stick/')).toBe('./bank/key.json\n')
+    expect((await keysOn('b2', '. ~')).split('\n').sort()).toEqual(['', './backups/monday/key.json', './bank/key.json'])
   },
 )

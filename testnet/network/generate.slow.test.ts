@@ -34,7 +34,7 @@ describe('generateNetwork', () => {
     expect(made.bytesPerDay).toBe(10_000_000)
     expect(made.members.map(({ name }) => name)).toEqual(['v1', 'v2', 'v3', 'v4', 'bank', 'auditor'])
     const shared = ['genesis.json', 'peers.json', 'services.json']
-    const own = ['certificate.pem', 'config.json', 'key.json', 'mupib-v1.service', ...shared].sort()
+    const own = ['certificate.pem', 'config.json', 'key.json', 'metrics.token', 'mupib-v1.service', ...shared].sort()
     expect(fs.readdirSync(path.join(out, 'v1')).sort()).toEqual(own)
     expect(fs.readdirSync(made.authority).sort()).toEqual(['certificate.pem', 'key.json', ...shared].sort())
     const { validators, governance } = parseGenesis(fs.readFileSync(path.join(out, 'v1', 'genesis.json'), 'utf8'))
@@ -48,7 +48,7 @@ describe('generateNetwork', () => {
       v3: [`/ip6/fd00::3/tcp/4001${id(2)}`],
       v4: [`/dns/d/tcp/4001${id(3)}`],
     })
-    const services = { bank: 'http://a.example.org:4081', auditor: 'http://a.example.org:4082' }
+    const services = { bank: 'https://a.example.org:4081', auditor: 'https://a.example.org:4082' }
     expect(json('net', 'authority', 'services.json')).toEqual(services)
     expect(json('net', 'v3', 'config.json')).toMatchObject({ listen: ['/ip6/::/tcp/4001'] })
   })
@@ -134,10 +134,13 @@ ip address add fd77::3/128 dev lo nodad; ip address add fd77::4/128 dev lo nodad
 trap 'kill $(jobs -p); wait' EXIT
 start() { (cd "$1"; shift; exec "$0" "$@" >log 2>&1) & }
 for v in v1 v2 v3 v4; do start $v "$1" node start --config config.json; done
+openssl req -x509 -newkey ed25519 -nodes -subj /CN=host -addext subjectAltName=IP:fd77::3 -keyout bank/tls-key.pem -out bank/fullchain.pem
+cp bank/{tls-key,fullchain}.pem auditor
+export NODE_EXTRA_CA_CERTS=$PWD/bank/fullchain.pem
 start bank "$1" bank serve --dir .
 start auditor "$1" auditor serve --dir .
 for party in bank auditor; do until [ -e $party/run.json ]; do kill -0 $! || exit 1; sleep 0.1; done; done
-"$0" "$1" bank books --dir bank && curl -sS 'http://[fd77::3]:4082/status'
+"$0" "$1" bank books --dir bank && curl -sS --cacert bank/fullchain.pem 'https://[fd77::3]:4082/status'
 `
 
 // without root there is no namespace to run it in

@@ -9,6 +9,7 @@ import {
   nodeAddress,
   parseHost,
 } from '../../cli/key/member-file.ts'
+import { writeMetricsToken } from '../../cli/key/metrics-token.ts'
 import { checkFree } from '../../cli/terminal/output-paths.ts'
 import { toMupibError } from '../../node/common/runtime/errors.ts'
 import { writeAtomic } from '../../node/common/runtime/files.ts'
@@ -17,8 +18,8 @@ import { certificateToPem } from '../../proto/certificates.ts'
 import { type Governance, newestRules } from '../../proto/charter/charter.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { toJson } from '../../proto/formatting.ts'
-import { defaultLimits, type Genesis, genesisToJson } from '../../proto/genesis.ts'
-import type { Currency } from '../../proto/money.ts'
+import { defaultLimits, type Genesis, genesisHash, genesisToJson } from '../../proto/genesis.ts'
+import type { Amount, Currency } from '../../proto/money.ts'
 import { configsFolder, writeCompose } from './containers/compose.ts'
 import { writeKubernetes } from './containers/kubernetes.ts'
 import { type Container, containerPaths } from './containers/layout.ts'
@@ -29,6 +30,24 @@ import { heapFlags } from './heap-flags.ts'
 
 /** A member of the new network; without a public key, its key is made here. */
 export type Founder = Omit<Member, 'publicKey'> & { readonly publicKey?: Uint8Array }
+
+/** What the founder chooses for banks and auditors. */
+export interface Terms {
+  /** The auditors' fee, in basis points. */
+  readonly withholding?: number
+  /** What a new user may spend before the ledger has checked its tokens. */
+  readonly credit?: Amount | undefined
+  readonly currency?: Currency | undefined
+  /** The bank's account at a real bank, and the name in which it is held. */
+  readonly iban?: string | undefined
+  readonly holder?: string | undefined
+}
+
+/** A further entry of services.json. */
+export interface Address {
+  readonly name: string
+  readonly url: string
+}
 
 /** A validator serves HTTP on loopback, at its peer-to-peer port plus this offset. */
 const pagesAbove = 1_000
@@ -89,12 +108,31 @@ function checkAddresses(founders: readonly Founder[]): void {
   }
 }
 
+/** Throws `usage` if a term or an address does not fit these members. */
+function checkOptions(founders: readonly Founder[], { iban, addresses = [] }: GenerateOptions): void {
+  if (iban !== undefined && founders.filter(({ role }) => role === 'bank').length > 1)
+    throw new MupibError('usage', 'several banks cannot share one --iban', {
+      hint: 'leave it out, and have each bank set "iban" and "accountHolder" in its config.json',
+    })
+  const validator = founders.find(
+    ({ name, role }) => role === 'validator' && addresses.some(each => each.name === name),
+  )
+  if (validator) throw new MupibError('usage', `${validator.name} is a validator, and has no --address`)
+}
+
+/** Only the member's own machine reaches such a host, so a bank or an auditor needs no TLS there. */
+const isLocal = ({ host }: Founder): boolean => ['localhost', '127.0.0.1', '::1'].includes(host.name)
+
+/** A bank or an auditor does not start before its operator has put these files into its folder. */
+const tls = { cert: 'fullchain.pem', key: 'tls-key.pem' } as const
+
 /** Where a member listens: on all addresses of the family that it is reached by, or of both. */
-function listeningOf({ role, host: { name, port } }: Founder) {
+function listeningOf(founder: Founder) {
+  const { name, port } = founder.host
   const family = isIP(name)
   const any = [...(family === 6 ? [] : [`/ip4/0.0.0.0/tcp/${port}`]), ...(family === 4 ? [] : [`/ip6/::/tcp/${port}`])]
-  if (role === 'validator') return { listen: any, http: { host: '127.0.0.1', port: port + pagesAbove } }
-  return { http: { host: family === 4 ? '0.0.0.0' : '::', port } }
+  if (founder.role === 'validator') return { listen: any, http: { host: '127.0.0.1', port: port + pagesAbove } }
+  return { http: isLocal(founder) ? { host: name, port } : { host: family === 4 ? '0.0.0.0' : '::', port, tls } }
 }
 
 /** Shell commands for root. Each can be repeated. */
@@ -103,7 +141,7 @@ const installSteps = (name: string): string => `# Install as root, with Node in 
 #      npm ci
 #      ln -sf /opt/mupib/cli/mupib.js /usr/local/bin/mupib
 #      id mupib || useradd --system --user-group mupib
-# 2. In the folder of this file, once key.json is in it:
+# 2. In the folder of this file, once it has key.json, and the TLS files if config.json names any:
 #      install -d -m 0755 /var/lib/mupib
 #      install -d -m 0700 ${installedAt(name)}
 #      cp -R . ${installedAt(name)}
@@ -151,6 +189,8 @@ WantedBy=multi-user.target
 
 export interface GeneratedNetwork {
   readonly dir: string
+  /** The hash of genesis. */
+  readonly network: string
   readonly members: readonly {
     readonly name: string
     readonly role: string
@@ -170,7 +210,8 @@ export interface GeneratedNetwork {
   readonly kubernetes?: string
 }
 
-export interface GenerateOptions {
+export interface GenerateOptions extends Terms {
+  readonly addresses?: readonly Address[] | undefined
   readonly clientBytesPerDay?: number | undefined
   /** Without any, three keys are made here. */
   readonly governors?: readonly Governor[] | undefined
@@ -178,7 +219,6 @@ export interface GenerateOptions {
   readonly threshold?: number | undefined
   /** Encrypts the keys that are made here for the authority and the governors. */
   readonly passphrase?: string | undefined
-  readonly currency?: Currency | undefined
   /** Also write compose.yaml, or kubernetes.yaml. */
   readonly compose?: boolean | undefined
   readonly kubernetes?: boolean | undefined
@@ -194,15 +234,18 @@ export async function generateNetwork(
   const own = given.length === 0 ? newGovernors() : []
   const governance = governanceOf([...given, ...own], newestRules, options.threshold)
   checkFounders(founders, governance.governors)
+  checkOptions(founders, options)
   if (options.compose || options.kubernetes) checkContainerNames(founders)
   const dir = path.resolve(out)
+  let network: string
   try {
     checkFree(dir)
-    await makeWhole(dir, async draft => {
+    network = await makeWhole(dir, async draft => {
       const genesis = await writeFolders(founders, draft, governance, { ...options, clientBytesPerDay })
       writeGovernors(path.join(draft, governorsFolder), own, passphrase)
       for (const { name } of own)
         writeAtomic(path.join(draft, governorsFolder, name, 'genesis.json'), genesisToJson(genesis))
+      return genesisHash(genesis)
     })
   } catch (error) {
     throw toMupibError(error)
@@ -220,21 +263,17 @@ export async function generateNetwork(
     ...(options.compose && { compose: path.join(dir, 'compose.yaml') }),
     ...(options.kubernetes && { kubernetes: path.join(dir, 'kubernetes.yaml') }),
   }
-  return { dir, members, authority, governors, threshold, bytesPerDay: clients * clientBytesPerDay, ...forContainers }
+  const bytesPerDay = clients * clientBytesPerDay
+  return { dir, network, members, authority, governors, threshold, bytesPerDay, ...forContainers }
 }
 
 async function writeFolders(
   founders: readonly Founder[],
   dir: string,
   governance: Governance,
-  {
-    clientBytesPerDay,
-    passphrase,
-    currency,
-    compose,
-    kubernetes,
-  }: GenerateOptions & { readonly clientBytesPerDay: number },
+  options: GenerateOptions & { readonly clientBytesPerDay: number },
 ): Promise<Genesis> {
+  const { clientBytesPerDay, passphrase, currency, compose, kubernetes } = options
   const limits = { ...defaultLimits, clientBytesPerDay }
   const time = Date.now()
   const { authority, issue } = await createAuthority(time, currency)
@@ -248,18 +287,23 @@ async function writeFolders(
     services.map(founder => ({ party: parties.get(founder)!, tokenValue: founder.tokenValue })),
     { name: 'mupib', time, timing: localTiming(validators.length), limits, governance },
   )
+  const addresses = [
+    ...services.map(each => addressOf(each, isLocal(each) ? 'http' : 'https')),
+    ...(options.addresses ?? []),
+  ]
   const writeShared = (folder: string): void => {
-    for (const [name, text] of Object.entries(sharedFiles(founders, genesis)))
+    for (const [name, text] of Object.entries(sharedFiles(founders, genesis, addresses)))
       writeAtomic(path.join(folder, name), text)
   }
   for (const [founder, party] of parties) {
     const folder = path.join(dir, founder.name)
     writeParty(folder, party)
-    writeJson(path.join(folder, 'config.json'), configOf(founder, founders))
+    writeJson(path.join(folder, 'config.json'), configOf(founder, founders, options))
+    if (!founder.publicKey) writeMetricsToken(folder)
     writeShared(folder)
     writeAtomic(path.join(folder, `mupib-${founder.name}.service`), systemdUnit(founder))
   }
-  const containers = containersOf(parties, genesis)
+  const containers = containersOf(parties, genesis, options)
   if (compose) writeCompose(dir, containers)
   if (kubernetes) writeKubernetes(dir, containers)
   writeParty(path.join(dir, authorityFolder), authority, passphrase)
@@ -269,36 +313,61 @@ async function writeFolders(
 
 const jsonText = (content: unknown): string => `${toJson(content, 2)}\n`
 
+const addressOf = ({ name, host }: Founder, scheme: 'http' | 'https'): Address => ({
+  name,
+  url: `${scheme}://${hostText(host)}`,
+})
+
 /** Returns the files that every member has, by name. */
-function sharedFiles(founders: readonly Founder[], genesis: Genesis): Record<string, string> {
+function sharedFiles(
+  founders: readonly Founder[],
+  genesis: Genesis,
+  addresses: readonly Address[],
+): Record<string, string> {
   const validators = founders.filter(({ role }) => role === 'validator')
-  const services = founders.filter(({ role }) => role !== 'validator')
   const peers = validators.map(({ name, host }, i) => [name, [nodeAddress(host, genesis.validators[i]!.publicKey)]])
+  const services = addresses.map(({ name }) => {
+    const urls = [...new Set(addresses.filter(each => each.name === name).map(({ url }) => url))]
+    return [name, urls.length === 1 ? urls[0] : urls]
+  })
   return {
     'genesis.json': genesisToJson(genesis),
     'peers.json': jsonText(Object.fromEntries(peers)),
-    'services.json': jsonText(Object.fromEntries(services.map(({ name, host }) => [name, `http://${hostText(host)}`]))),
+    'services.json': jsonText(Object.fromEntries(services)),
   }
 }
 
-function configOf(founder: Founder, founders: readonly Founder[]): object {
-  const bank = founders.find(({ role }) => role === 'bank')!.name
-  return actorConfig(founder.role, '.', listeningOf(founder), { banks: [bank] }) as object
+function configOf(founder: Founder, founders: readonly Founder[], terms: Terms): object {
+  const { credit, iban, holder, withholding } = terms
+  const banks = [founders.find(({ role }) => role === 'bank')!.name]
+  const own = {
+    validator: {},
+    bank: { denominations: true, iban, accountHolder: holder },
+    // Any stranger can apply at a bank with an IBAN, and a bank may get one later. So credit always needs a bank's token.
+    auditor: { withholding, limits: { user: credit }, requireAccount: true, groupCommit: true },
+  }
+  return { ...(actorConfig(founder.role, '.', listeningOf(founder), { banks }) as object), ...own[founder.role] }
 }
 
-/** A container has its member's name as its host's, since several members may have been founded on one host. */
-function containersOf(parties: ReadonlyMap<Founder, Party>, genesis: Genesis): Container[] {
+/**
+ * A container has its member's name as its host's, since several members may have been founded on one host. Containers
+ * talk to each other without TLS, and callers from outside come through a proxy.
+ */
+function containersOf(parties: ReadonlyMap<Founder, Party>, genesis: Genesis, terms: Terms): Container[] {
   const founders = [...parties.keys()].map(founder => ({ ...founder, host: { ...founder.host, name: founder.name } }))
+  const addresses = founders.filter(({ role }) => role !== 'validator').map(each => addressOf(each, 'http'))
   return [...parties.values()].map(({ certificate }, at) => {
     const founder = founders[at]!
     const { name, role, host } = founder
+    const { http } = listeningOf(founder)
+    const plain = role !== 'validator' && { http: { host: http.host, port: http.port, behindProxy: true } }
     const files = {
-      'config.json': jsonText({ ...configOf(founder, founders), ...containerPaths }),
+      'config.json': jsonText({ ...configOf(founder, founders, terms), ...containerPaths, ...plain }),
       'certificate.pem': certificateToPem(certificate),
-      ...sharedFiles(founders, genesis),
+      ...sharedFiles(founders, genesis, addresses),
     }
     const command = commandOf(founder).split(' ')
-    return { name, role, command, port: host.port, httpPort: listeningOf(founder).http.port, files }
+    return { name, role, command, port: host.port, httpPort: http.port, files }
   })
 }
 

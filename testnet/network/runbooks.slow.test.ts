@@ -64,7 +64,7 @@ beforeAll(async () => {
   scratch = await openScratch('runbooks')
   ports = await reservePorts(scratch.folder, 2)
   fs.writeFileSync(at('passphrase'), 'the passphrase of a test\n')
-  await mupib(`testnet generate --hosts 127.0.0.1:${ports[0]} --passphrase-file @passphrase --out @net`)
+  await mupib(`testnet generate --hosts 127.0.0.1:${ports[0]} --fee 1% --passphrase-file @passphrase --out @net`)
   await start('v1', listenOn(ports[0]))
   await reaches('v1', { state: 'voting', epoch: 0 })
 })
@@ -152,7 +152,7 @@ it('gives a validator a new key', async () => {
 })
 
 it('changes the governors, after which one that has left cannot sign', async () => {
-  await mupib('key create governor-4 --role governor --out @governor-4')
+  await mupib('key create governor-4 --role governor --no-encrypt --out @governor-4')
   await draft('governors.json', '--add @governor-4/member.json --remove governor-1', 'v2')
   await approve('governors.json')
   await eventually(async () => expect(await ready('governors.json', 'v2')).toMatchObject({ complete: true }), 30_000)

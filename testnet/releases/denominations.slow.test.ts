@@ -12,7 +12,7 @@ it('an existing network gets denominations by a charter, and its old tokens and 
   await mupib.run('testnet restart bank')
   expect(await mupib.fail('bank issue alice --count 1 --value 2')).toMatchObject({ error: { code: 'token_value' } })
 
-  await mupib.run('key create governor --role governor --out governor')
+  await mupib.run('key create governor --role governor --no-encrypt --out governor')
   await mupib.run('charter draft --rules 3 --add governor/member.json --out rules.json')
   await mupib.run('charter sign rules.json --key .mupib/authority/key.json')
   // A validator that has just started signs only once it has caught up.

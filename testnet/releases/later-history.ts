@@ -17,7 +17,7 @@ export const configOf = (validator: string): string => `.mupib/validators/${vali
 
 /** Begins epoch 1, with a fourth governor. */
 async function enactCharter(mupib: CommandLine): Promise<void> {
-  await mupib.run('key create governor-4 --role governor --out .mupib/governors/governor-4')
+  await mupib.run('key create governor-4 --role governor --no-encrypt --out .mupib/governors/governor-4')
   await mupib.run('charter draft --add .mupib/governors/governor-4/member.json --out charter.json')
   for (const governor of ['governor-1', 'governor-2'])
     await mupib.run(`charter sign charter.json --key .mupib/governors/${governor}/key.json`)

@@ -1,14 +1,12 @@
-import { expect, test, vi } from 'vitest'
-import { warnIfUnencrypted } from './listening.ts'
+import { expect, test } from 'vitest'
+import { checkEncrypted } from './listening.ts'
 
-test.for([
-  [{ host: '0.0.0.0' }, 1],
-  [{ host: '::' }, 1],
-  [{ host: '0.0.0.0', tls: { cert: 'cert.pem', key: 'key.pem' } }, 0],
-  [{ host: '127.0.0.1' }, 0],
-  [{ host: '::1' }, 0],
-])('a service at %j gives %i warnings', ([address, warnings]) => {
-  const log = { info: vi.fn(), warn: vi.fn() }
-  warnIfUnencrypted(address, log)
-  expect(log.warn).toHaveBeenCalledTimes(warnings)
+test.for(['0.0.0.0', '::', 'bank.example.org'])('a service at %s needs a certificate or a proxy', host => {
+  expect(() => checkEncrypted({ host })).toThrow(expect.objectContaining({ code: 'bad_config' }))
+  expect(() => checkEncrypted({ host, tls: { cert: 'cert.pem', key: 'key.pem' } })).not.toThrow()
+  expect(() => checkEncrypted({ host, behindProxy: true })).not.toThrow()
+})
+
+test.for(['127.0.0.1', '::1', 'localhost'])('a service at %s needs neither', host => {
+  expect(() => checkEncrypted({ host })).not.toThrow()
 })

@@ -10,6 +10,8 @@ export interface HttpAddress {
   /** 0 lets the system choose. */
   readonly port: number
   readonly tls?: TlsFiles | undefined
+  /** A proxy in front ends TLS. */
+  readonly behindProxy?: boolean | undefined
 }
 
 /** The URLs of a service that listens. */
@@ -54,11 +56,19 @@ async function bind(
 export const listenAt = (server: FastifyInstance, address: HttpAddress): Promise<string> =>
   bind('http', server.server, address, where => server.listen(where))
 
-/** Warns if other machines can reach a server that has no certificate. */
-export function warnIfUnencrypted({ host, tls }: Omit<HttpAddress, 'port'>, log: ServerLog): void {
-  if (tls || isLoopback(host)) return
-  const message = `listening on ${host} without TLS: whoever is on the way can read every request; give it a certificate, or a proxy in front`
-  log.warn({ event: 'no_tls' }, message)
+type Exposure = Omit<HttpAddress, 'port'>
+
+const isInTheClear = ({ host, tls, behindProxy }: Exposure): boolean => !tls && !behindProxy && !isLoopback(host)
+
+const configHint =
+  'name a certificate as "http.tls" in config.json, or set "http.behindProxy" if a proxy in front ends TLS; see docs/operating/production.md#tls'
+
+/** Throws `bad_config` if purchases would cross a network readable: banks, auditors and tills do not start then. */
+export function checkEncrypted(address: Exposure, hint = configHint): void {
+  if (isInTheClear(address))
+    throw new MupibError('bad_config', `without TLS on ${address.host}, anybody on the way could read every request`, {
+      hint,
+    })
 }
 
 /** Listens as a service's config says. Throws like `listenAt`, and `bad_config` if the certificate is unusable. */
@@ -67,7 +77,8 @@ export async function listenAsService(
   address: HttpAddress,
   log: ServerLog,
 ): Promise<Listening> {
-  warnIfUnencrypted(address, log)
+  // Only a validator gets this far without TLS, because its pages take no part in a purchase.
+  if (isInTheClear(address)) log.warn({ event: 'no_tls' }, `anybody on the way can read the pages on ${address.host}`)
   if (!address.tls) return { http: await listenAt(server, address) }
   const { front, close } = createTlsFront(server.server, address.tls, log)
   server.addHook('onClose', close)

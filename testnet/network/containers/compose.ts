@@ -21,7 +21,8 @@ function serviceOf(container: Container, all: readonly Container[]): object {
     volumes: [`./${configsFolder}/${name}:${folders.config}:ro`, `${name}:${folders.data}`],
     secrets: [{ source: keyName(container), target: `${folders.secret}/key.json` }],
     tmpfs: ['/tmp'],
-    ...(role !== 'validator' && { ports: [isFirst ? `${port}:${port}` : String(port)] }),
+    // The service has no TLS, so only a proxy on the host may reach it.
+    ...(role !== 'validator' && { ports: [`127.0.0.1:${isFirst ? port : ''}:${port}`] }),
     healthcheck: {
       test: ['CMD', ...probe(container, '/health')],
       interval: '10s',

@@ -35,7 +35,7 @@ async function mupib(command: string): Promise<void> {
 
 async function generate(name: string, options: string): Promise<string> {
   const net = path.join(scratch.folder, name)
-  await mupib(`testnet generate ${options} --out ${net}`)
+  await mupib(`testnet generate ${options} --fee 1% --no-encrypt --out ${net}`)
   return net
 }
 
@@ -53,7 +53,10 @@ test("the files hold no key, and publish no validator's pages", async () => {
   for (const name of [...Object.keys(services), 'authority'])
     expect(texts).not.toContain(JSON.parse(read(net, name, 'key.json')).seed)
   expect(objectsIn(net).filter(({ kind }) => kind === 'Secret')).toEqual([])
-  expect(Object.values(services).flatMap(({ ports = [] }) => ports)).toEqual(['4081:4081', '4082:4082'])
+  expect(Object.values(services).flatMap(({ ports = [] }) => ports)).toEqual([
+    '127.0.0.1:4081:4081',
+    '127.0.0.1:4082:4082',
+  ])
   expect(objectsIn(net).flatMap(({ spec }) => spec?.ports?.map(({ port }) => port) ?? [])).toEqual([
     4001, 4001, 4001, 4001, 4081, 4082,
   ])
@@ -215,8 +218,8 @@ describe.skipIf(!canRunContainers)('in namespaces', () => {
       expect((await engine.exec('bank', bank.health)).exitCode).toBe(1)
       for (const container of [v1, auditor]) engine.start(container)
       // The till has the bank's port, so that the bank's probes fit it.
-      const prices = { prices: { tea: '7' }, refuseUnlisted: true, channels: { unit: '1' } }
-      await addCustomer(net, 'shop', 'vendor', { ...prices, http: { host: '::', port: 4081 } })
+      const prices = { prices: { tea: '7' }, channels: { unit: '1' } }
+      await addCustomer(net, 'shop', 'vendor', { ...prices, http: { host: '::', port: 4081, behindProxy: true } })
       await addCustomer(net, 'alice', 'user', { auditor: 'auditor' })
       const shop = { ...from(net, 'bank', 'shop'), args: ['vendor', 'serve', '--dir', '.'] }
       const alice = from(net, 'bank', 'alice')

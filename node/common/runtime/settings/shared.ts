@@ -1,5 +1,5 @@
 // The settings that the configs of several roles have.
-import { path, port, text } from './readers.ts'
+import { flag, path, port, text } from './readers.ts'
 import { byDefault, group, object, optional, required } from './table.ts'
 
 export const usualServicesFile = '../services.json'
@@ -27,6 +27,11 @@ export const serviceSettings = {
     host: byDefault(text, '127.0.0.1', 'address to listen on'),
     port: byDefault(port, 0, 'port to listen on; 0 takes a free one'),
     tls,
+    behindProxy: byDefault(
+      flag,
+      false,
+      'a proxy in front ends TLS; beyond loopback, a service needs this or `http.tls`',
+    ),
   }),
   runFile: byDefault(text, 'run.json', 'path of the file by which commands find the running process'),
 }
