@@ -4,9 +4,9 @@ import { openTill, openWallet, paywall, startTestnet } from 'mupib'
 
 const net = await startTestnet({ validators: 1, users: ['alice'], vendors: ['shop'] })
 
-// The seller charges 2 cents for each article.
+// The seller charges 2 cents for each article, and answers 404 to all else.
 const till = await openTill(net.vendorDir('shop'))
-const wall = paywall(till, { 'GET /articles/*': 2 })
+const wall = paywall(till, { 'GET /articles/*': 2 }, { refuseUnpriced: true })
 const server = createServer((request, response) => wall(request, response, () => response.end('the article')))
 await once(server.listen(0, '127.0.0.1'), 'listening')
 

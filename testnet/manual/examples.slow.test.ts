@@ -60,3 +60,8 @@ test.for(others)('%s prints what it says', { timeout }, async name => {
   expect(promised).not.toBe('')
   expect(await run(`node docs/examples/${name}`)).toBe(promised)
 })
+
+test('no example serves for free what its prices leave out', () => {
+  for (const name of fs.readdirSync(path.join(root, 'docs/examples')))
+    expect(read(`docs/examples/${name}`), name).toMatch(/refuseUnpriced: true|request\.payment \?/)
+})
