@@ -1,7 +1,7 @@
 // How the commands `user …` show a wallet: JSON in minor units, and text in the network's currency.
 
 import { currencyOf } from '../../node/common/party/currency.ts'
-import { type Entry, entryView, historyView } from '../../node/wallet/entries.ts'
+import { type Entry, entryView, historyView, itemOfEntry } from '../../node/wallet/entries.ts'
 import type { Outcome } from '../../node/wallet/entry-runner.ts'
 import { copyHint } from '../../node/wallet/rules.ts'
 import type { WalletCore } from '../../node/wallet/wallet.ts'
@@ -66,8 +66,8 @@ const refundView = ({ time, payment, vendor, amount, reference }: Refund): Json 
 
 function paidText({ entry, problem }: Outcome, money: Money): string {
   if (entry.kind !== 'payment') return ''
-  const { item, price } = entry.payment.details
-  const what = `${item} for ${money(price)} from ${entry.vendor.name}`
+  const { price } = entry.payment.details
+  const what = `${itemOfEntry(entry)} for ${money(price)} from ${entry.vendor.name}`
   const hint = 'mupib user recover asks again'
   switch (entry.state) {
     case 'delivered':

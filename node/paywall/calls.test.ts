@@ -1,13 +1,14 @@
 import { once } from 'node:events'
 import { text } from 'node:stream/consumers'
 import express from 'express'
-import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest'
+import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { MupibError } from '../../proto/errors.ts'
 import { encodeHeader, headerNames } from '../../proto/x402/headers.ts'
+import { itemOf } from '../../proto/x402/item.ts'
 import { withResolvers } from '../common/runtime/with-resolvers.ts'
 import { createMemoryDatabase } from '../common/storage/memory-database.ts'
 import { dyingAt, kept } from '../testing/parties/stores.ts'
-import { atOneMoment, eventually, until } from '../testing/waiting.ts'
+import { eventually, until } from '../testing/waiting.ts'
 import { paywall } from './paywall.ts'
 import { sellerOf } from './seller.ts'
 import { paymentOf, Shop, summaryOf } from './testing/shop.ts'
@@ -29,6 +30,7 @@ async function seller(own = {}) {
   const [name, database] = [`kiosk-${++sellers}`, createMemoryDatabase()]
   const self = {
     runs: 0,
+    padding: '',
     work: async () => 200,
     /** Makes the till die at a write for a call, counted from now. */
     dieAt(write: number, reaches: boolean) {
@@ -41,14 +43,15 @@ async function seller(own = {}) {
       await self.served?.stop().catch(() => {})
       self.store = kept(database)
       Object.assign(self, await shop.till(name, own, self.store))
-      self.wall = paywall(self.till, { '/a': 1, '/first': { price: 1, settleFirst: true } })
+      const longest = { price: 1, timeoutSeconds: 600 }
+      self.wall = paywall(self.till, { '/a': 1, '/first': { price: 1, settleFirst: true }, '/longest': longest })
     },
   }
   await self.start()
   self.url = await shop.listen((request, response) =>
     self.wall(request, response, async () => {
       const run = ++self.runs
-      response.writeHead(await self.work(request), { 'x-run': run }).end(`run ${run}`)
+      response.writeHead(await self.work(request), { 'x-run': run }).end(`run ${run}${self.padding}`)
     }),
   )
   return self
@@ -144,7 +147,7 @@ describe('a paid call', () => {
     const { send } = await shop.prepare(`${kiosk.url}/a`)
     expect((await send()).status).toBe(503)
     await kiosk.start()
-    vi.setSystemTime(Date.now() + 31_000)
+    vi.setSystemTime(Date.now() + 61_000)
     const repeat = await send()
     expect([summaryOf(repeat), isPresented(repeat)]).toEqual(['402 not_charged deadline_passed', false])
   })
@@ -179,32 +182,45 @@ describe('a paid call', () => {
     expect(kiosk.runs).toBe(1)
   })
 
-  it('with a deadline too short for the handler makes its buyer settle first (PW5)', async () => {
+  it('is asked to last twice as long as its handler, and runs nothing with less than half of that (PW7)', async () => {
     const kiosk = await seller()
-    kiosk.work = request => new Promise(resolve => request.payment.signal.addEventListener('abort', () => resolve(200)))
-    const late = await atOneMoment(() => shop.pay(`${kiosk.url}/a`, {}, { deadline: Date.now() + 1_500 }))
-    expect(summaryOf(late)).toBe('504 not_charged deadline_passed')
-    kiosk.work = async () => 500
-    expect(summaryOf(await shop.pay(`${kiosk.url}/a`))).toBe('500 paid')
+    const { accepts } = JSON.parse(atob((await fetch(`${kiosk.url}/a`)).headers.get(headerNames.required)))
+    expect(accepts[0].maxTimeoutSeconds).toBe(60)
+    const hasty = await shop.pay(`${kiosk.url}/a`, {}, { deadline: Date.now() + 29_000 })
+    expect([summaryOf(hasty), isPresented(hasty), kiosk.runs]).toEqual(['402 not_charged deadline_too_soon', false, 0])
+    expect(summaryOf(await shop.pay(`${kiosk.url}/first`, {}, { deadline: Date.now() + 29_000 }))).toBe('200 paid')
+    expect(summaryOf(await shop.pay(`${kiosk.url}/longest`))).toBe('200 paid')
+  })
+
+  it('runs nothing while its auditor is known to be down, and is taken as soon as that is back (PW7)', async () => {
+    const kiosk = await seller()
+    const [first, second] = [await shop.prepare(`${kiosk.url}/a`), await shop.prepare(`${kiosk.url}/a`)]
+    const url = shop.world.urlOf('auditor')
+    shop.world.address('auditor', await shop.listen(request => request.socket.destroy()))
+    onTestFinished(() => shop.world.address('auditor', url))
+    const waiting = first.send()
+    await eventually(async () => expect((await kiosk.served.till.forCalls.sales.list())[0]?.reason).toBe('unreachable'))
+    expect([summaryOf(await second.send()), kiosk.runs]).toEqual(['402 payment_refused auditor_down', 1])
+    shop.world.address('auditor', url)
+    expect([summaryOf(await second.send()), summaryOf(await waiting)]).toEqual(['200 paid', '200 paid'])
   })
 
   it.each([
-    ['till', 10_000, '500 paid'],
-    ['auditor', 10_000, '500 paid'],
-    ['till', 30_000, '500 not_charged handler_failed'],
-    ['auditor', 30_000, '500 not_charged handler_failed'],
-  ])('that reaches the %s after a deadline of %i ms is followed by %s (PW5)', async (party, leftMs, summary) => {
+    ['GET', '/a', 4],
+    ['GET', '/first', 4],
+    ['POST', '/a', 1],
+  ])('to %s %s that is too long to store is delivered %i times, across restarts (PW2)', async (method, path, times) => {
     const kiosk = await seller()
-    kiosk.work = async () => {
-      if (party === 'till') vi.setSystemTime(Date.now() + leftMs + 1)
-      else shop.auditor.script = () => 'not_queued'
-      return 200
+    kiosk.padding = 'x'.repeat(1024 * 1024)
+    const { send } = await shop.prepare(kiosk.url + path, { method })
+    for (let run = 1; run <= times; run++) {
+      // A rerun that fails must not become the answer to later repeats.
+      kiosk.work = async () => (run === 2 ? 500 : 200)
+      kiosk.padding = run === 2 ? '' : 'x'.repeat(1024 * 1024)
+      expect((await (await send()).text()) === `run ${run}${kiosk.padding}`).toBe(true)
+      if (run === 1) await kiosk.start()
     }
-    expect((await shop.pay(`${kiosk.url}/a`, {}, { deadline: Date.now() + leftMs })).ok).toBe(false)
-    vi.useRealTimers()
-    shop.auditor.script = () => 'approved'
-    kiosk.work = async () => 500
-    expect(summaryOf(await shop.pay(`${kiosk.url}/a`))).toBe(summary)
+    expect([summaryOf(await send()), kiosk.runs, kiosk.served.till.status().sales]).toEqual(['410 paid', times, 1])
   })
 
   it.each([
@@ -259,17 +275,73 @@ describe('a paid call', () => {
     expect([summaryOf(await send()), kiosk.runs]).toEqual(['200 paid', 1])
   })
 
-  it('gives its stored response to nobody who lacks its secret', async () => {
+  it.each([
+    ['sealed', 'wrong_item'],
+    ['plain', 'wrong_secret'],
+  ])('with a %s item gives its stored response to nobody who lacks its secret', async (form, reason) => {
     const kiosk = await seller()
-    const { send, header } = await shop.prepare(`${kiosk.url}/a`)
-    await send()
+    const item = itemOf({ method: 'GET', url: `${kiosk.url}/a`, path: '/a', body: new Uint8Array() })
+    const { send, header } = await shop.prepare(`${kiosk.url}/a`, {}, form === 'plain' ? { item } : {})
+    expect(summaryOf(await send())).toBe('200 paid')
     const content = JSON.parse(atob(header))
     const bytes = Buffer.from(content.payload.payment, 'base64')
     bytes[1] ^= 1
     const headers = {
       [headerNames.signature]: encodeHeader({ ...content, payload: { payment: bytes.toString('base64') } }),
     }
-    expect(summaryOf(await send(undefined, { headers }))).toBe('402 payment_refused wrong_secret')
+    expect(summaryOf(await send(undefined, { headers }))).toBe(`402 payment_refused ${reason}`)
+  })
+})
+
+describe('calls with one idempotency key (PW8)', () => {
+  const keyed = (key = 'k', more = {}) => ({ headers: { 'idempotency-key': key, ...more } })
+  const bodyOf = async (url, init = keyed()) => (await shop.pay(url, init)).text()
+
+  it.each(['/a', '/first'])('run %s once and are charged once, together and after a restart', async path => {
+    const kiosk = await seller()
+    const responses = await Promise.all([1, 2, 3].map(() => shop.pay(kiosk.url + path, keyed())))
+    await kiosk.start()
+    responses.push(await shop.pay(kiosk.url + path, keyed()))
+    for (const response of responses)
+      expect([summaryOf(response), await response.text()]).toEqual(['200 paid', 'run 1'])
+    const [charged, ...others] = responses.filter(isPresented).map(paymentOf)
+    expect([others, paymentOf(responses[3]).extra]).toEqual([[], { paidBy: charged.transaction }])
+  })
+
+  it('are other calls for another key, caller or request, and once the key is forgotten', async () => {
+    const kiosk = await seller({ responses: { keepSeconds: 100 } })
+    const others = [keyed(), keyed('l'), keyed('k', { authorization: 'bob' }), { ...keyed(), method: 'PUT' }]
+    for (const _ of [1, 2])
+      for (const [at, init] of others.entries()) expect(await bodyOf(`${kiosk.url}/a`, init)).toBe(`run ${at + 1}`)
+    vi.setSystemTime(Date.now() + 200_000)
+    await sellerOf(kiosk.till).calls.store.sweep()
+    vi.useRealTimers()
+    expect(await bodyOf(`${kiosk.url}/a`)).toBe('run 5')
+  })
+
+  it('run again after a failure or a declined payment, and show the response to no forged payment', async () => {
+    const kiosk = await seller()
+    kiosk.work = async () => 500
+    expect(await bodyOf(`${kiosk.url}/a`)).toBe('run 1')
+    kiosk.work = async () => 200
+    shop.auditor.script = () => 'declined'
+    expect((await shop.pay(`${kiosk.url}/a`, keyed())).status).toBe(402)
+    shop.auditor.script = () => 'approved'
+    expect([await bodyOf(`${kiosk.url}/a`), await bodyOf(`${kiosk.url}/a`)]).toEqual(['run 3', 'run 3'])
+    const forged = await shop.pay(`${kiosk.url}/a`, keyed(), { vendor: 'another' })
+    expect(summaryOf(forged)).toBe('402 payment_refused wrong_vendor')
+  })
+
+  it('get a download again on the first payment, and no other response that is too long to store', async () => {
+    const kiosk = await seller()
+    kiosk.padding = 'x'.repeat(1024 * 1024)
+    const post = { ...keyed(), method: 'POST' }
+    for (const run of [1, 2]) expect((await bodyOf(`${kiosk.url}/a`)).slice(0, 5)).toBe(`run ${run}`)
+    await bodyOf(`${kiosk.url}/a`, post)
+    expect([summaryOf(await shop.pay(`${kiosk.url}/a`, post)), kiosk.served.till.status().sales]).toEqual([
+      '410 paid',
+      2,
+    ])
   })
 })
 

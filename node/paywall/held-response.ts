@@ -148,16 +148,18 @@ export class HeldResponse {
     if (this.#mode !== 'holding') return
     const length = Number(this.#response.getHeader('content-length') ?? Number.NaN)
     const isEvents = /^text\/event-stream/i.test(String(this.#response.getHeader('content-type')))
-    if (isEvents || length > this.#bytesMax || this.#bytes > this.#bytesMax) this.#becomeStream()
+    if (isEvents || length > this.#bytesMax || this.#bytes > this.#bytesMax)
+      this.#becomeStream(!isEvents && length >= 0)
     else if (Number.isNaN(length)) this.#timer ??= setTimeout(() => this.#becomeStream(), streamAfterMs)
   }
 
-  #becomeStream(): void {
+  #becomeStream(hasLength = false): void {
     if (this.#isStream || this.#mode !== 'holding') return
     // Nobody could get this stream, so it is not charged. Express also closes the connection if a handler throws midway.
     if (this.#isClosed) return void this.break(500)
     this.#isStream = true
-    this.#produced.resolve({ status: this.#status!, isAwaited: () => !this.#isClosed })
+    const isDownload = hasLength && this.#response.req.method === 'GET'
+    this.#produced.resolve({ status: this.#status!, isAwaited: () => !this.#isClosed, isDownload })
   }
 
   #keep(chunk: Buffer | undefined): void {
@@ -182,7 +184,7 @@ export class HeldResponse {
     if (this.#hasEnded || this.brokenWith || this.#mode === 'dropping') return this.#response
     this.#keep(chunk)
     this.#endHead()
-    if (this.#bytes > this.#bytesMax) this.#becomeStream()
+    if (this.#bytes > this.#bytesMax) this.#becomeStream(true)
     clearTimeout(this.#timer)
     this.#hasEnded = true
     if (!this.#isStream) this.#produced.resolve({ status: this.#status!, response: this.#whole() })

@@ -200,11 +200,10 @@ describe('a pass (PW6)', () => {
     const url = `${site}/story/?id=5`
     const item = itemOf({ method: 'GET', url, path: '/story/', body: new Uint8Array() })
     const { calls } = sellerOf(till)
-    const call = calls.callOf(
-      readPayload(readPaymentSignature((await shop.prepare(url, {}, { item })).header, network), network),
-    )
+    const given = readPayload(readPaymentSignature((await shop.prepare(url, {}, { item })).header, network), network)
+    const call = calls.callOf(given, item, undefined)
     await calls.serve(call, { item, price: 1n, timeoutSeconds: 30, settlesFirst: false }, async () => ({ status: 200 }))
-    const cookie = `mupib-pass-${item.slice(-12)}=${passText({ payment: call.digest, secret: call.secret })}`
+    const cookie = `mupib-pass-${item.slice(-12)}=${passText({ payment: call.digest, secret: given.secret })}`
     expect((await fetch(url, { headers: { cookie } })).status).toBe(200)
   })
 

@@ -13,6 +13,7 @@ export interface X402Requirements {
 
 export interface X402Payment {
   readonly payload: unknown
+  readonly extensions?: unknown
 }
 
 export interface VerifyResult {

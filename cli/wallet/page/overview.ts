@@ -1,7 +1,7 @@
 // What the wallet's own page shows. Looking at it also finishes what closed browser tabs and an old copy have left open.
 import { silentMs } from '../../../node/common/http/client.ts'
 import { amountText } from '../../../node/common/party/currency.ts'
-import type { PaymentEntry } from '../../../node/wallet/entries.ts'
+import { itemOfEntry, type PaymentEntry } from '../../../node/wallet/entries.ts'
 import { isPaid, worthOf } from '../../../node/wallet/rules.ts'
 import { dailyBudgetOf, endAllowance, spentAt, topUpOf } from './allowances.ts'
 import { callOf } from './purchase.ts'
@@ -60,13 +60,13 @@ async function overviewOf({ wallet, store }: Session, heard: Heard): Promise<Ove
   const unchecked = worthOf(state.tokensIn('unchecked'))
   const spent = heard.hasRecovered ? unchecked : 0n
   const waiting = worthOf([...state.usable].filter(token => token.state.kind !== 'free')) - spent
-  const boughtOf = ({ time, vendor, payment: { details }, state }: PaymentEntry): Bought => ({
-    time,
-    page: new URL(vendor.url).host + readable(details.item.split(' ')[1] ?? ''),
-    url: callOf(wallet, { site: vendor.url, item: details.item }, 0)?.url,
-    vendor: vendor.name,
-    price: text(details.price),
-    note: isPaid(state) ? '' : state === 'open' ? 'not confirmed yet' : 'not charged',
+  const boughtOf = (entry: PaymentEntry): Bought => ({
+    time: entry.time,
+    page: new URL(entry.vendor.url).host + readable(itemOfEntry(entry).split(' ')[1] ?? ''),
+    url: callOf(wallet, { site: entry.vendor.url, item: itemOfEntry(entry) }, 0)?.url,
+    vendor: entry.vendor.name,
+    price: text(entry.payment.details.price),
+    note: isPaid(entry.state) ? '' : entry.state === 'open' ? 'not confirmed yet' : 'not charged',
   })
   const withLimits = async (allowance: Allowance) => {
     const spent = `Spent in the last day, with or without asking: ${text(await spentAt(wallet, allowance.site))}`

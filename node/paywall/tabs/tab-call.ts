@@ -5,10 +5,13 @@
 // TC4 With upTo, a call costs what its handler has charged. After an early end, the handler still has its time to charge.
 // TC5 It costs the maximum only if the buyer has ended it after receiving a part of the body, and a charge is still due
 //     when that time is over. Otherwise a buyer could read an answer, and leave just before its charge.
+// TC6 A call that is charged uses up its idempotency key. A repeat costs nothing, and gets the stored response, or
+//     `response_gone` if the response was a stream, was metered or was interrupted.
 //
 // Limit: A seller can charge a call on a tab, and then withhold its response.
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { toHex } from '../../../proto/bytes.ts'
+import type { Digest } from '../../../proto/crypto/hash.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import { isMetered, minorText, type TabPrice } from '../../../proto/tabs/price.ts'
 import { callName, reportHeader, type TabPayment, type TabReport } from '../../../proto/tabs/wire.ts'
@@ -16,10 +19,11 @@ import { headerNames } from '../../../proto/x402/headers.ts'
 import { currencyOf } from '../../common/party/currency.ts'
 import { withResolvers } from '../../common/runtime/with-resolvers.ts'
 import type { AdmittedCall, CallListener, Side } from '../../till/tabs/tab.ts'
-import { type Demand, errorAnswer, privateHeader, termsHeader } from '../answers.ts'
+import { type Demand, errorAnswer, goneAnswer, privateHeader, termsHeader } from '../answers.ts'
 import type { StoredResponse } from '../call-store.ts'
 import type { Produced } from '../calls.ts'
 import type { HeldResponse } from '../held-response.ts'
+import { keyOf } from '../keys.ts'
 import type { Seller } from '../seller.ts'
 import type { CallInfo } from '../types.ts'
 import { Charges, chargesKey, refuseCharge } from './charges.ts'
@@ -30,6 +34,8 @@ import { closeConnection, watchConnection } from './hang-up.ts'
 export interface TabExchange {
   readonly request: IncomingMessage
   readonly response: ServerResponse
+  /** The request's idempotency key; see `keyIn`. */
+  readonly key: string | undefined
   /** Starts the handler, with its response held back. */
   run(info: Omit<CallInfo, 'signal'>): HeldResponse
   corsHeaders(): Record<string, string>
@@ -54,6 +60,8 @@ export class TabCall implements CallListener {
   /** The first condition of TC5. */
   #hasBuyerLeftWithBody = false
   #timer: NodeJS.Timeout | undefined
+  /** Ends the call's turn among those with its key, once the key is stored if the call was charged (TC6). */
+  #endTurn: (() => void) | undefined
 
   constructor(seller: Seller, exchange: TabExchange, demand: Demand, payment: TabPayment) {
     this.#seller = seller
@@ -69,12 +77,17 @@ export class TabCall implements CallListener {
     if ('status' in admitted) return admitted
     const { call, user } = admitted
     this.#call = call
+    const key = keyOf(user, this.#demand.item, this.#exchange.key)
+    const repeat = key && (await this.#repeatOf(key))
+    if (repeat) return repeat
     if (this.#hasEnded() || this.#demand.hasLeft?.()) return this.#fail(503, 'stopped', 'the call has not begun')
     const held = this.#run(call, user)
     const outcome = await this.#outcome.promise
     if ('instead' in outcome) return outcome.instead
+    if (this.#phase === 'working') clearTimeout(this.#timer)
+    const isRepeatable = key && outcome.response && outcome.status < 400 && !isMetered(this.#price)
+    if (isRepeatable && this.#phase === 'working') await this.#keep(key, outcome.response)
     if (this.#phase === 'interrupted') return undefined
-    clearTimeout(this.#timer)
     if (this.#hasEnded()) return this.#fail(503, 'stopped', 'the till has stopped')
     if (held.brokenWith)
       return this.#fail(held.brokenWith, 'unreachable', 'the handler has failed before its response was whole')
@@ -92,6 +105,30 @@ export class TabCall implements CallListener {
       // The till is stopping, or has reported that its store has failed.
       return this.#fail(503, 'stopped', 'the till has stopped')
     }
+  }
+
+  /** Waits for the call's turn, and returns its answer unless the handler has to run (TC6). */
+  async #repeatOf(key: Digest): Promise<StoredResponse | undefined> {
+    const { calls } = this.#seller
+    const endTurn = await calls.takeTurn({ key }, 1_000 * this.#demand.timeoutSeconds)
+    const earlier = calls.chargedWith(key)
+    if (endTurn && !earlier && !this.#hasEnded()) {
+      this.#endTurn = () =>
+        void (this.#call!.charged > 0n && !calls.chargedWith(key) ? this.#keep(key).then(endTurn) : endTurn())
+      return undefined
+    }
+    endTurn?.()
+    if (!earlier || earlier.isOpen)
+      return this.#fail(409, 'payment_pending', 'another call with this key has not ended')
+    this.#end()
+    const [stored, report] = [calls.store.response(earlier.name), this.#header({ charged: 0n })]
+    if (!stored) return goneAnswer(report)
+    return { ...stored, headers: { ...stored.headers, ...report, ...privateHeader(stored.headers['cache-control']) } }
+  }
+
+  /** Never rejects. A write that fails stops the till, which then cuts this call. */
+  #keep(key: Digest, response?: StoredResponse): Promise<void> {
+    return this.#seller.calls.store.putTabCall(key, callName(this.#payment.voucher), response).catch(() => {})
   }
 
   #run(call: AdmittedCall, user: string): HeldResponse {
@@ -231,6 +268,7 @@ export class TabCall implements CallListener {
     if (isCut) this.#gate?.shut()
     this.#call?.end(isCut)
     this.#charges?.finalize()
+    this.#endTurn?.()
   }
 
   raised(isLast: boolean): void {
@@ -258,7 +296,7 @@ export class TabCall implements CallListener {
     // The buyer must not get a status, because it takes any failed call to be free.
     if (by === 'buyer' || !isWorking) this.#hangUp(by)
     // TC2. Otherwise a buyer could have handlers run for nothing.
-    if (by === 'buyer' && this.#price.kind === 'fixed') this.#call?.chargeUpTo(this.#price.amount)
+    if (by === 'buyer' && this.#held && this.#price.kind === 'fixed') this.#call?.chargeUpTo(this.#price.amount)
     this.#endInterrupted()
     if (isWorking)
       this.#outcome.resolve({ instead: this.#fail(503, 'stopped', 'the till has closed the tab or stopped') })

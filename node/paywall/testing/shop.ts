@@ -3,6 +3,7 @@
 import { once } from 'node:events'
 import { createServer, type RequestListener, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
+import { sha256Hex } from '../../../proto/crypto/hash.ts'
 import type { LooseToken } from '../../../proto/token.ts'
 import {
   encodeHeader,
@@ -13,6 +14,7 @@ import {
   termsOf,
   x402Version,
 } from '../../../proto/x402/headers.ts'
+import { sealedItem } from '../../../proto/x402/item.ts'
 import { payloadOf, secretBytes } from '../../../proto/x402/payload.ts'
 import type { Database } from '../../common/storage/database.ts'
 import { openAccount } from '../../testing/parties/bank.ts'
@@ -73,9 +75,15 @@ export class Shop {
     if (unpaid.status !== 402) throw new Error(`${url} answers ${unpaid.status}: ${text}`)
     const accepted = readPaymentRequired(unpaid.headers.get(headerNames.required)!, network)!
     const { vendor, item, price, timeoutSeconds } = termsOf(accepted)
-    const details = { vendor, item, price, deadline: Date.now() + 1_000 * timeoutSeconds, ...parts }
-    const payment = payWith(network, userKey('alice'), this.#tokens.splice(0, Number(details.price)), details)
     const secret = crypto.getRandomValues(new Uint8Array(secretBytes))
+    const details = {
+      vendor,
+      item: sealedItem({ item, salt: sha256Hex(secret) }),
+      price,
+      deadline: Date.now() + 1_000 * timeoutSeconds,
+      ...parts,
+    }
+    const payment = payWith(network, userKey('alice'), this.#tokens.splice(0, Number(details.price)), details)
     const payload = payloadOf({ certificate: this.#certificate, payment, secret })
     const header = encodeHeader({ x402Version, accepted, payload })
     const send = (to = url, more: RequestInit = {}): Promise<Response> =>

@@ -6,7 +6,7 @@ import { statementToText } from '../../../proto/payment/authorization.ts'
 import type { SignedStatement, Transfer } from '../../../proto/statements.ts'
 import type { MemberNews } from '../../common/party/members/member-news.ts'
 import type { RecoveryHooks, TillContext } from '../sales.ts'
-import type { Sale } from '../store.ts'
+import { itemOfSale, type Sale } from '../store.ts'
 import { LostSales } from './lost-sales.ts'
 import { LostTransfers } from './lost-transfers.ts'
 
@@ -69,8 +69,8 @@ export class TillRecovery implements RecoveryHooks {
     await failStop.guard(store.putStatus(sale))
   }
 
-  #logDifference(kind: string, { digest, given }: Sale, more: object): void {
-    const { auditor, details } = given.payment
-    this.#till.log({ kind, payment: digest, auditor, item: details.item, price: details.price, ...more })
+  #logDifference(kind: string, sale: Sale, more: object): void {
+    const { auditor, details } = sale.given.payment
+    this.#till.log({ kind, payment: sale.digest, auditor, item: itemOfSale(sale), price: details.price, ...more })
   }
 }

@@ -5,6 +5,7 @@ import { micro } from '../../../proto/tabs/price.ts'
 import { isPayableIn, networkId, scheme } from '../../../proto/x402/headers.ts'
 import { currencyOf } from '../../common/party/currency.ts'
 import { keepRenewing, renewIfDue } from '../../common/party/renewal.ts'
+import { itemOfEntry } from '../entries.ts'
 import { openWalletHome } from '../home.ts'
 import { worthOf } from '../rules.ts'
 import { periodMinutes } from '../spending.ts'
@@ -81,12 +82,12 @@ async function newestPayments({ state }: WalletCore, limit: number): Promise<Wal
   for await (const entry of state.store.newest(Number.POSITIVE_INFINITY)) {
     if (payments.length >= limit) break
     if (entry.kind !== 'payment') continue
-    const { vendor, item, price } = entry.payment.details
+    const { vendor, price } = entry.payment.details
     payments.push({
       payment: entry.digest,
       time: new Date(entry.time),
       vendor,
-      item,
+      item: itemOfEntry(entry),
       price: Number(price),
       state: entry.state,
     })
@@ -139,7 +140,7 @@ export function readFetchLimits(core: WalletCore, options: FetchOptions | undefi
 
 /**
  * Returns the scheme with which an unmodified x402 client pays from this wallet, within `SpendingLimits`. Such a client
- * has no idempotency keys, and decides itself where it sends a payment. The tokens of a failed call come back as with
+ * decides itself where it sends a payment, and a paywall honours its header `Idempotency-Key`. The tokens of a failed call come back as with
  * `wallet.fetch`.
  *
  * mupib speaks x402 version 2, and does not depend on its packages. `wallet.fetch` pays their servers, and `paywall`

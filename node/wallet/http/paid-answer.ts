@@ -37,7 +37,7 @@ export const isUsedUp = ({ response, report }: PaidAnswer): boolean =>
 /** Returns the error for an answer that the paywall has given in place of the handler's response. */
 export function failureOf(answer: PaidAnswer): MupibError | undefined {
   const { response, entry, report } = answer
-  if (report?.extra?.responseGone) return responseGoneError(entry)
+  if (report?.extra?.responseGone) return responseGoneError({ ...entry, digest: report.extra.paidBy ?? entry.digest })
   if (report?.success) return undefined
   if (report?.errorReason === 'payment_declined' || asksAgain(response) || isUsedUp(answer))
     return isPaid(entry.state) ? responseGoneError(entry) : unchargedError(answer)

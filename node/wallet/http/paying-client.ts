@@ -3,6 +3,7 @@
 // payment, and paid-answer.ts says what the server's answer means.
 import { MupibError } from '../../../proto/errors.ts'
 import { type Demand, headerNames, networkId, readDemand } from '../../../proto/x402/headers.ts'
+import { withIdentifier } from '../../../proto/x402/identifier.ts'
 import { KeyedMutex } from '../../common/runtime/mutex.ts'
 import type { PaymentEntry } from '../entries.ts'
 import type { KeyedCall } from '../store.ts'
@@ -89,9 +90,14 @@ export class PayingClient {
   }
 
   async #payAnew(request: RepeatableRequest, limits: FetchLimits): Promise<Fetched> {
-    // A tab stores no responses, so it cannot keep the promise of an idempotency key.
-    if (!limits.tab || request.idempotencyKey !== undefined)
-      return this.#payWithTokens(request, limits, await request.send())
+    if (!limits.tab) return this.#payWithTokens(request, limits, await request.send())
+    // With tokens the wallet keeps a key for good, and on a tab only the seller keeps it, for a while.
+    if (request.idempotencyKey !== undefined)
+      try {
+        return await this.#payWithTokens(request, limits, await request.send())
+      } catch (error) {
+        if (!(error instanceof MupibError && error.fields.keepsKeys)) throw error
+      }
     const fetched = await this.#onTabs.fetch(request, limits.tab, limits.allowsPlainHttp)
     if (fetched.call) return fetched
     return this.#payWithTokens(request, limits, fetched.response).catch(error => {
@@ -106,7 +112,12 @@ export class PayingClient {
     request.signal?.throwIfAborted()
     const paid = { url, request: request.digest }
     const { key, fingerprint } = request
-    const { entry, header } = await this.#wallet.calls.sign(demand, limits, { ...paid, key, fingerprint })
+    const extensions = withIdentifier(demand.extensions, key)
+    const { entry, header } = await this.#wallet.calls.sign({ ...demand, ...(extensions && { extensions }) }, limits, {
+      ...paid,
+      key,
+      fingerprint,
+    })
     const call = { ...paid, entry: entry.number, header }
     return resultOf(await this.#abandoned.watch(request, call, () => sendPayment(this.#wallet, request, call)))
   }

@@ -24,6 +24,14 @@ const frameworks = {
     ),
 }
 
+function theirFetch(wallet, limits = { maxPrice: 3 }) {
+  const client = x402Client.fromConfig({
+    schemes: [{ network: wallet.network, client: clientScheme(wallet, limits) }],
+    spendControls: { allowedAssets: [{ network: wallet.network, asset: 'minor' }] },
+  })
+  return wrapFetchWithPayment(fetch, client)
+}
+
 it.each(['express', 'hono'] as const)('the wallet pays the unmodified @x402/%s', async framework => {
   const market = await Market.start()
   const { till } = market
@@ -34,28 +42,30 @@ it.each(['express', 'hono'] as const)('the wallet pays the unmodified @x402/%s',
   const answer = (page: string) => (pages.push(page) && page === 'broken' ? 500 : 200)
   const url = await market.listen(frameworks[framework]({ 'GET /*': { accepts } }, server, answer))
   const wallet = publicWallet(await market.world.openWallet(market.folder))
-  const pay = wallet.fetch({ maxPrice: 3, topUp: 10 })
+  const pay = wallet.fetch({ maxPrice: 3, topUp: 13 })
 
   const paid = await pay(`${url}/article`, { idempotencyKey: 'k' })
   expect([paid.status, await paid.json()]).toEqual([200, 'text'])
   expect(await wallet.payments()).toMatchObject([{ price: 3, state: 'delivered' }])
   expect(await (await pay(`${url}/article`, { idempotencyKey: 'k' })).json()).toBe('text')
 
+  // This client signs a new payment for each attempt.
+  const keyed = () => theirFetch(wallet)(`${url}/order`, { headers: { 'idempotency-key': 'k' } })
+  for (const _ of [1, 2]) expect(await (await keyed()).json()).toBe('text')
+
   expect((await pay(`${url}/broken`)).status).toBe(500)
-  skipTime(31_000)
+  skipTime(61_000)
   await until(() => wallet.balance().available === 7)
-  expect([pages, market.charged]).toEqual([['article', 'broken'], [3]])
+  expect([pages, market.charged]).toEqual([
+    ['article', 'order', 'broken'],
+    [3, 3],
+  ])
 })
 
 it("an x402 client pays within the wallet's budget, and the wallet keeps the receipt", async () => {
   const market = await Market.start()
   const wallet = publicWallet(await market.world.openWallet(market.folder))
-  const scheme = clientScheme(wallet, { maxPrice: 2, topUp: 10, budget: { amount: 3, per: 'hour' } })
-  const client = x402Client.fromConfig({
-    schemes: [{ network: wallet.network, client: scheme }],
-    spendControls: { allowedAssets: [{ network: wallet.network, asset: 'minor' }] },
-  })
-  const pay = wrapFetchWithPayment(fetch, client)
+  const pay = theirFetch(wallet, { maxPrice: 2, topUp: 10, budget: { amount: 3, per: 'hour' } })
   expect(await (await pay(market.url)).text()).toBe('answer 1')
   await expect(pay(market.url)).rejects.toThrow(/exceeds the budget/)
   expect(await wallet.payments()).toMatchObject([{ price: 2, state: 'delivered' }])
@@ -74,4 +84,22 @@ it("the wallet echoes a server's extensions, unless no header could hold them", 
   const echoed = async (path: string) => ((await (await pay(url + path)).json()) as { extensions?: unknown }).extensions
   for (const path of ['/3', '/6000']) expect(await echoed(path)).toEqual(extensionsFor(path))
   expect(await echoed('/10000')).toBeUndefined()
+})
+
+it('the wallet gives a seller that requires an identifier one for each call, which its repeats keep', async () => {
+  const market = await Market.start()
+  const required = JSON.parse(atob((await fetch(market.url)).headers.get('payment-required')!))
+  const extensions = { 'payment-identifier': { info: { required: true }, schema: {} } }
+  const infos = []
+  const url = await market.listen(({ headers, socket }, response) => {
+    const header = headers['payment-signature']
+    if (!header)
+      response.writeHead(402, { 'payment-required': btoa(JSON.stringify({ ...required, extensions })) }).end()
+    else if (infos.push(JSON.parse(atob(header)).extensions['payment-identifier'].info) === 1) socket.destroy()
+    else response.end()
+  })
+  const pay = publicWallet(await market.world.openWallet(market.folder)).fetch({ maxPrice: 2, topUp: 10 })
+  for (const init of [{}, {}, { idempotencyKey: 'k' }]) await pay(url, init)
+  expect(infos).toEqual(Array(4).fill({ required: true, id: expect.stringMatching(/^[\w-]{16,128}$/) }))
+  expect([infos[0].id === infos[1].id, new Set(infos.map(({ id }) => id)).size]).toEqual([true, 3])
 })

@@ -10,7 +10,8 @@ import { MupibError } from '../../../proto/errors.ts'
 import { costOfBytes } from '../../../proto/tabs/meter.ts'
 import { formatMicros, formatPrice, isMetered } from '../../../proto/tabs/price.ts'
 import { readReportHeader, readTabTerms, voucherHeader } from '../../../proto/tabs/wire.ts'
-import { headerNames, readDemand } from '../../../proto/x402/headers.ts'
+import { decodeHeader, headerNames, readDemand } from '../../../proto/x402/headers.ts'
+import { takesIdentifier, withIdentifier } from '../../../proto/x402/identifier.ts'
 import { currencyOf } from '../../common/party/currency.ts'
 import { createLru } from '../../common/runtime/lru.ts'
 import { discard } from '../http/paid-answer.ts'
@@ -54,12 +55,16 @@ function keysOf({ method, url }: RepeatableRequest): [own: string, siblings: str
 export function checkNeedsNoTab({ home }: WalletCore, request: RepeatableRequest, required: string): void {
   const terms = readTabTerms(required, home.network)
   if (!terms) return
+  const keepsKeys = takesIdentifier(decodeHeader(headerNames.required, required).raw('extensions'))
   const hint =
-    request.idempotencyKey === undefined
+    request.idempotencyKey === undefined || keepsKeys
       ? "allow tabs: wallet.fetch({ maxPrice, tab: { deposit: '5EUR' } })"
-      : 'leave the idempotency key out: a tab keeps no responses to repeat'
+      : 'leave the idempotency key out: this seller would not honour it on a tab'
   const price = formatPrice(terms.price, currencyOf(home))
-  throw new MupibError('tab_required', `${request.origin} asks for ${price}, which only a tab can pay`, { hint })
+  throw new MupibError('tab_required', `${request.origin} asks for ${price}, which only a tab can pay`, {
+    hint,
+    keepsKeys,
+  })
 }
 
 export class TabFetch {
@@ -153,7 +158,8 @@ export class TabFetch {
     const { call, quote, url, item } = begun
     let response: Response
     try {
-      response = await request.sendPaid(url, voucherHeader(this.#wallet.home.network, quote, await call.voucher(item)))
+      const [voucher, extensions] = [await call.voucher(item), withIdentifier(undefined, request.key)]
+      response = await request.sendPaid(url, voucherHeader(this.#wallet.home.network, quote, voucher, extensions))
     } catch (error) {
       // Until the server answers again, requests go without a voucher. Each lost one holds credit.
       if (!request.signal?.aborted) this.#forget(request)
@@ -201,7 +207,7 @@ export class TabFetch {
 
 const mayBeCharged = (call: BuyerCall, message: string, cause?: unknown): MupibError =>
   new MupibError('unreachable', message, {
-    hint: 'the call may be charged; a tab keeps no responses, so a repeat is a new call',
+    hint: 'the call may be charged; on a tab, a repeat without an idempotency key is a new call',
     payment: call.name,
     cause,
   })
