@@ -29,7 +29,8 @@ export class EventReader {
   read(chunk: Buffer): Buffer {
     const passing: Buffer[] = []
     let [eventFrom, dataFrom] = [0, 0]
-    for (const [at, byte] of chunk.entries()) {
+    for (let at = 0; at < chunk.length; at++) {
+      const byte = chunk[at]!
       const isSecondHalf = byte === lineFeed && this.#previous === carriageReturn
       this.#previous = byte
       if (byte !== lineFeed && byte !== carriageReturn) {
