@@ -69,7 +69,8 @@ export class FieldReader {
   }
 
   oneOf<T extends string>(name: string, choices: readonly T[], fallback?: T): T {
-    return this.#field(name, fallback).oneOf(choices)
+    const value = this.raw(name) ?? fallback
+    return choices.find(choice => choice === value) ?? this.fail(name, `"${choices.join('" or "')}"`)
   }
 
   array(name: string, max: number): readonly unknown[] {

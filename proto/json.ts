@@ -77,7 +77,7 @@ export class JsonField {
 
   oneOf<T extends string>(values: readonly T[]): T {
     for (const known of values) if (this.value === known) return known
-    return this.refuse(values.map(known => `"${known}"`).join(' or '))
+    return this.refuse(`one of ${values.join(', ')}`)
   }
 
   /** Reads lower-case hex of at most (or exactly) this many bytes. */
