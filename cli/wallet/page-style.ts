@@ -26,7 +26,7 @@ dt, .price, li button { flex: none; }
 dd, .price { margin: 0; text-align: right; }
 button { min-height: 2.75rem; padding: 0.4rem 1rem; font: inherit; color: var(--ink); background: var(--paper); border: 1px solid var(--muted); border-radius: 8px; cursor: pointer; }
 button.main { width: 100%; min-height: 3rem; color: var(--card); background: var(--first); border: 0; font-weight: 600; }
-button[aria-disabled=true] { opacity: 0.6; }
+button:disabled, button[aria-disabled=true] { opacity: 0.6; }
 input[name] { display: block; width: 100%; margin: 0.4rem 0 0.75rem; padding: 0.5rem; font: inherit; }
 .choice { display: flex; gap: 0.7rem; margin: 1rem 0; }
 .choice input { flex: none; width: 1.25rem; height: 1.25rem; margin: 0.15rem 0 0; accent-color: var(--first); }

@@ -86,7 +86,7 @@ export function WithAccount({ children }: { readonly children: JSX.Element }): J
       {failure && <Problem error={failure.error} />}
       {isBusy && <Delay />}
       {result ? <Applied work={work} now={result} /> : <Welcome work={work} />}
-      <WayBack />
+      <WayBack hasWallet={false} />
     </>
   )
 }

@@ -67,14 +67,12 @@ export const Waiting = ({ children }: { readonly children: ComponentChildren }):
 export const linkedPage = (): string => new URLSearchParams(location.hash.slice(1)).get('pay') ?? ''
 
 /** Leads out of a purchase. Shows nothing on the wallet's own page. */
-export function WayBack(): JSX.Element | null {
+export function WayBack({ hasWallet = true }: { readonly hasWallet?: boolean }): JSX.Element | null {
   const page = linkedPage()
   const site = /^https?:/.test(page) && URL.canParse(page) ? new URL(page) : undefined
   return location.hash.startsWith('#pay=') ? (
     <>
-      <p class="centred">
-        <a href="./">Open your wallet</a>
-      </p>
+      <p class="centred">{hasWallet && <a href="./">Open your wallet</a>}</p>
       <p class="centred">{site && <a href={site.origin}>Back to {site.host}</a>}</p>
     </>
   ) : null
