@@ -27,7 +27,7 @@ const loopback = /^(127(\.\d{1,3}){3}|localhost|\[::1\])(:\d{1,5})?$/
 /** Returns whether a server that listens at this host is reached only from its own machine. */
 export const isLoopback = (host: string): boolean => loopback.test(host) || host === '::1'
 
-/** Runs `listen` and returns the URL of `server`. Throws `port_taken`, `permission`, or else the system's own error. */
+/** Runs `listen` and returns the URL of `server`. Throws `port_taken`, `permission`, `bad_config`, or the system's own error. */
 async function bind(
   scheme: 'http' | 'https',
   server: Server,
@@ -40,6 +40,10 @@ async function bind(
     await listen({ host, port })
   } catch (cause) {
     const { code } = cause as NodeJS.ErrnoException
+    // `::` means every address of both families, and a kernel without IPv6 has only those of IPv4.
+    if (code === 'EAFNOSUPPORT' && host === '::') return bind(scheme, server, { host: '0.0.0.0', port }, listen)
+    if (code === 'EAFNOSUPPORT' || code === 'EADDRNOTAVAIL' || code === 'ENOTFOUND')
+      throw new MupibError('bad_config', `cannot listen on ${host}: this machine has no such address`, { cause })
     if (code === 'EADDRINUSE')
       throw new MupibError('port_taken', `something else listens on ${host}:${port}`, {
         hint: 'choose another http port in the config, or 0',
@@ -52,7 +56,7 @@ async function bind(
   return `${scheme}://${host.includes(':') ? `[${host}]` : host}:${typeof bound === 'object' && bound ? bound.port : port}`
 }
 
-/** Listens without TLS and returns the server's URL. Throws `port_taken`, `permission`, or else the system's own error. */
+/** Listens without TLS and returns the server's URL. Throws `port_taken`, `permission`, `bad_config`, or the system's error. */
 export const listenAt = (server: FastifyInstance, address: HttpAddress): Promise<string> =>
   bind('http', server.server, address, where => server.listen(where))
 
