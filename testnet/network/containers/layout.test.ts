@@ -19,11 +19,19 @@ it('a probe that is changed as the manual says tells how a service with TLS is',
     { host: '127.0.0.1', port: 0, tls: writeTlsFiles(folder, 'bank') },
     console,
   )
-  const [beginning] = fs.readFileSync('docs/operating/containers.md', 'utf8').match(/^.*fetch\('https:.*$/m)
+  const [beginning] = fs.readFileSync('docs/operating/containers.md', 'utf8').match(/^https\.get.*$/m)
   const ask = route => {
     const [program, flag, script] = probe({ httpPort: new URL(https).port }, route)
-    return promisify(execFile)(program, [flag, script.replace("fetch('http://127.0.0.1", beginning)])
+    return promisify(execFile)(program, [flag, script.replace('http.get({', beginning)])
   }
   await ask('/alive')
   await expect(ask('/health')).rejects.toMatchObject({ code: 1 })
+})
+
+it('a probe asks at a port that fetch refuses', async () => {
+  const server = Fastify().get('/alive', async () => ({}))
+  onTestFinished(() => server.close())
+  await server.listen({ host: '127.0.0.1', port: 10_080 })
+  const [program, ...args] = probe({ httpPort: 10_080 }, '/alive')
+  await expect(promisify(execFile)(program, args)).resolves.toMatchObject({ stderr: '' })
 })

@@ -36,12 +36,13 @@ export const keyName = ({ name }: Container): string => `${name}-key`
 
 /**
  * Returns a command that asks a route from inside the container, where it also reaches a validator's pages. Status 429
- * passes, or strangers who use up the share for unsigned requests could have the service restarted.
+ * passes, or strangers who use up the share for unsigned requests could have the service restarted. It does not
+ * use `fetch`, which refuses some ports, such as 6000.
  */
 export const probe = ({ httpPort }: Container, route: '/alive' | '/health'): string[] => [
   'node',
   '-e',
-  `fetch('http://127.0.0.1:${httpPort}${route}').then(r => process.exit(r.ok || r.status === 429 ? 0 : 1))`,
+  `http.get({ host: '127.0.0.1', port: ${httpPort}, path: '${route}' }, r => process.exit([200, 429].includes(r.statusCode) ? 0 : 1))`,
 ]
 
 /** Kubernetes reads YAML 1.1, in which a party called `no` or `on` needs quotes. */
