@@ -36,12 +36,6 @@ export async function openVendorService(
   }
 }
 
-/** Returns a warning if a vendor lists prices, and yet takes any price for other items. */
-export function unlistedWarning({ name, own }: VendorHome): string | undefined {
-  if (own.prices.size === 0 || own.refuseUnlisted) return undefined
-  return `${name} lists prices, but for any other item the buyer sets the price; to refuse those, put "refuseUnlisted": true into its config.json`
-}
-
 /**
  * Opens a till and its channels. The channels resume before the sales, because a dispute window may be running. Throws
  * what opening either throws. `channels` is undefined unless the config has them. Closing `tabs` closes them too.

@@ -94,7 +94,7 @@ export const shortageOf = (message: string, tokens: Iterable<OwnToken>, deadline
 
 function shortOf(message: string, { unchecked, pledged, returning, old }: Unfit): MupibError {
   const others = [
-    [unchecked, 'of the restored wallet are not checked yet: mupib user recover'],
+    [unchecked, 'of a restored or copied wallet are not checked yet: mupib user recover'],
     [pledged, 'are in open payments: mupib user recover'],
     [returning, 'are on their way back to the bank: mupib user recover'],
     [old, 'are too old to pay: mupib user return --all gets their money back until they expire'],

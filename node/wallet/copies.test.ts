@@ -31,7 +31,13 @@ it('one call of a copy fails and names the remedy; with topUp the copy then with
   const error = await call(copy).catch(thrown => thrown)
   expect(error).toMatchObject({ code: 'payment_declined', fields: { reason: 'token_spent' } })
   expect(error.hint).toMatch(/another copy.*user recover/)
-  await expect(call(copy)).rejects.toMatchObject({ code: 'insufficient_tokens' })
+  await expect(call(copy)).rejects.toMatchObject({
+    code: 'insufficient_tokens',
+    hint: expect.stringMatching(/copied.*user recover/),
+  })
   for (const wallet of [copy, original, copy, original]) await call(wallet, 10)
   expect(market.charged).toEqual([2, 2, 2, 2, 2])
+  // Both copies use their tokens up, and withdraw again and again.
+  for (let round = 0; round < 12; round++) await Promise.all([call(copy, 10), call(original, 10)])
+  expect(market.charged).toHaveLength(29)
 })

@@ -165,11 +165,12 @@ const honestNeverBlamed: Checker = run => {
     if (!keys.has(user) || behaviour !== 'honest') continue
     payments.add(payment)
     // a wallet cannot tell tokens that a thief has had consumed from those that a newer copy has spent
-    const mayBeTaken = reason === 'invalid_tokens' || reason === 'store_behind' || (reason !== undefined && isLiedAbout)
+    const mayBeTaken =
+      ['invalid_tokens', 'token_spent', 'store_behind'].includes(reason ?? '') || (reason !== undefined && isLiedAbout)
     if (mayBeTaken && takenFrom(run, user, keys.get(user)!) > 0) continue
     const isMisled = lies.some(({ to, route }) => to === user && /tokens|returns/.test(route))
     if (reason === 'store_behind' && !isMisled) inquiry.broken(`the wallet of ${user} takes its store for an old copy`)
-    if (['invalid_tokens', 'blocked', 'block_invalid'].includes(reason ?? ''))
+    if (['invalid_tokens', 'token_spent', 'blocked', 'block_invalid'].includes(reason ?? ''))
       inquiry.broken(`payment ${brief(payment)} of ${user} is declined: ${reason}`)
   }
   // a stolen payment is evidence against the thief
