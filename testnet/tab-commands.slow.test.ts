@@ -239,6 +239,19 @@ it("user proxy keeps OpenAI's SDK from repeating a call whose connection has bro
   expect(paid).toBe(1)
 })
 
+it('vendor paywall --upstream-headers sends a key, and only on paths with a price', { timeout }, async () => {
+  await openAccount(world.bank, world.net, 'vendor', 'keyed', 0)
+  const dir = await writePartyHome(world.net, 'vendor', 'keyed', {})
+  const file = path.join(dir, 'key.txt')
+  fs.writeFileSync(file, 'Authorization: Bearer secret\n')
+  const behind = wallFlags.slice(wallFlags.indexOf('--upstream'), wallFlags.indexOf('--price'))
+  const seller = await startPaywall(['--dir', dir, ...behind, '--price', '/v1/quote=0', '--upstream-headers', file])
+  onTestFinished(() => seller.stop())
+  await fetch(`${seller.url}/v1/quote`, { headers: { authorization: 'Bearer none' } })
+  expect(seen.at(-1).headers.authorization).toBe('Bearer secret')
+  expect((await fetch(`${seller.url}/v1/other`)).status).toBe(404)
+})
+
 it('vendor paywall --per-token sells an LLM server, and nothing else of it', { timeout }, async () => {
   const llm = createServer((_, response) => response.end(JSON.stringify(answers.chat.whole))).listen(0, '127.0.0.1')
   await once(llm, 'listening')
@@ -256,6 +269,8 @@ it('vendor paywall --per-token sells an LLM server, and nothing else of it', { t
   const seller = await startPaywall([...flags, 'POST /v1/*=upto:5', '--per-token', '1micro,1000micro'])
   onTestFinished(() => seller.stop())
   expect((await fetch(`${seller.url}/chat/completions`, { method: 'POST' })).status).toBe(404)
+  const terms = (await fetch(`${seller.url}/v1/messages`, { method: 'POST' })).headers.get('payment-required')
+  expect(JSON.parse(atob(terms)).accepts).toMatchObject([{ maxTimeoutSeconds: 600 }])
   const grace = await newBuyer('grace')
   const limits = ['--max-price', '5', '--tab', '100', '--quiet', '-o', path.join(world.net.dir, 'answer')]
   await run('fetch', `${seller.url}/v1/chat/completions`, '-d', '{}', '--dir', grace, ...limits)

@@ -86,6 +86,10 @@ describe.skipIf(!hasNginx)('behind nginx', () => {
     expect([summaryOf(response), response.headers.get('set-cookie')]).toEqual(['200 paid', cookie])
   })
 
+  it("with the manual's block, waits longer than any call may take", () => {
+    expect(Number(/proxy_read_timeout (\d+)s;/.exec(block)[1])).toBeGreaterThan(3_600)
+  })
+
   it("with the manual's block, lets a stream flow", async () => {
     const chunks = textChunksOf(await shop.pay(`${url}/paid/events`))
     expect((await chunks.read()).value).toBe('first')
