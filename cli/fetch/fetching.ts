@@ -71,9 +71,8 @@ export async function runFetch(output: Output, operands: readonly string[], flag
   const call = async (wallet: WalletCore): Promise<void> => {
     await wallet.learnCurrency()
     const limits = limitsOf(wallet, flags)
-    const request = await RepeatableRequest.of(url, init)
-    if (flags.dryRun) return showPrice(output, wallet, request, limits)
-    const fetched = await new PayingClient(wallet).begin(limits, request)
+    if (flags.dryRun) return showPrice(output, wallet, await RepeatableRequest.of(url, init), limits)
+    const fetched = await new PayingClient(wallet, { waitsForBody: true }).fetch(limits, url, init)
     const told = paidText(fetched, currencyOf(wallet.home))
     if (told) output.progress(told)
     if (fetched.response.status >= 400) process.exitCode = exitCodes.refused
@@ -91,7 +90,7 @@ export async function runFetch(output: Output, operands: readonly string[], flag
       printed.then(() => true),
     )
     if (isWhole && entry) await wallet.state.store.dropUnansweredCall(entry.number)
-    else if (request.key === undefined) unanswered = entry?.number
+    else if (flags.idempotencyKey === undefined) unanswered = entry?.number
   }
   const inWallet = (work: typeof call): Promise<void> =>
     withWallet(output.dir, flags.user, work, output.json ? undefined : output.progress)

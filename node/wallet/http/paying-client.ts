@@ -43,9 +43,14 @@ export class PayingClient {
   readonly #keys = new KeyedMutex<string>()
   readonly #abandoned: AbandonedCalls
   readonly #onTabs: TabFetch
+  readonly #waitsForBody: boolean
 
-  /** Only one client may pay from an open wallet, because it takes the unanswered calls in the store as abandoned. */
-  constructor(wallet: WalletCore) {
+  /**
+   * Only one client may pay from an open wallet, because it takes the unanswered calls in the store as abandoned. With
+   * `waitsForBody`, a call stays unanswered until its caller drops it from the store.
+   */
+  constructor(wallet: WalletCore, { waitsForBody = false } = {}) {
+    this.#waitsForBody = waitsForBody
     this.#wallet = wallet
     this.#abandoned = new AbandonedCalls(wallet.state.store)
     this.#onTabs = new TabFetch(wallet)
@@ -54,13 +59,6 @@ export class PayingClient {
   /** Returns the server's response, whatever its status. Throws if the call could not be paid, or has no response. */
   async fetch(limits: FetchLimits, input: string | URL | Request, init?: PaidRequestInit): Promise<Fetched> {
     const request = await RepeatableRequest.of(input, init)
-    const fetched = await this.begin(limits, request)
-    if (fetched.entry && request.key === undefined) await this.#abandoned.forget({ entry: fetched.entry.number })
-    return fetched
-  }
-
-  /** Like `fetch`, but a call without a key stays in the store as unanswered, until the caller drops it there. */
-  async begin(limits: FetchLimits, request: RepeatableRequest): Promise<Fetched> {
     this.#wallet.checkOpen()
     const { key, signal } = request
     signal?.throwIfAborted()
@@ -119,7 +117,12 @@ export class PayingClient {
       fingerprint,
     })
     const call = { ...paid, entry: entry.number, header }
-    return resultOf(await this.#abandoned.watch(request, call, () => sendPayment(this.#wallet, request, call)))
+    // The receipt's write also marks the call as answered, which saves a write of its own.
+    const drops =
+      key === undefined && !this.#waitsForBody ? [this.#wallet.state.store.deleteUnansweredCall(call.entry)] : undefined
+    const sent = await this.#abandoned.watch(request, call, () => sendPayment(this.#wallet, request, call, drops))
+    if (drops && !sent.entry.receipt) await this.#abandoned.forget(call)
+    return resultOf(sent)
   }
 
   /**
@@ -132,7 +135,7 @@ export class PayingClient {
     const repeat = () =>
       this.#repeat(request, call).catch(error => (finalCodes.includes(error?.code) ? undefined : Promise.reject(error)))
     const fetched = await this.#abandoned.watch(request, call, repeat)
-    if (!fetched) await this.#abandoned.forget(call)
+    if (!fetched || !this.#waitsForBody) await this.#abandoned.forget(call)
     return fetched
   }
 

@@ -4,6 +4,7 @@ import { randomUUID } from 'node:crypto'
 import { MupibError } from '../../../proto/errors.ts'
 import { shortHeaderBytes } from '../../../proto/x402/payload.ts'
 import { createBackoff } from '../../common/runtime/backoff.ts'
+import type { WriteOp } from '../../common/storage/database.ts'
 import type { PaymentEntry } from '../entries.ts'
 import { isPaid } from '../rules.ts'
 import type { KeyedCall } from '../store.ts'
@@ -26,6 +27,7 @@ export async function sendPayment(
   wallet: WalletCore,
   request: RepeatableRequest,
   call: KeyedCall,
+  withReceipt?: readonly WriteOp[],
 ): Promise<PaidAnswer> {
   const backoff = createBackoff({ firstMs: 250, capMs: 2_000 })
   const signal = request.signal ?? new AbortController().signal
@@ -40,7 +42,7 @@ export async function sendPayment(
   }
   try {
     for (; ; await backoff.pause(signal)) {
-      const answer = await sendOnce(wallet, request, call).catch(countFailure)
+      const answer = await sendOnce(wallet, request, call, withReceipt).catch(countFailure)
       if (!answer) continue
       const { response, report, entry } = answer
       const { status } = response
@@ -66,7 +68,12 @@ export async function sendPayment(
 }
 
 /** Sends the payment, and stores the statements that come back. */
-async function sendOnce(wallet: WalletCore, request: RepeatableRequest, call: KeyedCall): Promise<PaidAnswer> {
+async function sendOnce(
+  wallet: WalletCore,
+  request: RepeatableRequest,
+  call: KeyedCall,
+  withReceipt?: readonly WriteOp[],
+): Promise<PaidAnswer> {
   const { state, calls } = wallet
   wallet.checkOpen()
   const response = await request.sendPaid(call.url, call.header)
@@ -74,7 +81,7 @@ async function sendOnce(wallet: WalletCore, request: RepeatableRequest, call: Ke
   await state.written()
   const stored = state.entry(call.entry) as PaymentEntry
   const report = reportOn(stored, response)
-  const entry = report?.extra ? await calls.storeReply(stored, report.extra) : stored
+  const entry = report?.extra ? await calls.storeReply(stored, report.extra, withReceipt) : stored
   // A caller that has aborted during those writes could no longer read the body.
   request.signal?.throwIfAborted()
   return { response, report, entry }

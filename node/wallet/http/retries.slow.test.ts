@@ -78,6 +78,11 @@ describe('a request without a key (U11)', () => {
     const { market, wallet, bodyOf, abandon } = await start()
     for (const method of ['GET', 'PUT']) (await abandon({ method }, method))()
     expect(await bodyOf({ method: 'POST' })).toBe('answer 3')
+    // This response has no room for a receipt.
+    const usual = market.handler
+    market.handler = (_, response) => void response.setHeader('x-own', 'x'.repeat(3_400)).end()
+    await bodyOf({ method: 'PATCH' })
+    market.handler = usual
     await wallet.close()
     const afterOpening = async (method: string) => {
       const opened = publicWallet(await market.world.openWallet(market.folder))
@@ -86,10 +91,10 @@ describe('a request without a key (U11)', () => {
       return body
     }
     skipTime(300_000)
-    expect([await afterOpening('GET'), await afterOpening('GET')]).toEqual(['GET', 'answer 4'])
-    expect(await afterOpening('POST')).toBe('answer 5')
+    expect([await afterOpening('GET'), await afterOpening('GET')]).toEqual(['GET', 'answer 5'])
+    expect([await afterOpening('POST'), await afterOpening('PATCH')]).toEqual(['answer 6', 'answer 7'])
     skipTime(400_000)
-    expect(await afterOpening('PUT')).toBe('answer 6')
+    expect(await afterOpening('PUT')).toBe('answer 8')
   })
 
   it('pays anew if the abandoned call has failed, or its response is not stored', async () => {
