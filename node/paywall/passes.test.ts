@@ -234,6 +234,7 @@ describe('a redirect', () => {
     ['/story', '/story/', '302 paid', null],
     ['/articles/30', '30/index.html', '302 paid', null],
     ['/story', '/articles/31', '402 not_charged redirect', '/articles/31'],
+    ['/articles/30', '30/video', '402 not_charged redirect', null],
     ['/story', '/login', '402 not_charged redirect', null],
     ['/story', '/api?key=secret', '402 not_charged redirect', null],
     ['/story', 'https://files.example/articles/31', '402 not_charged redirect', null],
@@ -249,6 +250,29 @@ describe('a redirect', () => {
 })
 
 describe('a paid page that fails', () => {
+  it('tells a person after eight seconds that it is slow, and gives the reload and all others the whole time', async () => {
+    let arrived
+    const origin = await shop.listen((request, response) =>
+      wall(request, response, () => (arrived ? arrived(response) : handler(request, response))),
+    )
+    const { cookie } = await buy(`${origin}/articles/42`)
+    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] })
+    const loadSlowly = async headers => {
+      const reply = new Promise(resolve =>
+        get(`${origin}/articles/42`, { headers: { accept: 'text/html', cookie, ...headers } }, resolve),
+      )
+      const response = await new Promise(resolve => (arrived = resolve))
+      await vi.advanceTimersByTimeAsync(9_000)
+      response.end('the article')
+      return { headers: (await reply).headers, body: await text(await reply) }
+    }
+    const person = { 'sec-fetch-dest': 'document' }
+    const first = await loadSlowly(person)
+    expect([first.headers.refresh, first.body]).toEqual(['1', expect.stringContaining('This site is slow')])
+    const reload = await loadSlowly({ ...person, cookie: `${cookie}; ${first.headers['set-cookie'][0].split(';')[0]}` })
+    expect([reload.body, (await loadSlowly({})).body]).toEqual(['the article', 'the article'])
+  })
+
   it('is a page for a person, and JSON for a program', async () => {
     const dropping = await shop.listen(request => request.socket.destroy())
     let isDown = false
