@@ -41,7 +41,7 @@ export const headings: Readonly<Record<string, Readonly<Record<string, string>>>
     Accounts: 'open accounts statement deposit debit iban',
     'Daily round': 'import unmatched assign send-back applications admit payout payouts cancel-payout',
     'Tokens by hand': 'issue publish tokens proof return redeem',
-    'After a restore': 'redeem-ended resume-credits',
+    'After a restore': 'missing dismiss redeem-ended resume-credits',
     'Leave the network': 'last-statement',
   },
   auditor: {

@@ -126,10 +126,12 @@ describe('bank and auditor', () => {
       json(await run('bank', 'open', path.join(auditor, 'certificate.pem')))
       json(await run('bank', 'deposit', 'auditor', '1000', '--reference', 'float'))
       json(await run('bank', 'deposit', 'alice', '100', '--reference', 'r1'))
-      expect(json(await run('bank', 'issue', holder, '--count', '9'))).toMatchObject({ count: 9, published: false })
-      expect(failure(await run('bank', 'tokens', '1'))).toEqual([1, 'undecided'])
-      expect(json(await run('bank', 'publish'))).toEqual({ published: [1] })
-      const tokens = loose(json<TokensJson>(await run('bank', 'tokens', '1', '--holder', holder)))
+      const issued = json<{ publication: number }>(await run('bank', 'issue', holder, '--count', '9'))
+      expect(issued).toMatchObject({ count: 9, published: false })
+      const { publication } = issued
+      expect(failure(await run('bank', 'tokens', `${publication}`))).toEqual([1, 'undecided'])
+      expect(json(await run('bank', 'publish'))).toEqual({ published: [publication] })
+      const tokens = loose(json<TokensJson>(await run('bank', 'tokens', `${publication}`, '--holder', holder)))
       expect(tokens).toHaveLength(9)
       const { http: bankHttp } = readRunFile(path.join(bank, 'run.json'))!
       const metrics = await (await fetch(`${bankHttp}/metrics`)).text()
@@ -180,10 +182,11 @@ describe('bank and auditor', () => {
       expect(json(await run('auditor', 'risk', holder))).toMatchObject({ paid: '4', received: '5', risk: '-1' })
       expect(json(await run('auditor', 'books', '--reconcile'))).toMatchObject({ holds: true })
       const proofFile = path.join(net.dir, 'proof.json')
-      const proved = await run('auditor', 'proof', 'bank-1-0')
+      const serial = `bank-${publication}-0`
+      const proved = await run('auditor', 'proof', serial)
       fs.writeFileSync(proofFile, proved.output)
       const verified = json(await run('verify', proofFile, '--genesis', net.genesisFile))
-      expect(verified).toMatchObject({ token: { serial: 'bank-1-0', verdict: '11' } })
+      expect(verified).toMatchObject({ token: { serial, verdict: '11' } })
       const forged = proved.output.replace(/(?<="verdictRoot":")./, digit => (digit === '0' ? '1' : '0'))
       fs.writeFileSync(proofFile, forged)
       expect(failure(await run('verify', proofFile, '--genesis', net.genesisFile))).toEqual([1, 'bad_proof'])
@@ -201,10 +204,10 @@ describe('bank and auditor', () => {
       // no service is running, so the commands read the stores themselves and find the same
       expect(json(await run('auditor', 'blocks', holder, '--quiet'))).toEqual(blocks)
       expect(json(await run('bank', 'issue', holder, '--count', '1', '--publish', '--quiet'))).toMatchObject({
-        publication: 2,
+        publication: publication + 1,
       })
       expect(json(await run('bank', 'status', '--quiet'))).toMatchObject({
-        publications: 2,
+        publications: publication + 1,
         returns: 1,
         unpublished: 0,
       })

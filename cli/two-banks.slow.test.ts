@@ -417,12 +417,15 @@ it('each bank pays for its own tokens in a block, whatever numbers the other’s
 
 it('a former bank that refuses a return casts no doubt on the tokens of the present one', async () => {
   const before = await world.wallet('alice', 0)
-  await before.withdraw(2)
+  const { publication } = await before.withdraw(2)
   await beginReturns(before, undefined)
   const wallet = await moved(before, 'bank-2')
   await wallet.withdraw(5)
   vi.spyOn(world.bank, 'returnTokens').mockRejectedValue(new MupibError('conflict', 'used'))
-  vi.spyOn(world.bank, 'tokenStates').mockResolvedValue({ 'bank-1-0': 'consumed', 'bank-1-1': 'consumed' })
+  vi.spyOn(world.bank, 'tokenStates').mockResolvedValue({
+    [`bank-${publication}-0`]: 'consumed',
+    [`bank-${publication}-1`]: 'consumed',
+  })
   await wallet.recover()
   expect(wallet.balance()).toMatchObject({ tokens: 5, open: 0 })
 })

@@ -11,5 +11,5 @@ export const withBooks: typeof operations.withBooks = async (output, options, wo
 /** The option of the commands that use `withBooks`. */
 export const offline = [
   '--offline',
-  'if no bank runs, do without the validators, as after its removal; an old copy of the store goes unnoticed',
+  'if no bank runs, do without the validators, as after its removal; a booking is not noted yet, and an old copy of the store goes unnoticed',
 ] as const

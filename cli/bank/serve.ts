@@ -38,6 +38,8 @@ export async function serveBank(
       idleMs,
       log,
     })
+    const { length } = await bank.missing()
+    if (length > 0) output.progress(`nobody can spend while ${length} items are missing: mupib bank missing`)
     return {
       title: 'the bank',
       state: () => String(bank.status().state),

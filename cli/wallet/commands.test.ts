@@ -140,7 +140,7 @@ it('a user buys from a vendor at the command line, with processes that come and 
     mupib('user', 'balance', '--offline', '--dir', made.folder),
   ])
   expect(json(offline)).toMatchObject({ tokens: 4, account: null })
-  expect((await at('user', 'history', '--user', 'alice')).output).toContain('"serials":["bank-1-0",')
+  expect((await at('user', 'history', '--user', 'alice')).output).toMatch(/"serials":\["bank-\d+-0",/)
   // the first release called an authorization a ruling
   const entries = JSON.parse((await at('user', 'history', '--user', 'alice')).output) as Record<string, unknown>[]
   const authorized = entries.find(entry => entry.authorization)!
@@ -215,7 +215,7 @@ it.for([
   })
   await expect(wallet.withdraw(5)).rejects.toMatchObject({ code: 'stopped' })
   await wallet.close()
-  const [publication] = await world.bank.publications()
+  const publication = (await world.bank.publications()).at(-1)
   vi.useFakeTimers({ toFake: ['Date'], now: publication![date] + 1, shouldAdvanceTime: true })
   onTestFinished(() => void vi.useRealTimers())
   const recover = async () => JSON.parse((await run('user', 'recover', '--dir', wallet.home.dir)).output)

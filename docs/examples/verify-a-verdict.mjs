@@ -15,9 +15,10 @@ const wallet = await openWallet(net.userDir('alice'))
 await wallet.fetch({ maxPrice: 1, topUp: 1 })(`http://127.0.0.1:${server.address().port}/tea`)
 
 // The auditor submits what it has queued, and hands out the proof for the bank's first token.
-const auditor = (...words) => promisify(execFile)('npx', ['--no', 'mupib', 'auditor', ...words, '--dir', net.dir])
-await auditor('flush')
-const { stdout: proof } = await auditor('proof', 'bank-1-0')
+const mupib = (...words) => promisify(execFile)('npx', ['--no', 'mupib', ...words, '--dir', net.dir])
+await mupib('auditor', 'flush')
+const [{ publication }] = JSON.parse((await mupib('bank', 'books')).stdout).outstandingTokens
+const { stdout: proof } = await mupib('auditor', 'proof', `bank-${publication}-0`)
 const genesis = readFileSync(net.genesisFile, 'utf8')
 
 server.close()
@@ -25,7 +26,7 @@ await Promise.all([wallet.close(), till.close()])
 await net.stop()
 
 const { token } = await verify(proof, genesis)
-console.log(token.serial, token.reason) // → bank-1-0 valid
+console.log(token.verdict, token.reason) // → 11 valid
 
 const altered = JSON.stringify({ ...JSON.parse(proof), stateRoot: '00'.repeat(32) })
 console.log(await verify(altered, genesis).catch(error => error.code)) // → bad_proof

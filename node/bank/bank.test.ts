@@ -40,15 +40,17 @@ async function setUp(): Promise<{ net: TestNetwork; folder: string; open(recover
 
 const alice = userKey('alice')
 const bob = userKey('bob')
+/** The number of the first publication with tokens. Two accounts and two deposits have a note each. */
+const firstIssue = 5
 
 describe('issuing', () => {
   it('hands out tokens that are the published ones, with a proof that stands alone', async () => {
     const { net, open } = await setUp()
     const bank = await open()
     const { publication, tokens, proof } = await bank.issueFinal({ holder: alice.publicKey, count: 3 })
-    expect(publication).toBe(1)
+    expect(publication).toBe(firstIssue)
     const proved = verifyProof(parseProof(proofToJson(proof)), net.genesis)
-    expect(proved.record).toMatchObject({ kind: 'publication', number: 1, refusal: undefined })
+    expect(proved.record).toMatchObject({ kind: 'publication', number: firstIssue, refusal: undefined })
     const hasher = new TokenHasher()
     const digest = groupDigest(bytesOfHex(net.ledger.network), tokens[0]!.group)
     hasher.group(digest)
@@ -60,26 +62,26 @@ describe('issuing', () => {
     const { open } = await setUp()
     const bank = await open()
     await bank.issue({ holder: alice.publicKey, count: 2 })
-    expect(() => bank.deliverTokens(1)).toThrow(expect.objectContaining({ code: 'undecided' }))
-    expect((await bank.publications())[0]).toMatchObject({ publication: 1, state: 'issued', tokens: 2 })
-    expect(await bank.publish()).toEqual([1])
-    expect(bank.deliverTokens(1).tokens).toHaveLength(2)
-    expect(() => bank.deliverTokens(2)).toThrow(expect.objectContaining({ code: 'not_found' }))
+    expect(() => bank.deliverTokens(firstIssue)).toThrow(expect.objectContaining({ code: 'undecided' }))
+    expect((await bank.publications()).at(-1)).toMatchObject({ publication: firstIssue, state: 'issued', tokens: 2 })
+    expect(await bank.publish()).toEqual([firstIssue])
+    expect(bank.deliverTokens(firstIssue).tokens).toHaveLength(2)
+    expect(() => bank.deliverTokens(firstIssue + 1)).toThrow(expect.objectContaining({ code: 'not_found' }))
   })
 
   it('lists its publications in pages', async () => {
     const bank = await (await setUp()).open()
     for (let i = 0; i < 22; i++) await bank.issue({ holder: alice.publicKey, count: 1 })
     const listed = async (before?: number) => (await bank.publications(before)).map(({ publication }) => publication)
-    expect(await listed()).toEqual(Array.from({ length: 20 }, (_, at) => at + 3))
+    expect(await listed()).toEqual(Array.from({ length: 20 }, (_, at) => at + firstIssue + 2))
     expect(await listed(3)).toEqual([1, 2])
   })
 
   it('lists its publications although one is dropped meanwhile', async () => {
     const bank = await (await setUp()).open()
     await bank.issue({ holder: alice.publicKey, count: 2 })
-    vi.spyOn(OwnRecordStore.prototype, 'numbersBefore').mockResolvedValueOnce([1, 2])
-    expect(await bank.publications()).toMatchObject([{ publication: 1 }])
+    vi.spyOn(OwnRecordStore.prototype, 'numbersBefore').mockResolvedValueOnce([firstIssue, firstIssue + 1])
+    expect(await bank.publications()).toMatchObject([{ publication: firstIssue }])
   })
 
   it('lets orders that come together share publications, each with its own tokens', async () => {
@@ -94,7 +96,7 @@ describe('issuing', () => {
     })
     const serials = handed.flatMap(({ publication, tokens }) => tokens.map(({ index }) => `${publication}-${index}`))
     expect(new Set(serials).size).toBe(78)
-    expect((await bank.publications()).length).toBeLessThan(12)
+    expect(new Set(handed.map(({ publication }) => publication)).size).toBeLessThan(12)
   })
 
   it('has nobody wait for more than one order of another holder', async () => {
@@ -125,19 +127,20 @@ it('does not wait for each earlier publication again with every order while the 
   const submit = vi.spyOn(OwnRecords.prototype, 'submit')
   onTestFinished(() => submit.mockRestore())
   const orders = []
-  for (let number = 1; number <= 10; number++) {
+  for (let number = firstIssue; number < firstIssue + 10; number++) {
     orders.push(bank.issueFinal({ holder: alice.publicKey, count: 1 }))
     await eventually(() => expect(submit).toHaveBeenCalledWith('publication', number))
   }
   expect(submit.mock.calls.length).toBeLessThan(20)
   net.ledger.release()
-  expect((await Promise.all(orders)).at(-1)?.publication).toBe(10)
+  expect((await Promise.all(orders)).at(-1)?.publication).toBe(firstIssue + 9)
 })
 
 describe('after a stop', () => {
   it('finishes what was submitted and not decided, and counts on', async () => {
     const { net, open } = await setUp()
     const first = await open()
+    net.validators[3]!.frames.length = 0
     net.ledger.isHolding = true
     const waiting = expect(first.issueFinal({ holder: alice.publicKey, count: 2 })).rejects.toMatchObject({
       code: 'stopped',
@@ -148,22 +151,22 @@ describe('after a stop', () => {
     net.ledger.release()
     const second = await open()
     await second.publish()
-    expect(second.deliverTokens(1, { holder: alice.publicKey }).tokens).toHaveLength(2)
-    expect((await second.issueFinal({ holder: bob.publicKey, count: 1 })).publication).toBe(2)
-    expect(net.ledger.order).toHaveLength(2)
+    expect(second.deliverTokens(firstIssue, { holder: alice.publicKey }).tokens).toHaveLength(2)
+    expect((await second.issueFinal({ holder: bob.publicKey, count: 1 })).publication).toBe(firstIssue + 1)
+    expect(net.ledger.order).toHaveLength(firstIssue + 1)
   })
 
   it('keeps what was issued and not published, with the same bytes', async () => {
     const { open } = await setUp()
     const first = await open()
     await first.issue({ holder: alice.publicKey, count: 2 })
-    const [before] = await first.publications()
+    const before = await first.publications()
     await first.close()
     const second = await open()
-    expect(await second.publications()).toEqual([before])
-    expect(second.status()).toMatchObject({ unpublished: 1, publications: 0 })
+    expect(await second.publications()).toEqual(before)
+    expect(second.status()).toMatchObject({ unpublished: 1, publications: firstIssue - 1 })
     await second.publish()
-    expect(second.deliverTokens(1).tokens).toHaveLength(2)
+    expect(second.deliverTokens(firstIssue).tokens).toHaveLength(2)
   })
 
   it('refuses an old copy of its store, unless told to go on from the ledger', async () => {
@@ -179,7 +182,7 @@ describe('after a stop', () => {
     restoreCopy(store)
     await expect(open()).rejects.toMatchObject({ code: 'store_behind' })
     const recovered = await open(true)
-    expect((await recovered.issueFinal({ holder: bob.publicKey, count: 1 })).publication).toBe(3)
+    expect((await recovered.issueFinal({ holder: bob.publicKey, count: 1 })).publication).toBe(firstIssue + 2)
   })
 
   it('fills an order once that an old copy of its store holds as paid for and open', async () => {

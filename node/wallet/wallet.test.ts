@@ -190,7 +190,7 @@ describe('withdrawing', () => {
   it('pays from the account, checks what comes, and drops an order that the bank refuses', async () => {
     const { world } = await setUp()
     const wallet = await world.wallet('alice', 10)
-    expect(await wallet.withdraw(4)).toMatchObject({ publication: 1, count: 4 })
+    expect(await wallet.withdraw(4)).toMatchObject({ publication: 3, count: 4 })
     expect([counts(wallet), world.moneyOf(wallet)]).toEqual([[4, 0, 0], 6n])
     await expect(wallet.withdraw(7)).rejects.toMatchObject({ code: 'insufficient_funds' })
     expect(await wallet.history()).toHaveLength(1)
@@ -224,7 +224,7 @@ describe('withdrawing', () => {
     await loseFilledOrder(world, wallet)
     await Promise.all([wallet.recover(), wallet.recover()])
     expect([counts(wallet), world.moneyOf(wallet), wallet.state.openEntries]).toEqual([[6, 0, 0], 4n, []])
-    expect(await wallet.history()).toMatchObject([{ publication: 2 }, { publication: 1 }])
+    expect(await wallet.history()).toMatchObject([{ publication: 4 }, { publication: 3 }])
   })
 
   it('does not take an order that is still open for a lost one', async () => {
@@ -254,14 +254,11 @@ describe('withdrawing', () => {
     expect(wallet.balance()).toMatchObject({ tokens: 6, open: 0 })
   })
 
-  it('keeps a filled order while the bank has lost the account as well', async () => {
+  it('gets a filled order although the bank has lost the account as well', async () => {
     const { world } = await setUp({ idleMs: 100 })
     await world.restartBank(keepCopy)
     const wallet = await world.wallet('alice', 10)
     await loseFilledOrder(world, wallet)
-    expect((await wallet.recover()).outcomes).toMatchObject([{ problem: { code: 'no_account' } }])
-    await expect(wallet.withdraw(1)).rejects.toMatchObject({ code: 'no_account' })
-    await openAccount(world.bank, world.net, 'user', 'alice', 10)
     await wallet.recover()
     expect([counts(wallet), world.moneyOf(wallet), wallet.state.openEntries]).toEqual([[3, 0, 0], 7n, []])
   })
@@ -296,7 +293,7 @@ describe('withdrawing', () => {
     const { ledger } = world.net
     const proofOf = (record: string): unknown =>
       JSON.parse(proofToJson(createProof(ledger.answers.get(record)!, ledger.network)))
-    const { record: published } = decodeRecord(ledger.records.get((await world.bank.publications())[0]!.digest)!)
+    const { record: published } = decodeRecord(ledger.records.get((await world.bank.publications()).at(-1)!.digest)!)
     const refused = ledger.take(signRecord({ ...published, previous: 'ab'.repeat(32) }, keyOf('bank')).bytes)
     const returned = await world.bank.returnTokens(
       returnWith(home.network, home.key, checkWithdrawn(other, home, 2).tokens),
@@ -391,18 +388,18 @@ describe('a bank that answers an order with tokens of an earlier one (U7)', () =
 
   it('nor tokens whose hashes it has published with other terms', async () => {
     const { wallet } = await lyingBank((first, { bank: { home }, net: { ledger } }) => {
-      const group = { ...first.tokens[0]!.group, publication: 2, issuedAt: 1 }
+      const group = { ...first.tokens[0]!.group, publication: 4, issuedAt: 1 }
       const digest = groupDigest(bytesOfHex(home.network), group)
       const signature = signToken(digest, 0, home.key)
       const hasher = new TokenHasher()
       hasher.group(digest)
       const { record, digest: previous } = decodeRecord(first.record)
       const { bytes } = signRecord(
-        { ...(record as Publication), number: 2, previous, hashes: hasher.hash(0, signature) },
+        { ...(record as Publication), number: 4, previous, hashes: hasher.hash(0, signature) },
         home.key,
       )
       const proof = createProof(ledger.answers.get(ledger.take(bytes))!, ledger.network)
-      return { ...first, publication: 2, record: bytes, proof, tokens: [{ group, index: 0, signature }] }
+      return { ...first, publication: 4, record: bytes, proof, tokens: [{ group, index: 0, signature }] }
     })
     await expect(wallet.withdraw(1)).rejects.toThrow(/not what the bank has published/)
   })
@@ -778,7 +775,7 @@ describe('giving back', () => {
     expect(returnTokens).toHaveBeenCalledOnce()
     const problem = async () => (await wallet.recover()).outcomes[0]?.problem?.message
     const states = vi.spyOn(world.bank, 'tokenStates').mockResolvedValue({})
-    expect(await problem()).toMatch(/no state of token bank-1-0/)
+    expect(await problem()).toMatch(/no state of token bank-3-0/)
     states.mockRestore()
     const bank = vi.spyOn(Counterparties.prototype, 'bank')
     for (const refundedTokens of [-1, 3, 0.5]) {
@@ -1068,7 +1065,7 @@ describe('a restored wallet', () => {
     const wallet = await world.wallet('alice', 1)
     await wallet.withdraw(1)
     await wallet.state.treatAsRestored(2)
-    vi.spyOn(world.bank, 'tokenStates').mockResolvedValue({ 'bank-1-0': 'queued' })
+    vi.spyOn(world.bank, 'tokenStates').mockResolvedValue({ 'bank-3-0': 'queued' })
     await wallet.checkRestored()
     expect(wallet.balance()).toMatchObject({ tokens: 0, unchecked: 1 })
   })

@@ -15,6 +15,7 @@ import { readRunFile } from '../../node/common/runtime/run-file.ts'
 import { eventually } from '../../node/testing/waiting.ts'
 import { parseCurrency } from '../../proto/money.ts'
 import { parseManifest } from '../experiments/file/parse.ts'
+import { bankOperator } from '../network/accounts.ts'
 import { killActor, restartActor } from '../network/control.ts'
 import { actorNamed } from '../network/folders.ts'
 import { type RunningNetwork, upNetwork } from '../network/network.ts'
@@ -59,6 +60,12 @@ describe.skipIf(!chromium)(`the console in Chromium${chromiumNote}`, () => {
   let network: RunningNetwork
   let server: ConsoleServer
   let browser: Browser
+
+  /** Returns the first serial of each publication with tokens. */
+  async function firstSerials(): Promise<string[]> {
+    const { outstandingTokens } = await bankOperator(network.files)('GET', '/books')
+    return outstandingTokens.map(({ publication }) => `bank-${publication}-0`)
+  }
 
   beforeAll(async () => {
     scratch = await openScratch('console')
@@ -215,15 +222,16 @@ describe.skipIf(!chromium)(`the console in Chromium${chromiumNote}`, () => {
     const lines = ['user create bo', 'bank open bo', 'bank deposit bo 1', 'user withdraw --user bo --count 1']
     for (const line of [...lines, 'user return --user bo --count 1'])
       expect(await runProgram([...line.split(' '), '--dir', network.files.dir]), line).toMatchObject({ exitCode: 0 })
+    const [paid, returned] = await firstSerials()
     // The page asks once, and may ask a validator that lags behind the verdict.
     for (const { name } of network.files.validators)
       await eventually(
-        async () => expect(await (await fetch(`${httpOf(name)}/tokens/bank-2-0`)).json()).toHaveProperty('consumed'),
+        async () => expect(await (await fetch(`${httpOf(name)}/tokens/${returned}`)).json()).toHaveProperty('consumed'),
         30_000,
       )
     for (const [serial, step] of [
-      ['bank-1-0', 'paid with payment'],
-      ['bank-2-0', 'returned to its bank'],
+      [paid, 'paid with payment'],
+      [returned, 'returned to its bank'],
     ]) {
       await browser.goto(`${new URL(server.url).origin}/tokens/${serial}`)
       await browser.until(`/${step}.*verified in this browser/.test(document.body.innerText.replace(/\\s+/g, ' '))`)
@@ -275,7 +283,7 @@ describe.skipIf(!chromium)(`the console in Chromium${chromiumNote}`, () => {
         exitCode: 0,
       })
     await browser.until(`document.body.innerText.includes('Epoch 2, rules 3, standbys: v5')`)
-    await browser.goto(`${new URL(server.url).origin}/tokens/bank-1-0`)
+    await browser.goto(`${new URL(server.url).origin}/tokens/${(await firstSerials())[0]}`)
     await browser.until(`document.body.innerText.includes('verified in this browser')`)
   }, 120_000)
 

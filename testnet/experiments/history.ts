@@ -120,7 +120,7 @@ export type Seen =
        */
       readonly unfounded?: readonly string[] | undefined
       readonly channel?: ChannelStep | undefined
-      /** Of a publication: the ledger refuses its tokens after this, in milliseconds since 1970. */
+      /** Of a publication with tokens: the ledger refuses its tokens after this, in milliseconds since 1970. */
       readonly expiry?: number | undefined
       /** Of a token block, also a refused one: the user's key in hex. Blocks are numbered for each user. */
       readonly user?: string | undefined

@@ -1,8 +1,9 @@
 // Has vendors refund some delivered purchases through their tills: whole, in part, or a part and then the rest. They
-// repeat refunds, as they would after a lost answer or after the bank's recovery, and that must change nothing.
+// repeat refunds, as they would after a lost answer, and that must change nothing, also if the bank was restored meanwhile.
 import { setMaxListeners } from 'node:events'
 import { atMost } from '../../node/common/runtime/timers.ts'
 import type { Digest } from '../../proto/crypto/hash.ts'
+import { MupibError } from '../../proto/errors.ts'
 import { actorNamed, type NetworkFiles } from '../network/folders.ts'
 import { SeededRandom } from '../shared/random.ts'
 import { tillOperator } from './market.ts'
@@ -30,6 +31,8 @@ const repeatMs = 3_000
 
 export class Refunder {
   readonly sales: RefundedSale[] = []
+  /** Payment and place of each request that the bank has confirmed. */
+  readonly #confirmed = new Set<string>()
   readonly #files: NetworkFiles
   readonly #share: number
   readonly #random: SeededRandom
@@ -64,10 +67,15 @@ export class Refunder {
   async #send({ payment, vendor, requests }: RefundedSale): Promise<bigint> {
     const { signal } = this.#ending
     let refunded = 0n
-    for (const request of requests)
+    for (const [at, request] of requests.entries())
       try {
         const till = tillOperator(this.#files, actorNamed(this.#files, vendor), { signal })
-        refunded = BigInt((await till<{ refunded: string }>('POST', `/sales/${payment}/refunds`, request)).refunded)
+        const wasConfirmed = this.#confirmed.has(`${payment} ${at}`)
+        const result = await till<{ refunded: string; state: string }>('POST', `/sales/${payment}/refunds`, request)
+        if (wasConfirmed && result.state !== 'repeated')
+          throw new MupibError('bug', `the bank had lost a confirmed refund of ${payment}`)
+        this.#confirmed.add(`${payment} ${at}`)
+        refunded = BigInt(result.refunded)
       } catch (error) {
         // Faults, an empty account or a buyer at another bank all fail a refund. The books show whether money has moved.
         unlessBug(error)

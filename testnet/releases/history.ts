@@ -71,6 +71,8 @@ async function takeStock(mupib: CommandLine, more: readonly string[]): Promise<A
   const blocks = await mupib.run<{ tokens: { serial: string; verdict: string }[] }[]>('auditor blocks')
   const duplicate = blocks.flatMap(({ tokens }) => tokens).find(({ verdict }) => verdict === '10')!
   const files = fs.readdirSync(path.join(mupib.folder, verifiable)).sort()
+  const books = await mupib.run<{ outstandingTokens: { publication: number }[] }>('bank books')
+  const ofAlice = [0, 7, 99].map(index => `bank-${books.outstandingTokens[0]!.publication}-${index}`)
   const commands = [
     'bank accounts',
     'bank books',
@@ -86,7 +88,7 @@ async function takeStock(mupib: CommandLine, more: readonly string[]): Promise<A
     'channel show --user alice',
     'evidence list',
     // spent, returned, unused, and spent twice
-    ...['bank-1-0', 'bank-1-7', 'bank-1-99', duplicate.serial].map(serial => `token show ${serial}`),
+    ...[...ofAlice, duplicate.serial].map(serial => `token show ${serial}`),
     ...files.map(file => `verify ${verifiable}/${file} --genesis .mupib/genesis.json`),
     ...more,
   ]

@@ -5,6 +5,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest'
 import { run as inProcess } from '../../cli/testing/in-process.ts'
 import { addValidator, removeValidator } from '../network/validators.ts'
 import { type StoredNetwork, startStoredNetwork } from './stored-network.ts'
+import { serialOfAlice } from './visit.ts'
 
 let stored: StoredNetwork
 let originalGenesis: string
@@ -89,7 +90,7 @@ it('verifies old files and new proofs against that genesis file', async () => {
   for (const { command } of stored.stock.answers.filter(answer => answer.command.startsWith('verify')))
     expect(await run(command), command).toMatchObject({ holds: true })
   const [newest] = (await run<{ tokens: { serial: string }[] }[]>('auditor blocks')).slice(-1)
-  for (const serial of ['bank-1-0', newest!.tokens[0]!.serial]) {
+  for (const serial of [serialOfAlice(stored.stock, 0), newest!.tokens[0]!.serial]) {
     const proof = await run(`token proof ${serial}`)
     expect(proof.format).toBe('mupib-proof/2')
     fs.writeFileSync(path.join(stored.mupib.folder, 'proof.json'), JSON.stringify(proof))

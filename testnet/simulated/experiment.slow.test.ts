@@ -186,6 +186,8 @@ describe('every rule holds in spite of faults', () => {
       'changeAuditor',
       'stealKey',
       'emptyAccounts',
+      'bookByHand',
+      'copyStore',
       'failWallets',
     ]
     const notGiven = ['littleHeap', 'noDescriptors', 'takeover']

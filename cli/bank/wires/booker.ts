@@ -118,6 +118,14 @@ export class Booker {
       return [...alike].flatMap(equal => equal.map((entry, twins) => ({ wires: entry, twins })))
     })
     await this.#addDetails(entries)
+    // Details book nothing twice, so the notes may follow in writes of their own.
+    const finished = notifications.map(({ file, head }) => ({
+      mark: copyName(head),
+      title: `notification ${head.id}`,
+      file,
+    }))
+    for (let at = 0; at < finished.length; at += wireLimits.partWires)
+      await this.#bank.addDetails({ entries: [], finished: finished.slice(at, at + wireLimits.partWires) })
   }
 
   async #addDetails(all: readonly Details[]): Promise<void> {
@@ -188,6 +196,7 @@ export class Booker {
       const to = from + wireLimits.partWires
       const part = await this.#bank.importPart({
         head,
+        file: page.file,
         from,
         wires: wires.slice(from, to).map(withFewParts),
         ignoresSequence: true,

@@ -243,8 +243,13 @@ export async function importFiles(output: Output, names: readonly string[], opti
   const { currency } = realAccountOf(home, currencyIn(output.dir))
   const files = readFiles(output, names, home, options.skipMissing)
   const hint = (): string => 'repeat the command; it books nothing twice'
-  const result = await withBooks(output, options, ({ wires: bank }) =>
-    underWay(output, hint, () => bookFiles(output, bank, files, currency, options)),
+  const result = await withBooks(output, options, bank =>
+    underWay(output, hint, async () => {
+      const { missing } = await bank.missing()
+      const isRestore = files.isRestore || missing.some(({ kind }) => kind === 'import')
+      // The statements that fit are booked even if others are refused, so they are confirmed in any case.
+      return bookFiles(output, bank.wires, { ...files, isRestore }, currency, options).finally(() => bank.confirm())
+    }),
   )
   output.result(result, ({ statements, details, gaps = [], pendingAgain, restored }) => {
     const lines = statements.map(({ id, date, closingBalance, booked, waiting, repeated }) => {

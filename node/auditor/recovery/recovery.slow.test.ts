@@ -158,10 +158,8 @@ it('vendors keep what a bank had paid after its copy was made, though their audi
 
 it('a vendor keeps what it had earned under a key whose account only the lost bank had', async () => {
   const { auditor, kiosk } = await paidAfterCopy()
-  const { certificate, key } = (await world.withNewKey(kiosk)).till.home
+  const { key } = (await world.withNewKey(kiosk)).till.home
   await world.restartBank(wipe, true)
-  await openAccount(world.bank, world.net, 'auditor', 'auditor', 10_000, keyOf('auditor'))
-  await world.bank.openAccount(certificate)
   await auditor.flush()
   expect(world.bank.account(toHex(key.publicKey)).balance).toBe(8n)
 })
@@ -367,7 +365,8 @@ it('tills have their whole time after a recovery that took long, and after an au
   const longAgo = Date.now() - 3_600_000
   const payment = payWith(world.net.ledger.network, key, tokens, { deadline: longAgo }, longAgo - 1)
   const keepsTokens = async (auditor: Auditor): Promise<void> => {
-    expect(await tokenStates(auditor, toHex(key.publicKey), ['bank-1-0'])).toEqual({ 'bank-1-0': 'unsure' })
+    const serial = `bank-${tokens[0]!.group.publication}-0`
+    expect(await tokenStates(auditor, toHex(key.publicKey), [serial])).toEqual({ [serial]: 'unsure' })
     await expect(auditor.intake.inquire(payment, certificate)).rejects.toMatchObject({ code: 'too_early' })
   }
   const recovered = await world.restartAuditor(wipe, true)

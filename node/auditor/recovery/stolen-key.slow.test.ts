@@ -506,7 +506,8 @@ it('gives a user the money for tokens that it had given up, and that the thief h
   expect(auditor.outbox.openRedemptions()).toEqual([])
   const { checks, holds } = await reconcileBooks(auditor)
   expect([checks.filter(check => !check.holds), holds]).toEqual([[], true])
-  expect(await tokenStates(auditor, user.key, ['bank-1-1'])).toEqual({ 'bank-1-1': 'consumed' })
+  const serial = `bank-${user.tokens[1]!.group.publication}-1`
+  expect(await tokenStates(auditor, user.key, [serial])).toEqual({ [serial]: 'consumed' })
 })
 
 it('gives a user nothing back for a payment that a lost store may have approved', async () => {
@@ -581,7 +582,8 @@ it('does not call a token consumed that only an unsigned payment has used', asyn
       { ...world.pay(user, user.tokens), signature: new Uint8Array(64) },
     ]),
   )
-  expect(await tokenStates(auditor, user.key, ['bank-1-0'])).toEqual({ 'bank-1-0': 'unsure' })
+  const serial = `bank-${user.tokens[0]!.group.publication}-0`
+  expect(await tokenStates(auditor, user.key, [serial])).toEqual({ [serial]: 'unsure' })
 })
 
 it('pays the vendor that shows an approval, not whom the transfer beside it names', async () => {

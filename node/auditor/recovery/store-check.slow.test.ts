@@ -59,8 +59,10 @@ async function buy(price: bigint, vendor = 'kiosk'): Promise<PaymentEntry> {
   return entry
 }
 
-const stateOfFirstToken = async (): Promise<unknown> =>
-  (await tokenStates(auditor, toHex(wallet.home.key.publicKey), ['bank-1-0']))['bank-1-0']
+async function stateOfFirstToken(): Promise<unknown> {
+  const serial = `bank-${(await world.bank.publications()).find(({ tokens }) => tokens > 0)!.publication}-0`
+  return (await tokenStates(auditor, toHex(wallet.home.key.publicKey), [serial]))[serial]
+}
 
 /** Returns what happens when every payment has had its time. */
 async function later<T>(work: () => Promise<T>): Promise<T> {

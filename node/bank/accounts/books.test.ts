@@ -503,7 +503,7 @@ describe('redemption', () => {
 })
 
 describe('tokens that expire unspent', () => {
-  it('become income, and are paid for all the same when they were spent in time', async () => {
+  it('go back to their holder, and are paid for all the same when they were spent in time', async () => {
     const { key, account, tokens } = await user(10, 6)
     const before = balanceOf(auditor)
     const { publication, expiry } = tokens[0]!.group
@@ -521,11 +521,11 @@ describe('tokens that expire unspent', () => {
     expect(await row()).toMatchObject({ redeemed: 3, expired: 3, outstanding: 0 })
     await bank.returnTokens(back)
     expect(await row()).toMatchObject({ redeemed: 3, returned: 1, expired: 2, outstanding: 0 })
-    expect([balanceOf(auditor), balanceOf(account)]).toEqual([before + 3n, 5n])
+    expect([balanceOf(auditor), balanceOf(account)]).toEqual([before + 3n, 7n])
     expect((await bank.books()).check.holds).toBe(true)
   })
 
-  it('are no income while they are unpublished, since their order may yet be refunded', async () => {
+  it('are not booked while they are unpublished, since their order may yet be refunded', async () => {
     const { key } = await user(2, 0)
     const { publication } = await bank.issue({ holder: key.publicKey, count: 2 })
     const expireAll = () => bank.expireDue(Number.MAX_SAFE_INTEGER)
@@ -534,7 +534,7 @@ describe('tokens that expire unspent', () => {
     expect(await expireAll()).toContain(publication)
   })
 
-  it('are booked by a timer, and at the start', async () => {
+  it('are booked by a timer, also after a start', async () => {
     const short = { lifetime: { payByMs: 400, settlementMs: 1 }, redemptionMs: 0 }
     const home = openBankHome(folder)
     await bank.close()
@@ -549,7 +549,7 @@ describe('tokens that expire unspent', () => {
     database.crash()
     await eventually(() => expect(Date.now()).toBeGreaterThan(more[0]!.group.expiry), 5_000)
     bank = await openBank({ home: { ...home, own: { ...home.own, redemptionMs: 0 } } })
-    expect(await expired(more)).toBe(3)
+    await eventually(async () => expect(await expired(more)).toBe(3), 5_000, 50)
   })
 })
 

@@ -59,6 +59,7 @@ export async function bookCash(
       field: 'reference',
       hint: `that one changed the balance of ${accounts.account(first!.account)!.name} by ${amountText(context.home, first!.amount)} at ${isoTime(known!.time)}`,
     })
+  if (kind === 'debit') context.notes.checkNotBlocked('debits nothing')
   if (outcome === 'insufficient_funds')
     throw fundsError(
       context.home,
@@ -69,6 +70,10 @@ export async function bookCash(
   if (kind === 'debit') await context.recovery.checkUnpledged(key, amount, 'debit')
   else if (outcome === 'too_large' || -draft.balanceOf('cash') > depositsMax)
     throw new MupibError('too_large', 'more money than the books can hold', { field: 'amount' })
-  await context.write(draft.operations)
+  const [from, to] = kind === 'debit' ? [account, 'cash'] : ['cash', account]
+  await context.write([
+    ...draft.operations,
+    ...context.notes.put({ kind, reference, amount: String(amount), from, to }),
+  ])
   return undefined
 }

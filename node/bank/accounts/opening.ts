@@ -1,20 +1,17 @@
 // Opens accounts for certificates. Accounts of users and vendors belong to a key, so a person with a new key gets
 // another one under the same name, and the money of the earlier ones moves there.
-//
-// Limit: If a party joined after a bank's backup and has been revoked since, the restored bank cannot open its account
-// again, unless a new key replaces the revoked one. The import of a kept batch that pays this party then stops, until
-// the operator adds `--skip-missing`.
-//
-// Limit: A restored bank does not know that a user has got a new key since the backup. Until the old key is revoked or
-// the account is opened again, the old key can spend what the new one has spent already. The books then show a debt.
-import { toHex } from '../../../proto/bytes.ts'
+import { toBase64, toHex } from '../../../proto/bytes.ts'
 import { type Certificate, parseCertificate } from '../../../proto/certificates.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import { createAmount } from '../../../proto/money.ts'
+import type { WriteOp } from '../../common/storage/database.ts'
 import type { Context } from '../context.ts'
 import { releaseWaiting } from '../wires/imports.ts'
 import { type Account, partyRoles } from './account-tables.ts'
 import { type AccountId, moveEvent } from './accounts.ts'
+
+const putNote = ({ notes }: Context, der: Uint8Array): WriteOp[] =>
+  notes.put({ kind: 'account', certificate: toBase64(der) })
 
 /**
  * Opens an account, or finds it. The caller holds the `books` mutex. Throws `wrong_role`, `conflict`, and `name_taken`
@@ -40,13 +37,12 @@ export async function openAccount(context: Context, certificate: Certificate): P
         field: 'certificate',
         account: taken,
       })
-    await context.write(
-      accounts.putAccount({ key, name, role, certificate: new Uint8Array(der), openedAt: Date.now() }),
-    )
+    const account = { key, name, role, certificate: new Uint8Array(der), openedAt: Date.now() }
+    await context.write([...accounts.putAccount(account), ...putNote(context, der)])
     context.log({ kind: 'account_opened', account: key, name, role })
   } else if (role !== 'auditor') await keepIfRenewed(context, accounts.account(key)!, certificate)
   // Move the money only to the person's newest key. This certificate may have been replaced too.
-  if (replacedKeys.length > 0 && accounts.accountNamed(role, name) === key) await moveMoney(context, replacedKeys, key)
+  if (replacedKeys.length > 0 && accounts.accountNamed(role, name) === key) await moveMoney(context, certificate, key)
   // The application ends last. After a crash it is therefore in the next batch again, which finishes the steps above.
   const keys = [key, ...replacedKeys].filter(each => accounts.account(accounts.heirOf(each)))
   await releaseWaiting(context, keys)
@@ -66,17 +62,17 @@ async function keepIfRenewed(
   const isRenewal =
     facts.notAfter > stored.facts.notAfter && stored.replacedKeys.every(key => replacedKeys.includes(key))
   if (isRenewal && !context.home.members.isRevoked(stored.facts.fingerprint))
-    await context.write([context.accounts.putCertificate(account, new Uint8Array(der))])
+    await context.write([context.accounts.putCertificate(account, new Uint8Array(der)), ...putNote(context, der)])
 }
 
 /** Moves what earlier keys have, and owe, to the newest. */
-async function moveMoney(context: Context, earlier: readonly AccountId[], to: AccountId): Promise<void> {
+async function moveMoney(context: Context, { replacedKeys, der }: Certificate, to: AccountId): Promise<void> {
   const { accounts, tokens } = context
   const { role, name } = accounts.account(to)!
   const draft = context.draft()
   const reference = `after entry ${accounts.lastEntry()}`
   let debt = tokens.debt(to)
-  for (const from of earlier) {
+  for (const from of replacedKeys) {
     // A former key may have a debt but no account, if only a lost store had the account.
     const old = accounts.account(from)
     if (old && (old.role !== role || old.name !== name)) continue
@@ -86,6 +82,6 @@ async function moveMoney(context: Context, earlier: readonly AccountId[], to: Ac
     debt += tokens.debt(from)
     draft.add(tokens.putDebt(from, 0n), accounts.putHeir(from, to))
   }
-  draft.add(tokens.putDebt(to, debt))
+  draft.add(tokens.putDebt(to, debt), ...putNote(context, der))
   await context.write(draft.operations)
 }

@@ -99,6 +99,9 @@ function repeatedEntry(
   })
 }
 
+/** More than a note with one refund takes on the ledger, in bytes. */
+const refundNoteBytes = 1_024
+
 /** Books a new refund. */
 async function book(context: Context, digest: Digest, order: RefundOrder, vendor: AccountId): Promise<Entry> {
   const { accounts, refunds, recovery } = context
@@ -129,6 +132,9 @@ async function book(context: Context, digest: Digest, order: RefundOrder, vendor
       amount,
       'a refund includes what the auditor withheld: deposit the rest',
     )
+  context.shares.take(vendor, refundNoteBytes)
+  const moved = { reference: occasion.reference, amount: String(amount), from: vendor, to: buyer }
+  draft.add(...context.notes.put({ kind: 'vendor_refund', ...moved }))
   await context.write([...draft.operations, ...refunds.putRefund(digest, posted.entry, sum + amount)])
   await recovery.collectDebts([buyer])
   return posted.entry
@@ -136,7 +142,7 @@ async function book(context: Context, digest: Digest, order: RefundOrder, vendor
 
 /**
  * Refunds a payment or a part of it. Idempotent. Throws `bad_input`, `bad_signature`, `wrong_role`, `not_refundable`,
- * `too_early`, `conflict`, `no_account`, `insufficient_funds`, `stopped`.
+ * `too_early`, `conflict`, `no_account`, `insufficient_funds`, `rate_limited`, `stopped`.
  */
 export async function refundPayment(context: Context, order: RefundOrder, by: Certificate): Promise<RefundResult> {
   checkRefundOrder(order)

@@ -5,6 +5,7 @@ import { isDigest } from '../../../proto/payment/payment.ts'
 import type { Transfer } from '../../../proto/statements.ts'
 import type { Context } from '../context.ts'
 import { noAccountError } from '../errors.ts'
+import { isNote } from '../notes/note.ts'
 import type { AccountStore } from './account-store.ts'
 import type { AccountId, Entry, EntryKind } from './accounts.ts'
 
@@ -51,6 +52,7 @@ export function orderOf(accounts: AccountStore, { number, kind, scope, reference
 /** A publication as listed. */
 export interface PublicationSummary {
   readonly publication: number
+  /** 0 for a note. */
   readonly tokens: number
   /** Of each token, in minor units. */
   readonly value: bigint
@@ -76,7 +78,7 @@ export async function listPublications(
       const { number, value, issuedAt, payBy, expiry, hashes } = record
       return {
         publication: number,
-        tokens: hashes.length / 32,
+        tokens: isNote(record) ? 0 : hashes.length / 32,
         value,
         holders: new Set(shares.map(({ holder }) => toHex(holder))).size,
         state: number <= upTo.final ? 'final' : number <= upTo.submitted ? 'submitted' : 'issued',

@@ -17,7 +17,7 @@ import { clockSkewMsMax } from '../../common/http/signed-http.ts'
 import { transfersPerPage } from '../../common/runtime/parts.ts'
 import type { Context } from '../context.ts'
 import { noAccountError } from '../errors.ts'
-import { type AccountId, cancelEvent, transferEvent } from './accounts.ts'
+import { type AccountId, cancelEvent, moveEvent, transferEvent } from './accounts.ts'
 import type { BooksDraft } from './books-draft.ts'
 
 type Signed = SignedStatement<Transfer>
@@ -81,8 +81,25 @@ export async function payTransfers(
     const upTo = Math.min(recallUpTo ?? 0, Date.now() + clockSkewMsMax)
     if (upTo > 0 && upTo > context.accounts.recalledUpTo(own)) draft.add(context.accounts.putRecalledUpTo(own, upTo))
     await context.write(draft.operations)
-    return { results, balance: draft.balanceOf(own) }
+    if (context.channels.isRecovered()) await collectFromPayees(context, transfers)
+    return { results, balance: context.accounts.balanceOf(own)! }
   })
+}
+
+/**
+ * After a recovery, transfers come again for vendors who were paid out or have got a new key since. So the money moves
+ * to the newest key, and pays what the recovery has lent (BN6).
+ */
+async function collectFromPayees(context: Context, transfers: readonly Signed[]): Promise<void> {
+  const { accounts, tokens } = context
+  const payees = [...new Set(transfers.map(({ statement }) => toHex(statement.payee)))]
+  const draft = context.draft()
+  for (const key of payees.filter(payee => accounts.heirOf(payee) !== payee && draft.balanceOf(payee) > 0n)) {
+    const occasion = { reference: `after entry ${accounts.lastEntry()}`, time: Date.now() }
+    draft.mustPost(moveEvent({ ...occasion, amount: createAmount(draft.balanceOf(key)) }, key, accounts.heirOf(key)))
+  }
+  await context.write(draft.operations)
+  await context.recovery.collectDebts(payees.filter(key => tokens.debt(accounts.heirOf(key)) > 0n))
 }
 
 function pay(

@@ -370,8 +370,8 @@ describe('a channel that is paid out', () => {
 
 describe('an opening that the ledger does not take', () => {
   it('costs the client nothing: its money comes back once it can never open, also over a stop', async () => {
-    net.ledger.isHolding = true
     const party = await agree({ openBy: Date.now() + 15_000 })
+    net.ledger.isHolding = true
     const waiting = expect(bank.openChannel(party)).rejects.toMatchObject({ code: 'stopped' })
     await eventually(() => expect(balances(party)[0]).toBe(70n), 1_000, 1)
     await reopen()

@@ -1,4 +1,4 @@
-// What customers owe for the tokens and channels of a lost store. The old copy may lack the deposits that paid for
+// What customers owe for the tokens, channels and payments of a lost store. The old copy may lack the money that paid for
 // them, so the bank collects whenever money reaches a debtor, and does not let the debtor spend that money first.
 // A customer who has spent an expiry credit that is then taken back owes it in the same way, also without a recovery.
 import { toHex } from '../../../proto/bytes.ts'
@@ -29,7 +29,9 @@ export async function checkUnpledged(
     purpose === 'debit' ? !isDoubted(context, file) : isOwed(context, file)
   const heir = accounts.heirOf(account)
   const own = (await unbackedOf(context, [heir])).filter(({ terms }) => accounts.heirOf(toHex(terms.client)) === heir)
-  const pledged = own.filter(isPledge).reduce((sum, file) => sum + neededFor(file), tokens.debt(heir))
+  // A batch from a kept file charges what a payee lacks as arrears, and a payout collects those itself.
+  const owed = tokens.debt(heir) + (purpose === 'spending' ? context.wires.arrearsOf(heir) : 0n)
+  const pledged = own.filter(isPledge).reduce((sum, file) => sum + neededFor(file), owed)
   const balance = accounts.balanceOf(account) ?? 0n
   if (pledged > 0n && balance < pledged + amount) throw fundsError(context.home, balance, pledged + amount)
 }

@@ -28,17 +28,16 @@ it('a bank without its store pays an ended auditor and its vendors again, once',
   await world.till('kiosk')
   const wallet = await world.wallet('alice', 10)
   await wallet.withdraw(10)
+  const serial = `bank-${(await world.bank.publications()).at(-1)!.publication}-0`
   await wallet.pay({ vendor: 'kiosk', item: 'newspaper', price: 10n })
   await auditor.flush()
   await expect(redeem()).rejects.toMatchObject({ code: 'bad_input' })
   endMember(world.net, 'auditor')
   await world.restartBank(wipe, true)
 
-  await expect(redeem()).rejects.toMatchObject({ code: 'no_account' })
   await post('/accounts', { certificate: certificateToText(auditor.home.certificate) })
-  await openAccount(world.bank, world.net, 'vendor', 'kiosk')
   expect([await redeem(), await redeem()]).toMatchObject([{ blocks: 1, amount: '10' }, { blocks: 0 }])
-  expect(await world.bank.tokenStates(wallet.home.key.publicKey, ['bank-1-0'])).toEqual({ 'bank-1-0': 'consumed' })
+  expect(await world.bank.tokenStates(wallet.home.key.publicKey, [serial])).toEqual({ [serial]: 'consumed' })
   await eventually(() => expect(world.bank.account(toHex(kiosk.publicKey)).balance).toBe(8n), 15_000)
 })
 

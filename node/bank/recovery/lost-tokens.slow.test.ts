@@ -1,4 +1,5 @@
-// After `bank serve --recover`, whoever got tokens or channels from the lost store pays for them, once.
+// After `bank serve --recover`, whoever got tokens or channels from the lost store pays for them, once. That store
+// makes no notes here, like one of 0.4.0, so the accounts and deposits come back only when the operator repeats them.
 
 import * as fs from 'node:fs'
 import * as path from 'node:path'
@@ -16,12 +17,13 @@ import { writeKeyFile } from '../../common/runtime/files.ts'
 import type { Database } from '../../common/storage/database.ts'
 import { createMemoryDatabase, type MemoryDatabase } from '../../common/storage/memory-database.ts'
 import { createTestNetwork, seedOfName, type TestNetwork } from '../../testing/client.ts'
-import { admit, decideBlock, identify, openAccount, revoke } from '../../testing/parties/bank.ts'
+import { admit, decideBlock, dismissUnnoted, identify, openAccount, revoke } from '../../testing/parties/bank.ts'
 import { payWith, returnWith, userKey, writeHome } from '../../testing/parties/homes.ts'
 import { dyingAt, kept } from '../../testing/parties/stores.ts'
 import { eventually, until } from '../../testing/waiting.ts'
 import { Bank, type BankOptions, type DeliveredTokens } from '../bank.ts'
 import { openBankHome } from '../home.ts'
+import { NoteStore } from '../notes/store.ts'
 import { OwnRecords } from '../tokens/own-records.ts'
 import { sealOrders } from '../tokens/sealed-orders.ts'
 import { BankStore } from '../tokens/store.ts'
@@ -34,6 +36,7 @@ let store: MemoryDatabase
 let bank: Bank
 
 beforeEach(async () => {
+  vi.spyOn(NoteStore.prototype, 'put').mockReturnValue([])
   net = await createTestNetwork({ timing: { idleMs: 100 } })
   folder = writeHome(net, 'bank')
   store = createMemoryDatabase()
@@ -49,6 +52,7 @@ afterEach(async () => {
 async function restart(database: Database, recover = true, options: Partial<BankOptions> = {}): Promise<void> {
   await bank.close()
   bank = await Bank.open({ home: openBankHome(folder), database: kept(database), recover, ...options })
+  await dismissUnnoted(bank)
 }
 
 const open = (name: string, money: number) => openAccount(bank, net, 'user', name, money)
@@ -56,6 +60,8 @@ const buy = (holder: SigningKey, count: number) => bank.issueFinal({ holder: hol
 const balance = (of: SigningKey): bigint => bank.account(toHex(of.publicKey)).balance
 const faults = async (): Promise<readonly string[]> => (await bank.books()).check.faults
 const unpaid = (publication: number) => expect.stringContaining(`paid for the tokens of publication ${publication},`)
+const unread = (publication: number) =>
+  expect.stringContaining(`publication ${publication}, which the bank cannot read`)
 
 /** Opens a channel of 30 from Alice to the shop. */
 async function openToShop(): Promise<TestChannel> {
@@ -220,10 +226,10 @@ it('also if the bank has another key by then', async () => {
   const rekey = await admitNextKey()
   rekey({})
   await restart(copy)
-  expect([balance(shop), await faults()]).toEqual([6n, [unpaid(1), unpaid(2), owed]])
+  expect([balance(shop), await faults()]).toEqual([6n, [unread(1), unread(2), unpaid(1), unpaid(2), owed]])
   rekey({ formerKeys: [{ key: 'key.json', upTo: 1 }] })
   await restart(copy)
-  expect([balance(alice), await faults()]).toEqual([24n, [unpaid(2), owed]])
+  expect([balance(alice), await faults()]).toEqual([24n, [unread(2), unpaid(2), owed]])
   revoke(net, stolenKey)
   await restart(copy)
   expect([balance(alice), await faults(), (await bank.books()).stolen]).toEqual([
@@ -416,9 +422,9 @@ it('and is refunded for a return, although the bank cannot find out who had boug
   writeKeyFile(path.join(folder, 'key.json'), seed)
   fs.writeFileSync(path.join(folder, 'certificate.pem'), certificateToPem(certificate))
   await restart(createMemoryDatabase())
-  expect(await faults()).toEqual([unpaid(1), expect.stringContaining('is owed 4')])
+  expect(await faults()).toEqual([unread(1), unpaid(1), expect.stringContaining('is owed 4')])
   await open('alice', 0)
-  expect([balance(alice), await faults()]).toEqual([4n, [unpaid(1)]])
+  expect([balance(alice), await faults()]).toEqual([4n, [unread(1), unpaid(1)]])
 })
 
 it('also from what a return brings after the recovery', async () => {

@@ -1,17 +1,19 @@
-// `bank serve --recover`: the ledger knows channels and tokens that the old copy of the store lacks.
+// `bank serve --recover`: the ledger knows channels and tokens that the old copy of the store lacks. The lost store makes
+// no notes here, like one of 0.4.0, so the accounts and deposits come back only when the operator repeats them.
 import * as path from 'node:path'
-import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest'
+import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished, vi } from 'vitest'
 import { toHex } from '../../../proto/bytes.ts'
 import { createAmount } from '../../../proto/money.ts'
 import { createTestChannel, openingOf, type TestChannel } from '../../../proto/testing/channel.ts'
 import { keyOf } from '../../../proto/testing/fixtures.ts'
 import { createTestNetwork, type TestNetwork } from '../../testing/client.ts'
-import { decideBlock, openAccount } from '../../testing/parties/bank.ts'
+import { decideBlock, dismissUnnoted, openAccount } from '../../testing/parties/bank.ts'
 import { keepCopy, payWith, restoreCopy, returnWith, userKey, wipe, writeHome } from '../../testing/parties/homes.ts'
 import { eventually } from '../../testing/waiting.ts'
 import { Bank } from '../bank.ts'
 import { Channels } from '../channels/channels.ts'
 import { openBankHome } from '../home.ts'
+import { NoteStore } from '../notes/store.ts'
 
 let net: TestNetwork
 let folder: string
@@ -19,6 +21,7 @@ let bank: Bank
 
 const open = async (recover = false): Promise<Bank> => {
   bank = await Bank.open({ home: openBankHome(folder), recover })
+  await dismissUnnoted(bank)
   return bank
 }
 
@@ -26,6 +29,8 @@ beforeAll(async () => {
   net = await createTestNetwork({ validators: 4, timing: { idleMs: 100 } })
   folder = writeHome(net, 'bank')
 })
+
+beforeEach(() => void vi.spyOn(NoteStore.prototype, 'put').mockReturnValue([]))
 
 afterAll(async () => {
   await bank.close()
@@ -213,7 +218,7 @@ it('goes on from nothing but the ledger, and hears again who its customers are',
   await bank.close()
   wipe(path.join(folder, 'store'))
   await open(true)
-  expect(await bank.publications()).toHaveLength(before.length)
+  expect(await bank.publications()).toMatchObject([...before, { tokens: 0 }].map(({ tokens }) => ({ tokens })))
   // even if they come when all tokens have expired
   vi.spyOn(Date, 'now').mockReturnValue(Date.now() + 60 * 86_400_000)
   await openAccount(bank, net, 'user', 'somebody', 0)

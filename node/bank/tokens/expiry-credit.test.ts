@@ -9,9 +9,9 @@ import { PartyWorld } from '../../testing/parties/party-world.ts'
 
 const [key, account] = [userKey('ann'), toHex(userKey('ann').publicKey)]
 
-/** Ann has put all her 10 into tokens. */
+/** Ann has put all her 10 into tokens. The setting of an earlier release, by which the bank kept expired money, has no effect. */
 async function withTokens(beforeTokens = async _ => {}) {
-  const world = await PartyWorld.start({ timing: { idleMs: 200 } }, { creditExpired: true })
+  const world = await PartyWorld.start({ timing: { idleMs: 200 } }, { creditExpired: false })
   onTestFinished(() => world.close())
   const { net } = world
   await openAccount(world.bank, net, 'auditor', 'auditor', 0, keyOf('auditor'))

@@ -36,8 +36,8 @@ export class Publisher {
    */
   async voidDead(): Promise<void> {
     const { tokens, home } = this.#context
-    const next = tokens.tokenUse(this.#upTo + 1)
-    if (next && !home.members.isValid(next.bank, Date.now()))
+    const next = tokens.publication(this.#upTo + 1)?.record.record
+    if (next && !home.members.isValid(next.signer, Date.now()))
       await atMost(commandReachMs, Promise.allSettled([this.publish(this.#upTo + 1)]))
   }
 

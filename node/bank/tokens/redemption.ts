@@ -81,7 +81,9 @@ export class Redemptions {
         return { ...redeemed, amount: redeemed.amount - this.#repay(draft, block) }
       })
       await this.#context.write(draft.operations)
-      return { results, balance: draft.balanceOf(first.auditor) }
+      // A recovery may have lent the auditor a debit (BN6), and it must not pay vendors with that money too.
+      if (this.#context.tokens.debt(first.auditor) > 0n) await this.#context.recovery.collectDebts([first.auditor])
+      return { results, balance: this.#context.accounts.balanceOf(first.auditor)! }
     })
   }
 

@@ -130,7 +130,7 @@ const tokenUses = table(0x1d, [column.number], { encode: encodeUse, decode: deco
 const expiring = table(0x1e, [column.number, column.number], codec.flag)
 /** Digest of the holder's payment → number of the return. */
 const returnsByPayload = table(0x1f, [column.hex(32)], codec.number)
-/** Publication: a lost store issued it, and the holders of its tokens are unknown. */
+/** Publication: a lost store issued it, and the holders of its tokens are unknown, or it is a note that is not read. */
 const holderless = table(0x35, [column.number], codec.flag)
 /** Account → what it owes for tokens that a lost store had issued to it, or that were used after their expiry credit. */
 const debts = table(0x38, [column.hex(32)], signedAmount)
@@ -266,6 +266,10 @@ export class BankStore {
   /** Returns a lost store's publications with tokens of unknown holders. */
   async holderless(): Promise<number[]> {
     return (await holderless.list(this.#database)).map(({ key }) => key[0])
+  }
+
+  isHolderless(publication: number): boolean {
+    return holderless.has(this.#database, [publication])
   }
 
   putHolderless(publication: number): WriteOp {

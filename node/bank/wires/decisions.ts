@@ -66,6 +66,7 @@ export async function decide(context: Context, request: DecisionRequest): Promis
   const { number, action, subject, target } = decision
   const known = draft.store.decision(number)
   if (known && isSameChoice(known, decision)) return false
+  if (!isRestored) context.notes.checkNotBlocked('takes no decisions')
   if (number !== draft.position.decisions + 1)
     throw refusal(
       known ? `the bank has another decision ${number}` : `the bank lacks decision ${number - 1}`,
@@ -85,7 +86,8 @@ export async function decide(context: Context, request: DecisionRequest): Promis
       'nothing was changed; see "mupib bank unmatched --all", and add --correct to book it anew',
     )
   }
-  draft.add(draft.store.putDecision(isRestored ? decision : { ...decision, subjectPrint, targetPrint, isOfRepeat }))
+  const stored = isRestored ? decision : { ...decision, subjectPrint, targetPrint, isOfRepeat }
+  draft.add(draft.store.putDecision(stored), ...context.notes.put({ kind: 'decision', decision: stored, skips }))
   draft.update({ decisions: number })
   if (isRestored) await dropSuspicions(draft)
   await draft.write()

@@ -4,6 +4,7 @@
 // A notification splits no sum if the real bank has given the two different references.
 import { MupibError } from '../../../proto/errors.ts'
 import type { Context } from '../context.ts'
+import type { Imported } from '../notes/note.ts'
 import { makeWait, replaceWire } from './corrections.ts'
 import { WireDraft } from './draft.ts'
 import { bookWire, paymentReferenceOf } from './matching.ts'
@@ -117,11 +118,16 @@ function keep(draft: WireDraft, { wires, twins = 0 }: Details): void {
 }
 
 /**
- * Keeps details for the wires that they describe, and returns how many booked wires they have replaced. The caller holds
- * the `books` mutex. Throws `conflict`.
+ * Keeps details for the wires that they describe, and returns how many booked wires they have replaced. `finished` are the
+ * notifications that end with them. The caller holds the `books` mutex. Throws `conflict`.
  */
-export async function addDetails(context: Context, entries: readonly Details[]): Promise<number> {
+export async function addDetails(
+  context: Context,
+  entries: readonly Details[],
+  finished: readonly Imported[] = [],
+): Promise<number> {
   const draft = new WireDraft(context)
+  for (const notification of finished) draft.add(...context.notes.putImport(notification))
   await draft.loadPending()
   let count = 0
   for (const entry of entries) {

@@ -10,6 +10,7 @@ import { bookWire, deliver, paymentReferenceOf } from './matching.ts'
 import type { Chain, Position } from './store.ts'
 import {
   checkNumbers,
+  copyName,
   gapError,
   hashOf,
   olderError,
@@ -172,6 +173,8 @@ export async function importPart(context: Context, part: StatementPart): Promise
   if (upTo > head.wires || (isDone && (!placement || placement.closes) && draft.position.balance !== head.closing))
     throw new MupibError('bad_input', `the sums of statement ${head.id} do not add up`)
   draft.update({ version: version + 1, open: isDone ? undefined : { name, booked: upTo, before } })
+  const title = `statement ${head.id} of ${head.closingDate}`
+  if (isDone) draft.add(...context.notes.putImport({ mark: copyName(head), title, file: part.file }))
   if (isDone && !placement?.hasMore)
     draft.update({ gaps: (draft.position.gaps ?? []).filter(({ amount, paid }) => amount !== '0' || paid) })
   // A debit is no payout after all if the wires that follow it have paid them.

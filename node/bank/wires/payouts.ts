@@ -1,7 +1,7 @@
 // Pays accounts out, in batches. The command gets a plan, shows it, has the bank book exactly that, and writes the file last.
 // BW8 A batch debits its accounts and stores its payouts in one write. Its name then always gives the same batch.
 // BW9 A payout goes only to the IBAN that the operator has set, or back to the sender of a credit.
-// BW10 Payouts are on no ledger, so an old copy of the store shows paid balances again. The bank therefore makes no batch
+// BW10 An old copy of the store shows paid balances again, and with `--offline` no note tells. So the bank makes no batch
 //    unless it has the previous one, nor while a statement shows a payout that it does not know.
 import { MupibError } from '../../../proto/errors.ts'
 import { checkAddress, isBic, isCountry, isHolder, parseIban } from '../../../proto/joining/iban.ts'
@@ -71,6 +71,7 @@ export async function setPayee(context: Context, order: PayeeOrder): Promise<Pay
   } as const
   // A batch names accounts by their payment references, which accounts of earlier releases lack.
   draft.add(draft.store.putPayee(payee), ...applications.putOpened(account.key))
+  draft.add(...context.notes.put({ kind: 'payee', account: account.key, payee }))
   await draft.write()
   return payee
 }
@@ -79,7 +80,7 @@ export async function setPayee(context: Context, order: PayeeOrder): Promise<Pay
 export async function checkMayPay(context: Context): Promise<void> {
   if (!context.allowsSpending)
     throw new MupibError('stopped', 'the bank pays nothing out while its books are put right', {
-      hint: 'finish the restore, and start the bank without --no-spending',
+      hint: 'see "mupib bank missing"; after a theft, start the bank without --no-spending',
     })
   checkImportFinished(context)
   // Anybody can send a credit with such an id, so only debits count.
@@ -182,7 +183,7 @@ async function debitSendBack(
 
 /**
  * Books a planned batch (BW8), or without a name one from a kept file. Returns false if the bank has it already. With
- * `skips`, a kept payout without an account is the operator's own. The caller holds the `books` mutex. Throws `bad_input`,
+ * `skips`, a kept payout without an account or a credit is the operator's own. The caller holds the `books` mutex. Throws `bad_input`,
  * `conflict`, `store_behind`, `no_account`, `not_found`, and like `checkMayPay`.
  */
 export async function bookBatch(
@@ -217,7 +218,8 @@ export async function bookBatch(
     if (account && (!planned || store.payee(context.accounts.account(account)!)?.news === 'changed'))
       toNewIbans.push(payout.id)
     let credit: string | undefined
-    if (isSendBack) credit = await debitSendBack(draft, payout, sentBackBy(store, payout, urgent), !planned)
+    const sentBack = isSendBack ? sentBackBy(store, payout, urgent) : undefined
+    if (sentBack || (isSendBack && (planned || !skips))) credit = await debitSendBack(draft, payout, sentBack, !planned)
     else if (!account) draft.addOwn(-BigInt(payout.amount))
     else if (planned) await debitPayee(draft, payout, account)
     else restorePayee(draft, payout, account, batch.time)
@@ -228,6 +230,7 @@ export async function bookBatch(
   if (reviewed.entry > context.accounts.lastEntry() || reviewed.decision > position.decisions)
     throw changedError('the store')
   draft.add(store.putBatch({ ...batch, name, reviewed, since, toNewIbans }))
+  draft.add(...context.notes.put({ kind: 'batch', id, batch, skips }))
   const earlierBatches = recentBatchIds(position).slice(0, wireLimits.recentBatches - 1)
   draft.update({ batches: number, lastBatch: id, earlierBatches })
   if (!planned) {

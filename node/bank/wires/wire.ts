@@ -133,6 +133,8 @@ export interface Placement {
 /** The wires of a statement from the index `from` on. */
 export interface StatementPart {
   readonly head: StatementHead
+  /** For the note, by which a restore asks for it. */
+  readonly file?: string
   readonly from: number
   readonly wires: readonly Wire[]
   readonly ignoresSequence: boolean

@@ -5,6 +5,7 @@ import { createTestChannel } from '../../../proto/testing/channel.ts'
 import { keyOf } from '../../../proto/testing/fixtures.ts'
 import { Bank } from '../../bank/bank.ts'
 import { openBankHome } from '../../bank/home.ts'
+import { NoteStore } from '../../bank/notes/store.ts'
 import { blockCost, recordCost } from '../../ledger/cost.ts'
 import { createTestNetwork, type TestNetwork } from '../../testing/client.ts'
 import { AuditorWorld, said } from '../../testing/parties/auditor.ts'
@@ -19,7 +20,12 @@ import { LedgerShares } from './ledger-shares.ts'
 let net: TestNetwork
 let bank: Bank
 
+/** The operator's notes count against the budget too, and would blur the customers' figures. */
+const withoutNotes = (): void => void vi.spyOn(NoteStore.prototype, 'put').mockReturnValue([])
+beforeEach(withoutNotes)
+
 beforeAll(async () => {
+  withoutNotes()
   net = await createTestNetwork({ validators: 4, limits: { clientBytesPerDay: 200_000 } })
   bank = await Bank.open({ home: openBankHome(writeHome(net, 'bank')) })
   await openAccount(bank, net, 'vendor', 'shop')

@@ -40,7 +40,7 @@ export function decideInSequence(
 
 /** What to do about `store_behind`. */
 export const oldCopyHint =
-  'bring back the newest copy of the store; or, if there is none, run its "serve" command with --recover (a bank also with --no-spending, until its debits are booked again). If no store was lost, the key is stolen: revoke and replace it before you recover'
+  'bring back the newest copy of the store; or, if there is none, run its "serve" command with --recover. If no store was lost, the key is stolen: revoke and replace it before you recover'
 
 /** Compares a sequence with the ledger's last record. Throws `store_behind` (N3). */
 export function checkAgainstLedger(sequence: OwnSequence, ledger: SequenceHead, what: string): void {

@@ -45,6 +45,11 @@ export async function identify(
   return { network: net.ledger.network, key, certificate: parseCertificate(der), roots }
 }
 
+/** Tells a bank that has recovered a store from before notes that its operator has booked all that it lacks. */
+export async function dismissUnnoted(bank: Bank): Promise<void> {
+  for (const { id, kind } of await bank.missing()) if (kind === 'unnoted') await bank.dismiss(id, 'booked by hand')
+}
+
 /** Makes the ledger end the membership of the first bank or auditor in genesis. */
 export function endMember({ ledger, genesis }: TestNetwork, role: 'bank' | 'auditor'): void {
   const { name, certificate, tokenValue } = genesis.members.find(member => member.role === role)!

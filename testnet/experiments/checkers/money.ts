@@ -22,7 +22,7 @@ export const moneyBalances: Checker = run => {
     inquiry.checked += 1
     // A thief's account may show a loss, because its own money may still be in a channel's escrow.
     if (isThiefs ? BigInt(gain) > 0n : gain !== '0')
-      inquiry.broken(`a theft has changed the money of ${party} by ${gain}`)
+      inquiry.broken(`a theft or a restore has changed the money of ${party} by ${gain}`)
     if (!isThiefs && findings > 0) inquiry.broken(`${party} is blamed for a thief's channel`)
   }
   checkChannelMoney(inquiry, run)

@@ -147,11 +147,12 @@ export const actions = {
       'The longest wait. A real process cannot be killed during a wait, and another fault of that disk can hold up the whole run, so keep this below 5s beside such faults.',
     ),
   }),
-  oldSnapshot: action('An old copy replaces the store.', storeLoss),
-  wipe: action(
-    'The store is emptied. A bank cannot be wiped, because only its operator knows its accounts.',
+  copyStore: action('The process stops for a copy of its store, which a later `oldSnapshot` uses.', { nodes }),
+  oldSnapshot: action(
+    'An old copy replaces the store: that of the last `copyStore`, or one from the warm-up.',
     storeLoss,
   ),
+  wipe: action('The store is emptied.', storeLoss),
   hideTransfers: plain('Tills delete the transfers that they have received, and so cannot show them in a recovery.'),
   restartWallets: plain("Honest users' wallets are closed in the middle of their work, and opened again."),
   failWallets: plain("The stores of honest users' wallets fail every few writes, before or after the write is done."),
@@ -212,6 +213,7 @@ export const actions = {
     ),
   }),
   changeAuditor: plain('Honest users use the next auditor until the fault ends.'),
+  bookByHand: plain("The bank's operator opens accounts, replaces keys, deposits and debits, and keeps no list of it."),
   emptyAccounts: plain("The operator debits honest users' balances, and deposits them again when the fault ends."),
   remove: action('The authority ends a membership for good. Customers of a removed bank move to the first bank.', {
     member: z.enum(['bank-2', 'auditor-2', 'auditor-3', 'auditor-4']).describe('Who is removed.'),

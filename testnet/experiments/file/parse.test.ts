@@ -296,13 +296,6 @@ expect: {verdicts: {01: 3, 11: 4}}
       ],
     ],
     [
-      'a bank that is emptied',
-      'faults:\n  - wipe: {nodes: bank}',
-      [
-        '2:11 faults[0].wipe: only its operator could tell an empty bank about its accounts (write oldSnapshot, or name other processes)',
-      ],
-    ],
-    [
       'a signer or a lag where it would do nothing',
       'network: {byzantine: {v1: {name: silent, lags: true}}}\nfaults:\n  - flood: {by: auditor, signer: bank}',
       [
@@ -403,6 +396,8 @@ test('an experiment written as a file reads as the same experiment', () => {
     changeBank: '{party: users}',
     changeAuditor: '{}',
     emptyAccounts: '{}',
+    bookByHand: '{}',
+    copyStore: '{nodes: bank}',
     remove: '{member: auditor-2}',
     renew: '{member: bank}',
     admit: '{member: auditor}',

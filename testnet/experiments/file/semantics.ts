@@ -132,17 +132,10 @@ function newcomersIn(fault: Fault, at: number, newcomers: readonly string[]): Fl
   const path = ['faults', at, fault.action]
   if (fault.action === 'join' && (fault.every !== undefined || repeatedIn(newcomers).includes(fault.member)))
     return [{ path, message: `${fault.member} joins more than once`, hint: 'let another auditor join' }]
-  if (fault.action !== 'oldSnapshot') return []
+  if (fault.action !== 'oldSnapshot' && fault.action !== 'copyStore') return []
   return newcomers
     .filter(name => fault.nodes.includes(name) || fault.nodes.includes('all'))
     .map(name => ({ path, message: `${name} has no store to copy before it joins`, hint: 'name other processes' }))
-}
-
-/** Refuses to wipe a bank. The runner does not reopen its accounts, so the run would abort. */
-function emptiedBanksIn(fault: Fault, at: number): Flaw[] {
-  if (fault.action !== 'wipe' || !fault.nodes.some(name => /^(all$|bank)/.test(name))) return []
-  const message = 'only its operator could tell an empty bank about its accounts'
-  return [{ path: ['faults', at, 'wipe'], message, hint: 'write oldSnapshot, or name other processes' }]
 }
 
 /** Refuses to remove a bank if the run still needs it, to open accounts or to read the books of channels. */
@@ -355,7 +348,6 @@ export function checkManifest(manifest: Manifest): Flaw[] {
       ...timesOf(fault, at, manifest.phases.faults),
       ...periodsOf(fault, at),
       ...newcomersIn(fault, at, newcomersOf(manifest)),
-      ...emptiedBanksIn(fault, at),
       ...removedBanksIn(fault, at, manifest),
       ...choicesFor(fault, at, manifest),
       ...idleIn(fault, at, manifest),

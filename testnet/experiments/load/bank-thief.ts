@@ -1,6 +1,7 @@
 // What a thief does with the key of a bank: it acts as the operator while the bank runs, and signs records in its name.
 import { randomBytes } from 'node:crypto'
 import type { AccountJson } from '../../../node/bank/api/json.ts'
+import { sealNote } from '../../../node/bank/notes/note.ts'
 import { signTokens, tokensOf } from '../../../node/bank/tokens/issuer.ts'
 import { orderBytes } from '../../../node/bank/tokens/rules.ts'
 import { sealOrders } from '../../../node/bank/tokens/sealed-orders.ts'
@@ -88,7 +89,24 @@ async function publish(thief: BankThief, { publicKey: holder }: SigningKey): Pro
   return tokensOf({ record, shares, signatures }, {})
 }
 
-const mint = (thief: BankThief) => publish(thief, drawKey(thief, ['heir', 'former', 'shop', 'madeUp']))
+/** Publishes the note of a deposit. Its reference is not the thief's usual one, so the operator does not undo it. */
+async function forgeNote(thief: BankThief): Promise<void> {
+  const { key, market, settlementMs } = thief
+  const to = toHex(drawKey(thief, ['mule', 'heir']).publicKey)
+  const { hashes, sealedOrders } = sealNote(
+    [{ kind: 'deposit', reference: 'forged', amount: '1000', from: 'cash', to }],
+    key,
+  )
+  const now = Date.now()
+  const terms = { value: market.tokenValue, issuedAt: now, payBy: now + dayMs, expiry: now + dayMs + settlementMs }
+  const heading = await nextHeading(thief, 'publication')
+  await thief.submit(signRecord<Publication>({ kind: 'publication', ...heading, ...terms, hashes, sealedOrders }, key))
+}
+
+const mint = (thief: BankThief) =>
+  thief.random.fraction() < 0.4
+    ? forgeNote(thief)
+    : publish(thief, drawKey(thief, ['heir', 'former', 'shop', 'madeUp']))
 
 /** Names of the accounts that `refund` can pay. */
 export const refundedByThief: readonly string[] = ['mule', 'fence', 'heir']

@@ -4,7 +4,7 @@ import { rounded } from '../../../cli/terminal/statistics.ts'
 import { atMost } from '../../../node/common/runtime/timers.ts'
 import type { CheatingShopper } from '../../load/cheating-shopper.ts'
 import { type CustomerPlan, closeAll, openCustomers } from '../../load/customers.ts'
-import { type Market, openUser } from '../../load/market.ts'
+import type { Market } from '../../load/market.ts'
 import { type RefundedSale, Refunder } from '../../load/refunder.ts'
 import { type Customer, shop } from '../../load/shop.ts'
 import type { Outcome, Shopper } from '../../load/shopper.ts'
@@ -63,7 +63,6 @@ export class PurchaseLoad {
   readonly #random: SeededRandom
   readonly #customers: Customer[] = []
   /** The plans of users that were added after the start, by name. */
-  readonly #latePlans = new Map<string, CustomerPlan>()
   readonly #shopping: Promise<void>[] = []
   readonly #ending = new AbortController()
   readonly #refunder: Refunder | undefined
@@ -125,16 +124,10 @@ export class PurchaseLoad {
   }
 
   async #add(plan: CustomerPlan): Promise<Shopper> {
-    this.#latePlans.set(plan.name, plan)
     const added = await openCustomers(this.#market, [plan], this.#rates.deadline)
     this.#customers.push(...added)
     this.#shop(added)
     return added[0]!.shopper
-  }
-
-  /** Opens the accounts of users who came later once more, with money, for a bank that has lost them. */
-  async reopenAccounts(): Promise<void> {
-    for (const { name, money = 0n } of this.#latePlans.values()) await openUser(this.#market, name, money)
   }
 
   #shop(customers: readonly Customer[]): void {

@@ -34,7 +34,7 @@ it.for([
     }
     const blocks = ['auditor', 'probe-1'].map((signer, index) => ({ signer, height: 1, consumed: [`bank-1-${index}`] }))
     const consumed = new Set(blocks.flatMap(block => block.consumed))
-    const records = [{ kind: 'publication' }, ...blocks] as unknown as StoredChain['records']
+    const records = [{ kind: 'publication', expiry: 1 }, ...blocks] as unknown as StoredChain['records']
     const counted = countMoney(books, { records, consumed, returned: new Set(), late: new Set() }, [], new Set())
     expect(counted.books.every(({ left, right }) => left === right)).toBe(holds)
   },

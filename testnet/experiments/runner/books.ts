@@ -284,8 +284,9 @@ export function countMoney(
   // Leave out expired tokens: if nobody redeemed a spent token in time, the bank keeps its value.
   const due = [...consumed].filter(serial => !gone.isExpired(serial)).length
   const paid = sum(row => (row.expired > 0 ? 0 : row.redeemed))
+  // Notes have no tokens, and so no expiry.
   const published = records.filter(
-    ({ kind, signer, refusal }) => kind === 'publication' && !removedBanks.includes(signer) && refusal === undefined,
+    ({ expiry, signer, refusal }) => expiry !== undefined && !removedBanks.includes(signer) && refusal === undefined,
   )
   const thieves = published.filter(({ digest }) => stolen.has(digest)).length
   // If a bank crashes before it publishes an order, it waits for the user to ask again, which a revoked user never

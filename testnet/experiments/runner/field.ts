@@ -82,8 +82,6 @@ export class Field {
   readonly lastSteps: (() => Promise<void>)[] = []
   /** Banks and auditors that are no members any more, and whose books nobody can read. */
   readonly removed = new Set<string>()
-  /** Vendors with a new key and auditors that have joined: their accounts were opened during the run. */
-  readonly newAccounts = new Set<Actor>()
   /** Validators that a charter has removed. */
   readonly retired = new Set<string>()
   /** Auditors and validators that have yet to join. Until then nothing starts them. */

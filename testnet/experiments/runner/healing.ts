@@ -3,8 +3,7 @@
 
 import { join } from 'node:path'
 import { readConfig } from '../../../node/common/runtime/files.ts'
-import { againMs, unlessBug } from '../../load/shopper.ts'
-import { openAccounts } from '../../network/accounts.ts'
+import { againMs } from '../../load/shopper.ts'
 import { pause } from '../../shared/waiting.ts'
 import { banksLeftOut, lastStatementIn } from '../file/manifest.ts'
 import { damageCodes } from './damage.ts'
@@ -47,15 +46,11 @@ export async function bringBack(context: FaultContext, name: string): Promise<vo
 
 /** Waits for pending changes of certificates, and then repairs the parties that got an old store meanwhile. */
 export async function finishCertifying(context: FaultContext): Promise<void> {
-  const { field, purchases } = context
+  const { field } = context
   await field.whenCertified()
   // an auditor cannot recover while its bank's certificate has expired
   for (const name of field.parties)
     if (['store_behind', 'unreachable'].includes(field.problem(name) ?? '')) await bringBack(context, name)
-  // an old copy of a bank lacks the accounts that were opened since
-  if (!field.files.banks.some(({ name }) => field.replaced.has(name))) return
-  await openAccounts(field.files, [...field.newAccounts]).catch(unlessBug)
-  await purchases.reopenAccounts().catch(unlessBug)
 }
 
 /**

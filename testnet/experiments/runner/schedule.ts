@@ -17,6 +17,7 @@ const momentary: ReadonlySet<ActionName> = new Set<ActionName>([
   'restart',
   'tornTail',
   'flipBit',
+  'copyStore',
   'oldSnapshot',
   'wipe',
   'clockJump',

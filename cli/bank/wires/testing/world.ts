@@ -23,7 +23,7 @@ export const payeeIban = 'NL91ABNA0417164300'
 
 /** Has the user alice and the vendors kiosk and shop. */
 export async function bankWithRealAccount(decimals = 2) {
-  const { net, bank } = await foundBank(undefined, { iban: bankIban, accountHolder: 'Tokens & Co' })
+  const { net, bank } = await foundBank({ timing: { idleMs: 100 } }, { iban: bankIban, accountHolder: 'Tokens & Co' })
   onTestFinished(() => net.close())
   const { certificate, roots } = await identify(net, 'bank', 'bank', bank.home.key)
   const renewal = { ...certificate.facts, issuer: roots[0]!, issuerKey: keyOf('authority') }

@@ -117,7 +117,6 @@ export const join: Begin<'join'> = async (context, { member }) => {
     const actor = field.actor(member)
     const { height } = await authority.admit(asking, actor.certificateFile, {})
     await insist(() => openAccounts(field.files, [actor]), context)
-    field.newAccounts.add(actor)
     await insist(() => field.join(member), context)
     const accept = async (vendor: Actor): Promise<void> => {
       // Skip a revoked till: it cannot learn of the new auditor, so it would fail to restart.

@@ -3,6 +3,7 @@ import { MupibError } from '../../../../proto/errors.ts'
 import { whenPassed } from '../../../shared/waiting.ts'
 import type { Action, ActionName, Fault } from '../../file/manifest.ts'
 import { type Stretch, stretchesOf } from '../schedule.ts'
+import { bookByHand } from './bookings.ts'
 import * as certificates from './certificates.ts'
 import * as clocks from './clocks.ts'
 import { type Begin, type Begun, type FaultContext, type SharedContext, Skipped } from './fault.ts'
@@ -27,6 +28,7 @@ const begins: { readonly [Name in ActionName]: Begin<Name> } = {
   ...stores,
   ...thefts,
   ...wallets,
+  bookByHand,
   changeValidators,
   prune,
   restore,

@@ -73,7 +73,6 @@ export async function replaceKey(context: FaultContext, asking: Asking, name: st
   await authority.issue(asking, name, { role: kind === 'bank' || kind === 'vendor' ? kind : 'auditor', out, ...month })
   if (isMember(name)) await authority.admit(asking, certificateIn(out), {})
   else await insist(() => openAccounts(field.files, [{ kind, certificateFile: certificateIn(out) }]), context)
-  if (kind === 'vendor') field.newAccounts.add(field.actor(name))
   await field.restart(name, () => {
     // Clear the mark only now. Until here another fault may start the party with its old key, and that start must fail
     // fast.

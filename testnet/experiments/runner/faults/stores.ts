@@ -213,9 +213,15 @@ export async function takeSnapshot(context: FaultContext, name: string): Promise
   const { field, snapshots } = context
   await field.restart(name, async () => {
     const copy = path.join(field.files.dir, 'snapshots', name)
+    fs.rmSync(copy, { recursive: true, force: true })
     fs.cpSync(field.storeOf(name), copy, { recursive: true, filter: source => path.basename(source) !== 'lost+found' })
     snapshots.set(name, { copy, view: await lastViewOf(context, name) })
   })
+}
+
+export const copyStore: Begin<'copyStore'> = async (context, { nodes }) => {
+  await forAll(nodes, name => takeSnapshot(context, name))
+  return { nodes, text: `stores of ${named(nodes)} copied`, end: nothingToEnd }
 }
 
 /** Starts a process with an empty store, or an old one; afterwards it rejoins, or is left as it is. */

@@ -1,0 +1,137 @@
+// A bank notes on the ledger whatever only its store would know, so that no old copy of that store can pay twice.
+// A note is an encrypted list of items, in a publication without tokens (note.ts).
+//
+// BN1 Each deposit, debit, refund, account, change of a customer's key, IBAN, batch, decision and import stores its item
+//    in the same write as the booking. So a crash loses both or neither, and the next start notes what was left.
+// BN2 The bank confirms a booking, and also its repeat, only once the ledger has decided notes of all items up to it.
+//    While the ledger is away, the booking stays in the books, and the caller is told to repeat it.
+// BN3 Notes are numbered with the publications. A copy that lacks one is therefore behind the ledger, and does not start
+//    (N3). If validators that lag let it start, the ledger refuses its next note or withdrawal, and it stops.
+// BN4 A recovery stores the items of each lost note as missing, in the write that stores the note. While anything is
+//    missing, the store lets nobody spend, and refuses debits, payouts and decisions.
+// BN5 An item stops being missing only when the books have it, or when the operator dismisses it, which is noted too.
+//    Each kind has a name under which it is booked once, so an item may be noted twice (recovery/missing.ts).
+// BN6 Money that has left an account is taken again at once. What the account lacks becomes a debt, which is paid
+//    first when the auditors have resent its sales. So the order in which things come back does not matter.
+// BN7 A note counts only under the present key, or under a former one up to its `upTo`. A later note of a revoked key is
+//    a thief's, and is never read. Any other publication that the bank cannot read is missing.
+// BN8 A store from before notes gets one at its first start, so that its older copies are behind too. No note says what
+//    such a copy lacks, so after its recovery that is missing until the operator dismisses it.
+//
+// Why nobody is paid twice: money leaves the bank only on a confirmed booking, whose note is final (BN2). A copy either
+// has that booking, or is behind (BN3). If it is behind, it pays nobody until it has the booking again (BN4 to BN6).
+// A booking that was never confirmed may be lost, but then nobody has acted on it, and a repeat books it once.
+//
+// Why publications: validators keep, prove and number them already, so notes need no rule of their own on the ledger.
+// A mark in the backup would miss snapshots of disks, `pg_dump`, and replicas that lag.
+//
+// Limit: A booking with `--offline` is noted only at the bank's next start. A copy from before it goes unnoticed until then.
+//
+// Limit: If the validators that a bank asks at its start all lag behind its last note, an old copy starts. Until its
+// next withdrawal or booking stops it, it can open a channel with money that was paid out, which leaves a debt.
+//
+// Limit: Whoever has a bank's key can read the notes that it has signed, with their amounts, names and IBANs.
+import { signatureBytes } from '../../../proto/crypto/keys.ts'
+import { MupibError } from '../../../proto/errors.ts'
+import { type Publication, type SequenceHead, signRecord } from '../../../proto/records.ts'
+import type { LedgerClient } from '../../common/ledger-client/types.ts'
+import { commandReachMs } from '../../common/party/reach-ledger.ts'
+import { toMupibError } from '../../common/runtime/errors.ts'
+import { Mutex } from '../../common/runtime/mutex.ts'
+import { atMost } from '../../common/runtime/timers.ts'
+import type { Context } from '../context.ts'
+import type { OwnRecords } from '../tokens/own-records.ts'
+import type { Publisher } from '../tokens/publisher.ts'
+import { type Item, sealNote } from './note.ts'
+
+/** A note that was signed, with how many of the given items it holds. */
+type Signed = SequenceHead & { readonly count: number }
+
+/** The code says that the outcome is unknown, so no caller takes the booking for refused. */
+const notNoted = (cause: string): MupibError =>
+  new MupibError('unreachable', `this is booked but not confirmed, because ${cause}`, {
+    hint: 'do not act on it yet; repeat it, which books nothing twice',
+    reason: 'not_noted',
+  })
+
+export class Notary {
+  readonly #context: Context
+  readonly #client: LedgerClient
+  readonly #records: OwnRecords
+  readonly #publisher: Publisher
+  /** Bookings that arrive while a note waits for the ledger share the next one. */
+  readonly #turns = new Mutex()
+  /** The note that waits for the ledger. It holds the oldest items. */
+  #open: Signed | undefined
+
+  constructor(context: Context, client: LedgerClient, records: OwnRecords, publisher: Publisher) {
+    this.#context = context
+    this.#client = client
+    this.#records = records
+    this.#publisher = publisher
+  }
+
+  /**
+   * Resolves once everything that was booked before is noted (BN2). Throws `unreachable` if that takes long or fails.
+   * The caller holds no mutex.
+   */
+  async confirm(): Promise<void> {
+    const upTo = this.#context.notes.lastItem
+    const noting = this.#turns.run(() => this.#noteUpTo(upTo)).then(() => true)
+    const isNoted = await atMost(commandReachMs, noting).catch(error => {
+      throw notNoted(`its note has failed: ${toMupibError(error).message}`)
+    })
+    if (!isNoted) throw notNoted(`the ledger has not decided its note within ${commandReachMs / 1_000} s`)
+  }
+
+  /** Has the ledger decide an empty note. Returns its block's time, which no single clock sets, in milliseconds since 1970. */
+  async ledgerTime(): Promise<number | undefined> {
+    const { number, digest } = await this.#sign([])
+    await this.#publisher.publish(number)
+    return (await this.#client.lookUp(digest))?.time
+  }
+
+  async #noteUpTo(upTo: number): Promise<void> {
+    const { notes, records } = this.#context
+    for (let isFirst = true; ; isFirst = false) {
+      const unnoted = await notes.unnoted()
+      if (!unnoted[0] || unnoted[0].number > upTo) return
+      const isOpen = this.#records.sequence('publication').open.some(({ digest }) => digest === this.#open?.digest)
+      if (!isOpen) this.#open = await this.#sign(unnoted.map(({ item }) => item))
+      const { number, digest, count } = this.#open!
+      // A refusal voids all later publications, so the first note may fail for another's fault.
+      await this.#publisher.publish(number).catch(error => isFirst || Promise.reject(error))
+      if (records.answer('publication', number)?.digest === digest)
+        await this.#context.write(unnoted.slice(0, count).map(row => notes.dropUnnoted(row.number)))
+    }
+  }
+
+  /** Stores a note with as many of the items as fit. */
+  #sign(items: readonly Item[]): Promise<Signed> {
+    const { home, tokens, sequences, shares, log } = this.#context
+    return sequences.run(async () => {
+      const { count, ...sealed } = sealNote(items, home.key)
+      const issuedAt = Date.now()
+      // Validators prune a note no sooner than the tokens of the same time.
+      const payBy = issuedAt + home.own.lifetime.payByMs
+      const terms = { issuedAt, payBy, expiry: payBy + home.own.lifetime.settlementMs }
+      const { number, previous } = this.#records.next('publication')
+      const heading = { network: home.network, signer: home.fingerprint, number, previous }
+      const value = home.members.named('bank', home.name).tokenValue
+      const record = signRecord<Publication>({ kind: 'publication', ...heading, value, ...terms, ...sealed }, home.key)
+      // Vendors have paid for the notes of their refunds with their own shares.
+      if (count === 0 || items.some(({ kind }) => kind !== 'vendor_refund'))
+        shares.count('operator', record.bytes.length)
+      const signatures = new Uint8Array(signatureBytes)
+      await this.#context.write([tokens.putPublication({ record, shares: [], signatures })])
+      log({ kind: 'publication_signed', number, digest: record.digest })
+      this.#records.append('publication', record)
+      return { number, digest: record.digest, count }
+    })
+  }
+
+  /** Close the ledger's client first, which ends the wait of a note. */
+  close(): Promise<void> {
+    return this.#turns.close()
+  }
+}

@@ -1,0 +1,153 @@
+// What the bank stores for its notes: the items that are not noted yet, and those that an old copy lacks. Changes are
+// returned as operations, and the caller holds the `books` mutex until it has written them.
+import { MupibError } from '../../../proto/errors.ts'
+import { codec, column, table } from '../../common/party/table.ts'
+import type { Database, WriteOp } from '../../common/storage/database.ts'
+import { type Dismissal, fitsNote, type Imported, type Item } from './note.ts'
+
+/** What a recovered store lacks. */
+export type Lacking =
+  | Exclude<Item, { kind: 'dismissal' | 'upgrade' }>
+  /** A publication that the bank could not read. */
+  | { readonly kind: 'sealed' }
+  /** Whatever was booked between the copy's last entry and the bank's first note. The time is 0 without any entry. */
+  | { readonly kind: 'unnoted'; readonly since: number }
+
+/** The number of a publication, and of an item in it from 1 on. 0 stands for the whole publication. */
+export type Place = readonly [publication: number, item: number]
+
+export interface Missing {
+  readonly item: Lacking
+  /** Why the last attempt to book it has failed. */
+  readonly cause?: string | undefined
+}
+
+/** Where the `unnoted` item is. */
+export const beforeNotes: Place = [0, 0]
+
+/** The most items in a note. */
+const itemsMax = 1_000
+
+/** Number → an item of which the ledger has no note yet. The item `upgrade` has the number 0. */
+const unnoted = table(0xc9, [column.number], codec.json<Item>())
+const lastItem = table(0xca, [], codec.number)
+const missing = table(0xcb, [column.number, column.number], codec.json<Missing>())
+/**
+ * Has its row from the first start with notes. A store is `blocked` while anything is missing, and `unconfirmed` if that
+ * is only the item `unnoted`.
+ */
+const standing = table(0xcc, [], codec.json<Standing>())
+/** Mark of an imported statement or notification. */
+const imported = table(0xcd, [column.text], codec.flag)
+/** Id of a missing item → its dismissal. */
+const dismissals = table(0xce, [column.text], codec.json<Dismissal>())
+
+export type Standing = 'whole' | 'unconfirmed' | 'blocked'
+
+export class NoteStore {
+  readonly #database: Database
+  #lastItem: number
+  #isRebooking = false
+
+  constructor(database: Database) {
+    this.#database = database
+    this.#lastItem = lastItem.get(database, []) ?? 0
+  }
+
+  /** No stored item has a higher number. */
+  get lastItem(): number {
+    return this.#lastItem
+  }
+
+  /** Stores an item for the next note. It belongs in the write of its booking (BN1). */
+  put(item: Item): WriteOp[] {
+    if (this.#isRebooking) return []
+    const fitting = item.kind === 'batch' && !fitsNote(item) ? { kind: item.kind, id: item.id } : item
+    // An item that fits no note would hold up all later ones.
+    if (item.kind === 'decision' && !fitsNote(item))
+      throw new MupibError('too_large', 'a decision with too many payouts')
+    this.#lastItem += 1
+    return [unnoted.put([this.#lastItem], fitting), lastItem.put([], this.#lastItem)]
+  }
+
+  /** Stores that a statement or a notification is booked, unless that is known. It belongs in the import's last write. */
+  putImport({ mark, title, file }: Imported): WriteOp[] {
+    if (this.isImported(mark)) return []
+    return [imported.put([mark], true), ...this.put({ kind: 'import', mark, title, file })]
+  }
+
+  isImported(mark: string): boolean {
+    return imported.has(this.#database, [mark])
+  }
+
+  /** Stores the item that comes before all others (BN8). */
+  putUpgrade(): WriteOp {
+    return unnoted.put([0], { kind: 'upgrade' })
+  }
+
+  /** Runs work that books what the ledger's notes have already, so that it adds no items. */
+  async rebooking(work: () => Promise<void>): Promise<void> {
+    this.#isRebooking = true
+    try {
+      await work()
+    } finally {
+      this.#isRebooking = false
+    }
+  }
+
+  /** Returns the oldest items that are not noted. */
+  async unnoted(): Promise<{ number: number; item: Item }[]> {
+    const rows = await unnoted.list(this.#database, { limit: itemsMax })
+    return rows.map(({ key: [number], value: item }) => ({ number, item }))
+  }
+
+  dropUnnoted(number: number): WriteOp {
+    return unnoted.delete([number])
+  }
+
+  /** Returns undefined for a new store, and for one from before notes. */
+  standing(): Standing | undefined {
+    return standing.get(this.#database, [])
+  }
+
+  putStanding(now: Standing): WriteOp {
+    return standing.put([], now)
+  }
+
+  lacksAnything(): boolean {
+    return (this.standing() ?? 'whole') !== 'whole'
+  }
+
+  /** Throws `stopped` while a noted item is missing. An `unconfirmed` store passes, because its operator has to book by hand. */
+  checkNotBlocked(what: string): void {
+    if (this.standing() === 'blocked')
+      throw new MupibError('stopped', `the bank ${what} while its restored books lack something`, {
+        hint: 'mupib bank missing',
+      })
+  }
+
+  /** Yields what is missing, in the order in which it was booked. */
+  async *missing(): AsyncIterable<Missing & { readonly place: Place }> {
+    for await (const { key, value } of missing.scan(this.#database)) yield { ...value, place: key }
+  }
+
+  putMissing(place: Place, { item, cause }: Missing): WriteOp {
+    return missing.put(place, { item, cause })
+  }
+
+  dropMissing(place: Place): WriteOp {
+    return missing.delete(place)
+  }
+
+  isDismissed(id: string): boolean {
+    return dismissals.has(this.#database, [id])
+  }
+
+  async dismissals(): Promise<Dismissal[]> {
+    return (await dismissals.list(this.#database)).map(({ value }) => value)
+  }
+
+  putDismissal({ id, what, reason, time }: Dismissal): WriteOp {
+    return dismissals.put([id], { id, what, reason, time })
+  }
+}

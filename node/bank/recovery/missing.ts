@@ -1,0 +1,177 @@
+// Keeps the list of what a recovered store lacks: reads the lost notes, books their items as soon as it can, and lets the
+// operator dismiss the rest. notes/notary.ts has the rules. Whoever calls a function that writes holds the `books` mutex.
+import { parseCertificate } from '../../../proto/certificates.ts'
+import type { SigningKey } from '../../../proto/crypto/keys.ts'
+import { MupibError } from '../../../proto/errors.ts'
+import { limits } from '../../../proto/limits.ts'
+import { certificateBytes } from '../../../proto/payment/certificate-text.ts'
+import type { Publication } from '../../../proto/records.ts'
+import { isoTime } from '../../../proto/time.ts'
+import { amountText } from '../../common/party/currency.ts'
+import { isOutcomeUnknown, toMupibError } from '../../common/runtime/errors.ts'
+import type { AccountId } from '../accounts/accounts.ts'
+import type { Context } from '../context.ts'
+import { isNote, unsealNote } from '../notes/note.ts'
+import { beforeNotes, type Lacking, type Missing, type Place, type Standing } from '../notes/store.ts'
+import { collectAllDebts } from './debts.ts'
+import { isDisowned } from './lost-tokens.ts'
+import { rebook, rebookDismissed } from './rebooking.ts'
+
+/** A missing item as the operator sees it. */
+export interface MissingRow {
+  readonly id: string
+  readonly kind: Lacking['kind']
+  readonly what: string
+  readonly advice: string
+  /** Of an import, as the operator had named it. */
+  readonly file?: string | undefined
+}
+
+/** Ids are the same in every recovery, so that a dismissal holds again. What a copy from before notes lacks depends on the copy. */
+const idOf = (place: Place, item: Lacking): string => (item.kind === 'unnoted' ? `0-${item.since}` : place.join('-'))
+
+/** Marks a store at its first start with notes (BN8), and blocks one that is to be recovered (BN4). */
+export async function beginNotes(context: Context, recover: boolean): Promise<void> {
+  const { notes, accounts } = context
+  const blocked = recover ? [notes.putStanding('blocked')] : []
+  if (notes.standing()) return context.write(blocked)
+  if (recover) {
+    const item = { kind: 'unnoted', since: accounts.entry(accounts.lastEntry())?.time ?? 0 } as const
+    return context.write([...blocked, notes.putUpgrade(), notes.putMissing(beforeNotes, { item })])
+  }
+  const hasBooked = accounts.lastEntry() > 0 || (await accounts.accounts()).length > 0
+  await context.write([notes.putStanding('whole'), ...(hasBooked ? [notes.putUpgrade()] : [])])
+}
+
+/** Lists the items of a lost note as missing, in one write. */
+export async function readNote(context: Context, note: Publication, key: SigningKey): Promise<void> {
+  const { notes, tokens } = context
+  const items = unsealNote(note, key)
+  if (!items) return
+  const operations = items.flatMap((item, at) => {
+    if (item.kind === 'upgrade') return []
+    return item.kind === 'dismissal' ? notes.putDismissal(item) : notes.putMissing([note.number, at + 1], { item })
+  })
+  // A bank that has had notes from its founding has booked nothing without them, even if this store is empty.
+  if (note.number === 1 && items[0]?.kind !== 'upgrade') operations.push(notes.dropMissing(beforeNotes))
+  await context.write([...operations, tokens.dropHolderless(note.number)])
+}
+
+/** Books what can be booked by now, and lifts the block once nothing is missing. */
+export async function bookMissing(context: Context): Promise<void> {
+  const { notes } = context
+  if (!notes.lacksAnything()) return
+  await notes.rebooking(async () => {
+    const left = new Set<Lacking['kind']>()
+    // Accounts and money come first, because batches and decisions need them, and they need no file.
+    for await (const row of notes.missing())
+      if (!isOrdered(row.item) && !(await settle(context, row, true))) left.add(row.item.kind)
+    let isInTurn = !left.has('sealed')
+    for await (const row of notes.missing())
+      if (isOrdered(row.item) && !(await settle(context, row, isInTurn))) {
+        left.add(row.item.kind)
+        isInTurn = false
+      }
+    const isUnconfirmed = left.delete('unnoted')
+    const standing: Standing = left.size > 0 ? 'blocked' : isUnconfirmed ? 'unconfirmed' : 'whole'
+    if (standing !== notes.standing()) await context.write([notes.putStanding(standing)])
+    if (standing === 'whole') await collectAllDebts(context)
+  })
+}
+
+/** Each of these may depend on all earlier ones. */
+const isOrdered = ({ kind }: Lacking): boolean => kind === 'import' || kind === 'batch' || kind === 'decision'
+
+/** Tries to take an item off the list (BN5), and returns whether it is gone. */
+async function settle(context: Context, row: Missing & { readonly place: Place }, isInTurn: boolean): Promise<boolean> {
+  const { notes, tokens } = context
+  const { place, item } = row
+  const [publication] = place
+  try {
+    if (notes.isDismissed(idOf(place, item))) {
+      if (!isInTurn) return false
+      await rebookDismissed(context, item)
+    } else if (item.kind === 'sealed') {
+      if (tokens.isHolderless(publication) && !isDisowned(context, publication)) return false
+    } else if (!(await rebook(context, item, isInTurn))) return false
+  } catch (error) {
+    // A failed write has stopped the bank. Any other error concerns this item alone.
+    const { code, message: cause } = toMupibError(error)
+    if (code !== 'bug' && code !== 'store_behind' && isOutcomeUnknown(code)) throw error
+    if (cause !== row.cause) await context.write([notes.putMissing(place, { item, cause })])
+    return false
+  }
+  await context.write([notes.dropMissing(place)])
+  return true
+}
+
+function describe({ accounts, home }: Context, [publication]: Place, item: Lacking): [what: string, advice: string] {
+  const nameOf = (key: AccountId): string => accounts.account(accounts.heirOf(key))?.name ?? `the key ${key}`
+  const openIt = 'open the account with its certificate: mupib bank open CERTIFICATE'
+  const waits = 'it is booked as soon as the items before it are'
+  switch (item.kind) {
+    case 'deposit':
+    case 'debit':
+    case 'vendor_refund': {
+      const parties = [item.from, item.to].filter(key => key !== 'cash').map(nameOf)
+      return [
+        `${item.kind} "${item.reference}" of ${amountText(home, BigInt(item.amount))}: ${parties.join(' to ')}`,
+        openIt,
+      ]
+    }
+    case 'account': {
+      const { role, name } = parseCertificate(certificateBytes(item.certificate))
+      return [`the account of ${role} ${name}`, 'open the account of its former key first']
+    }
+    case 'payee':
+      return [`the IBAN of ${item.payee.role} ${item.payee.name}`, openIt]
+    case 'import':
+      return [`${item.title}${item.file ? `, from ${item.file}` : ''}`, 'import its file: mupib bank import FILE']
+    case 'batch':
+      return [`batch ${item.id}`, item.batch ? waits : 'import its file: mupib bank import FILE']
+    case 'decision':
+      return [`decision ${item.decision.number}: ${item.decision.action} ${item.decision.subject}`, waits]
+    case 'sealed':
+      return [
+        `publication ${publication}, which the bank cannot read`,
+        'name the key that signed it in "formerKeys", and start the bank with --recover again',
+      ]
+    case 'unnoted':
+      return [
+        `all accounts, deposits, debits, refunds, IBANs, imports and payouts between ${item.since > 0 ? isoTime(item.since) : 'the founding'} and the bank's first note, because this copy is from before notes`,
+        'book them again from your own records, and then dismiss this item',
+      ]
+    default:
+      return ['an item of a later release', 'upgrade, and start the bank again']
+  }
+}
+
+/** Lists what is missing, oldest first. */
+export async function listMissing(context: Context): Promise<MissingRow[]> {
+  const rows: MissingRow[] = []
+  for await (const { place, item, cause } of context.notes.missing()) {
+    const [what, advice] = describe(context, place, item)
+    const id = idOf(place, item)
+    if (context.notes.isDismissed(id)) continue
+    const file = item.kind === 'import' ? item.file : undefined
+    rows.push({ id, kind: item.kind, what, advice: cause ? `${cause}; ${advice}` : advice, file })
+  }
+  return rows
+}
+
+/** Records that the books do without a missing item. Idempotent. Throws `bad_input`, `not_found`. */
+export async function dismiss(context: Context, id: string, reason: string): Promise<void> {
+  const { notes, tokens } = context
+  if (reason.trim() === '' || Buffer.byteLength(reason) > limits.reasonBytes)
+    throw new MupibError('bad_input', `a reason has 1 to ${limits.reasonBytes} bytes`, { field: 'reason' })
+  if (notes.isDismissed(id)) return
+  const row = (await listMissing(context)).find(missing => missing.id === id)
+  if (!row) throw new MupibError('not_found', `no item ${id} is missing`, { hint: 'mupib bank missing' })
+  const dismissal = { id, what: row.what, reason, time: Date.now() }
+  const operations = [notes.putDismissal(dismissal), ...notes.put({ kind: 'dismissal', ...dismissal })]
+  // The operator may book a dismissed note's items by hand, so no later recovery of this store may read it.
+  const publication = row.kind === 'sealed' ? tokens.publication(Number.parseInt(id, 10))!.record.record : undefined
+  if (publication && isNote(publication)) operations.push(tokens.dropHolderless(publication.number))
+  await context.write(operations)
+  context.log({ kind: 'dismissed', id, reason })
+}
