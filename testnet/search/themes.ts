@@ -3,6 +3,7 @@ import { writtenFrom } from './bugs/schedules.ts'
 import { changesFrom } from './changes.ts'
 import { clientLinksFrom, feignedLagFrom, overtakenAnswersFrom } from './client-links.ts'
 import { otherLoadsFrom } from './loads.ts'
+import { banksRestoredFrom } from './restored-banks.ts'
 import { allDisksFrom, failingWalletsFrom, slowDisksFrom } from './slow-disks.ts'
 import { slowMotionFrom } from './slow-motion.ts'
 import { spentBudgetsFrom } from './spent-budgets.ts'
@@ -61,6 +62,7 @@ const system: Themes = {
     withEvents(allDisksFrom, 'as from 2,000,000, and all writes wait for up to 40 or 150 ms'),
     range(failingWalletsFrom, "the usual faults, and the store of a user's wallet fails every few writes"),
     range(bankTheftsFrom, "a thief has the bank's key; the bank may also lose its store, or its next key"),
+    range(banksRestoredFrom, 'the bank goes back to a random earlier copy, amid deposits, debits and refunds'),
     range(impostorsFrom, 'a thief answers in the place of the bank (even seeds) or the auditor'),
     withEvents(impostorsAndTwistsFrom, 'the same, while other parties have rare events'),
     range(slowMotionFrom, 'all ranges above again, events included, in slow motion: faults last for minutes'),

@@ -10,7 +10,6 @@
 // - An auditor loses its store, and a vendor is revoked for good.
 //
 // No seed draws these either, and tests cover only some of them:
-// - An operator debits an account at a bank that then loses its store.
 // - An auditor and a till lose their stores together.
 // - A channel is at the second bank.
 // - A restored wallet has changed its bank or auditor since the backup.
@@ -86,7 +85,7 @@ function withRestores(random: Random, manifest: Manifest): Manifest {
 }
 
 /** Gives tills time to bring back what a recovered party lacks, and users time to learn the outcome. */
-function withTimeToRecover(manifest: Manifest): Manifest {
+export function withTimeToRecover(manifest: Manifest): Manifest {
   const { network, load, phases } = manifest
   const deadline = Math.min(load.deadline, 3_000)
   return {
@@ -110,8 +109,7 @@ function withLosses(random: Random, manifest: Manifest): Manifest {
   const isForgotten = names.includes('vendor-1') && names.some(name => name.startsWith('auditor'))
   const losses = times.map((at, nth): Fault => {
     const name = isForgotten && names[nth] === 'vendor-1' ? 'bank' : names[nth]!
-    // The bank is never wiped, because only its operator could restore the deposits.
-    const action = name !== 'bank' && random.chance(0.3) ? 'wipe' : 'oldSnapshot'
+    const action = random.chance(0.3) ? 'wipe' : 'oldSnapshot'
     return { at, lasts: 800, every: undefined, action, nodes: [name], rejoin: true }
   })
   // copies are made halfway through the warm-up
@@ -240,7 +238,7 @@ export function withBankLeft(seed: number, plain: Manifest): Manifest {
 }
 
 /** Has faults happen only once, and end within so many milliseconds, so that they do not hold up a recovery after that. */
-const onceEach = (faults: readonly Fault[], withinMs: number): Fault[] =>
+export const onceEach = (faults: readonly Fault[], withinMs: number): Fault[] =>
   faults.flatMap(fault =>
     stretchesOf([fault], withinMs)
       .slice(0, 1)
