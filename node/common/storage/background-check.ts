@@ -11,21 +11,20 @@
 // with the check for some seconds, and a compaction meanwhile can hold up one read for part of a second. A start after
 // a crash in those seconds waits for the whole check.
 //
-// Afterwards the service patrols all of its files, at 10 MiB a second, and again a day after each round (patrol.ts).
+// Afterwards the service patrols all of its files, at 10 MiB a second, and again a day after each round.
 //
 // Limit: Beyond the newest 2 GiB of a store, a damaged key can hide its row until the service's patrol reaches its file,
 // and for good if a compaction gets there first. A damaged value is never used.
-import { existsSync, linkSync, readdirSync, readFileSync, rmSync } from 'node:fs'
+import { closeSync, existsSync, fstatSync, linkSync, openSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { systemCodeOf } from '../runtime/errors.ts'
 import { statOf } from '../runtime/files.ts'
 import { makeFolder, syncPath } from '../runtime/folders.ts'
 import { CorruptionError } from './errors.ts'
-import { LazyTables } from './lazy-tables.ts'
+import { LazyTables, tableBytes } from './lazy-tables.ts'
 import { type FilesReport, type TableFile, verifyStoreFiles, watchTables } from './leveldb-files.ts'
-import { verifyTable } from './leveldb-table.ts'
+import { readIndex, verifyBlock, verifyTable } from './leveldb-table.ts'
 import { storeLimits } from './limits.ts'
-import { patrol } from './patrol.ts'
 import { type ValueLog, valueLogName } from './value-log.ts'
 
 const linksName = 'unverified'
@@ -64,6 +63,34 @@ function upTo(bytes: number, tables: readonly TableFile[]): TableFile[] {
     before += size
     return before - size < bytes
   })
+}
+
+/**
+ * Verifies one block or chunk at each step, and yields its size. The order of the tables is random, so that a service
+ * which is often restarted reaches all of them too. Throws CorruptionError, after it has named a table to `onDamaged`.
+ */
+function* patrol(location: string, values: ValueLog, onDamaged: (file: string) => void): Generator<number> {
+  const files = [...watchTables(location)()!]
+  while (files.length > 0) {
+    const file = files.splice(Math.floor(Math.random() * files.length), 1)[0]!
+    // A compaction may have deleted the table since the round began.
+    if (!statOf(join(location, file))) continue
+    const descriptor = openSync(join(location, file), 'r')
+    try {
+      const table = tableBytes(file, fstatSync(descriptor).size, descriptor)
+      for (const block of readIndex(table)) yield verifyBlock(table, block).length
+    } catch (error) {
+      onDamaged(file)
+      throw error
+    } finally {
+      closeSync(descriptor)
+    }
+  }
+  for (let end = values.length; end > 0; ) {
+    const bytes = values.verifyChunkBefore(end)
+    end -= bytes
+    yield bytes
+  }
 }
 
 /** Takes a patrol's next steps. Returns false if its round is over. Throws only if a file is damaged. */
