@@ -12,7 +12,8 @@
 //    double selling.
 // VS7 An error is not an authorization: the payment is presented again, one after the other for each user. A sale is
 //    refused without a final authorization only if the auditor has ended, or does not hold the payment and cannot take
-//    it any more, because its deadline has passed by the auditor's clock or a certificate is dead.
+//    it any more, because its deadline has passed by the auditor's clock or a certificate is dead. If an auditor that has
+//    ended has paid the vendor for the sale, it becomes `owed` instead.
 // VS8 A thief of an auditor's key may have answered in its place. So after each revocation of one of the auditor's keys,
 //    the till presents its delivered sales again, and asks about the refused ones. If the auditor has approved a refused
 //    sale, that sale becomes `owed`: the user has paid, and got nothing.

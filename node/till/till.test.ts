@@ -2,9 +2,10 @@ import { afterEach, describe, expect, it, vi } from 'vitest'
 import { toHex } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { paymentDigest, type UserPayment, userPaymentToJson } from '../../proto/payment/payment.ts'
-import { decodeStatement, isRepeat, type StatementJson } from '../../proto/statements.ts'
+import { decodeStatement, isRepeat, type StatementJson, signStatement } from '../../proto/statements.ts'
 import { keyOf } from '../../proto/testing/fixtures.ts'
 import type { LooseToken } from '../../proto/token.ts'
+import { openAuditorHome } from '../auditor/home.ts'
 import { call, ownService, signedCall } from '../common/http/client.ts'
 import { CertificateChecks } from '../common/http/identity.ts'
 import { identityOf } from '../common/party/party-home.ts'
@@ -294,6 +295,30 @@ describe('a till', () => {
     expect(till.sale(digest).state).toBe('waiting')
     endMember(world.net, 'auditor')
     expect(outcomeOf(await till.saleStatus(digest, true))).toMatchObject(['declined', { outcome: 'refused' }])
+  })
+
+  it('owes a sale for which its removed auditor has paid, and waits for the bank to say so (VS7)', async () => {
+    const { world, auditor, tokens, pay } = await setUp()
+    const { till } = await world.till('kiosk')
+    const payee = (await openAccount(world.bank, world.net, 'vendor', 'kiosk')).key.publicKey
+    const other = (await openAccount(world.bank, world.net, 'vendor', 'other')).key.publicKey
+    const payer = openAuditorHome(`${world.net.dir}/auditor`)
+    await openAccount(world.bank, world.net, 'auditor', 'auditor', 10, keyOf('auditor'))
+    auditor.script = () => 'pending'
+    const digests = []
+    for (const [at, to] of [payee, other].entries()) {
+      const { digest: payload } = await till.take(await pay([tokens[at]!]))
+      const heading = { network: till.home.network, signer: payer.certificate.facts.fingerprint, time: Date.now() }
+      const transfer = { kind: 'transfer', ...heading, payload, bank: 'bank', payee: to, amount: 1n }
+      await world.bank.transfer([signStatement(transfer, payer.key)], payer.certificate)
+      digests.push(payload)
+    }
+    const failing = vi.spyOn(world.bank, 'transfersOf').mockRejectedValue(new MupibError('stopped', 'the bank stops'))
+    endMember(world.net, 'auditor')
+    await eventually(() => expect(till.sale(digests[0])).toMatchObject({ state: 'waiting', reason: 'stopped' }))
+    failing.mockRestore()
+    await eventually(() => expect(digests.map(digest => till.sale(digest).state)).toEqual(['owed', 'refused']), 20_000)
+    expect(till.sale(digests[0]).transfer.statement.amount).toBe(1n)
   })
 
   it('stores only so many refused payments of one user in a day', async () => {

@@ -148,13 +148,27 @@ export interface WhichTransfers {
   readonly newestBefore?: number | undefined
 }
 
+/** Returns the transfers by which auditors have paid a vendor for a payment. Throws `wrong_role` without a payment. */
+function transfersTo({ home, accounts }: Context, vendor: Certificate, payment: Digest | undefined): Signed[] {
+  if (payment === undefined) throw new MupibError('wrong_role', 'a vendor may ask only about one payment')
+  return home.members.all('auditor').flatMap(({ name }) => {
+    const payer = accounts.accountNamed('auditor', name)
+    const signed = payer && accounts.transfer(payer, payment)?.signed
+    const isPaid =
+      signed && signed.statement.amount > 0n && certifiedKeys(vendor).includes(toHex(signed.statement.payee))
+    return isPaid ? [signed] : []
+  })
+}
+
 /** Returns a page of the transfers that were carried out for an auditor, as it signed them, ordered by payment. */
 export async function transfersOf(
-  { accounts }: Context,
-  auditor: Certificate,
+  context: Context,
+  caller: Certificate,
   { after, payment, newestBefore }: WhichTransfers,
 ): Promise<SignedStatement<Transfer>[]> {
-  const account = accounts.accountOf(auditor)
+  if (caller.role === 'vendor') return transfersTo(context, caller, payment)
+  const { accounts } = context
+  const account = accounts.accountOf(caller)
   if (payment !== undefined) return [accounts.transfer(account, payment)?.signed ?? []].flat()
   const found = await (newestBefore === undefined
     ? accounts.transfersOf(account, after, transfersPerPage)

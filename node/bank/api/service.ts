@@ -108,7 +108,7 @@ function addPartyRoutes(server: FastifyInstance, bank: Bank): void {
   )
   server.get<{ Querystring: { after?: string; payment?: string; newestBefore?: string } }>(
     '/transfers',
-    { config: { access: ['auditor'] }, schema: bankSchemas.transfers },
+    { config: { access: ['auditor', 'vendor'] }, schema: bankSchemas.transfers },
     async request => {
       const { after, payment, newestBefore } = request.query
       const which = { after, payment, newestBefore: newestBefore === undefined ? undefined : Number(newestBefore) }
