@@ -10,7 +10,7 @@ export const headings: Readonly<Record<string, Readonly<Record<string, string>>>
     Govern: 'key genesis authority charter',
     Inspect: 'console token evidence verify',
     Research: 'experiment search simulate trust bench',
-    Maintain: 'backup postgres migrate completion',
+    Maintain: 'backup postgres completion',
   },
   testnet: {
     'See a demonstration': 'demo shop',

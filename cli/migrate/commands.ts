@@ -31,7 +31,7 @@ function migratedText({ dir, history, banks, revoked, ended, warnings }: Migrate
 /** Adds `migrate`. */
 export function addMigrateCommand(program: Command): void {
   program
-    .command('migrate <old>')
+    .command('migrate <old>', { hidden: true })
     .description('move a stopped network of release 4c72fac into a new folder, with its keys and balances')
     .requiredOption('--out <dir>', 'folder for the new network: new or empty', outputFolder)
     .examples('mupib migrate .mupib --out network', 'mupib testnet up --dir network')

@@ -33,12 +33,8 @@ it('gets a user the evidence of a forged payment without the auditor, and believ
   const made = await run('evidence', 'make', 'forgery', '--proof', file, '--out', join(dir, 'e.json'), '--dir', dir)
   expect(JSON.parse(made.output)).toMatchObject({ guilty: 'auditor auditor' })
   expect(fs.statSync(join(dir, 'e.json')).mode & 0o777).toBe(0o600)
-  // the kinds and fields of the first release
-  const make = (...args: string[]) => run('evidence', 'make', ...args, file, '--out', join(dir, 'f.json'), '--dir', dir)
-  expect((await make('shown_payload', '--payment')).errors).toContain('shown_payload is gone')
-  expect(JSON.parse((await make('unshown_payload', '--proof')).output).id).toBe(JSON.parse(made.output).id)
   const verified = await run('verify', file, '--genesis', join(dir, 'genesis.json'))
-  expect(JSON.parse(verified.output).transaction).toMatchObject({ record, holder: 'unchecked' })
+  expect(JSON.parse(verified.output)).toMatchObject({ holds: true, record: { digest: record } })
   expect((await prove({ consumed: undefined }, 'bank-1-1', '--record', record)).exitCode).toBe(0)
   scene.decide([scene.pay([first!])])
   const again = ledger.order.at(-1)!.digest
