@@ -47,11 +47,11 @@ describe.skipIf(!chromium)(`a person in a browser${chromiumNote}`, { timeout: 12
     )
   }
 
-  function selling(price, { till = shop.till, passSeconds = 3_600, wallet = shop.wallet } = {}) {
+  function selling(price, { till = shop.till, passSeconds = 3_600, wallet = shop.wallet, timeoutSeconds } = {}) {
     const wall = paywall(
       till,
       { 'GET /a/:id/*': { price, passSeconds }, 'GET /b/*': { price, passSeconds } },
-      { wallet },
+      { wallet, timeoutSeconds },
     )
     return (request, response) => wall(request, response, () => page(request, response))
   }
@@ -318,6 +318,16 @@ describe.skipIf(!chromium)(`a person in a browser${chromiumNote}`, { timeout: 12
       expect(sold(new URL(url).pathname)).toEqual([2])
     },
   )
+
+  it('does not blame the server for a payment that arrives with too little time left', async () => {
+    const [asking, taking] = [4, paymentMs / 1_000].map(timeoutSeconds => selling(2, { timeoutSeconds }))
+    const site = await serve((request, response) =>
+      (request.headers['payment-signature'] ? taking : asking)(request, response),
+    )
+    await reader.follows(`${site}/a/too-late`)
+    await reader.confirms()
+    await reader.sees('has reached the site too late')
+  })
 
   it.for(['before', 'after'])('gets its money if the tab is closed %s a return', async moment => {
     const doomed = await newTab(stuckAt(moment, 'returns'))

@@ -158,7 +158,7 @@ function troubleOf(answer: PaidAnswer | Error): TroubleKind {
   if (extra?.reason === 'auditor_down') return ['auditor']
   if (errorReason === 'payment_declined') return extra?.reason === 'deadline_passed' ? ['auditor'] : 'declined'
   if (errorReason !== 'not_charged') return silentParties().includes('auditor') ? ['auditor'] : 'undecided'
-  if (extra?.reason === 'redirect') return 'redirect'
+  if (extra?.reason === 'redirect' || extra?.reason === 'deadline_too_soon') return extra.reason
   return [404, 410].includes(answer.response.status) ? 'no_page' : 'page_failed'
 }
 

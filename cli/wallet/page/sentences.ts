@@ -61,6 +61,7 @@ const ofTroubles = {
   undecided: 'The site has not delivered the page or confirmed the payment. You will not pay twice.',
   no_page: 'This page does not exist. The site says that it charges nothing for it.',
   page_failed: "The site's server could not deliver this page. The site says that it charges nothing for it.",
+  deadline_too_soon: 'The payment has reached the site too late. The site says that it charges nothing for it.',
   redirect:
     'This address only leads elsewhere, perhaps to a login, where your wallet cannot follow. The site says that it charges nothing for it.',
 } as const
