@@ -50,7 +50,7 @@ type Signed = SequenceHead & { readonly count: number }
 /** The code says that the outcome is unknown, so no caller takes the booking for refused. */
 const notNoted = (cause: string): MupibError =>
   new MupibError('unreachable', `this is booked but not confirmed, because ${cause}`, {
-    hint: 'do not act on it yet; repeat it, which books nothing twice',
+    hint: 'do not act on it until a repeat of the same booking succeeds',
     reason: 'not_noted',
   })
 
