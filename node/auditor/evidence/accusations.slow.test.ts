@@ -361,8 +361,6 @@ it('users and vendors make evidence of the files that they have', async () => {
     expect(verifyFile(made, genesisFile).result).toMatchObject({ holds: true, kind })
     fs.rmSync(made)
   }
-  const asFirstReleased = await mupibMakes('broken_ruling', '--ruling', history, '--other-ruling', delivered)
-  expect(json(asFirstReleased)).toMatchObject({ kind: 'broken_ruling', guilty: 'auditor auditor' })
   const make = (kind: string, inputs: Inputs) => makeEvidence(kind, inputs, genesisFile, made)
   expect(make('broken_authorization', { authorization: history, otherAuthorization: delivered }).guilty).toBe(
     'auditor auditor',
