@@ -96,6 +96,8 @@ function drawPlain(seed: number): Plain {
     network: {
       validators: count,
       auditors,
+      // Seven shares no factor with ten, so each rare event meets both kinds of auditor.
+      declineSpent: seed % 7 > 3,
       byzantine: isLying ? Object.fromEntries(heavy.map(name => [name, drawAdversary(random)])) : {},
       ...drawLinks(random, kind),
       // a wallet pays only with tokens that outlive the deadline

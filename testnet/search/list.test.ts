@@ -58,6 +58,11 @@ test.for([
   for (const ending of endings) expect(mostMatch(Number(ending), 100, pattern), ending).toBe(true)
 })
 
+test("the search draws both the first paper's auditor and one that declines spent tokens", () => {
+  const drawn = Array.from({ length: 7 }, (_, at) => drawExperiment(1 + 100 * at).network.declineSpent)
+  expect(new Set(drawn)).toEqual(new Set([true, false]))
+})
+
 test.for(['plain', 'sieved', 'long', 'sparse'] as const)('%s schedules of consensus begin where it says', kind => {
   const { from } = themes.consensus.ranges.find(({ draws }) => draws.startsWith(kind))!
   expect(drawScenario(from)).toEqual(drawScenario(from, { kind }))
