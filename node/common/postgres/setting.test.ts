@@ -33,6 +33,15 @@ test.for([
   expect(() => read({ postgres })).toThrow(refusal)
 })
 
+test.for([
+  ['PGCHANNELBINDING', 'require'],
+  ['PGREQUIREAUTH', 'scram-sha-256'],
+])('%s=%s is refused, since the client would ignore it', ([name, value]) => {
+  vi.stubEnv(name, value)
+  const refusal = { code: 'bad_config', message: expect.stringContaining(name) }
+  expect(() => read({ postgres: 'postgres://bank@db/books' })).toThrow(expect.objectContaining(refusal))
+})
+
 test.for(['channel_binding=require', 'require_auth=scram-sha-256', 'sslcrl=revoked.pem', 'sslmod=verify-full'])(
   'a URL with %s is refused, since the client would ignore it',
   parameter => {

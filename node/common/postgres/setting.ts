@@ -28,6 +28,15 @@ const safeParameter = new RegExp(
   ].join('|'),
 )
 
+/** The variables by which PostgreSQL's own client takes such guards. `pg` ignores them too. */
+const guardVariables = ['PGCHANNELBINDING', 'PGREQUIREAUTH', 'PGGSSENCMODE', 'PGSSLCRL', 'PGREQUIREPEER']
+
+const cannotObey = (what: string): MupibError =>
+  new MupibError('bad_config', `${what}, which mupib cannot obey`, {
+    field: 'postgres',
+    hint: 'take it out; with sslmode=verify-full, only the named server gets the password',
+  })
+
 /** Returns the URL unchanged. Throws `bad_config` without quoting it. */
 export function checkedUrl(url: string, where: string): string {
   // With a stray "/", "?" or "#" in the password, a part of it would pass for the host, and be shown.
@@ -38,11 +47,9 @@ export function checkedUrl(url: string, where: string): string {
     })
   // `pg` ignores what it does not know. Despite `require_auth`, it would send the password in the clear if asked.
   const ignored = [...new URL(withHost(url)).searchParams].find(parameter => !safeParameter.test(parameter.join('=')))
-  if (ignored)
-    throw new MupibError('bad_config', `${where} has the parameter ${ignored[0]}, which mupib cannot obey`, {
-      field: 'postgres',
-      hint: 'take it out; with sslmode=verify-full, only the named server gets the password',
-    })
+  if (ignored) throw cannotObey(`${where} has the parameter ${ignored[0]}`)
+  const variable = guardVariables.find(name => !/^(disable|prefer|)$/.test(process.env[name] ?? ''))
+  if (variable) throw cannotObey(`the environment has the variable ${variable}`)
   return url
 }
 
