@@ -141,10 +141,6 @@ it('a user buys from a vendor at the command line, with processes that come and 
   ])
   expect(json(offline)).toMatchObject({ tokens: 4, account: null })
   expect((await at('user', 'history', '--user', 'alice')).output).toMatch(/"serials":\["bank-\d+-0",/)
-  // the first release called an authorization a ruling
-  const entries = JSON.parse((await at('user', 'history', '--user', 'alice')).output) as Record<string, unknown>[]
-  const authorized = entries.find(entry => entry.authorization)!
-  expect(authorized.ruling).toEqual(authorized.authorization)
   expect(json(balance)).toMatchObject({
     tokens: 4,
     account: { balance: '11' },

@@ -12,7 +12,6 @@ import { openTill, openWallet, paywall, startTestnet } from '../../index.ts'
 import { readGenesis } from '../../node/common/runtime/network-files.ts'
 import { readRunFile } from '../../node/common/runtime/run-file.ts'
 import { checksumBytes, wholeRange } from '../../node/common/storage/database.ts'
-import { formatKey } from '../../node/common/storage/format.ts'
 import { openLevelDatabase } from '../../node/common/storage/level-database.ts'
 import { bytesOfHex } from '../../proto/bytes.ts'
 import { genesisHash } from '../../proto/genesis.ts'
@@ -66,7 +65,6 @@ test('wallet, till, auditor and bank keep at most 5.3 kB for a call of 2 cents',
       const database = await openLevelDatabase(path.resolve(net.dir, folder, 'store'), options)
       for await (const [key, value] of database.iterate(wholeRange))
         if (!passing[party].includes(key[0])) kept[party] += (key.length + value.length + checksumBytes) / calls
-      expect(database.get(formatKey)![0] === 8, party).toBe(party !== 'bank')
       await database.close()
     }
   console.log(

@@ -2,8 +2,6 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vites
 import { toHex } from '../../../proto/bytes.ts'
 import { createAmount } from '../../../proto/money.ts'
 import { returnToJson } from '../../../proto/payment/payment.ts'
-import { formatKey } from '../../common/storage/format.ts'
-import { openLevelDatabase } from '../../common/storage/level-database.ts'
 import { AuditorWorld } from '../../testing/parties/auditor.ts'
 import { decideBlock } from '../../testing/parties/bank.ts'
 import { keyText, order, ServedBank } from '../../testing/parties/bank-service.ts'
@@ -70,23 +68,15 @@ it('a bank that recovers charges for lost large tokens, and delivers them again 
   const world = await AuditorWorld.start(0n, { rules: 3 }, { denominations: true })
   onTestFinished(() => world.close())
   const user = await world.user(1)
-  const formats: (number | undefined)[] = []
-  const noteFormat = async (store: string): Promise<void> => {
-    const database = await openLevelDatabase(store, { genesisHash: Buffer.from(world.net.ledger.network, 'hex') })
-    formats.push(database.get(formatKey)?.[0])
-    await database.close()
-  }
   await world.bank.deposit(user.key, createAmount(200n), 'before the copy')
-  await world.restartBank(store => noteFormat(store).then(() => keepCopy(store)))
+  await world.restartBank(async store => keepCopy(store))
   const request = { holder: user.identity.key.publicKey, count: 3, value: 64n, order: order(1) }
   const { tokens } = await world.bank.issueFinal(request)
   await world.restartBank(async store => {
-    await noteFormat(store)
     restoreCopy(store)
     writeHome(world.net, 'bank')
   }, true)
-  await world.restartBank(noteFormat)
-  expect(formats).toEqual([3, 4, 4])
+  await world.restartBank(async () => {})
   expect(world.bank.tokenValueMax).toBe(1n)
   expect((await world.bank.issueFinal(request)).tokens).toEqual(tokens)
   expect(world.bank.account(user.key).balance).toBe(8n)

@@ -1,4 +1,4 @@
-// Experiment files, names and settings of the first release keep working.
+// Experiment files of the first release keep working.
 import { readFileSync } from 'node:fs'
 import { expect, it } from 'vitest'
 import { parse, stringify } from 'yaml'
