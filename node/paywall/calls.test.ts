@@ -223,6 +223,17 @@ describe('a paid call', () => {
     expect([summaryOf(await send()), kiosk.runs, kiosk.served.till.status().sales]).toEqual(['410 paid', times, 1])
   })
 
+  it('that is a download runs no more once its sale is refunded in full (PW2)', async () => {
+    const kiosk = await seller()
+    kiosk.padding = 'x'.repeat(1024 * 1024)
+    const { send } = await shop.prepare(`${kiosk.url}/a`)
+    const first = await send()
+    await first.text()
+    const refund = { time: Date.now(), amount: 1n, reference: 'cut download', refunded: 1n }
+    await kiosk.served.till.store.putRefund(paymentOf(first).transaction, refund)
+    expect([summaryOf(await send()), kiosk.runs]).toEqual(['410 paid', 1])
+  })
+
   it.each([
     ['/a', '402 not_charged interrupted', []],
     ['/first', '200 paid', ['asked']],
