@@ -68,6 +68,7 @@ function theirMiddleware({ paymentMiddleware, x402ResourceServer }, of = till) {
     '/fails': { accepts },
     '/text': { accepts },
     '/wordy': { accepts },
+    '/slow': { accepts: { ...accepts, maxTimeoutSeconds: 500 } },
     '/either': { accepts: [upfront, accepts] },
     '/first': { accepts: upfront },
   }
@@ -132,6 +133,12 @@ describe.each(['express', 'hono'])('@x402/%s with our facilitator and scheme', k
   it('leaves out the statements that would not fit through a gateway', async () => {
     const response = await shop.pay(`${url}/wordy`)
     expect([summaryOf(response), paymentOf(response).extra]).toEqual(['200 paid', {}])
+  })
+
+  it("keeps a handler's time if that is more than half of the longest payment (PW7)", async () => {
+    const hasty = await shop.pay(`${url}/slow`, {}, { deadline: Date.now() + 400_000 })
+    expect([summaryOf(hasty), runs]).toEqual(['402 not_charged deadline_too_soon', 0])
+    expect(summaryOf(await shop.pay(`${url}/slow`))).toBe('200 paid')
   })
 
   it('does not charge for a failure', async () => {
