@@ -61,6 +61,10 @@ it('refuses what it cannot count, free of charge and before the server sees it',
   const refusals = {
     'no JSON object': ['no JSON', 'null', '', '\ufeff{"stream":true}', upload].map(body => [chat.path, body]),
     'lower case': ['{"Stream":true}', '{"\u017ftream":true}', '{"N":4}'].map(body => [chat.path, body]),
+    'is named twice': ['{"stream":true,"stream":null}', '{"n":4,"\\u006e":1}'].map(body => [chat.path, body]),
+    'keys in lower case': [
+      [chat.path, '{"stream":true,"stream_options":{"include_usage":true,"Include_Usage":false}}'],
+    ],
     'true or false': ['{"stream":1}', '{"stream":"true"}'].map(body => [chat.path, body]),
     'is not 1': ['{"n":4}', '{"n":"4"}', '{"n_cmpl":2}', '{"best_of":2}'].map(body => [chat.path, body]),
     'a single prompt': ['{"prompt":["a","b"]}', '{"prompt":[[1],[2]]}'].map(body => ['/v1/completions', body]),
