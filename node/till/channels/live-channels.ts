@@ -10,7 +10,7 @@ import type { Digest } from '../../../proto/crypto/hash.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import type { CertificateFacts } from '../../../proto/records.ts'
 import { type ChannelStatus, channelStage } from '../../../proto/verdict.ts'
-import { hasLapsed } from '../../common/channel/limits.ts'
+import { channelLimits, hasLapsed } from '../../common/channel/limits.ts'
 import { ChannelLedger } from '../../common/channel/relays.ts'
 import type { CertifiedStatus, ChannelStore, Consent, StoredChannel } from '../../common/channel/store.ts'
 import { FailStop } from '../../common/party/fail-stop.ts'
@@ -254,9 +254,14 @@ export class LiveChannels {
     return !state && hasLapsed(terms, this.home.genesis)
   }
 
+  /**
+   * An offer from before the till's start may have opened while the till was down, so the till first waits for the news.
+   * If it forgot an open channel, nobody could return the deposit before the end of the window.
+   */
   async #forgetUnopened(): Promise<void> {
+    const awaitsNews = Date.now() < this.#startedAt + channelLimits.openWithinMs
     for (const [channel, live] of this.#live) {
-      if (!this.hasLapsed(live)) continue
+      if (!this.hasLapsed(live) || (awaitsNews && live.terms.openBy < this.#startedAt)) continue
       // Under the offer's mutex. Otherwise a repeated offer could find the row that is being deleted, and the till
       // would serve a channel that it has forgotten.
       await this.#offers.run(channel, async () => {

@@ -2,9 +2,12 @@
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { closeChannel, openChannel, payChannel } from '../../../cli/channel/operations.ts'
 import { signClose } from '../../../proto/channel/claims.ts'
+import { MupibError } from '../../../proto/errors.ts'
+import { ChannelLedger } from '../../common/channel/relays.ts'
 import { ChannelStore } from '../../common/channel/store.ts'
 import { eventually } from '../../testing/waiting.ts'
 import { ChannelVendor } from '../../till/channels/vendor.ts'
+import { TillTabs } from '../../till/tabs/tabs.ts'
 import { skipTime } from '../http/testing/market.ts'
 import { Bar, startWorld } from './testing/bar.ts'
 
@@ -79,6 +82,25 @@ it('an unused tab comes back at its expiry, without its wallet and after a resta
   await bar.startSeller()
   expect(bar.money().buyerLacks).toBe(500n)
   skipTime(hourMs)
+  await expectPaid(bar, 0n)
+})
+
+it('a tab that opened while the till was away comes back, although an offer arrives before the news', async () => {
+  const bar = await start()
+  const away = new MupibError('refused', 'away')
+  const news = vi.spyOn(ChannelLedger.prototype, 'news').mockRejectedValue(away)
+  vi.spyOn(TillTabs.prototype, 'opened').mockRejectedValue(away)
+  const offers = vi.spyOn(TillTabs.prototype, 'accept')
+  await expect(bar.fetch()('/a')).rejects.toThrow()
+  await bar.wallet.close()
+  await bar.served.stop()
+  expect(bar.money().buyerLacks).toBe(500n)
+  skipTime(2 * hourMs)
+  await bar.startSeller()
+  const [certificate, terms, signature] = offers.mock.calls[0]!
+  const another = { ...terms, openBy: Date.now() + 1_000, expiry: Date.now() + hourMs }
+  await expect(bar.served.tabs.accept(certificate, another, signature)).rejects.toMatchObject({ code: 'bad_signature' })
+  news.mockRestore()
   await expectPaid(bar, 0n)
 })
 
