@@ -321,6 +321,23 @@ describe('a till', () => {
     expect(till.sale(digests[0]).transfer.statement.amount).toBe(1n)
   })
 
+  it.for([
+    ['cancelled', { amount: 0n }],
+    ["another vendor's", { payee: keyOf('other').publicKey }],
+  ] as const)('owes nothing if a bank shows a transfer that is %s (VS7)', async ([, changes]) => {
+    const { world, auditor, tokens, pay } = await setUp()
+    const { till } = await world.till('kiosk')
+    const payer = openAuditorHome(`${world.net.dir}/auditor`)
+    auditor.script = () => 'pending'
+    const { digest: payload } = await till.take(await pay([tokens[0]!]))
+    const heading = { network: till.home.network, signer: payer.certificate.facts.fingerprint, time: Date.now() }
+    const transfer = { kind: 'transfer', ...heading, payload, bank: 'bank', payee: till.home.key.publicKey, amount: 1n }
+    vi.spyOn(world.bank, 'transfersOf').mockResolvedValue([signStatement({ ...transfer, ...changes }, payer.key)])
+    endMember(world.net, 'auditor')
+    await eventually(() => expect(till.sale(payload).receipt).toBeDefined())
+    expect(till.sale(payload).state).toBe('refused')
+  })
+
   it('stores only so many refused payments of one user in a day', async () => {
     const { world, auditor, tokens, pay } = await setUp()
     const { till } = await world.till('kiosk')
