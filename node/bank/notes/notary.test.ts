@@ -16,6 +16,8 @@ import { dyingAt, kept } from '../../testing/parties/stores.ts'
 import { eventually } from '../../testing/waiting.ts'
 import { Bank } from '../bank.ts'
 import { openBankHome } from '../home.ts'
+import { setPayee } from '../wires/payouts.ts'
+import * as wire from '../wires/wire.ts'
 import { fitsNote, isNote, sealNote, unsealNote } from './note.ts'
 import { NoteStore } from './store.ts'
 
@@ -205,6 +207,55 @@ it('BN5: a dismissal needs a reason, lifts the block, and holds in the next reco
   await start(again, true)
   expect(await bank.context.notes.dismissals()).toMatchObject([{ id: '3-1', reason: 'lost' }])
   expect(bank.status().state).toBe('running')
+})
+
+it('BN5: a dismissed note stays unread in a recovery that has its key, because it may be booked by hand', async () => {
+  const copy = store.snapshot()
+  const again = copy.snapshot()
+  await bank.deposit(account, createAmount(20n), 'in')
+  const rekey = await admitNextKey()
+  rekey({})
+  await start(copy, true)
+  await bank.deposit(account, createAmount(20n), 'from my records')
+  await bank.dismiss('3-0', 'the key is lost')
+  rekey({ formerKeys: [{ key: 'key.json', upTo: 3 }] })
+  for (const old of [copy, again]) {
+    await start(old, true)
+    expect([balance(), bank.status().state, await faults()]).toEqual([120n, 'running', []])
+  }
+})
+
+it('BN5: a dismissal lifts the block, whatever is wrong with its batch', async () => {
+  const copy = store.snapshot()
+  const batch = { id: 'foreign', number: 1, payouts: [] }
+  await bank.change(context => context.write(context.notes.put({ kind: 'batch', id: batch.id, batch } as never)))
+  await start(copy, true)
+  expect(await bank.missing()).toMatchObject([{ id: '3-1', advice: expect.stringContaining('is no batch of') }])
+  await bank.dismiss('3-1', 'not ours')
+  expect(bank.status().state).toBe('running')
+})
+
+it('BN5: an IBAN comes back that has corrected one from a clock that was ahead', async () => {
+  vi.spyOn(wire, 'realAccountOf').mockReturnValue({ iban: 'DE89370400440532013000' } as never)
+  const copy = store.snapshot()
+  const set = (iban: string, time: number) =>
+    bank.change(context => setPayee(context, { account, iban, holder: 'Alice', time }))
+  const ahead = Date.now() + 3_600_000
+  await set('NL91ABNA0417164300', ahead)
+  await set('BE68539007547034', Date.now())
+  const again = copy.snapshot()
+  // The second recovery comes when the wrong time has passed.
+  for (const [old, now] of [
+    [copy, Date.now()],
+    [again, ahead + 1],
+  ] as const) {
+    vi.spyOn(Date, 'now').mockReturnValue(now)
+    await start(old, true)
+    expect([await bank.context.wires.payees(), await bank.missing()]).toMatchObject([
+      [{ iban: 'BE68539007547034' }],
+      [],
+    ])
+  }
 })
 
 it('BN8: a store from before notes gets one, and its older copies say what they cannot know', async () => {

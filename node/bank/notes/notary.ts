@@ -20,7 +20,8 @@
 //
 // Why nobody is paid twice: money leaves the bank only on a confirmed booking, whose note is final (BN2). A copy either
 // has that booking, or is behind (BN3). If it is behind, it pays nobody until it has the booking again (BN4 to BN6).
-// A booking that was never confirmed may be lost, but then nobody has acted on it, and a repeat books it once.
+// A booking that was never confirmed may be lost, but then no money has left the bank for it, and a repeat books it once.
+// Until that repeat, a customer who has spent a lost deposit, refund or import owes its amount.
 //
 // Why publications: validators keep, prove and number them already, so notes need no rule of their own on the ledger.
 // A mark in the backup would miss snapshots of disks, `pg_dump`, and replicas that lag.

@@ -46,7 +46,13 @@ export type Item =
   | EntryItem
   /** The certificate, in base64, has opened an account, renewed it, or replaced its key. */
   | { readonly kind: 'account'; readonly certificate: string }
-  | { readonly kind: 'payee'; readonly account: AccountId; readonly payee: Payee }
+  /** `replaces` is the time of the payee's previous order. That is the later one if its clock was ahead. */
+  | {
+      readonly kind: 'payee'
+      readonly account: AccountId
+      readonly payee: Payee
+      readonly replaces?: number | undefined
+    }
   /** Without `batch` if that does not fit into a note. */
   | { readonly kind: 'batch'; readonly id: string; readonly batch?: Batch; readonly skips?: boolean }
   | { readonly kind: 'decision'; readonly decision: Decision; readonly skips?: boolean | undefined }

@@ -11,7 +11,7 @@ import { amountText } from '../../common/party/currency.ts'
 import { isOutcomeUnknown, toMupibError } from '../../common/runtime/errors.ts'
 import type { AccountId } from '../accounts/accounts.ts'
 import type { Context } from '../context.ts'
-import { isNote, unsealNote } from '../notes/note.ts'
+import { unsealNote } from '../notes/note.ts'
 import { beforeNotes, type Lacking, type Missing, type Place, type Standing } from '../notes/store.ts'
 import { collectAllDebts } from './debts.ts'
 import { isDisowned } from './lost-tokens.ts'
@@ -84,25 +84,36 @@ const isOrdered = ({ kind }: Lacking): boolean => kind === 'import' || kind === 
 
 /** Tries to take an item off the list (BN5), and returns whether it is gone. */
 async function settle(context: Context, row: Missing & { readonly place: Place }, isInTurn: boolean): Promise<boolean> {
-  const { notes, tokens } = context
+  const { notes } = context
   const { place, item } = row
-  const [publication] = place
   try {
-    if (notes.isDismissed(idOf(place, item))) {
-      if (!isInTurn) return false
-      await rebookDismissed(context, item)
-    } else if (item.kind === 'sealed') {
-      if (tokens.isHolderless(publication) && !isDisowned(context, publication)) return false
-    } else if (!(await rebook(context, item, isInTurn))) return false
+    if (!(await book(context, place, item, isInTurn))) return false
   } catch (error) {
     // A failed write has stopped the bank. Any other error concerns this item alone.
     const { code, message: cause } = toMupibError(error)
     if (code !== 'bug' && code !== 'store_behind' && isOutcomeUnknown(code)) throw error
-    if (cause !== row.cause) await context.write([notes.putMissing(place, { item, cause })])
-    return false
+    // A dismissed item goes even so, because the operator does not see it and has no other way to lift the block.
+    if (!notes.isDismissed(idOf(place, item))) {
+      if (cause !== row.cause) await context.write([notes.putMissing(place, { item, cause })])
+      return false
+    }
   }
   await context.write([notes.dropMissing(place)])
   return true
+}
+
+/** Books an item, or what has to stay of a dismissed one. Returns false if it has to wait. Throws why it cannot be booked. */
+async function book(context: Context, place: Place, item: Lacking, isInTurn: boolean): Promise<boolean> {
+  const { notes, tokens } = context
+  const [publication, at] = place
+  // The operator has dismissed the whole note while it was unreadable, and may have booked its items by hand.
+  if (at > 0 && notes.isDismissed(idOf([publication, 0], { kind: 'sealed' }))) return true
+  if (notes.isDismissed(idOf(place, item))) {
+    if (isInTurn) await rebookDismissed(context, item)
+    return isInTurn
+  }
+  if (item.kind === 'sealed') return !tokens.isHolderless(publication) || isDisowned(context, publication)
+  return rebook(context, item, isInTurn)
 }
 
 function describe({ accounts, home }: Context, [publication]: Place, item: Lacking): [what: string, advice: string] {
@@ -161,17 +172,13 @@ export async function listMissing(context: Context): Promise<MissingRow[]> {
 
 /** Records that the books do without a missing item. Idempotent. Throws `bad_input`, `not_found`. */
 export async function dismiss(context: Context, id: string, reason: string): Promise<void> {
-  const { notes, tokens } = context
+  const { notes } = context
   if (reason.trim() === '' || Buffer.byteLength(reason) > limits.reasonBytes)
     throw new MupibError('bad_input', `a reason has 1 to ${limits.reasonBytes} bytes`, { field: 'reason' })
   if (notes.isDismissed(id)) return
   const row = (await listMissing(context)).find(missing => missing.id === id)
   if (!row) throw new MupibError('not_found', `no item ${id} is missing`, { hint: 'mupib bank missing' })
   const dismissal = { id, what: row.what, reason, time: Date.now() }
-  const operations = [notes.putDismissal(dismissal), ...notes.put({ kind: 'dismissal', ...dismissal })]
-  // The operator may book a dismissed note's items by hand, so no later recovery of this store may read it.
-  const publication = row.kind === 'sealed' ? tokens.publication(Number.parseInt(id, 10))!.record.record : undefined
-  if (publication && isNote(publication)) operations.push(tokens.dropHolderless(publication.number))
-  await context.write(operations)
+  await context.write([notes.putDismissal(dismissal), ...notes.put({ kind: 'dismissal', ...dismissal })])
   context.log({ kind: 'dismissed', id, reason })
 }

@@ -34,8 +34,11 @@ export interface PayeeOrder extends Pick<Payee, 'iban' | 'holder' | 'time' | 'ad
   readonly reserve?: string | undefined
 }
 
-/** Sets where a party's payouts go. The caller holds the `books` mutex. Throws `no_account`, `bad_input`, `conflict`. */
-export async function setPayee(context: Context, order: PayeeOrder): Promise<Payee> {
+/**
+ * Sets where a party's payouts go. An order from a note may be older than the one that it replaces. The caller holds the
+ * `books` mutex. Throws `no_account`, `bad_input`, `conflict`.
+ */
+export async function setPayee(context: Context, order: PayeeOrder, isFromNote = false): Promise<Payee> {
   const { accounts, applications } = context
   const own = realAccountOf(context.home)
   const account = accounts.account(accounts.heirOf(order.account))
@@ -53,7 +56,7 @@ export async function setPayee(context: Context, order: PayeeOrder): Promise<Pay
   const before = context.wires.payee(account)
   const kept = before?.iban === iban ? before : undefined
   // A replayed request must not bring back the IBAN that the operator has just corrected.
-  if (before && time < before.time && before.time <= Date.now())
+  if (!isFromNote && before && time < before.time && before.time <= Date.now())
     throw new MupibError('conflict', 'a later order has set this IBAN', { hint: 'repeat the command' })
   await releaseWaiting(context, [account.key])
   const draft = new WireDraft(context)
@@ -71,7 +74,7 @@ export async function setPayee(context: Context, order: PayeeOrder): Promise<Pay
   } as const
   // A batch names accounts by their payment references, which accounts of earlier releases lack.
   draft.add(draft.store.putPayee(payee), ...applications.putOpened(account.key))
-  draft.add(...context.notes.put({ kind: 'payee', account: account.key, payee }))
+  draft.add(...context.notes.put({ kind: 'payee', account: account.key, payee, replaces: before?.time }))
   await draft.write()
   return payee
 }
