@@ -34,6 +34,12 @@ describe.each<[string, (bytes: Uint8Array) => string]>([
       expect.objectContaining({ code: 'bad_config', message: expect.stringContaining('a.txt cannot be read as text') }),
     )
   })
+
+  it('names the line of a bad byte, and UTF-16 without a mark', () => {
+    expect(() => decode(Buffer.from('tea\r\nmilk\ncafé\n', 'latin1'))).toThrow('line 3 ')
+    expect(() => decode(Buffer.from(`${'tea\n'.repeat(50_000)}é\nmilk\n`, 'latin1'))).toThrow('line 50001 ')
+    expect(() => decode(littleEndian('tea'))).toThrow('UTF-16 without a byte-order mark')
+  })
 })
 
 it('reads a declared encoding, unless a mark names another', () => {

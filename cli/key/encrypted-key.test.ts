@@ -64,7 +64,7 @@ it('refuses to encrypt a key that a service has to read by itself', async () => 
 it('asks twice on a terminal, and shows nothing of what is typed', async () => {
   const shown = vi.spyOn(process.stderr, 'write').mockReturnValue(true)
   onTestFinished(() => void vi.restoreAllMocks())
-  const typing = (keys: string) => {
+  const typing = (keys: string | Buffer) => {
     const terminal = Object.assign(new PassThrough(), { isTTY: true })
     vi.spyOn(process, 'stdin', 'get').mockReturnValue(terminal as never)
     terminal.write(keys)
@@ -73,6 +73,7 @@ it('asks twice on a terminal, and shows nothing of what is typed', async () => {
   expect(await typing('secret\rsecret\r')).toBe('secret')
   await expect(typing('secret\rsecrat\r')).rejects.toThrow('differ')
   await expect(typing('\r\r')).rejects.toThrow('empty')
+  await expect(typing(Buffer.from('päss\rpöss\r', 'latin1'))).rejects.toThrow('does not send UTF-8')
   await expect(typing('sec\u0003')).rejects.toMatchObject({ code: 'refused' })
   expect(shown.mock.calls.join()).not.toContain('sec')
 })
