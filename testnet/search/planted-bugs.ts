@@ -1,10 +1,8 @@
 // Bugs planted in the programs: schedules of the whole system must find them, which shows that the checks can fail.
 // One build contains all of them, and a run switches one on.
 //
-// A bug is a patch behind a switch (bugs/), with a seed in seeds.json. One that needs a race has a written schedule
-// instead, and one that no experiment can show has a test. A search reports the rule `bug` if a process has noticed a
-// contradiction itself, and I9 if a run never ends. Every bug but `records-reordered` also fails a test, so CI does not
-// depend on a search.
+// A bug is a patch behind a switch (bugs/), with a written schedule or a seed in seeds.json. A search reports the rule
+// `bug` if a process has noticed a contradiction itself, and I9 if a run never ends.
 import { auditorBugs } from './bugs/auditor.ts'
 import { bankBugs } from './bugs/bank.ts'
 import type { PlantedBug } from './bugs/change.ts'
@@ -26,7 +24,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   ...commonBugs,
 ]
 
-/** By name, a seed that has found the bug. `npm run renew` replaces those in seeds.json that no longer do. */
+/** By name, a seed that has found the bug. `mupib search system --bugs NAME --seeds 1-200` finds a new one for seeds.json. */
 export const knownSeeds: Readonly<Record<string, number>> = { ...seeds, ...writtenSeeds }
 
 export const plantedBugNamed = (name: string): PlantedBug | undefined => plantedBugs.find(bug => bug.name === name)

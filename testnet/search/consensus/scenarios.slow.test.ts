@@ -6,5 +6,5 @@ import { replayScenario, scenarioFiles } from './recorded.ts'
 
 test.for(scenarioFiles().map(file => [path.basename(file), file] as const))('%s', async ([, file]) => {
   const text = fs.readFileSync(file, 'utf8')
-  expect(await replayScenario(text), 'if the change is intended, run: npm run renew -- --tests').toBe(text)
+  expect(await replayScenario(text), 'if the change is intended, run: npm run renew').toBe(text)
 })

@@ -93,7 +93,7 @@ describe('slow links', () => {
   })
 })
 
-const renewal = 'if you have changed what validators do or what seeds draw, run: npm run renew -- --tests'
+const renewal = 'if you have changed what validators do or what seeds draw, run: npm run renew'
 
 test.for(Object.entries(knownSeeds))('the planted bug %s is found', async ([bug, { seed, rule }]) => {
   const { violations, scenario } = await run(seed, { bug })
