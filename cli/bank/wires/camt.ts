@@ -23,9 +23,6 @@ import {
 const readKinds = /^camt\.05[234]\.001\.(?!0[01])\d\d$/
 const containers = ['Stmt', 'Rpt', 'Ntfctn']
 
-/** A command holds all wires in memory, because it books nothing before it has checked everything. */
-const wiresMax = 250_000
-
 /** Codes of a transaction that undoes another: returned, refunded, and cancelled on request. */
 const returnCodes = ['RRTN', 'ARET', 'RPCR', 'UPDD']
 const feeCodes = ['CHRG', 'FEES', 'COMM', 'COME', 'COMI', 'COMT']
@@ -34,10 +31,10 @@ export interface Statement {
   readonly file: string
   /** It has no balances, and only gives the details of entries that a statement books. */
   readonly isNotification: boolean
-  /** The real bank says that no page of its statement follows. */
-  readonly isLastPage: boolean
-  /** When the real bank made it, in milliseconds since 1970; 0 if it does not say. */
-  readonly made: number
+  /** Whether no page of its statement follows, if the real bank says. */
+  readonly isLastPage: boolean | undefined
+  /** It is a report that the real bank has made before its last day ended, or that does not say when. */
+  readonly isEarly: boolean
   readonly head: StatementHead
   readonly wires: readonly Wire[]
   /** Sums of the booked entries, in minor units. */
@@ -258,8 +255,9 @@ class StatementReader {
     const countOf = (text: string): number => (/^\d{1,15}$/.test(text) ? Number(text) : 0)
     const pagination = (field: string): string =>
       textAt(element, `StmtPgntn/${field}`, `RptPgntn/${field}`) || textAt(element.parent, `GrpHdr/MsgPgntn/${field}`)
-    const isLastPage = ['true', '1'].includes(pagination('LastPgInd'))
-    const made = Date.parse(textAt(element, 'CreDtTm') || textAt(element.parent, 'GrpHdr/CreDtTm')) || 0
+    const isLastPage = pagination('LastPgInd') ? isTrue(pagination('LastPgInd')) : undefined
+    const time = textAt(element, 'CreDtTm') || textAt(element.parent, 'GrpHdr/CreDtTm')
+    const made = Date.parse(time)
     const head = {
       id: kept(textAt(element, 'Id')),
       page: countOf(pagination('PgNb')) || 1,
@@ -273,12 +271,13 @@ class StatementReader {
       wires: wires.length,
       digest: hash.digest('hex'),
       ...(element.name === 'Rpt' && { isReport: true }),
+      ...(made > 0 && { made }),
     }
     return {
       file,
       isNotification,
       isLastPage,
-      made,
+      isEarly: element.name === 'Rpt' && time.slice(0, 10) <= closing.date,
       head,
       wires,
       credits,
@@ -352,8 +351,8 @@ export function readStatements(file: string, own?: Currency): Statement[] {
         statements.push((reader ?? new StatementReader(element, own)).finish(nameOf(source)))
         reader = undefined
       }
-      if (count + details.length + statements.length > wiresMax)
-        throw new MupibError('too_large', `${file} has more than ${wiresMax} entries and details`, {
+      if (count + details.length + statements.length > wireLimits.fileWires)
+        throw new MupibError('too_large', `${file} has more than ${wireLimits.fileWires} entries and details`, {
           hint: 'ask your real bank for statements of shorter periods',
         })
     }

@@ -49,10 +49,10 @@ async function withBatch() {
             booking?.as ?? (wire.account && 'credited'),
           )
         }
-        for (const { name, version, decisions, starts, from, to, ...head } of await store.statements())
+        for (const { name, version, decisions, from, to, ...head } of await store.statements())
           await context.write([store.putStatement(name, head)])
         for (const { debits, ...payout } of store.payoutsOf(batch)) await context.write(store.putPayout(payout))
-        const { version, day, gaps, ...position } = store.position()
+        const { version, day, gaps, latest, references, ...position } = store.position()
         await context.write([store.putPosition(position)])
       }),
     async expectSameAfterRestore() {
@@ -319,6 +319,19 @@ it('BW14: what 0.3.0 has booked is explained, keeps its ids under a longer copy,
   for (const { id } of [reversal, again, returned]) await decide('assign', id, '--own', '--correct')
   expect([await balances(), await states()]).toEqual([{ alice: 9 }, ['paid', 'paid']])
   expect((await books()).realAccount).toMatchObject({ arrears: [], steps: { ownEntries: '-208' } })
+})
+
+it('BW18: the references of what an earlier release has booked count too', async () => {
+  const { cli, book, inStore, reference, asOfFormat6 } = await withBatch()
+  const credit = { amount: 7, text: reference('alice'), bankReference: 'R1' }
+  await book({ ...credit, bankReference: undefined })
+  await inStore(async context => {
+    for await (const wire of context.wires.wiresOf())
+      if (wire.amount === '7') await context.write(context.wires.putWire({ ...wire, bankReference: 'R1' }))
+  })
+  await asOfFormat6()
+  await book(credit)
+  expect(await cli('unmatched')).toMatchObject([{ amount: '7', reason: 'maybe_repeat' }])
 })
 
 it('BW16: a decision of 0.3.0 that has hidden a rejected payout replays unchanged, and can be corrected', async () => {

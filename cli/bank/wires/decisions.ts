@@ -71,6 +71,7 @@ export function readDecisions(file: string, { network, name }: BankHome): KeptDe
     from: row.text('from'),
     to: row.text('to'),
     decisions: row.integer('decisions', 0, most),
+    ...(row.boolean('isEarly', false) && { isEarly: true }),
   }))
   return { decisions, imports }
 }

@@ -15,6 +15,7 @@ import { printableLine, shortened } from '../../../proto/formatting.ts'
 import { type Currency, formatAmount, parseCurrency } from '../../../proto/money.ts'
 import { type Output, pairs, table } from '../../terminal/output.ts'
 import { withBooks } from '../lazy.ts'
+import { unconfirmedText } from '../money.ts'
 import { Booker, type Misfit, pagesOf } from './booker.ts'
 import { checkFaultless, readStatements, type Statement } from './camt.ts'
 import { type KeptDecisions, keepDecisions, readDecisions, record } from './decisions.ts'
@@ -73,6 +74,7 @@ export function showStatements(output: Output, files: readonly string[]): void {
   const statements = all.map(({ head: { wires: _count, digest: _digest, ...head }, wires, ...sums }) => ({
     ...head,
     ...sums,
+    isLastPage: sums.isLastPage === true,
     entries: wires,
   }))
   const isOneCurrency = new Set(all.map(({ head }) => head.currency)).size === 1
@@ -189,17 +191,11 @@ async function pendingAgainOf(bank: WireOperations, gaps: readonly StoredGap[]):
 const pendingAgainText = ({ length }: readonly string[]): string =>
   `${length} payouts that you had set against a gap are pending again. Do not cancel them: "mupib bank assign ID --against BATCH" with their debit, or with the gap if that is still missing`
 
-async function bookFiles(
-  output: Output,
-  bank: WireOperations,
-  files: Files,
-  currency: Currency,
-  options: ImportOptions,
-) {
+async function bookFiles(output: Output, bank: WireOperations, files: Files, options: ImportOptions) {
   const { read, isRestore, leftOut } = files
   const statements = pagesOf(read.filter(({ isNotification }) => !isNotification))
   const notifications = read.filter(({ isNotification }) => isNotification)
-  const booker = new Booker(output, bank, currency)
+  const booker = new Booker(output, bank)
   const skipMissing = isRestore && options.skipMissing === true
   const judge = new GapJudge(output, bank, { ...options, skipMissing })
   const leniency = {
@@ -222,7 +218,7 @@ async function bookFiles(
     leftOut.push(message)
   }
   // A restore also books the late statements of the gaps that it has accepted.
-  const { gaps: open } = await bank.realAccount()
+  const { gaps: open, unconfirmed } = await bank.realAccount()
   const gaps = judge.accepted.filter(({ id }) => !isRestore || open.some(gap => gap.id === id))
   return {
     ...sumsOf(statements.flat()),
@@ -232,6 +228,7 @@ async function bookFiles(
     }),
     ...(gaps.length > 0 && { gaps }),
     ...(pendingAgain.length > 0 && { pendingAgain }),
+    ...(unconfirmed.length > 0 && { unconfirmed }),
     ...(restored && { restored: { ...restored, leftOut } }),
   }
 }
@@ -248,14 +245,15 @@ export async function importFiles(output: Output, names: readonly string[], opti
       const { missing } = await bank.missing()
       const isRestore = files.isRestore || missing.some(({ kind }) => kind === 'import')
       // The statements that fit are booked even if others are refused, so they are confirmed in any case.
-      return bookFiles(output, bank.wires, { ...files, isRestore }, currency, options).finally(() => bank.confirm())
+      return bookFiles(output, bank.wires, { ...files, isRestore }, options).finally(() => bank.confirm())
     }),
   )
-  output.result(result, ({ statements, details, gaps = [], pendingAgain, restored }) => {
-    const lines = statements.map(({ id, date, closingBalance, booked, waiting, repeated }) => {
+  output.result(result, ({ statements, details, gaps = [], pendingAgain, unconfirmed = [], restored }) => {
+    const lines = statements.map(({ id, date, closingBalance, booked, waiting, left, repeated }) => {
       // The decisions of a restore have settled wires since they were counted.
       const waits = restored ? '' : `, of which ${waiting} wait`
-      const what = repeated ? 'has nothing new' : `has ${booked} entries booked${waits}`
+      const rest = left > 0 ? `, and ${left} that are left for the statement, because its day had not ended` : ''
+      const what = repeated ? 'has nothing new' : `has ${booked} entries booked${waits}${rest}`
       return `statement ${id} ${what}; closing balance ${formatAmount(closingBalance, currency)} on ${date}`
     })
     if (details)
@@ -268,6 +266,7 @@ export async function importFiles(output: Output, names: readonly string[], opti
       lines.push(`booked ${restored.batches} batches and ${restored.decisions} decisions that the store lacked`)
     for (const cause of restored?.skipped ?? []) lines.push(`skipped what is missing in ${cause}`)
     for (const cause of restored?.leftOut ?? []) lines.push(`left out ${cause}`)
+    for (const credit of unconfirmed) lines.push(unconfirmedText(credit, formatAmount(credit.amount, currency)))
     if (pendingAgain) lines.push(pendingAgainText(pendingAgain))
     if (details || statements.some(({ waiting }) => waiting > 0)) lines.push('see what waits: mupib bank unmatched')
     return lines.map(printableLine).join('\n')

@@ -2,33 +2,8 @@ import * as fs from 'node:fs'
 import { expect, it } from 'vitest'
 import { importPart } from '../../../node/bank/wires/imports.ts'
 import { readStatements } from './camt.ts'
-import { asNotification, asReport, camtOf, type TestEntry, zipOf } from './testing/statements.ts'
-import { bankWithRealAccount } from './testing/world.ts'
-
-async function withFiles() {
-  const world = await bankWithRealAccount()
-  const putBack = world.backUp()
-  let count = 0
-  const keep = (content: string | Buffer): string => {
-    const file = world.file(`kept-${++count}`)
-    fs.writeFileSync(file, content)
-    return file
-  }
-  const text = (day: number, opening: number, entries: TestEntry[], more = {}) =>
-    camtOf([{ id: `S${count}`, date: `2027-01-${day}`, opening, entries, ...more }])
-  const decisions = world.file('decisions.json')
-  return {
-    ...world,
-    putBack,
-    keep,
-    text,
-    decisions,
-    day: (...args: Parameters<typeof text>) => keep(text(...args)),
-    to: (name: string, amount: number, more = {}) => ({ amount, text: world.reference(name), ...more }),
-    reasons: async () => (await world.cli('unmatched')).map(({ amount, reason }) => `${amount} ${reason}`),
-    acceptGap: (...files: string[]) => world.cli('import', ...files, '--accept-gap', '--decisions', decisions),
-  }
-}
+import { withFiles } from './testing/files.ts'
+import { asNotification, asReport, zipOf } from './testing/statements.ts'
 
 it('BW11: after an export at noon, every longer copy books only what is new, and two equal credits stay two', async () => {
   const { cli, day, to, balances, books, refusal, reasons } = await withFiles()
@@ -63,12 +38,19 @@ it('BW11: pages with interim balances are read, together in any order or one by 
   await books()
 })
 
-it('BW11: a day that comes as a report and as a statement is booked once, and gets its texts from either', async () => {
+it('BW11: a past day that comes as a report and as a statement is booked once, and gets its texts from either', async () => {
   const { cli, day, keep, text, to, balances, reasons, books } = await withFiles()
   const bare = (amount: number) => ({ amount, details: [] })
   await cli(
     'import',
-    keep(asReport(text(11, 0, [bare(5), bare(5), { ...bare(3), batch: { id: 'b', count: 2 } }], { sequence: 900 }))),
+    keep(
+      asReport(
+        text(11, 0, [bare(5), bare(5), { ...bare(3), batch: { id: 'b', count: 2 } }], {
+          sequence: 900,
+          made: '2027-01-12T08:00',
+        }),
+      ),
+    ),
   )
   expect(await reasons()).toEqual(['5 no_reference', '5 no_reference', '3 sum'])
   const whole = [
@@ -110,16 +92,30 @@ it("BW11: the real bank's reference tells equal amounts apart, but never pairs t
   expect([await balances(), await reasons()]).toEqual([{ alice: 5, kiosk: 6 }, []])
 })
 
-it('BW12: entries that add up to zero are a repeat at the start of a day, and in doubt within it', async () => {
-  const { cli, day, to, balances, reasons } = await withFiles()
-  const even = [to('alice', 5), { amount: -5, text: 'rent' }]
-  await cli('import', day(11, 0, even))
-  await cli('import', day(11, 0, [...even, to('kiosk', 1)]))
-  const other = [even[0], { amount: -5, text: 'insurance' }]
-  await cli('import', day(12, 1, [to('kiosk', 1), ...other]))
-  expect([await balances(), await reasons()]).toEqual([{ alice: 10, kiosk: 2 }, []])
-  await cli('import', day(12, 2, [...other, to('kiosk', 1)]))
-  expect([await balances(), await reasons()]).toEqual([{ alice: 10, kiosk: 3 }, ['5 maybe_repeat', '-5 maybe_repeat']])
+it.for([
+  ['wait without references', [], [], {}, ['5 maybe_repeat', '-5 maybe_repeat']],
+  ['are a repeat by their references', ['R1', 'R2'], ['R1', 'R2'], {}, []],
+  ['are a repeat in a longer copy', [], [], { id: 'noon', sequence: 1 }, []],
+  ['wait although their references differ', ['R1', 'R2'], ['R3', 'R4'], {}, ['5 maybe_repeat', '-5 maybe_repeat']],
+] as const)(
+  'BW12: entries that add up to zero and come again on their day %s',
+  async ([, first, second, head, waiting]) => {
+    const { cli, day, to, balances, reasons, books } = await withFiles()
+    const even = ([credit, debit]) => [to('alice', 5, { bankReference: credit }), { amount: -5, bankReference: debit }]
+    await cli('import', day(11, 0, even(first), { id: 'noon', sequence: 1 }))
+    await cli('import', day(11, 0, [...even(second), to('kiosk', 1)], head))
+    expect([await balances(), await reasons()]).toEqual([{ alice: 5, kiosk: 1 }, waiting])
+    await books()
+  },
+)
+
+it('BW12: a credit waits again if a statement shows it beside the one that the operator took it to repeat', async () => {
+  const { cli, day, to, reasons, decide, books } = await withFiles()
+  const even = [to('alice', 5), { amount: -5 }]
+  for (const id of ['one', 'other']) await cli('import', day(11, 0, even, { id }))
+  for (const { id } of await cli('unmatched')) await decide('assign', id, '--own')
+  await cli('import', day(11, 0, [...even, even[0]], { id: 'one', made: '2027-01-12T08:00Z' }))
+  expect([await reasons(), (await books()).realAccount.closingBalance]).toEqual([['5 maybe_repeat'], '5'])
 })
 
 it('BW13: a gap is recorded and shown, a late statement replaces it, and its credits wait, also after a restore', async () => {
@@ -181,19 +177,18 @@ it('BW6: a statement from before the first one is late, and one with a wrong dat
   expect(await refusal('import', next)).toMatchObject({ reason: 'older' })
   await acceptGap(next)
   await cli('import', day(15, 12, [to('kiosk', 1)]))
-  expect([await balances(), await reasons()]).toEqual([{ alice: 3, kiosk: 1 }, ['5 late', '4 maybe_repeat']])
+  expect([await balances(), await reasons()]).toEqual([{ alice: 3, kiosk: 1 }, ['5 late', '4 late']])
   await books()
 })
 
 it('BW7: another export finishes an import that was interrupted', async () => {
-  const { cli, day, to, balances, books, inStore } = await withFiles()
-  const entries = [to('alice', 1), to('alice', 1), to('kiosk', 1)]
+  const { cli, day, to, balances, books, interrupt } = await withFiles()
+  const entries = [...Array.from({ length: 501 }, () => to('alice', 1)), to('kiosk', 1)]
   const first = day(11, 0, entries)
-  const [{ head, wires }] = readStatements(first)
-  await inStore(context => importPart(context, { head, from: 0, wires: wires.slice(0, 1), ignoresSequence: false }))
-  await cli('import', day(11, 0, entries.slice(0, 2)))
+  await interrupt(first)
+  await cli('import', day(11, 0, entries.slice(0, -1)))
   await cli('import', first)
-  expect(await balances()).toEqual({ alice: 2, kiosk: 1 })
+  expect(await balances()).toEqual({ alice: 501, kiosk: 1 })
   await books()
 })
 
@@ -293,14 +288,13 @@ it('BW15: details without a reference wait if they may be those of a sum that wa
 })
 
 it('a statement in Windows-1252 reads the same on every Node, and repeats what 0.3.0 has booked under any', async () => {
-  const { cli, keep, text, reference, balances, inStore, putBack } = await withFiles()
+  const { cli, keep, text, reference, balances, putBack } = await withFiles()
   const xml = text(11, 0, [{ amount: 5, text: `${reference('alice')} 5 \x80` }]).replace('UTF-8', 'windows-1252')
   const file = keep(Buffer.from(xml, 'latin1'))
   expect(readStatements(file)[0].wires[0].text).toMatch(/ 5 €$/)
   for (const sign of ['\x80', '€']) {
     putBack()
-    const [{ head, wires }] = readStatements(keep(xml.replace('windows-1252', 'UTF-8').replace('\x80', sign)))
-    await inStore(context => importPart(context, { head, from: 0, wires, ignoresSequence: false }))
+    await cli('import', keep(xml.replace('windows-1252', 'UTF-8').replace('\x80', sign)))
     expect((await cli('import', file)).statements).toMatchObject([{ repeated: true }])
     expect(await balances()).toEqual({ alice: 5 })
   }
@@ -367,10 +361,13 @@ it('BW6: the first page of the very first statement may come after the second', 
   expect((await books()).realAccount.steps.openingDifference).toBe('0')
 })
 
-it('BW11: a report that begins within what a longer copy has added repeats only what follows that point', async () => {
-  const { cli, day, to, balances, reasons } = await withFiles()
+it('BW6: a statement that may begin anywhere within a booked day is refused, and the whole day settles it', async () => {
+  const { cli, day, to, balances, reasons, refusal } = await withFiles()
   const [one, two] = [to('kiosk', 1), to('alice', 2)]
-  for (const file of [day(11, 0, [one]), day(11, 0, [one, two, two]), day(11, 3, [two, two])]) await cli('import', file)
+  await cli('import', day(11, 0, [one, two, two]))
+  const part = day(11, 3, [two, two])
+  expect((await refusal('import', part)).hint).toContain('fetch the whole days from 2027-01-11 to 2027-01-11')
+  await cli('import', part, day(11, 0, [one, two, two, two]))
   expect([await balances(), await reasons()]).toEqual([{ kiosk: 1, alice: 6 }, []])
 })
 
@@ -415,15 +412,12 @@ it('BW15: an entry that only its statement shows to be a sum is split, and its p
   expect((await cli('unmatched')).map(({ id }) => id.split('-')[1])).toEqual(['2', '1.1', '1.2'])
 })
 
-it('the bank itself refuses a statement of another account, and one that was placed before another import', async () => {
-  const { cli, day, inStore } = await withFiles()
-  await cli('import', day(11, 0, []))
-  const [{ head }] = readStatements(day(12, 0, []))
-  const request = changes =>
-    inStore(context => importPart(context, { head, from: 0, wires: [], ignoresSequence: false, ...changes }))
-  for (const other of [{ account: 'other' }, { currency: 'CHF' }])
-    await expect(request({ head: { ...head, ...other } })).rejects.toMatchObject({ code: 'bad_input' })
-  await expect(request({ placement: { version: 0, starts: [], from: '', to: '' } })).rejects.toThrow('in between')
+it('the bank itself refuses a statement of another account, wrong sums, and a part of another import', async () => {
+  const { day, to, interrupt, inStore, balances } = await withFiles()
+  for (const other of [{ account: 'other' }, { currency: 'CHF' }, { closing: '4' }])
+    await expect(interrupt(day(11, 0, [to('alice', 5)]), other)).rejects.toMatchObject({ code: 'bad_input' })
+  await expect(inStore(context => importPart(context, { id: 'two', from: 0, wires: [] }))).rejects.toThrow('in between')
+  expect(await balances()).toEqual({})
 })
 
 it('BW12: a wire that waits gets no texts that may be those of an equal one which is assigned', async () => {
@@ -454,27 +448,31 @@ it('BW12: an assigned credit stands for the one with its reference mistyped, so 
   expect(await balances()).toEqual({ kiosk: 5, shop: 5 })
 })
 
-it.for(['the next day', 'a period'])(
-  'BW12: entries that add up to zero wait if they come again under another day, in a statement of %s',
-  async kind => {
-    const { cli, day, to, balances, reasons, books } = await withFiles()
-    const [first, even] = [to('kiosk', 1, { date: '2027-01-11' }), [to('alice', 5), { amount: -5, text: 'rent' }]]
-    await cli('import', day(11, 0, [first, ...even]))
-    if (kind === 'a period') await cli('import', day(13, 0, [first, ...even, to('shop', 2)], { from: '2027-01-11' }))
-    else await cli('import', day(12, 1, []), day(13, 1, [...even, to('shop', 2)]))
-    expect([await balances(), await reasons()]).toEqual([
-      { alice: 5, kiosk: 1, shop: 2 },
-      ['5 maybe_repeat', '-5 maybe_repeat'],
-    ])
-    await books()
-  },
-)
+it.for([
+  ['add up to zero', [{ amount: -5, text: 'rent' }]],
+  ['do not', []],
+] as const)('BW12: moved entries that %s wait if their file lacks them on their former day', async ([, debits]) => {
+  const { cli, day, to, balances, reasons, books, decide } = await withFiles()
+  const [first, moved] = [to('kiosk', 1, { date: '2027-01-11' }), [to('alice', 5), ...debits]]
+  await cli('import', day(11, 0, [first, ...moved]))
+  for (const _twice of [1, 2]) await cli('import', day(13, 0, [first, ...moved, to('shop', 2)], { from: '2027-01-11' }))
+  expect([await balances(), await reasons()]).toEqual([
+    { alice: 5, kiosk: 1, shop: 2 },
+    moved.map(({ amount }) => `${amount} maybe_repeat`),
+  ])
+  for (const { id } of await cli('unmatched')) await decide('assign', id, '--own')
+  expect((await books()).realAccount).toMatchObject({ surplus: String(debits[0]?.amount ?? 0), gaps: [] })
+})
 
-it.for(['a later day', 'a longer copy of the day between', 'the day after a gap', 'an earlier day'])(
-  'BW12: entries that add up to zero wait if another day was booked since, and they come again in %s',
+it.for(['a later day', 'a longer copy of the day between', 'the day after a gap', 'an earlier day', 'a later year'])(
+  'BW18: entries wait if they come again with their references in %s',
   async kind => {
     const { cli, day, to, balances, reasons, books, decide, acceptGap, putBack, decisions } = await withFiles()
-    const [even, between] = [[to('alice', 2), to('alice', 3), { amount: -5, text: 'rent' }], to('shop', 7)]
+    const even = [to('alice', 2), to('alice', 3), { amount: -5, text: 'rent' }].map((of, at) => ({
+      ...of,
+      bankReference: `R${at + 1}`,
+    }))
+    const between = to('shop', 7)
     const kept = [day(10, 0, []), day(11, 0, [even[0], to('kiosk', 1), ...even.slice(1)]), day(12, 1, [between])]
     await cli('import', ...kept)
     const first = await cli('unmatched', '--all')
@@ -483,6 +481,7 @@ it.for(['a later day', 'a longer copy of the day between', 'the day after a gap'
       'a longer copy of the day between': day(12, 1, [between, ...even]),
       'the day after a gap': day(14, 50, even),
       'an earlier day': day(10, 0, even),
+      'a later year': day(13, 8, even, { date: '2028-06-01' }),
     }[kind]
     await (kind.includes('gap') ? acceptGap(moved) : cli('import', moved))
     const waiting = await cli('unmatched')
@@ -498,20 +497,10 @@ it.for(['a later day', 'a longer copy of the day between', 'the day after a gap'
   },
 )
 
-it('BW12: moved entries wait, and the credits of customers who pay again on that day do not', async () => {
-  const { cli, day, to, balances, reasons } = await withFiles()
-  const entries = [to('kiosk', 1), to('alice', 5), to('shop', 9), { amount: -5, text: 'rent' }]
-  await cli('import', day(11, 0, entries), day(12, 10, [to('shop', 2)]), day(13, 12, entries))
-  expect([await balances(), await reasons()]).toEqual([
-    { alice: 5, kiosk: 2, shop: 20 },
-    ['5 maybe_repeat', '-5 maybe_repeat'],
-  ])
-})
-
 it.for([
   { change: 'lie on several days', debitDay: 12, text: 'rent' },
   { change: 'change their texts', debitDay: 11, text: 'Standing order' },
-])("BW12: moved entries wait by the real bank's references if they $change", async ({ debitDay, text }) => {
+])("BW18: moved entries wait by the real bank's references if they $change", async ({ debitDay, text }) => {
   const { cli, day, to, balances, reasons } = await withFiles()
   const credit = to('alice', 5, { bankReference: 'R1', date: '2027-01-11' })
   const debit = { amount: -5, text: 'rent', bankReference: 'R2', date: `2027-01-${debitDay}` }
@@ -521,7 +510,7 @@ it.for([
   expect([await balances(), await reasons()]).toEqual([{ alice: 10, shop: 2 }, ['5 maybe_repeat', '-5 maybe_repeat']])
 })
 
-it('BW12: references that the real bank counts anew each day make no wire wait', async () => {
+it('BW18: references that the real bank counts anew each day make no wire wait', async () => {
   const { cli, day, to, balances, reasons } = await withFiles()
   for (const [at, name] of ['alice', 'kiosk', 'alice'].entries()) {
     const sweep = { amount: -5, text: `sweep ${at}`, bankReference: '2' }
@@ -530,48 +519,40 @@ it('BW12: references that the real bank counts anew each day make no wire wait',
   expect([await balances(), await reasons()]).toEqual([{ alice: 10, kiosk: 5, shop: 3 }, []])
 })
 
-it('BW12: the last entries of a day wait if they add up to zero, and an export that fills a gap has them again', async () => {
-  const { cli, day, to, balances, reasons, acceptGap } = await withFiles()
-  const entries = [to('kiosk', 1), to('alice', 5), { amount: -5, text: 'rent' }]
-  await cli('import', day(10, 0, []))
-  await acceptGap(day(12, 7, entries))
-  const missed = [to('alice', 5), to('shop', 2)].map(entry => ({ ...entry, date: '2027-01-11' }))
-  await cli('import', day(12, 0, [...missed, ...entries], { from: '2027-01-11' }))
-  expect([await balances(), await reasons()]).toEqual([
-    { alice: 5, kiosk: 1 },
-    ['5 late', '2 late', '5 maybe_repeat', '-5 maybe_repeat'],
+it.for(['2027-01-11', '2027-01-12'])(
+  'BW11: an account that is swept each day books equal credits at once, with an opening balance of %s',
+  async from => {
+    const { cli, day, to, balances, reasons } = await withFiles()
+    const swept = number => [
+      to('alice', 5, { bankReference: `C${number}` }),
+      { amount: -5, bankReference: `D${number}` },
+    ]
+    await cli('import', day(11, 0, swept(1)), day(12, 0, swept(2), { from }))
+    expect([await balances(), await reasons()]).toEqual([{ alice: 10 }, []])
+  },
+)
+
+it('BW6: days before the first statement may come in any order', async () => {
+  const { cli, day, to, reasons, books } = await withFiles()
+  for (const [date, amount] of [
+    [13, 4],
+    [11, 1],
+    [12, 2],
+  ])
+    await cli('import', day(date, amount - 1, [to('alice', amount)]))
+  expect([await reasons(), (await books()).realAccount.steps]).toMatchObject([
+    ['1 late', '2 late'],
+    { openingDifference: '0', gaps: '0' },
   ])
 })
 
-it('BW12: moved entries wait although they have too many sums to try', async () => {
-  const { cli, day, to, reasons } = await withFiles()
-  const even = [...Array.from({ length: 30 }, (_, at) => to('alice', 2 ** at)), { amount: 1 - 2 ** 30, text: 'sweep' }]
-  await cli('import', day(11, 0, even), day(12, 0, [to('kiosk', 1)]), day(13, 1, even))
-  expect(await reasons()).toEqual(even.map(({ amount }) => `${amount} maybe_repeat`))
-})
-
-it('BW12: regular credits and debits are booked at once, unless those of one recent day add up to zero', async () => {
-  const { cli, day, to, balances, reasons } = await withFiles()
-  const [five, two, rent] = [to('alice', 5), to('kiosk', 2), { amount: -5, text: 'rent' }]
-  const on = (date: string, ...entries) => entries.map(entry => ({ ...entry, date }))
-  const january = [...on('2027-01-11', five, rent), ...on('2027-01-31', two)]
-  await cli('import', day(31, 0, january, { from: '2027-01-01' }))
-  const february = [
-    [11, 2, [five, rent, two]],
-    [12, 4, [five, { amount: -5, text: 'insurance' }, two]],
-    [13, 6, [two, rent]],
-    [14, 3, [to('shop', 5), rent, two]],
-  ] as const
-  for (const [date, opening, entries] of february)
-    await cli('import', day(date, opening, [...entries], { date: `2027-02-${date}` }))
-  expect([await balances(), await reasons()]).toEqual([{ alice: 15, kiosk: 10, shop: 5 }, []])
-})
-
-it('BW12: an account that is swept each day books the credits of different customers at once', async () => {
-  const { cli, day, to, balances, reasons } = await withFiles()
-  const sweep = { amount: -5, text: 'sweep' }
-  await cli('import', day(11, 0, [to('alice', 5), sweep]), day(12, 0, [to('kiosk', 5), sweep]))
-  expect([await balances(), await reasons()]).toEqual([{ alice: 5, kiosk: 5 }, []])
+it('BW13: missing days that add up to zero become a gap once one of them comes', async () => {
+  const { cli, day, to, reasons, books } = await withFiles()
+  await cli('import', day(10, 100, []), day(14, 100, [{ amount: -5 }]))
+  await cli('import', day(13, 95, [to('alice', 5)]))
+  expect((await books()).realAccount.gaps).toMatchObject([{ from: '2027-01-10', to: '2027-01-14', amount: '-5' }])
+  await cli('import', day(12, 100, [to('alice', 10, { date: '2027-01-11' }), { amount: -15 }], { from: '2027-01-11' }))
+  expect([await reasons(), (await books()).realAccount.gaps]).toEqual([['5 late', '10 late', '-15 late'], []])
 })
 
 it("BW17: a restore that lacks the first of two equal wires does not make the other the operator's own", async () => {
@@ -669,7 +650,7 @@ it('BW6: an export of the month brings a day that was skipped although no balanc
 it('advises the details of a late sum, and the statement for a credit that a report gives no sender', async () => {
   const { cli, day, keep, text, acceptGap } = await withFiles()
   await cli('import', day(11, 0, []))
-  await acceptGap(keep(asReport(text(13, 8, [{ amount: 5, details: [] }]))))
+  await acceptGap(keep(asReport(text(13, 8, [{ amount: 5, details: [] }], { made: '2027-01-14T08:00' }))))
   await cli('import', day(12, 0, [{ amount: 8, details: [], batch: { id: 'credits', count: 2 } }]))
   expect(await cli('unmatched')).toMatchObject([
     { reason: 'no_reference', advice: expect.stringMatching(/^import the statement of its day(?!.*send-back)/) },
@@ -701,7 +682,7 @@ it('BW11: pages of two copies that have the same balance between them are joined
 
 it.for([
   { missing: -7, waiting: ['-7 late'], gaps: [] },
-  { missing: -9, waiting: ['-9 late', '7 maybe_repeat'], gaps: [{ amount: '-7' }] },
+  { missing: -9, waiting: ['-9 late'], gaps: [] },
 ])(
   'BW12: an export that opens with the booked balance by chance books no credit again, with $missing in the gap',
   async ({ missing, waiting, gaps }) => {
@@ -734,14 +715,6 @@ it('BW17: a restore sets a debit against an equal credit if an earlier reversal 
   expect([await balances(), await reasons()]).toEqual([{ kiosk: 5 }, []])
 })
 
-it('BW12: all moved entries wait if several sets of them add up to zero', async () => {
-  const { cli, day, to, balances, reasons } = await withFiles()
-  const entries = [to('alice', 1), { amount: -3, text: 'rent' }, to('kiosk', 2), to('kiosk', 3), to('shop', 20)]
-  await cli('import', day(11, 0, entries), day(12, 23, [to('shop', 9)]), day(13, 32, entries))
-  expect(await balances()).toEqual({ alice: 1, kiosk: 5, shop: 49 })
-  expect(await reasons()).toEqual([1, -3, 2, 3].map(amount => `${amount} maybe_repeat`))
-})
-
 it("BW15: details without the real bank's reference split a sum that has one, and those with another do not", async () => {
   const { cli, day, keep, text, to, balances } = await withFiles()
   const sum = { amount: 3, details: [], batch: { id: 'b', count: 2 } }
@@ -751,12 +724,4 @@ it("BW15: details without the real bank's reference split a sum that has one, an
   await notify([to('shop', 1), to('shop', 2)], { bankReference: 'R2' })
   await notify([to('alice', 1), to('kiosk', 2)])
   expect(await balances()).toEqual({ alice: 1, kiosk: 2 })
-})
-
-it('the bank itself refuses a statement whose wires do not lead to its closing balance', async () => {
-  const { day, to, inStore, balances } = await withFiles()
-  const [{ head, wires }] = readStatements(day(11, 0, [to('alice', 5)]))
-  const part = { head: { ...head, closing: '4' }, from: 0, wires, ignoresSequence: false }
-  await expect(inStore(context => importPart(context, part))).rejects.toThrow('do not add up')
-  expect(await balances()).toEqual({})
 })

@@ -1,7 +1,7 @@
 // Books kept statements, batches and decisions on an old copy of the store, in the order in which the lost store had them.
 import type { WireOperations } from '../../../node/bank/wires/operations.ts'
-import { groupsOf } from '../../../node/bank/wires/overlap.ts'
 import { type Batch, copyName, type Decision, fingerprintOf, statementName } from '../../../node/bank/wires/wire.ts'
+import { groupBy } from '../../../node/common/runtime/lists.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import type { Booker, Leniency, Pages } from './booker.ts'
 import type { KeptDecisions } from './decisions.ts'
@@ -40,7 +40,7 @@ function importedAfter({ imports, statements }: Kept, decisions: number): { list
  * differ there, and nothing says which of them was booked.
  */
 async function checkCopies(bank: WireOperations, { statements, decisions, imports = [] }: Kept): Promise<void> {
-  const copiesByName = groupsOf(statements.flat(), ({ head }) => statementName(head))
+  const copiesByName = groupBy(statements.flat(), ({ head }) => statementName(head))
   const listed = new Set(imports.map(({ copy }) => copy))
   for (const id of decisions.flatMap(({ subject, target, subjectPrint }) => (subjectPrint ? [] : [subject, target]))) {
     const [name = '', position] = id.split('-')
@@ -67,14 +67,25 @@ export const stoppedAt = ({ code, message, fields, hint }: MupibError): MupibErr
         : hint!,
   })
 
+/** Returns the files with each report as a statement that the lost store has booked as one, which 0.4.0 always did. */
+function withStandIns(kept: Kept): Kept {
+  const booked = new Set(kept.imports?.flatMap(({ copy, isEarly }) => (isEarly ? [] : [copy])))
+  const standsIn = ({ isEarly, head }: Pages[number]): boolean => isEarly && booked.has(copyName(head))
+  const statements = kept.statements.map(pages =>
+    pages.some(standsIn) ? pages.map(of => ({ ...of, isEarly: false })) : pages,
+  )
+  return { ...kept, statements }
+}
+
 /** Returns the statements that fit nowhere too. Throws if an account or a wire is missing, unless it `skipsMissing`. */
 export async function restore(
   bank: WireOperations,
   booker: Booker,
-  kept: Kept,
+  files: Kept,
   leniency: Leniency,
   skipsMissing: boolean,
 ) {
+  const kept = withStandIns(files)
   await checkCopies(bank, kept)
   const restored: Restored = { batches: 0, decisions: 0, skipped: [] }
   const left = new Set(kept.statements)

@@ -1,6 +1,5 @@
 // `bank unmatched`: the wires that wait and what to do about each, or all wires and how each was booked.
 import type { Explained } from '../../../node/bank/wires/explanations.ts'
-import type { WireOperations } from '../../../node/bank/wires/operations.ts'
 import type { WaitReason } from '../../../node/bank/wires/store.ts'
 import { type Wire, wireLimits } from '../../../node/bank/wires/wire.ts'
 import { printableLine, shortened } from '../../../proto/formatting.ts'
@@ -56,10 +55,6 @@ async function pagesOf(page: (last: Explained | undefined) => Promise<{ wires: E
   }
 }
 
-/** Returns the wires of the statement with a name, or all. */
-export const allWires = (bank: WireOperations, statement?: string): Promise<Explained[]> =>
-  pagesOf(last => bank.list({ statement, after: last?.id }))
-
 /** Returns a table of the details of a sum that do not add up, if it has any. */
 export function partsText(title: string, { parts }: Pick<Wire, 'parts'>, money: (amount: string) => string): string[] {
   const columns: Column<NonNullable<typeof parts>[number]>[] = [
@@ -84,12 +79,25 @@ function rowOf(wire: Explained) {
   return { id, date, amount, reason, name, iban, reference, text, note, endToEndId, bankReference, ...booking }
 }
 
+/** Shows an early credit and the entry that has confirmed it as one wire, with the day and reference of that entry. */
+function withConfirmations(wires: readonly Explained[]): Explained[] {
+  const confirming = new Map(wires.flatMap(wire => (wire.bookedAs === 'confirms' ? [[wire.to[0], wire] as const] : [])))
+  return wires.flatMap(wire => {
+    const { date, bankReference } = confirming.get(wire.id) ?? wire
+    return wire.bookedAs === 'confirms' ? [] : [{ ...wire, date, bankReference }]
+  })
+}
+
 export async function listUnmatched(output: Output, options: UnmatchedOptions): Promise<void> {
   const money = await moneyIn(output.dir)
   const wires = await withBooks(output, options, ({ wires: bank }) =>
-    options.all ? allWires(bank) : pagesOf(last => bank.waiting({ after: last?.number ?? 0 })),
+    options.all
+      ? pagesOf(last => bank.list({ after: last?.id }))
+      : pagesOf(last => bank.waiting({ after: last?.number ?? 0 })),
   )
-  const rows = wires.sort((a, b) => a.number - b.number).map(rowOf)
+  const rows = withConfirmations(wires)
+    .sort((a, b) => a.number - b.number)
+    .map(rowOf)
   type Row = (typeof rows)[number]
   const booking: Column<Row>[] = [
     {

@@ -179,7 +179,6 @@ describe('who may ask what', () => {
         "/wires/decide",
         "/wires/decisions",
         "/wires/details",
-        "/wires/history",
         "/wires/import",
         "/wires/list",
         "/wires/waiting",

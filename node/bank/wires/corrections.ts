@@ -61,7 +61,7 @@ export const ownDebitsLike = (
 ): Promise<StoredWire[]> => debitsSince(draft, batch, wire => isOwn(draft, wire) && isLike(wire))
 
 /** Returns whether a booking can only be undone through another wire or a payout. */
-export const isDependent = ({ as }: Booking): boolean => ['sent_back', 'reversed', 'in_sum'].includes(as)
+export const isDependent = ({ as }: Booking): boolean => ['sent_back', 'reversed', 'in_sum', 'confirms'].includes(as)
 
 function refund(draft: WireDraft, occasion: string, amount: bigint, account: AccountId): void {
   draft.move('wire', occasion, amount, 'cash', draft.context.accounts.heirOf(account))

@@ -22,6 +22,7 @@ import { checkImportFinished } from './imports.ts'
 import {
   bookReferenced,
   bookWire,
+  confirms,
   deliver,
   endWait,
   markPaid,
@@ -212,6 +213,9 @@ function decideGap(draft: WireDraft, { decision, isRestored }: DecisionRequest):
 
 async function decideWire(draft: WireDraft, { decision, isRestored }: DecisionRequest): Promise<boolean> {
   const { number, action, subject, target, corrects, subjectPrint } = decision
+  // This time, the import has taken the wire for a repeat by itself.
+  const repeated = isRestored && decision.isOfRepeat ? draft.store.repeatedAs(subject) : undefined
+  if (repeated && !repeated.doubt) return false
   const found = isRestored ? await citedWire(draft.store, subject, subjectPrint, corrects) : draft.store.wire(subject)
   if (!found) throw notFound(subject)
   const booking = bookingOf(draft, found)
@@ -267,6 +271,7 @@ function assign(draft: WireDraft, wire: StoredWire, target: string, isRestored: 
         ? undefined
         : accounts.heirOf(target)
   if (!account || !accounts.account(account)) throw noAccountError(target)
+  if (confirms(draft, wire, applications.referenceOf(account))) return
   if (amount > 0n) deliver(draft, wire, account)
   else {
     draft.charge('chargeback', occasionOf(wire), -amount, account)

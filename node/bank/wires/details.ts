@@ -2,15 +2,48 @@
 // BW15 Details book no money by themselves. They replace one wire of their day and amount, once, and only if the operator has
 //    not decided about it.
 // A notification splits no sum if the real bank has given the two different references.
-import { MupibError } from '../../../proto/errors.ts'
+import { groupBy } from '../../common/runtime/lists.ts'
 import type { Context } from '../context.ts'
 import type { Imported } from '../notes/note.ts'
 import { makeWait, replaceWire } from './corrections.ts'
 import { WireDraft } from './draft.ts'
 import { bookWire, paymentReferenceOf } from './matching.ts'
-import { groupsOf, merged, takesDetails } from './overlap.ts'
 import type { StoredDetails, StoredWire } from './store.ts'
-import { bankReferenceOf, type Details, detailsContentOf, fingerprintOf, sumOf, type Wire } from './wire.ts'
+import { bankReferenceOf, type Details, detailsContentOf, fingerprintOf, sumOf, type Wire, wireLimits } from './wire.ts'
+
+/** Returns whether a wire has nothing by which the bank could tell whose it is. */
+const isBare = (wire: Wire): boolean => wire.isSum || (!wire.reference && !wire.text && !paymentReferenceOf(wire))
+
+/** Returns whether the bank would book a wire anew if it got its details. */
+export const takesDetails = (wire: StoredWire): boolean =>
+  isBare(wire) && wire.decision === undefined && (wire.reason !== undefined || wire.booking?.as === 'own')
+
+const textFields = ['name', 'iban', 'reference', 'text', 'note', 'endToEndId', 'batchId'] as const
+
+/** Returns a wire with what another export of it says in addition. That export may also say less. */
+function merged<T extends Wire>(wire: T, other: Wire): T {
+  const texts = textFields.map(field => [field, other[field].replace('NOTPROVIDED', '') ? other[field] : wire[field]])
+  const note = wire.note.includes(other.note)
+    ? wire.note
+    : `${other.note} ${wire.note}`.trim().slice(0, wireLimits.textChars)
+  const [isReturn, isFee] = [wire.isReturn || other.isReturn, wire.isFee || other.isFee]
+  return {
+    ...wire,
+    ...Object.fromEntries(texts),
+    ...(other.parts && { parts: other.parts }),
+    note,
+    isReturn,
+    isFee,
+    isSum: (wire.isSum && isBare(other)) || (other.isSum && isBare(wire)),
+  }
+}
+
+export function addsTo(wire: Wire, other: Wire): boolean {
+  const both = merged(wire, other)
+  return [...textFields, 'isReturn' as const, 'isFee' as const, 'isSum' as const].some(
+    field => both[field] !== wire[field],
+  )
+}
 
 /** Real banks also notify of ordinary payments, so a single one fits only with the real bank's reference. */
 const keyOf = (wire: Wire, amount: bigint | string, isSum: boolean): string =>
@@ -39,6 +72,12 @@ function split(draft: WireDraft, sum: StoredWire, details: readonly Wire[]): voi
   for (const part of parts) bookWire(draft, part)
 }
 
+/** Books a wire anew with what another export of its day says about it. */
+export async function lendDetails(draft: WireDraft, id: string, details: readonly Wire[]): Promise<void> {
+  await draft.loadPending()
+  split(draft, await makeWait(draft, draft.store.wire(id)!), details)
+}
+
 /** Returns the unused details that fit a wire, and the key under which they are stored. */
 function detailsFor(
   { store }: WireDraft,
@@ -64,7 +103,7 @@ async function bookedTwins({ store }: WireDraft, sum: StoredWire): Promise<strin
   for await (const wire of store.wiresAround(sum.date, sum.date))
     if (wire.date === sum.date && !wire.isDetail && (wire.isSum || wire.position.includes('.')))
       wires.push(store.wire(wire.id)!)
-  const entries = [...groupsOf(wires, ({ id }) => id.split('.')[0]!)]
+  const entries = [...groupBy(wires, ({ id }) => id.split('.')[0]!)]
   return entries.flatMap(([id, entry]) =>
     String(sumOf(entry)) === sum.amount && !(entry[0]!.isSum && takesDetails(entry[0]!)) ? [id] : [],
   )
@@ -119,7 +158,7 @@ function keep(draft: WireDraft, { wires, twins = 0 }: Details): void {
 
 /**
  * Keeps details for the wires that they describe, and returns how many booked wires they have replaced. `finished` are the
- * notifications that end with them. The caller holds the `books` mutex. Throws `conflict`.
+ * notifications that end with them. The caller holds the `books` mutex.
  */
 export async function addDetails(
   context: Context,
@@ -130,18 +169,7 @@ export async function addDetails(
   for (const notification of finished) draft.add(...context.notes.putImport(notification))
   await draft.loadPending()
   let count = 0
-  for (const entry of entries) {
-    const { of, wires } = entry
-    if (of === undefined) {
-      keep(draft, entry)
-      continue
-    }
-    const wire = draft.store.wire(of)
-    if (!wire || !takesDetails(wire) || BigInt(wire.amount) !== sumOf(wires))
-      throw new MupibError('conflict', `${of} has changed during the import`, { hint: 'repeat the command' })
-    split(draft, await makeWait(draft, wire), wires)
-    count += 1
-  }
+  for (const entry of entries) keep(draft, entry)
   const amounts = new Set(entries.map(({ wires }) => String(sumOf(wires))))
   for await (const { id, amount } of draft.store.waitingAmounts())
     if (amounts.has(amount) && (await splitIfDetailed(draft, draft.store.wire(id)!))) count += 1

@@ -1,9 +1,9 @@
 // Tells the operator how a wire was booked and why, and what a waiting one may be.
+import { groupBy } from '../../common/runtime/lists.ts'
 import type { Context } from '../context.ts'
 import { bookingOf } from './corrections.ts'
 import { mayPay, namedIn } from './matching.ts'
 import { endsOf, resembled } from './mistyped.ts'
-import { groupsOf } from './overlap.ts'
 import { type DebitMatcher, debitMatcher } from './recent-batches.ts'
 import type { Booking, StoredPayout, StoredWire } from './store.ts'
 import { PayoutIds, sumOf } from './wire.ts'
@@ -28,12 +28,10 @@ const grounds: Readonly<Record<Booking['as'], string>> = {
   sent_back: 'a batch has paid it to its sender',
   split: 'another file has its details',
   in_sum: 'its sum is booked as a whole',
+  confirms: 'a report has credited it early',
 }
 
-export function explain(
-  { wires: store, accounts, applications, home }: Context,
-  wires: readonly StoredWire[],
-): Explained[] {
+export function explain({ wires: store, accounts, home }: Context, wires: readonly StoredWire[]): Explained[] {
   const reader = { store, ids: new PayoutIds(home) }
   return wires.map(wire => {
     const booking = bookingOf(reader, wire)
@@ -42,14 +40,7 @@ export function explain(
     const to = [...(key ? [accounts.account(accounts.heirOf(key))?.name ?? key] : []), ...(booking.of ?? [])]
     const ground = booking.as === 'own' && wire.isFee ? 'the real bank marks it as a fee' : grounds[booking.as]
     const isDecided = wire.decision !== undefined && booking.as !== 'reversed'
-    const accountReference = isDecided && wire.account ? applications.referenceOf(wire.account) : undefined
-    return {
-      ...wire,
-      accountReference,
-      bookedAs: booking.as,
-      to,
-      why: isDecided ? `decision ${wire.decision}` : ground,
-    }
+    return { ...wire, bookedAs: booking.as, to, why: isDecided ? `decision ${wire.decision}` : ground }
   })
 }
 
@@ -89,7 +80,7 @@ export async function explainWaiting(context: Context, wires: readonly StoredWir
     ['no_reference', 'unknown_reference', 'late', 'maybe_repeat'].includes(reason!)
   const isDebit = ({ amount }: StoredWire): boolean => amount.startsWith('-')
   const ends = wires.some(isStray) ? await referencesByEnd(context) : new Map<string, string>()
-  const batches = groupsOf(wires.some(isDebit) ? await context.wires.pendingPayouts() : [], ({ batch }) => batch)
+  const batches = groupBy(wires.some(isDebit) ? await context.wires.pendingPayouts() : [], ({ batch }) => batch)
   const recentLike = wires.some(isDebit) ? debitMatcher(context.wires, context.wires.position()) : () => []
   return explain(context, wires).map(wire => ({
     ...wire,

@@ -1,9 +1,9 @@
 // Keeps the books right while statements are missing. A gap holds the sum of the entries that the bank has not seen.
-// BW13 A gap needs a decision. A payout that was pending across it is cancelled only with a confirmation.
+// BW13 The chain passes a gap only with a decision. A payout that was pending across it is cancelled only with a confirmation.
 import { makeWait, undoDebit } from './corrections.ts'
 import type { WireDraft } from './draft.ts'
 import type { StoredGap, StoredPayout } from './store.ts'
-import { beforeFirst, type Decision, sumOf } from './wire.ts'
+import { beforeFirst, type Decision, type Gap, sumOf } from './wire.ts'
 
 export const gapOf = ({ position }: WireDraft, id: string): StoredGap | undefined =>
   position.gaps?.find(gap => gap.id === id)
@@ -13,13 +13,14 @@ function putGap(draft: WireDraft, gap: StoredGap, change: bigint): void {
   draft.update({ gaps: draft.position.gaps!.map(other => (other.id === gap.id ? changed : other)) })
 }
 
-/** Takes a late wire out of its gap. */
-export function fillGap(draft: WireDraft, id: string, amount: bigint): void {
-  const first = draft.position.first!
+/** Takes a late wire out of its gap. If no balance has shown that gap, this records it. */
+export function fillGap(draft: WireDraft, gap: Gap, amount: bigint): void {
+  const [{ id }, { first, gaps = [], batches }] = [gap, draft.position]
   if (id === beforeFirst) {
-    draft.update({ first: { ...first, opening: String(BigInt(first.opening) - amount) } })
+    draft.update({ first: { ...first!, opening: String(BigInt(first!.opening) - amount) } })
     return
   }
+  if (!gapOf(draft, id)) draft.update({ gaps: [...gaps, { ...gap, batches }] })
   // The statement may show the debits of the payouts that were declared paid, which must not count as paid twice.
   unpayInGap(draft, id)
   putGap(draft, gapOf(draft, id)!, -amount)

@@ -1,50 +1,64 @@
 // Books the statements of the real account, and hands waiting credits to accounts that open.
-// BW7 A part of a statement is one write, together with the count of its booked wires. So a repeat books only the rest.
+// BW7 The bank places a statement once it has received all of it, and then books it in parts. A part is one write, together
+//    with the count of booked wires. A repeat places it against the chain from before, and books only the rest.
 import { MupibError } from '../../../proto/errors.ts'
 import type { AccountId } from '../accounts/accounts.ts'
 import type { Context } from '../context.ts'
-import { splitWaiting } from './details.ts'
+import { lendDetails, splitWaiting } from './details.ts'
 import { collectArrears, WireDraft } from './draft.ts'
+import { noteEarly } from './early.ts'
 import { fillGap, wasMissed } from './gaps.ts'
-import { bookWire, deliver, paymentReferenceOf } from './matching.ts'
-import type { Chain, Position } from './store.ts'
+import { bookWire, deliver } from './matching.ts'
+import { type History, historyOf, type Incoming, incomingOf, type Page } from './placing/history.ts'
+import { type Placement, place } from './placing/placement.ts'
+import { type References, rememberOldReferences } from './placing/references.ts'
+import { interruptedError, misfitError, numbersError } from './placing/refusals.ts'
+import { placeEarly } from './placing/reports.ts'
+import type { Chain, Position, WireStore } from './store.ts'
 import {
-  checkNumbers,
   copyName,
-  gapError,
-  hashOf,
-  olderError,
-  type Placement,
+  daysOf,
+  type ImportOrder,
   realAccountOf,
   type StatementHead,
   type StatementPart,
-  statementName,
   type Wire,
+  wireLimits,
 } from './wire.ts'
 
+/** How many wires of a page this import has booked, how many of those wait, and how many it has left for a statement. */
+export type Counts = Record<'booked' | 'waiting' | 'left', number>
+
 export interface Imported {
-  /** How many of the statement's wires the bank has dealt with so far. */
+  /** How many wires the bank has dealt with. */
   readonly upTo: number
-  /** How many of them this request has booked, and how many of those wait. */
-  readonly booked: number
-  readonly waiting: number
-  /** True if the bank had booked the whole statement before. */
-  readonly isRepeat: boolean
-  /** `Position.version` afterwards. */
-  readonly version: number
+  /** Set once the import is done. */
+  readonly pages?: readonly (Counts & { readonly repeated: boolean })[]
 }
 
-/** Returns the statement whose import was interrupted, within a page or between two. */
+interface Placed {
+  readonly order: ImportOrder
+  readonly incoming: Incoming
+  readonly placement: Placement
+  readonly references: References
+  readonly counts: ReadonlyMap<Page, Counts>
+}
+
+interface Upload {
+  readonly id: string
+  readonly order: ImportOrder
+  readonly wires: Wire[]
+  placed?: Placed
+}
+
+/** The import that is under way. It is only in memory, because the operator can repeat it from its file. */
+const uploads = new WeakMap<WireStore, Upload>()
+
+/** Returns the statement whose import was interrupted. 0.4.0 and 0.3.0 could also stop between two pages. */
 export function unfinishedOf({ wires }: Context): StatementHead | undefined {
   const { open, last, balance } = wires.position()
   return open ? wires.statement(open.name) : last?.head.closing === balance ? undefined : last?.head
 }
-
-export const interruptedError = ({ id }: StatementHead): MupibError =>
-  new MupibError('conflict', `the import of statement ${id} was interrupted`, {
-    hint: 'repeat it with its file, or with another export of its days: mupib bank import FILE',
-    reason: 'interrupted',
-  })
 
 /** Throws `conflict` if an import was interrupted. */
 export function checkImportFinished(context: Context): void {
@@ -52,142 +66,156 @@ export function checkImportFinished(context: Context): void {
   if (unfinished) throw interruptedError(unfinished)
 }
 
-export function chainOf({ last, balance, day, gaps = [] }: Position): Chain {
+function chainOf({ last, balance, day, gaps = [] }: Position): Chain {
   return { head: last?.head, balance, day: day ?? last?.head.closingDate ?? '', gaps }
 }
 
-const beginningOf = (account: string, balance: string, wire: Wire): string =>
-  hashOf(account, balance, wire.date, wire.amount, wire.bankReference, wire.reference, wire.text)
-
-/** Places the statement of a request that has no placement. It has to be the plain continuation of the last one. */
-function continuation(
-  { context, store, position }: WireDraft,
-  { head, wires: [wire], ignoresSequence }: StatementPart,
-): Placement {
-  const { last, balance, version = 0 } = position
-  checkImportFinished(context)
-  if (store.statement(statementName(head)))
-    throw new MupibError('conflict', `the bank has booked another statement ${head.id} of ${head.closingDate}`, {
-      hint: '"mupib bank import" books what is new in it',
-      reason: 'changed_statement',
-    })
-  if (last?.head.account === head.account) {
-    if (head.closingDate < last.head.closingDate || head.openingDate < last.head.openingDate)
-      throw olderError(last.head, head)
-    if (head.opening !== balance) throw gapError(last.head, head, balance, realAccountOf(context.home).currency)
-    if (!ignoresSequence) checkNumbers(last.head, head)
-  }
-  // If the credits of the last days equal their debits, a second download that begins with them would continue the chain.
-  const overlapped = wire && store.statementBeginning(beginningOf(head.account, head.opening, wire))
-  if (overlapped)
-    throw new MupibError('conflict', `statement ${head.id} overlaps statement ${overlapped}, which is booked`, {
-      hint: '"mupib bank import" books what is new in it',
-      reason: 'overlap',
-    })
-  const day = head.closingDate
-  const gap = { id: '', from: day, to: day, amount: String(BigInt(head.opening) - BigInt(balance)) }
-  return {
-    version,
-    starts: [],
-    day,
-    closes: true,
-    from: '',
-    to: day,
-    ...(last?.head.account !== head.account && { gap }),
-  }
+/** Moves the chain by all that is not a wire: a gap before the statement, or an excess of its wires. */
+function moveChain(draft: WireDraft, { last }: Incoming, { gap, excess, day }: Placement, { head }: History): void {
+  const { first, balance, batches, gaps = [] } = draft.position
+  const change = BigInt(gap?.amount ?? 0) - (excess?.amount ?? 0n)
+  draft.update({
+    balance: String(BigInt(balance) + change),
+    ...(day !== undefined && { last: { head: last, booked: last.wires } }),
+  })
+  if (!first) draft.update({ first: { opening: String(change), entry: draft.context.accounts.lastEntry() } })
+  else if (excess?.gap) fillGap(draft, excess.gap, excess.amount)
+  else if (gap && head) draft.update({ gaps: [...gaps, { ...gap, batches }] })
+  // The operator has moved the money to another IBAN itself, or will mark the wires in doubt as its own.
+  else draft.addOwn(change)
 }
 
-function beginStatement(draft: WireDraft, name: string, part: StatementPart): void {
-  const { context, store, position } = draft
-  const { head } = part
-  const { version, starts, from, to, day, closes, gap } = part.placement ?? continuation(draft, part)
-  if (version !== (position.version ?? 0))
-    throw new MupibError('conflict', 'another import has come in between', { hint: 'repeat the command' })
-  const { open, last, decisions, batches, gaps = [] } = position
-  if (open) draft.add(store.putStatement(open.name, { ...store.statement(open.name)!, isAbandoned: true }))
-  draft.add(store.putStatement(name, { ...head, version, decisions, starts, from, to }))
-  draft.update({ open: { name, booked: 0, before: chainOf(position) } })
-  if (day !== undefined) draft.update({ day })
-  if (closes || gap) draft.update({ last: { head, booked: head.wires } })
-  if (!gap) return
-  draft.update({ balance: String(BigInt(position.balance) + BigInt(gap.amount)) })
-  if (!last) draft.update({ first: { opening: gap.amount, entry: context.accounts.lastEntry() } })
-  // The operator has changed the bank's IBAN, and moved the money itself.
-  else if (last.head.account !== head.account) draft.addOwn(BigInt(gap.amount))
-  else draft.update({ gaps: [...gaps, { ...gap, batches }] })
+/** Places a statement, and stores that its import has begun. Throws `conflict` if it does not fit. */
+async function begin(draft: WireDraft, order: ImportOrder, incoming: Incoming): Promise<Placed> {
+  const { context, store } = draft
+  const { open, version = 0, decisions } = draft.position
+  const pages = incoming.pages.filter(({ isBooked }) => !isBooked)
+  const resumed = pages[0]!.name === open?.name ? open : undefined
+  const before = resumed?.before ?? chainOf(draft.position)
+  const history = await historyOf(context, incoming, before)
+  const placement: Placement = order.isEarly
+    ? { marks: placeEarly(store, incoming, history) }
+    : place(incoming, history)
+  const isRefused = placement.misfit && placement.gap!.id !== order.acceptsGap
+  if (!resumed) {
+    if (isRefused || order.isEarly) checkImportFinished(context)
+    if (isRefused) throw misfitError(incoming, history, placement, realAccountOf(context.home).currency)
+    if (placement.skips && !order.ignoresNumbers) throw numbersError(placement.skips, incoming.first)
+    for (const name of open ? (open.names ?? [open.name]) : [])
+      draft.add(store.putStatement(name, { ...store.statement(name)!, isAbandoned: true }))
+    if (!order.isEarly) moveChain(draft, incoming, placement, history)
+  }
+  for (const { name, head, lines } of pages)
+    draft.add(store.putStatement(name, { ...head, ...daysOf(lines, head), version, decisions, isEarly: order.isEarly }))
+  const { references, latest } = history
+  draft.update({
+    open: { name: pages[0]!.name, names: pages.map(({ name }) => name), booked: resumed?.booked ?? 0, before },
+    day: before.day,
+    latest: !order.isEarly && incoming.lines.length > 0 && incoming.to > latest ? incoming.to : latest,
+    references: references.areReused ? 'reused' : 'unique',
+  })
+  for (const [{ id }, lines] of placement.details ?? [])
+    await lendDetails(
+      draft,
+      id,
+      lines.map(({ wire }) => wire),
+    )
+  const counts = new Map(pages.map(page => [page, { booked: 0, waiting: 0, left: 0 }]))
+  return { order, incoming, placement, references, counts }
 }
 
-/** Books the wires of a part from an index on. Returns the ids of the new ones. */
-function bookWires(draft: WireDraft, name: string, { head, wires, marks }: StatementPart, from: number): string[] {
+/** Books lines by their marks. Returns the ids of the new wires. */
+async function bookLines(draft: WireDraft, lines: Page['lines'], { placement, references }: Placed): Promise<string[]> {
   const ids: string[] = []
-  let { wires: number } = draft.position
-  let balance = BigInt(draft.position.balance)
-  for (let at = from; at < wires.length; at++) {
-    const wire = wires[at]!
-    const id = `${name}-${wire.position}`
-    const { repeats, gap, ...doubts } = marks?.[at] ?? {}
-    if (repeats) draft.add(draft.store.putAlias(id, repeats))
-    if (repeats !== undefined) continue
-    if (wire.date !== wires[at - 1]?.date)
-      draft.add(draft.store.putBeginning(beginningOf(head.account, String(balance), wire), head))
-    if (draft.store.wire(id)) throw new MupibError('bad_input', `statement ${head.id} has entry ${wire.position} twice`)
-    if (gap) fillGap(draft, gap, BigInt(wire.amount))
-    else balance += BigInt(wire.amount)
-    if (wasMissed(draft, wire.date)) doubts.doubt ??= 'late'
-    bookWire(draft, { ...wire, id, number: ++number, paymentReference: paymentReferenceOf(wire), ...doubts })
+  if (lines.some(({ amount }) => amount < 0n)) await draft.loadPending()
+  for (const line of lines) {
+    const { id, wire, amount, customer } = line
+    const { twin, isGuess, gap, isLeft, ...marks } = placement.marks.get(line) ?? {}
+    if (twin?.amount === amount) draft.add(draft.store.putAlias(id, twin.id, isGuess))
+    if (twin || isLeft) continue
+    if (draft.store.wire(id)) throw new MupibError('bad_input', `the statement has entry ${wire.position} twice`)
+    const number = draft.position.wires + 1
+    const balance = gap || marks.isEarly ? draft.position.balance : String(BigInt(draft.position.balance) + amount)
+    draft.update({ wires: number, balance })
+    const referenced = references.unknown.get(line)
+    if (marks.isEarly) noteEarly(draft, id, customer, amount)
+    else if (referenced) draft.add(draft.store.putReferenced(...referenced))
+    if (gap) fillGap(draft, gap, amount)
+    if (wasMissed(draft, wire.date)) marks.doubt ??= 'late'
+    bookWire(draft, { ...wire, id, number, paymentReference: customer, ...marks })
     ids.push(id)
   }
-  draft.update({ balance: String(balance), wires: number })
-  return ids
-}
-
-/**
- * Books the wires of a part that are not booked yet. The caller holds the `books` mutex. Throws `bad_config`,
- * `bad_input`, `conflict`, `too_large`.
- */
-export async function importPart(context: Context, part: StatementPart): Promise<Imported> {
-  const { head, from, placement } = part
-  const { iban, currency } = realAccountOf(context.home)
-  if (head.account !== iban || head.currency !== currency.code)
-    throw new MupibError('bad_input', `statement ${head.id} is not of the account ${iban} in ${currency.code}`)
-  const draft = new WireDraft(context)
-  const { last, open, version = 0 } = draft.position
-  const name = draft.store.nameOf(head)
-  const known = draft.store.statement(name)
-  // The operator may have skipped a day without entries, and kept its statement all the same.
-  const isSkipped =
-    !placement && head.wires === 0 && last?.head.account === iban && head.closingDate < last.head.closingDate
-  if (isSkipped || (known && open?.name !== name))
-    return { upTo: head.wires, booked: 0, waiting: 0, isRepeat: true, version }
-  if (!known) beginStatement(draft, name, part)
-  const { booked, before } = draft.position.open!
-  if (from > booked)
-    throw new MupibError('conflict', `the bank lacks the first part of statement ${head.id}`, {
-      hint: 'repeat the command',
-    })
-
-  if (part.wires.some(({ amount }) => amount.startsWith('-'))) await draft.loadPending()
-  const ids = bookWires(draft, name, part, booked - from)
-  const upTo = Math.max(booked, from + part.wires.length)
-  const isDone = upTo === head.wires
-  if (upTo > head.wires || (isDone && (!placement || placement.closes) && draft.position.balance !== head.closing))
-    throw new MupibError('bad_input', `the sums of statement ${head.id} do not add up`)
-  draft.update({ version: version + 1, open: isDone ? undefined : { name, booked: upTo, before } })
-  const title = `statement ${head.id} of ${head.closingDate}`
-  if (isDone) draft.add(...context.notes.putImport({ mark: copyName(head), title, file: part.file }))
-  if (isDone && !placement?.hasMore)
-    draft.update({ gaps: (draft.position.gaps ?? []).filter(({ amount, paid }) => amount !== '0' || paid) })
   // A debit is no payout after all if the wires that follow it have paid them.
   const unsure = ids.filter(id => draft.wire(id)!.reason === 'maybe_payout')
   if (unsure.length > 0) await draft.loadPending()
   for (const id of unsure) bookWire(draft, draft.store.wire(id)!)
+  return ids
+}
+
+/** Books the next part of a page, and writes the draft. */
+async function bookPart(draft: WireDraft, placed: Placed): Promise<Imported> {
+  const { order, incoming, placement, counts } = placed
+  const { open, version = 0 } = draft.position
+  const next = incoming.lines.slice(open!.booked, open!.booked + wireLimits.partWires)
+  const page = incoming.pages.find(({ name }) => next[0]?.id.startsWith(name))
+  const lines = next.filter(({ id }) => id.startsWith(page!.name))
+  const ids = await bookLines(draft, lines, placed)
+  const upTo = open!.booked + lines.length
+  const isDone = upTo === incoming.lines.length
+  draft.update({ version: version + 1, open: isDone ? undefined : { ...open!, booked: upTo } })
+  if (isDone) {
+    const gaps = draft.position.gaps?.filter(({ amount, paid }) => amount !== '0' || paid) ?? []
+    draft.update({ gaps, day: placement.day ?? open!.before.day })
+    for (const [at, head] of order.pages.entries()) {
+      const title = `statement ${head.id} of ${head.closingDate}`
+      draft.add(...draft.context.notes.putImport({ mark: copyName(head), title, file: order.files?.[at] }))
+    }
+  }
   await draft.write()
-  const waiting = await splitWaiting(
-    context,
-    ids.map(id => draft.wire(id)!),
-  )
-  if (isDone) await collectArrears(context)
-  return { upTo, booked: ids.length, waiting, isRepeat: false, version: version + 1 }
+  const count = page && counts.get(page)
+  if (count) {
+    count.booked += ids.length
+    count.left += lines.filter(line => placement.marks.get(line)?.isLeft).length
+    count.waiting += await splitWaiting(
+      draft.context,
+      ids.map(id => draft.wire(id)!),
+    )
+  }
+  if (!isDone) return { upTo }
+  await collectArrears(draft.context)
+  const pages = incoming.pages.map(of => {
+    const { booked, waiting, left } = counts.get(of) ?? { booked: 0, waiting: 0, left: 0 }
+    const isNews = booked + left > 0 || (!of.isBooked && of.head.wires === 0 && placement.day !== undefined)
+    return { booked, waiting, left, repeated: !isNews }
+  })
+  return { upTo, pages }
+}
+
+/**
+ * Takes a part of a statement. Once it has all, each call books a part. The caller holds the `books` mutex. Throws
+ * `bad_config`, `bad_input`, `conflict`, `too_large`.
+ */
+export async function importPart(context: Context, { id, order, from, wires }: StatementPart): Promise<Imported> {
+  const { wires: store } = context
+  if (order?.pages.every(head => store.isBooked(head, order.isEarly)))
+    return { upTo: 0, pages: order.pages.map(() => ({ booked: 0, waiting: 0, left: 0, repeated: true })) }
+  const upload: Upload | undefined = order ? { id, order, wires: [] } : uploads.get(store)
+  if (upload?.id !== id || from > upload.wires.length)
+    throw new MupibError('conflict', 'another import or a restart of the bank has come in between', {
+      hint: 'repeat the command',
+    })
+  // If this call fails, the upload is gone, and the operator repeats the command.
+  uploads.delete(store)
+  upload.wires.push(...wires.slice(upload.wires.length - from))
+  let imported: Imported = { upTo: 0 }
+  if (upload.wires.length >= upload.order.pages.reduce((sum, head) => sum + head.wires, 0)) {
+    await rememberOldReferences(context)
+    const draft = new WireDraft(context)
+    upload.placed ??= await begin(draft, upload.order, incomingOf(context, upload.order, upload.wires))
+    imported = await bookPart(draft, upload.placed)
+  }
+  if (!imported.pages) uploads.set(store, upload)
+  return imported
 }
 
 /** Gives an account the credits that wait under the references of these keys. The caller holds the `books` mutex. */

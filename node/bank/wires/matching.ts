@@ -13,6 +13,7 @@
 import { paymentReferencesIn } from '../../../proto/joining/payment-reference.ts'
 import type { AccountId } from '../accounts/accounts.ts'
 import type { WireDraft } from './draft.ts'
+import { confirmedBy } from './early.ts'
 import { type Booking, isPending, type StoredPayout, type StoredWire, type WaitReason } from './store.ts'
 import { type PayoutIds, sumOf, type Wire } from './wire.ts'
 
@@ -33,6 +34,7 @@ type Outcome = WaitReason | undefined
 export function bookWire(draft: WireDraft, wire: StoredWire): void {
   const amount = BigInt(wire.amount)
   const book = amount > 0n ? bookCredit : wire.isReturn ? bookReversal : bookDebit
+  if (wire.doubt && confirms(draft, wire, wire.paymentReference, wire.date)) return
   // A late debit that names its payout is as sure as any other.
   const isSure =
     !wire.doubt || (wire.doubt === 'late' && book === bookDebit && (wire.isFee || namedIn(draft.ids, wire)))
@@ -48,6 +50,15 @@ export const endWait = (draft: WireDraft, wire: StoredWire, booking: Booking): v
 /** The journal takes each reference once, so that of a wire changes whenever it is booked anew. */
 export const occasionOf = ({ id, decision, undone }: StoredWire): string =>
   `${id}${decision === undefined ? '' : `, decision ${decision}`}${undone ? `, correction ${undone}` : ''}`
+
+/** BW19. Returns whether a report has brought a new or a waiting credit already, on any day or on this one. */
+export function confirms(draft: WireDraft, wire: StoredWire, reference: string, day?: string): boolean {
+  const early = confirmedBy(draft, wire, reference, day)
+  if (!early) return false
+  if (wire.reason) draft.move('chargeback', `${occasionOf(wire)}, confirms`, BigInt(wire.amount), 'unmatched', 'cash')
+  endWait(draft, wire, { as: 'confirms', of: [early] })
+  return true
+}
 
 /** Gives a new or a waiting credit to an account. */
 export function deliver(draft: WireDraft, wire: StoredWire, account: AccountId, returned?: StoredPayout): void {
@@ -97,6 +108,7 @@ function bookCredit(draft: WireDraft, wire: StoredWire): Outcome {
 
 /** BW1. */
 export function bookReferenced(draft: WireDraft, wire: StoredWire): Outcome {
+  if (confirms(draft, wire, wire.paymentReference)) return undefined
   const addressee = draft.context.applications.addressee(wire.paymentReference)
   draft.add(...draft.store.putReversible(wire))
   if (!addressee) return 'unknown_reference'

@@ -2,6 +2,7 @@
 import { amountText } from '../../common/party/currency.ts'
 import { type Entry, isWireKind } from '../accounts/accounts.ts'
 import type { Context } from '../context.ts'
+import { unconfirmedOf } from './early.ts'
 import { unfinishedOf } from './imports.ts'
 import type { WireStore } from './store.ts'
 import { type Decision, type Gap, sumOf } from './wire.ts'
@@ -42,6 +43,7 @@ export interface Reconciliation {
    * - `pendingPayouts`: debited from accounts, but on no statement yet.
    * - `ownEntries`: the operator's fees and own money. It offsets `byHand` where real money has moved.
    * - `waitingDebits`: debits that wait for a decision.
+   * - `early`: takes out the credits that reports have brought, and no statement has yet.
    * - `gaps`: what the missing statements add up to.
    * - `losses`: chargebacks that accounts could not cover.
    */
@@ -54,6 +56,7 @@ export interface Reconciliation {
       | 'pendingPayouts'
       | 'ownEntries'
       | 'waitingDebits'
+      | 'early'
       | 'gaps'
       | 'losses',
       bigint
@@ -65,6 +68,8 @@ export interface Reconciliation {
   readonly arrears: readonly { readonly name: string; readonly amount: bigint }[]
   /** The missing statements behind the step `gaps`. */
   readonly gaps: readonly Gap[]
+  /** The early credits that the statements have passed without showing them. */
+  readonly unconfirmed: Awaited<ReturnType<typeof unconfirmedOf>>
   /** The decisions that have undone a booking. */
   readonly corrections: readonly Decision[]
 }
@@ -73,8 +78,9 @@ export interface Reconciliation {
 export async function surplusOf({ accounts, wires }: Context): Promise<bigint | undefined> {
   const pending = sumOf(await wires.pendingPayouts())
   const { first, balance } = wires.position()
+  const early = sumOf((await wires.allEarly()).filter(({ booking }) => booking?.as !== 'own'))
   const owed = -(accounts.balanceOf('cash') ?? 0n) - (accounts.balanceOf('expired') ?? 0n) + pending
-  return first && BigInt(balance) - owed
+  return first && BigInt(balance) + early - owed
 }
 
 /** Adds any fault to `faults`. Returns undefined before the first statement. The caller holds the `books` mutex. */
@@ -85,7 +91,7 @@ export async function reconcile(
 ): Promise<Reconciliation | undefined> {
   const { accounts, wires } = context
   const money = (amount: bigint): string => amountText(context.home, amount)
-  const { first, last, balance, own, gaps = [] } = wires.position()
+  const { first, last, balance, own, early = '0', gaps = [] } = wires.position()
   if (!first || !last) return undefined
   const waiting = { credits: 0n, debits: 0n }
   for await (const { amount } of wires.waitingAmounts())
@@ -99,6 +105,7 @@ export async function reconcile(
     pendingPayouts: sumOf(await wires.pendingPayouts()),
     ownEntries: BigInt(own),
     waitingDebits: waiting.debits,
+    early: -BigInt(early),
     gaps: sumOf(gaps),
     losses: -sumOf(arrears),
   }
@@ -125,6 +132,7 @@ export async function reconcile(
     surplus: (await surplusOf(context))!,
     arrears: arrears.map(({ account, amount }) => ({ name: accounts.account(account)!.name, amount })),
     gaps: gaps.map(({ id, from, to, amount }) => ({ id, from, to, amount })),
+    unconfirmed: await unconfirmedOf(wires),
     corrections: (await wires.decisionsAfter(0)).filter(({ corrects }) => corrects),
   }
 }

@@ -7,12 +7,26 @@ import { fingerprintOf, type PayoutOrder } from './wire.ts'
 const isDecidedAs = (store: WireStore, { decision }: StoredWire, id: string): boolean =>
   decision !== undefined && store.decision(decision)!.subject === id
 
+/** A decision about a credit concerns the early credit that it has confirmed. */
+const creditedAs = (store: WireStore, wire: StoredWire): StoredWire =>
+  wire.booking?.as === 'confirms' ? store.wire(wire.booking.of![0]!)! : wire
+
 /** Returns the wire that had this id and fingerprint. With `mayBeDecided`, the decision expects an earlier one about it. */
 export async function citedWire(
   store: WireStore,
   id: string,
   print: string | undefined,
   mayBeDecided = false,
+): Promise<StoredWire | undefined> {
+  const wire = await wireLike(store, id, print, mayBeDecided)
+  return wire && creditedAs(store, wire)
+}
+
+async function wireLike(
+  store: WireStore,
+  id: string,
+  print: string | undefined,
+  mayBeDecided: boolean,
 ): Promise<StoredWire | undefined> {
   const [own, repeated] = [store.wire(id), store.repeatedAs(id)]
   const named = own ?? repeated
@@ -25,7 +39,9 @@ export async function citedWire(
   for await (const wire of store.wiresAround(day, day || undefined))
     if (wire.date === day && wire.amount === amount) alike.push(wire)
   // Wires with one fingerprint are equal, so any of them will do that no other decision has taken.
-  const equal = alike.filter(hasPrint)
+  const equal = alike.filter(
+    wire => hasPrint(wire) && (wire.booking?.as !== 'confirms' || isFree(creditedAs(store, wire))),
+  )
   const found =
     equal.find(wire => isDecidedAs(store, wire, id)) ??
     equal.find(isFree) ??

@@ -25,7 +25,7 @@ export const wire = object(
   },
   { parts: list(object({ amount: field, text: field }), wireLimits.shownParts) },
 )
-export const head = object(
+const head = object(
   {
     id: field,
     page: number,
@@ -36,19 +36,15 @@ export const head = object(
     closing: signedAmount,
     openingDate: field,
     closingDate: field,
-    wires: count,
+    wires: { ...count, maximum: wireLimits.fileWires },
     digest: hex(32),
   },
-  { isReport: flag },
+  { isReport: flag, made: count },
 )
-const gap = object({ id: field, from: field, to: field, amount: signedAmount })
-export const placement = object(
-  { version: count, starts: list(object({ day: field, balance: signedAmount }), 10_000), from: field, to: field },
-  { day: field, closes: flag, hasMore: flag, gap },
-)
-export const mark = object(
-  {},
-  { repeats: field, doubt: { type: 'string', enum: ['late', 'maybe_repeat'] }, rivals: longText, gap: field },
+export const fileName = { type: 'string', maxLength: 8_192 } as const
+export const importOrder = object(
+  { pages: list(head, 10_000, 1) },
+  { files: list(fileName, 10_000), hasMore: flag, isEarly: flag, ignoresNumbers: flag, acceptsGap: field },
 )
 export const address = object({ town: field, country: field }, { street: field, building: field, postcode: field })
 export const day = { type: 'string', pattern: '^[0-9]{4}-[0-9]{2}-[0-9]{2}$' } as const

@@ -11,9 +11,7 @@ import {
   type Decision,
   type Gap,
   hashOf,
-  type Mark,
   type PayoutOrder,
-  type Placement,
   type StatementHead,
   statementName,
   type Wire,
@@ -44,6 +42,7 @@ export type WaitReason =
  * - `sent_back`: a batch has paid a credit back to its sender.
  * - `split`: another file has brought the details of a sum, which are now wires of their own.
  * - `in_sum`: a detail of a sum that the operator has corrected as a whole.
+ * - `confirms`: a statement's credit that a report has brought early. It moves no money, and lists leave it out.
  *
  * An account's statement shows a credit as `wire`, a returned payout as `payout_return`, and any charge as `chargeback`.
  */
@@ -59,13 +58,14 @@ export interface Booking {
     | 'sent_back'
     | 'split'
     | 'in_sum'
+    | 'confirms'
   /** The payouts or the wires that it concerns. */
   readonly of?: readonly string[]
   /** The account that was charged. */
   readonly account?: AccountId | undefined
 }
 
-export interface StoredWire extends Wire, Pick<Mark, 'doubt' | 'rivals'> {
+export interface StoredWire extends Wire {
   /**
    * The `statementName` of the first statement that has brought it, and its position there: `5d1e0c4b7a92f3e8-12.3` is the
    * third detail of entry 12.
@@ -75,6 +75,11 @@ export interface StoredWire extends Wire, Pick<Mark, 'doubt' | 'rivals'> {
   readonly number: number
   /** The payment reference in its texts; empty if there is none, or more than one. */
   readonly paymentReference: string
+  /** Why the import has made it wait, and for `maybe_repeat` the booked wire that it may repeat. */
+  readonly doubt?: 'late' | 'maybe_repeat'
+  readonly rivals?: string
+  /** A report has brought it (BW19). */
+  readonly isEarly?: boolean
   /** Set while it waits. A waiting credit's money is in the own account `unmatched`. */
   readonly reason?: WaitReason | undefined
   /** The account that a credit went to. */
@@ -85,8 +90,6 @@ export interface StoredWire extends Wire, Pick<Mark, 'doubt' | 'rivals'> {
   readonly booking?: Booking | undefined
   /** Its fingerprints from before other files added to its texts. */
   readonly formerPrints?: readonly string[]
-  /** The payment reference of `account`. It is not stored, and only lists of wires have it. */
-  readonly accountReference?: string | undefined
   /** How often its booking was undone. */
   readonly undone?: number
   /** Set if it is a detail of a sum, and has come in another file than that. */
@@ -98,13 +101,19 @@ export interface StoredStatement extends StatementHead {
   /** `Position.version` and `Position.decisions` when its import began. */
   readonly version?: number
   readonly decisions?: number
-  /** As in its `Placement`. */
-  readonly starts?: Placement['starts']
+  /** The first and the last day of its wires. */
   readonly from?: string
   readonly to?: string
   /** Its import was interrupted, and another statement has followed. */
   readonly isAbandoned?: boolean
+  /** It is a report that has only credited early. */
+  readonly isEarly?: boolean | undefined
 }
+
+export type NamedStatement = StoredStatement & Readonly<Record<'name' | 'from' | 'to', string>>
+
+/** The entry that has a reference of the real bank: the id of its first wire, its day and amount, and its payment reference. */
+export type Referenced = Readonly<Record<'id' | 'day' | 'amount' | 'customer', string>>
 
 export interface StoredGap extends Gap {
   /** The number of batches that were made before it was recorded. */
@@ -177,11 +186,19 @@ export interface Position {
   readonly first?: { readonly opening: string; readonly entry: number }
   /** The newest statement. Only 0.3.0 has counted in `booked` how far an import has come. */
   readonly last?: { readonly head: StatementHead; readonly booked: number }
-  /** The import that has not finished, how many of its wires are done, and the chain as it was before. */
-  readonly open?: { readonly name: string; readonly booked: number; readonly before: Chain } | undefined
+  /** The import that has not finished: its first page and all of them, how many wires are done, and the chain before it. */
+  readonly open?:
+    | { readonly name: string; readonly names?: readonly string[]; readonly booked: number; readonly before: Chain }
+    | undefined
   /** Counts the writes of statements. */
   readonly version?: number
   readonly day?: string
+  /** The last day that has a wire of a statement. */
+  readonly latest?: string
+  /** Whether the real bank has used a reference for two entries (BW18). Absent until the references are remembered. */
+  readonly references?: 'unique' | 'reused'
+  /** The sum of the early credits that no statement has confirmed. `balance` lacks them. */
+  readonly early?: string
   readonly gaps?: readonly StoredGap[]
   /** The bounds of every gap that the operator has accepted, also once it is filled. */
   readonly missed?: readonly Pick<Gap, 'from' | 'to'>[]
@@ -201,8 +218,11 @@ const text = codec.json<string>()
 const position = table(0xd0, [], codec.json<Position>())
 /** Name of a statement → its head. */
 const statements = table(0xd1, [column.text], codec.json<StoredStatement>())
-/** Hash of a day's first wire and the balance before it → the id of its statement. */
-const beginnings = table(0xd2, [column.hex(32)], text)
+// 0.3.0 and 0.4.0 have left rows under 0xd2, which nothing reads.
+/** Sign and the real bank's reference → the first booked entry that has them. */
+const referenced = table(0xb8, [column.text], codec.json<Referenced>())
+/** Payment reference and amount → ids of the early credits that no statement has confirmed. */
+const early = table(0xb9, [column.text], codec.json<readonly string[]>())
 const wires = table(0xd3, [column.text], codec.json<StoredWire>())
 /** Number of a waiting wire → its id and amount. */
 const waiting = table(0xd4, [column.number], codec.json<Pick<StoredWire, 'id' | 'amount'>>())
@@ -221,7 +241,7 @@ const payees = table(0xdb, [column.terminatedText, column.text], codec.json<Paye
 /** Account → what it could not cover when the bank took money back. */
 const arrears = table(0xdc, [column.hex(32)], text)
 const decisions = table(0xdd, [column.number], codec.json<Decision>())
-/** The id that a wire would have got from a statement → the id that it has from an earlier one. */
+/** The id that a wire would have got from a statement → the id that it has from an earlier one, after `?` if that is a guess. */
 const aliases = table(0xde, [column.text], text)
 /** Day, amount and, for a single payment, the real bank's reference → what notifications say about such entries. */
 const details = table(0xdf, [column.text], codec.json<readonly StoredDetails[]>())
@@ -261,18 +281,29 @@ export class WireStore {
   }
 
   /** Returns the name that a statement has, or will get. Only the first of several copies gets the `statementName`. */
-  nameOf(head: StatementHead): string {
+  nameOf(head: StatementHead, isEarly = false): string {
     const copy = copyName(head)
     for (let name = statementName(head); ; name = hashOf(name, copy).slice(0, 16)) {
       const known = this.statement(name)
-      if (!known || (copyName(known) === copy && !known.isAbandoned)) return name
+      // A report that has credited early is booked once more if it has to stand in for a statement.
+      if (!known || (copyName(known) === copy && !known.isAbandoned && (isEarly || !known.isEarly))) return name
     }
   }
 
+  /** Returns whether the import of a page has finished. */
+  isBooked(head: StatementHead, isEarly = false): boolean {
+    const [name, { open }] = [this.nameOf(head, isEarly), this.position()]
+    return this.statement(name) !== undefined && name !== open?.name && !open?.names?.includes(name)
+  }
+
   /** Returns the statements that may have wires of these days. */
-  async statements(from = '', to = '9'): Promise<(StoredStatement & { readonly name: string })[]> {
-    const all = (await statements.list(this.#source)).map(({ key: [name], value }) => ({ ...value, name }))
-    return all.filter(of => (of.to ?? of.closingDate) >= from && (of.from ?? '') <= to)
+  async statements(from = '', to = '9'): Promise<NamedStatement[]> {
+    const named: NamedStatement[] = []
+    for (const { key, value } of await statements.list(this.#source)) {
+      const days = { from: value.from || value.openingDate, to: value.to ?? value.closingDate }
+      if (days.to >= from && (value.from ?? '') <= to) named.push({ ...value, ...days, name: key[0] })
+    }
+    return named
   }
 
   /** Yields the wires of the statement with a name, or all. They are in the order of their ids, from after an id on. */
@@ -287,11 +318,16 @@ export class WireStore {
 
   /** Returns the booked wire that a later statement has repeated under this id. */
   repeatedAs(id: string): StoredWire | undefined {
-    return this.wire(aliases.get(this.#source, [id]) ?? '')
+    return this.wire(aliases.get(this.#source, [id])?.replace('?', '') ?? '')
   }
 
-  putAlias(id: string, booked: string): WriteOp {
-    return aliases.put([id], booked)
+  /** Returns the ids of the booked wires that a statement has repeated. Those that are guesses name no wire. */
+  async repeatedBy(name: string): Promise<string[]> {
+    return (await aliases.list(this.#source, { after: [name], before: [`${name}~`] })).map(({ value }) => value)
+  }
+
+  putAlias(id: string, booked: string, isGuess = false): WriteOp {
+    return aliases.put([id], isGuess ? `?${booked}` : booked)
   }
 
   details(key: string): readonly StoredDetails[] {
@@ -302,13 +338,24 @@ export class WireStore {
     return details.put([key], all)
   }
 
-  /** Returns the id of the statement in which a day has this beginning. */
-  statementBeginning(hash: string): string | undefined {
-    return beginnings.get(this.#source, [hash])
+  referenced(key: string): Referenced | undefined {
+    return referenced.get(this.#source, [key])
   }
 
-  putBeginning(hash: string, { id }: StatementHead): WriteOp {
-    return beginnings.put([hash], id)
+  putReferenced(key: string, entry: Referenced): WriteOp {
+    return referenced.put([key], entry)
+  }
+
+  early(key: string): readonly string[] {
+    return early.get(this.#source, [key]) ?? []
+  }
+
+  async allEarly(): Promise<StoredWire[]> {
+    return (await early.list(this.#source)).flatMap(({ value }) => value.map(id => this.wire(id)!))
+  }
+
+  putEarly(key: string, ids: readonly string[]): WriteOp {
+    return ids.length > 0 ? early.put([key], ids) : early.delete([key])
   }
 
   putStatement(name: string, head: StoredStatement): WriteOp {

@@ -5,13 +5,15 @@
 import { sha256Hex } from '../../../proto/crypto/hash.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import type { PostalAddress, RealAccount } from '../../../proto/joining/iban.ts'
-import { type Currency, formatAmount } from '../../../proto/money.ts'
+import type { Currency } from '../../../proto/money.ts'
 import { currencyOf } from '../../common/party/currency.ts'
 import type { BankHome } from '../home.ts'
 
 export const wireLimits = {
-  /** Wires in one request, which the bank books in one write. */
+  /** Wires in one request, and in one write. */
   partWires: 500,
+  /** Wires of a command's file. The command and the bank hold them in memory, because they check all before they book. */
+  fileWires: 250_000,
   /** Characters that are kept of a wire's texts, and of its other fields. */
   textChars: 1_000,
   fieldChars: 140,
@@ -19,8 +21,8 @@ export const wireLimits = {
   batchPayouts: 10_000,
   /** The newest batches, with which the bank compares a debit without ids even if they are paid or cancelled. */
   recentBatches: 10,
-  /** Days by which a real bank may move a wire. It is less than a month, so that monthly orders and fees do not wait. */
-  movedDays: 20,
+  /** Early credits of one customer and amount. Further ones are left for the statement. */
+  equalEarlyCredits: 100,
   /** Rows in one page of the waiting wires. */
   pageWires: 1_000,
   /** Details that are kept of a sum to which they do not add up. */
@@ -48,7 +50,7 @@ export interface Wire {
   readonly endToEndId: string
   /** The ids of the message and of the payment order that it came from. */
   readonly batchId: string
-  /** The real bank's own reference. It may be missing or repeated, so it names nothing. */
+  /** The real bank's own reference. It may be missing or repeated, or differ between two files. */
   readonly bankReference: string
   /** It undoes an earlier wire. */
   readonly isReturn: boolean
@@ -60,11 +62,9 @@ export interface Wire {
   readonly parts?: readonly { readonly amount: string; readonly text: string }[]
 }
 
-/** What another file says about an entry: its details, which add up to it. */
+/** What a notification says about an entry: its details, which add up to it. */
 export interface Details {
   readonly wires: readonly Wire[]
-  /** The booked wire that they describe. A notification names it only by its day, amount and `bankReference`. */
-  readonly of?: string
   /** How many entries before it in its notification have the same details. */
   readonly twins?: number
 }
@@ -87,19 +87,11 @@ export interface StatementHead {
   readonly digest: string
   /** Set for camt.052, whose numbers are not those of the statements. */
   readonly isReport?: boolean
+  /** When the real bank made it, in milliseconds since 1970. */
+  readonly made?: number
 }
 
-/** How the bank has to book a wire that does not simply continue the booked ones. */
-export interface Mark {
-  /** The id of the booked wire that it repeats; empty if several make it up, or it is a part of one. */
-  readonly repeats?: string
-  readonly doubt?: 'late' | 'maybe_repeat'
-  /** Tells the operator which booked wire it may repeat. */
-  readonly rivals?: string
-  /** The gap that it lies in, or `beforeFirst`. The real account's balance has it already. */
-  readonly gap?: string
-}
-
+/** The id of the gap before an account's first statement. */
 export const beforeFirst = 'first'
 
 /** Days of which the bank lacks statements. */
@@ -111,37 +103,27 @@ export interface Gap {
   readonly amount: string
 }
 
-/** Where a statement belongs among the booked ones (placement.ts). */
-export interface Placement {
-  /** `Position.version` of the store for which this holds. */
-  readonly version: number
-  /** For each day, the balance before its first new wire. */
-  readonly starts: readonly { readonly day: string; readonly balance: string }[]
-  /** Set if it leads to the newest balance. Wires before this day are then late. */
-  readonly day?: string
-  /** Set if the balance must be its closing balance afterwards, which makes it the last statement. */
-  readonly closes?: boolean
-  /** Set if a page follows that the bank lacks. Its wires may lie in a gap that this one seems to close. */
-  readonly hasMore?: boolean
-  /** The first and the last day of its wires. */
-  readonly from: string
-  readonly to: string
-  /** What lies between the booked balance and this statement. For an account's first one, it is no missing statement. */
-  readonly gap?: Gap
+export interface ImportOrder {
+  readonly pages: readonly StatementHead[]
+  /** The file of each page, by which a restore asks for it. */
+  readonly files?: readonly string[] | undefined
+  /** The real bank says that further pages follow. */
+  readonly hasMore?: boolean | undefined
+  /** It is a report that only credits early (BW19). */
+  readonly isEarly?: boolean | undefined
+  readonly ignoresNumbers?: boolean | undefined
+  /** The id of the gap that the operator has accepted before it. */
+  readonly acceptsGap?: string | undefined
 }
 
-/** The wires of a statement from the index `from` on. */
+/** The first request of an import has the order. Further ones bring the other wires, and then none until it is done. */
 export interface StatementPart {
-  readonly head: StatementHead
-  /** For the note, by which a restore asks for it. */
-  readonly file?: string
+  /** Tells the requests of two imports apart. */
+  readonly id: string
+  readonly order?: ImportOrder | undefined
+  /** The wires of all pages, from this index on. */
   readonly from: number
   readonly wires: readonly Wire[]
-  readonly ignoresSequence: boolean
-  /** Without it, the statement has to begin where the last one ended. */
-  readonly placement?: Placement
-  /** One for each wire, if any wire has one. */
-  readonly marks?: readonly Mark[]
 }
 
 /** One transfer of a batch. */
@@ -247,9 +229,13 @@ export const fingerprintOf = (wire: Wire): string =>
 /** Returns the real bank's reference, unless that is a word such as NOTPROVIDED. */
 export const bankReferenceOf = ({ bankReference }: Wire): string => (/[1-9]/.test(bankReference) ? bankReference : '')
 
-/** Returns whether a real bank may have moved a wire between a day and one of the days `from` to `to`. */
-export const isNear = (day: string, from: string, to = from): boolean =>
-  Math.max(Date.parse(from) - Date.parse(day), Date.parse(day) - Date.parse(to)) <= wireLimits.movedDays * 86_400_000
+export const laterOf = (day: string, other: string): string => [day, other].sort()[1]!
+
+/** Returns the first and the last booking day of a statement's lines. */
+export function daysOf(lines: readonly { readonly day: string }[], head: StatementHead): { from: string; to: string } {
+  const days = [...new Set(lines.map(({ day }) => day))].sort()
+  return { from: days[0] ?? head.closingDate, to: days.at(-1) ?? head.closingDate }
+}
 
 export const sumOf = (rows: readonly { readonly amount: string | bigint }[]): bigint =>
   rows.reduce((sum, { amount }) => sum + BigInt(amount), 0n)
@@ -292,49 +278,26 @@ export class PayoutIds {
 export const byAge = (a: StatementHead, b: StatementHead): number =>
   a.closingDate.localeCompare(b.closingDate) || a.sequence - b.sequence || a.page - b.page || a.wires - b.wires
 
-const misfit = (last: StatementHead, next: StatementHead, reason: string, cause: string, hint: string): MupibError =>
-  new MupibError('conflict', `statement ${next.id} does not follow statement ${last.id}: ${cause}`, {
-    hint,
-    reason,
-    statement: next.id,
-  })
+/** Two copies of a statement may have the same balance between their pages, and only their times tell them apart. */
+const pagesApartMs = 10 * 60_000
 
-const acceptGap = 'add --accept-gap --decisions FILE'
-
-export const olderError = (last: StatementHead, next: StatementHead): MupibError =>
-  misfit(
-    last,
-    next,
-    'older',
-    `it is from ${next.openingDate} to ${next.closingDate}, which is older, and differs from what is booked for those days`,
-    `name all its pages, add an export of the whole month, or else leave it out. Only if your real bank says that it ends with today's balance, ${acceptGap}`,
-  )
-
-export const gapError = (last: StatementHead, next: StatementHead, balance: string, currency: Currency): MupibError =>
-  misfit(
-    last,
-    next,
-    'gap',
-    `there is a gap, since its opening balance is ${formatAmount(next.opening, currency)} and the last closing balance ${formatAmount(balance, currency)}`,
-    `fetch the whole days from ${last.closingDate} to ${next.closingDate}, with all pages; they may overlap booked ones. If that is not enough, fetch the whole month. If your real bank cannot give them, ${acceptGap}`,
-  )
+/** Some real banks give each page an id of its own. */
+export const isNextPage = (last: StatementHead, next: StatementHead): boolean =>
+  next.page === last.page + 1 &&
+  next.opening === last.closing &&
+  next.isReport === last.isReport &&
+  (next.id === last.id || (next.sequence === last.sequence && next.closingDate === last.closingDate)) &&
+  !(last.made && next.made && Math.abs(next.made - last.made) > pagesApartMs)
 
 /**
- * Throws `conflict` if a number is skipped. The balances alone miss a statement whose credits equal its debits. Numbers may
+ * Returns whether a number is skipped. The balances alone miss a statement whose credits equal its debits. Numbers may
  * start again in a new year, and those of camt.052 do not count.
  */
-export function checkNumbers(last: StatementHead, next: StatementHead): void {
-  if (last.isReport || next.isReport || last.sequence === 0 || next.sequence <= last.sequence + 1) return
+export function skipsNumber(last: StatementHead, next: StatementHead): boolean {
+  if (last.isReport || next.isReport || last.sequence === 0 || next.sequence <= last.sequence + 1) return false
   // Numbers that begin with the year jump to its first one, which may be that of the statement for New Year's Eve.
   const year = Number(next.closingDate.slice(2, 4))
-  if (new RegExp(`^(20)?(${year}|${year + 1})0+1$`).test(String(next.sequence))) return
-  throw misfit(
-    last,
-    next,
-    'gap_in_numbers',
-    `there is a gap between their numbers, ${last.sequence} and ${next.sequence}`,
-    `import every statement since ${last.closingDate}; if your real bank skips numbers, add --ignore-numbers`,
-  )
+  return !new RegExp(`^(20)?(${year}|${year + 1})0+1$`).test(String(next.sequence))
 }
 
 export const isSameChoice = (one: Decision, other: Decision): boolean =>

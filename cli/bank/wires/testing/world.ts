@@ -6,6 +6,7 @@ import { withStore } from '../../../../node/bank/accounts/books.ts'
 import { openAccount } from '../../../../node/bank/accounts/opening.ts'
 import type { Context } from '../../../../node/bank/context.ts'
 import { openBankHome } from '../../../../node/bank/home.ts'
+import { importPart } from '../../../../node/bank/wires/imports.ts'
 import { currencyIn } from '../../../../node/common/party/currency-note.ts'
 import { partyConfigFile } from '../../../../node/common/party/party-home.ts'
 import { admit, identify } from '../../../../node/testing/parties/bank.ts'
@@ -17,6 +18,7 @@ import { renewCertificate } from '../../../../proto/issuing.ts'
 import { paymentReference } from '../../../../proto/joining/payment-reference.ts'
 import { keyOf } from '../../../../proto/testing/fixtures.ts'
 import { run } from '../../../testing/in-process.ts'
+import { readStatements } from '../camt.ts'
 import { bankIban, camtOf, closingOf, type TestEntry, type TestStatement } from './statements.ts'
 
 export const payeeIban = 'NL91ABNA0417164300'
@@ -75,6 +77,12 @@ export async function bankWithRealAccount(decimals = 2) {
     write,
     books,
     reference: (name: string): string => paymentReference(network, toHex(userKey(name).publicKey)),
+    /** Sends a file's first statement to the bank, and stops once the bank has booked its first part. */
+    interrupt: (name: string, changes = {}) =>
+      inStore(async context => {
+        const [{ head, wires }] = readStatements(name)
+        await importPart(context, { id: 'one', order: { pages: [{ ...head, ...changes }] }, from: 0, wires })
+      }),
     book: (...entries: TestEntry[]) => cli('import', write(entries)),
     decide: (...args: string[]) => cli(...args, '--decisions', file('decisions.json'), '--yes'),
     refusal: async (...args: string[]) => JSON.parse((await attempt(...args)).errors).error,
