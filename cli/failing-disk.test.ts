@@ -72,7 +72,7 @@ const keysIssuedTo = (name: string): string[] => keysOf(issuedTo({ folder: join(
 
 it('key create can be repeated', async () => {
   const names = await failEachFile(name => `key create ${name} --role validator --host a --out ${join(dir, name)}`)
-  expect(names).toHaveLength(3)
+  expect(names).toHaveLength(4)
 })
 
 it.each([

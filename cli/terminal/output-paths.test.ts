@@ -85,7 +85,7 @@ describe('an output', () => {
     }
     fs.symlinkSync('data/keys', at('keys'))
     await runHere('key', 'create', 'v1', '--role', 'validator', '--host', '127.0.0.1', '--out', at('keys'))
-    expect(fs.readdirSync(at('data/keys'))).toEqual(['key.json', 'member.json'])
+    expect(fs.readdirSync(at('data/keys'))).toEqual(['key.json', 'member.json', 'metrics.token'])
   })
 
   it('goes into a pipe, which stays one', () => {

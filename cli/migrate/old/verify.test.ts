@@ -90,7 +90,7 @@ it('only migrate, verify and user restore load the readers of old formats, and o
     write: false,
     metafile: true,
   })
-  const isInside = (file: string) => file.startsWith('cli/migrate/') && file !== 'cli/migrate/commands.ts'
+  const isInside = (file: string) => /^cli\/migrate\/(?!commands\.ts|old-network\.ts)/.test(file)
   const entrances = Object.entries(metafile.inputs)
     .filter(([file]) => !isInside(file))
     .flatMap(([file, { imports }]) =>
