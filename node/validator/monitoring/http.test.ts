@@ -123,13 +123,17 @@ it.for([
   expect([(await fetch(`${url}/alive`)).status, (await fetch(`${url}/health`)).status]).toEqual([200, health])
 })
 
-it("beyond loopback, the ledger's pages need the secret; the operator's commands have a port of their own", async () => {
+// `isLoopback` does not know the spelling 127.1, so the test need not listen on a real network. A plain reverse proxy
+// sends the same request as `fetch` does here.
+it.for([
+  ['beyond loopback', '127.1'],
+  ['on loopback', '127.0.0.1'],
+])("%s, the ledger's pages need the secret; the operator's commands have a port of their own", async ([, host]) => {
   const free = net.createServer().listen(0, '127.0.0.1')
   await once(free, 'listening')
   const { port } = free.address()
   await once(free.close(), 'close')
-  // `isLoopback` does not know this spelling of 127.0.0.1, so the test need not listen on a real network.
-  const address = { host: '127.1', port }
+  const address = { host, port }
   const isOperator = header => header === 'Bearer secret'
   const { url, stop } = await startHttp({ ...reader, charters: () => [] }, address, undefined, isOperator)
   stopAfter(stop)
