@@ -5,6 +5,7 @@ import { Option } from 'commander'
 import { type Output, pairs, table } from '../cli/terminal/output.ts'
 import { type Command, wholeNumber } from '../cli/terminal/program.ts'
 import { aborted, interruptible } from '../node/common/runtime/interrupt.ts'
+import { readRunFile } from '../node/common/runtime/run-file.ts'
 import { parseIban } from '../proto/joining/iban.ts'
 import { parseCurrency } from '../proto/money.ts'
 import { trustModels } from '../proto/records.ts'
@@ -178,6 +179,15 @@ function addShop(testnet: Command): void {
     )
 }
 
+/** Returns `running`, or the state of a validator that will not vote until its operator acts. */
+async function runningState({ kind, runFile }: Actor): Promise<string> {
+  const http = kind === 'validator' && readRunFile(runFile)?.http
+  if (!http) return 'running'
+  const { readStatus } = await import('../cli/node/status.ts')
+  const status = await readStatus(http, { limitMs: 2_000 }).catch(() => undefined)
+  return status?.state === 'halted' || status?.state === 'suspended' ? status.state : 'running'
+}
+
 function addFaults(testnet: Command): void {
   const faults: readonly (readonly [string, string, string, (actor: Actor) => unknown])[] = [
     ['kill', 'end a process at once (kill -9)', 'dead', killActor],
@@ -194,7 +204,8 @@ function addFaults(testnet: Command): void {
         const network = networkOf(output)
         const actor = actorNamed(network, actorName === 'leader' ? await currentLeader(network) : actorName)
         await act(actor)
-        output.result({ name: actor.name, state }, result => `${result.name} is ${result.state}`)
+        const found = state === 'running' ? await runningState(actor) : state
+        output.result({ name: actor.name, state: found }, result => `${result.name} is ${result.state}`)
       })
 }
 
