@@ -29,7 +29,7 @@ const refused = (code, words) => ({ error: expect.objectContaining({ code, messa
 it.for([
   ['--no-encrypt', '--fee'],
   ['--no-encrypt --fee 2', '1.5%'],
-  ['--no-encrypt --fee 100.01%', '1.5%'],
+  ['--no-encrypt --fee 100%', '1.5%'],
   ['--no-encrypt --fee 0.125%', '1.5%'],
   ['--fee 2%', 'passphrase'],
   ['--fee 2% --no-encrypt --passphrase-file @passphrase', 'either'],
@@ -37,7 +37,11 @@ it.for([
   ['--fee 2% --no-encrypt --credit 2EUR', 'currency'],
   [`--fee 2% --no-encrypt --iban ${iban}`, '--holder'],
   ['--fee 2% --no-encrypt --address shop=http://shop.example.org', 'https://'],
-  ['--fee 2% --no-encrypt --address v1=https://a.example.org', 'validator'],
+  ['--fee 2% --no-encrypt --address v1=https://a.example.org', 'no bank or auditor'],
+  ['--fee 2% --no-encrypt --address auditr=https://a.example.org', 'no bank or auditor'],
+  ['--fee 2% --no-encrypt --till bank=https://a.example.org', 'not a vendor'],
+  ['--fee 2% --no-encrypt --hosts 0.0.0.0', 'nobody can reach'],
+  ['--fee 2% --no-encrypt --hosts a,[::]', 'nobody can reach'],
 ])('founds nothing with %s', async ([options, words]) => {
   const { at, mupib } = inFolder()
   expect((await mupib(`testnet generate --hosts a --out @net ${options}`)).error.message).toContain(words)
@@ -47,7 +51,7 @@ it.for([
 it("writes the founder's terms into configs that need no editing, and protects every secret", async () => {
   const { at, mupib, json } = inFolder()
   await mupib(
-    `testnet generate --hosts a --fee 1.15% --credit 2.50EUR --iban ${iban} --holder Tokens --address bank=https://b:4081 --address shop=https://shop --passphrase-file @passphrase --out @net`,
+    `testnet generate --hosts a --fee 1.15% --credit 2.50EUR --iban ${iban} --holder Tokens --address bank=https://b:4081 --till shop=https://shop --passphrase-file @passphrase --out @net`,
   )
   const [bank, auditor] = [openBankHome(at('net/bank')), openAuditorHome(at('net/auditor'))]
   expect(json('net/bank/config.json')).toMatchObject({ denominations: true, iban, accountHolder: 'Tokens' })

@@ -15,6 +15,7 @@ interface GenerateOptions extends NewKeyOptions {
   readonly hosts?: string
   readonly members?: string[]
   readonly address?: readonly Address[]
+  readonly till?: readonly Address[]
   /** In basis points. */
   readonly fee: number
   readonly credit?: string
@@ -32,15 +33,15 @@ const gigabyte = 1_000_000_000
 
 /** Returns basis points. A bare number is refused, because 2 could mean 2 % or 0.02 %. */
 function parseFee(text: string): number {
-  const [, percent] = /^((?:100|\d{1,2}(?:\.\d{1,2})?)) ?%$/.exec(text) ?? []
-  if (percent === undefined) throw new InvalidArgumentError('From 0% to 100%, with at most two decimals, such as 1.5%.')
+  const [, percent] = /^(\d{1,2}(?:\.\d{1,2})?) ?%$/.exec(text) ?? []
+  if (percent === undefined) throw new InvalidArgumentError('Less than 100%, with at most two decimals, such as 1.5%.')
   return Number(parseMajor(percent, 2))
 }
 
 function collectAddress(text: string, before: readonly Address[] = []): Address[] {
   const [, name = '', url = ''] = /^([^=]+)=(https:\/\/[^/?#@]+)\/?$/.exec(text) ?? []
   if (!isName(name) || !URL.canParse(url))
-    throw new InvalidArgumentError('Write it like bank=https://b2.example.org:4081.')
+    throw new InvalidArgumentError('Write it like NAME=https://b.example.org:4081.')
   return [...before, { name, url }]
 }
 
@@ -97,9 +98,10 @@ export function addGenerate(testnet: Command): void {
     .option('--members <files...>', 'instead of hosts: what each member and governor made with "mupib key create"')
     .option(
       '--address <name=url>',
-      "where to reach a bank's or an auditor's standby, or a vendor's till; repeat it for more",
+      "where to reach a bank's or an auditor's standby; repeat it for more",
       collectAddress,
     )
+    .option('--till <name=url>', "where to reach a vendor's till; repeat it for more", collectAddress)
     .requiredOption('--fee <percent>', 'the share of every price that auditors keep, such as 1.5%', parseFee)
     .option(
       '--credit <amount>',
@@ -135,7 +137,8 @@ export function addGenerate(testnet: Command): void {
       const founders = given?.filter(each => each.role !== 'governor') ?? foundersOn(hosts!)
       const made = await generateNetwork(founders, out, {
         ...termsOf(options),
-        addresses: options.address,
+        standbys: options.address,
+        tills: options.till,
         clientBytesPerDay: clientGb && clientGb * gigabyte,
         governors: given?.filter(each => each.role === 'governor'),
         threshold,

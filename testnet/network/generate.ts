@@ -92,12 +92,16 @@ function checkFounders(founders: readonly Founder[], governors: readonly { reado
       })
 }
 
-/** Throws `usage` unless every port that a member will listen on exists and is its own on that host. */
+/** Throws `usage` unless others can reach every member, and each port that it will listen on exists and is its own. */
 function checkAddresses(founders: readonly Founder[]): void {
   const hint = `choose another port; a validator also uses the one ${pagesAbove} above its own, for its pages`
   const owners = new Map<string, string>()
   for (const founder of founders) {
     const { name, host } = founder
+    if (/^[0.:]+$/.test(host.name))
+      throw new MupibError('usage', `nobody can reach ${name} at ${host.name}`, {
+        hint: 'give the name or address by which the other members reach its host',
+      })
     for (const port of new Set([host.port, listeningOf(founder).http.port])) {
       if (port > 65_535) throw new MupibError('usage', `${name} would get port ${port}`, { hint })
       const address = hostText({ name: host.name.toLowerCase(), port })
@@ -109,15 +113,19 @@ function checkAddresses(founders: readonly Founder[]): void {
 }
 
 /** Throws `usage` if a term or an address does not fit these members. */
-function checkOptions(founders: readonly Founder[], { iban, addresses = [] }: GenerateOptions): void {
+function checkOptions(founders: readonly Founder[], { iban, standbys = [], tills = [] }: GenerateOptions): void {
   if (iban !== undefined && founders.filter(({ role }) => role === 'bank').length > 1)
     throw new MupibError('usage', 'several banks cannot share one --iban', {
       hint: 'leave it out, and have each bank set "iban" and "accountHolder" in its config.json',
     })
-  const validator = founders.find(
-    ({ name, role }) => role === 'validator' && addresses.some(each => each.name === name),
-  )
-  if (validator) throw new MupibError('usage', `${validator.name} is a validator, and has no --address`)
+  const services = founders.filter(({ role }) => role !== 'validator').map(({ name }) => name)
+  const stranger = standbys.find(({ name }) => !services.includes(name))
+  if (stranger)
+    throw new MupibError('usage', `--address names ${stranger.name}, which is no bank or auditor`, {
+      hint: `name one of ${services.join(', ')}; a vendor's address goes into --till`,
+    })
+  const member = founders.find(({ name }) => tills.some(till => till.name === name))
+  if (member) throw new MupibError('usage', `--till names the ${member.role} ${member.name}, not a vendor`)
 }
 
 /** Only the member's own machine reaches such a host, so a bank or an auditor needs no TLS there. */
@@ -211,7 +219,9 @@ export interface GeneratedNetwork {
 }
 
 export interface GenerateOptions extends Terms {
-  readonly addresses?: readonly Address[] | undefined
+  /** Further addresses of banks and auditors. */
+  readonly standbys?: readonly Address[] | undefined
+  readonly tills?: readonly Address[] | undefined
   readonly clientBytesPerDay?: number | undefined
   /** Without any, three keys are made here. */
   readonly governors?: readonly Governor[] | undefined
@@ -289,7 +299,8 @@ async function writeFolders(
   )
   const addresses = [
     ...services.map(each => addressOf(each, isLocal(each) ? 'http' : 'https')),
-    ...(options.addresses ?? []),
+    ...(options.standbys ?? []),
+    ...(options.tills ?? []),
   ]
   const writeShared = (folder: string): void => {
     for (const [name, text] of Object.entries(sharedFiles(founders, genesis, addresses)))
