@@ -1,6 +1,7 @@
 // A `fetch` that pays. It sends a request, pays if the answer is 402, and sends the request again with the payment.
 // This file decides whether a request gets a new payment or that of an earlier call (U11). payment-sender.ts sends the
 // payment, and paid-answer.ts says what the server's answer means.
+import type { Digest } from '../../../proto/crypto/hash.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import { type Demand, headerNames, networkId, readDemand } from '../../../proto/x402/headers.ts'
 import { withIdentifier } from '../../../proto/x402/identifier.ts'
@@ -13,7 +14,15 @@ import { checkNeedsNoTab, TabFetch } from '../tabs/tab-fetch.ts'
 import type { WalletCore } from '../wallet.ts'
 import { AbandonedCalls } from './abandoned-calls.ts'
 import type { CallLimits } from './call-payments.ts'
-import { discard, failureOf, isUsedUp, type PaidAnswer, pendingError, responseGoneError } from './paid-answer.ts'
+import {
+  discard,
+  failureOf,
+  isUsedUp,
+  type PaidAnswer,
+  pendingError,
+  reportOn,
+  responseGoneError,
+} from './paid-answer.ts'
 import { sendPayment } from './payment-sender.ts'
 import type { PaidRequestInit } from './public-types.ts'
 import { RepeatableRequest } from './repeatable-request.ts'
@@ -65,9 +74,18 @@ export class PayingClient {
     if (key === undefined) return (await this.#takeOver(request)) ?? this.#payAnew(request, limits)
     const once = async (): Promise<Fetched> => {
       const earlier = this.#wallet.state.store.keyedCall(key)
-      return (earlier && (await this.#repeat(request, earlier))) ?? this.#payAnew(request, limits)
+      const fetched = (earlier && (await this.#repeat(request, earlier))) ?? (await this.#payAnew(request, limits))
+      // A free failure leaves no response that could leak, and its retry may bring new credentials.
+      if (isFreeFailure(fetched)) await this.#bind(key, undefined)
+      return fetched
     }
     return this.#keys.run(key, once, signal)
+  }
+
+  /** Stores which requests may repeat the call of a key. */
+  #bind(key: Digest, fingerprint: Digest | undefined): Promise<unknown> {
+    const { store } = this.#wallet.state
+    return store.write([store.putKeyedCall(key, { ...store.keyedCall(key)!, fingerprint })])
   }
 
   /** Sends a request without a payment. Returns the response, and its demand if it has one. Throws `wrong_network`, `tab_required`. */
@@ -110,7 +128,7 @@ export class PayingClient {
     request.signal?.throwIfAborted()
     const paid = { url, request: request.digest }
     const { key, fingerprint } = request
-    const extensions = withIdentifier(demand.extensions, key)
+    const extensions = withIdentifier(demand.extensions, request.identifier)
     const { entry, header } = await this.#wallet.calls.sign({ ...demand, ...(extensions && { extensions }) }, limits, {
       ...paid,
       key,
@@ -148,6 +166,11 @@ export class PayingClient {
     const stored = state.entry(call.entry) as PaymentEntry
     const entry = Date.now() > stored.payment.details.deadline ? (await calls.inquire(stored)).entry : stored
     if (entry.state === 'declined') return undefined
+    if (call.fingerprint && call.fingerprint !== request.fingerprint)
+      throw new MupibError('conflict', 'this idempotency key was used with other headers, perhaps by another user', {
+        hint: 'repeat a call with its own headers, and give each user keys of their own',
+      })
+    if (request.key && !call.fingerprint) await this.#bind(request.key, request.fingerprint)
     const answer = await sendPayment(this.#wallet, request, call)
     if (isUsedUp(answer)) return this.#confirmUncharged(answer)
     // The caller has come back with the key from an error, so a later request without a key is a new call.
@@ -166,6 +189,9 @@ export class PayingClient {
     throw problem ?? (entry.state === 'open' ? pendingError(entry) : responseGoneError(entry))
   }
 }
+
+const isFreeFailure = ({ response, entry }: Fetched): boolean =>
+  entry?.state === 'open' && response.status >= 400 && !reportOn(entry, response)?.success
 
 /** Returns the handler's response, or throws what the paywall has answered in its place. */
 async function resultOf(answer: PaidAnswer): Promise<Fetched> {

@@ -84,9 +84,9 @@ export interface ClosedTab {
  */
 export interface PaidRequestInit extends RequestInit {
   /**
-   * Calls with the same key are paid once. They must have the same method, URL and body. A repeat gets the same response
-   * while the server keeps it, and else fails with `response_gone`; a stream or a long response is never kept.
-   * Without this option, an `Idempotency-Key` header serves as the key.
+   * Calls with the same key are paid once. They must have the same method, URL, body and headers, apart from those for
+   * retries and tracing. A repeat gets the same response while the server keeps it, and else fails with `response_gone`;
+   * a stream or a long response is never kept. Without this option, an `Idempotency-Key` header serves as the key.
    */
   readonly idempotencyKey?: string | undefined
 }

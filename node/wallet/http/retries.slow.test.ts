@@ -45,6 +45,27 @@ describe('an Idempotency-Key header (U11)', () => {
   })
 })
 
+describe('the option idempotencyKey (U11)', () => {
+  const as = (user, name = 'authorization') => ({ idempotencyKey: 'k', headers: { [name]: user } })
+
+  it.each(['authorization', 'x-user-id'])('gives nobody the response of a user with another %s', async name => {
+    const { market, bodyOf } = await start()
+    expect(await bodyOf(as('alice', name))).toBe('answer 1')
+    await expect(bodyOf(as('bob', name))).rejects.toMatchObject({ code: 'conflict' })
+    const retry = { idempotencyKey: 'k', headers: { [name]: 'alice', 'x-request-id': '2' } }
+    expect([await bodyOf(retry), market.charged]).toEqual(['answer 1', [2]])
+  })
+
+  it('lets a call that has failed free of charge come back with new credentials', async () => {
+    const { market, bodyOf } = await start()
+    market.handler = ({ headers: { authorization } }, response) =>
+      void response.writeHead(authorization === 'expired' ? 401 : 200).end(authorization)
+    expect([await bodyOf(as('expired')), await bodyOf(as('fresh'))]).toEqual(['expired', 'fresh'])
+    await expect(bodyOf(as('expired'))).rejects.toMatchObject({ code: 'conflict' })
+    expect(market.charged).toEqual([2])
+  })
+})
+
 describe('a request without a key (U11)', () => {
   it('gets the response of an abandoned one at once, and only one request does', async () => {
     const { market, bodyOf, abandon } = await start()

@@ -1,4 +1,4 @@
-import { afterAll, beforeAll, expect, it } from 'vitest'
+import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest'
 import { withResolvers } from '../../common/runtime/with-resolvers.ts'
 import { until } from '../../testing/waiting.ts'
 import { Bar, startWorld } from './testing/bar.ts'
@@ -55,4 +55,24 @@ it('a metered response is not given away to a repeat, and not charged again (TC6
   bar.handler = (_, response) => response.end('a\nb\n')
   expect(await (await bar.fetch()('/a', header)).text()).toBe('a\nb\n')
   expect([(await bar.fetch()('/a', header)).status, bar.runs, await paidBy(bar)]).toEqual([410, 1, 2])
+})
+
+it('users of one wallet who choose the same key each get their own response (TC6)', async () => {
+  const bar = await Bar.start(world, { '/a': '5micro' })
+  bar.handler = ({ headers }, response) => response.end(headers.authorization)
+  const as = async authorization =>
+    (await bar.fetch()('/a', { idempotencyKey: 'k', headers: { authorization } })).text()
+  expect([await as('alice'), await as('bob'), await as('alice'), bar.runs]).toEqual(['alice', 'bob', 'alice', 2])
+})
+
+it('a call whose connection is refused does not say that it may be charged', async () => {
+  const bar = await Bar.start(world, { '/a': '5micro' })
+  const pay = bar.fetch()
+  await pay('/a')
+  const refused = new TypeError('fetch failed', {
+    cause: Object.assign(new Error('refused'), { code: 'ECONNREFUSED' }),
+  })
+  vi.spyOn(globalThis, 'fetch').mockRejectedValueOnce(refused)
+  onTestFinished(() => void vi.restoreAllMocks())
+  await expect(pay('/a')).rejects.toMatchObject({ code: 'unreachable', hint: undefined })
 })

@@ -158,13 +158,13 @@ export class TabFetch {
     const { call, quote, url, item } = begun
     let response: Response
     try {
-      const [voucher, extensions] = [await call.voucher(item), withIdentifier(undefined, request.key)]
+      const [voucher, extensions] = [await call.voucher(item), withIdentifier(undefined, request.identifier)]
       response = await request.sendPaid(url, voucherHeader(this.#wallet.home.network, quote, voucher, extensions))
     } catch (error) {
       // Until the server answers again, requests go without a voucher. Each lost one holds credit.
       if (!request.signal?.aborted) this.#forget(request)
       void call.inquire()
-      throw error instanceof MupibError && error.code === 'unreachable'
+      throw error instanceof MupibError && error.code === 'unreachable' && !isUnsent(error)
         ? mayBeCharged(call, error.message, error)
         : error
     }
@@ -204,6 +204,10 @@ export class TabFetch {
     })
   }
 }
+
+/** A server that refuses the connection has not seen the voucher. */
+const isUnsent = ({ cause }: MupibError): boolean =>
+  (cause as { cause?: { code?: unknown } } | undefined)?.cause?.code === 'ECONNREFUSED'
 
 const mayBeCharged = (call: BuyerCall, message: string, cause?: unknown): MupibError =>
   new MupibError('unreachable', message, {
