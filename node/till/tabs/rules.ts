@@ -7,9 +7,9 @@
 // TS5 If the buyer acknowledges more than the till has booked, the till has lost charges in a crash, and books them again.
 // TS6 The till claims the sum of the charges, rounded up to a unit once.
 //
-// Limit: A crash of a till costs the vendor up to a second of charges on its tabs, unless the buyer acknowledges them
-// (TS5). After a lost store or a start from an old copy, a dishonest buyer can spend again whatever the till has
-// forgotten.
+// Limit: A crash of a till costs the vendor up to a second of charges on each tab, unless the buyer acknowledges them
+// (TS5). They are below ten minor units, apart from a write that is under way. After a lost store or a start from an old
+// copy, a dishonest buyer can spend again whatever the till has forgotten.
 import { bytesEqual } from '../../../proto/bytes.ts'
 import { paywordAnchor, paywordStep } from '../../../proto/channel/payword.ts'
 import type { ChannelTerms } from '../../../proto/channel/terms.ts'

@@ -202,6 +202,31 @@ describe('a crash or a lost store', () => {
     expect(await bar.wallet.closeTabs()).toMatchObject([{ paid: 4 }])
   })
 
+  it('of the seller loses less than ten minor units, and small charges cost no write', async () => {
+    const bar = await Bar.start(world, { '/small': '3000000micro', '/large': { upTo: 50 } }, { tabs: true })
+    bar.handler = ({ url, payment }, response) => {
+      if (url === '/large') payment.charge(45)
+      response.end()
+    }
+    const pay = bar.fetch({ tab: { deposit: 500, ahead: 100 } })
+    await pay('/large')
+    const putTab = vi.spyOn(ChannelStore.prototype, 'putTab')
+    const stored = () => putTab.mock.calls.map(([, row]) => row.spent)
+    const setTimer = setTimeout
+    // The till's timer gets no chance to store these.
+    const timers = vi
+      .spyOn(globalThis, 'setTimeout')
+      .mockImplementation((run, ms, ...given) => setTimer(run, ms === 1_000 ? 60_000 : ms, ...given))
+    for (const path of ['/small', '/small', '/small', '/small', '/small', '/large']) await pay(path)
+    timers.mockRestore()
+    expect(stored()).toEqual(expect.arrayContaining(['57000000', '105000000']))
+    expect(stored().filter(spent => ['48000000', '51000000', '54000000'].includes(spent)).length).toBeLessThan(2)
+    await Promise.all(putTab.mock.results.map(({ value }) => value))
+    await bar.killSeller()
+    await bar.startSeller()
+    expect((await bar.sellerTab()).books.spent).toBe(105_000_000n)
+  })
+
   it('of the seller loses no charge that is older than a second', async () => {
     const bar = await Bar.start(world, { '/*': '300000micro' })
     const putTab = vi.spyOn(ChannelStore.prototype, 'putTab')
