@@ -72,6 +72,8 @@ const free = {}
 const estimate = (output, { running }) =>
   running?.[0] ? { input: 21, output: Math.max(3, output) } : { input: 10, output }
 
+const runningOf = ({ running }) => (running?.[0] ? { input: 21, output: 3 } : free)
+
 /** Each row: the parts that the server sends, who cuts the call after them, and the cost. */
 const endsOfStreams = {
   'it is whole': { parts: 3, cost: ({ tokens }) => tokens ?? free, isBroken: ({ tokens }) => !tokens },
@@ -79,20 +81,14 @@ const endsOfStreams = {
   'the buyer leaves in the output': { parts: 1, cutBy: 'buyer', cost: report => estimate(2, report), stops: true },
   'the buyer leaves after the output': { parts: 2, cutBy: 'buyer', cost: ({ tokens }) => tokens ?? free },
   'the server dies before the head': { parts: 0, cutBy: 'server', cost: () => free, status: 502 },
-  'the server dies in the output': {
-    parts: 1,
-    cutBy: 'server',
-    cost: report => estimate(2, report),
-    isBroken: () => true,
-  },
+  'the server dies in the output': { parts: 1, cutBy: 'server', cost: () => free, isBroken: () => true },
   'the server dies after the output': {
     parts: 2,
     cutBy: 'server',
-    cost: (report, api) =>
-      !api.finishesBeforeUsage ? estimate(4, report) : report.running?.[0] ? { input: 21, output: 3 } : free,
+    cost: (report, api) => (api.finishesBeforeUsage ? runningOf(report) : free),
     isBroken: () => true,
   },
-  'an error follows some output': { parts: 1, cutBy: 'error', cost: report => estimate(2, report) },
+  'an error follows some output': { parts: 1, cutBy: 'error', cost: runningOf },
   'an error is all': { parts: 0, cutBy: 'error', cost: () => free },
   'the status is 500': { parts: 3, status: 500, cost: () => free },
 }

@@ -4,6 +4,7 @@ import { request as send } from 'node:http'
 import { brotliCompressSync, deflateSync, gzipSync } from 'node:zlib'
 import OpenAI from 'openai'
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest'
+import { atMost } from '../../common/runtime/timers.ts'
 import { until } from '../../testing/waiting.ts'
 import { startWorld } from '../../wallet/tabs/testing/bar.ts'
 import { answers, eventsOf } from '../testing/llm-answers.ts'
@@ -189,14 +190,14 @@ it('reads on to the usage of a long body that the buyer has left', async () => {
   await costs(tokens)
 })
 
-it('charges only the output that has passed if the upstream fails, and nothing without any', async () => {
+it('charges nothing if the upstream fails', async () => {
   const { llm, post, costs } = await sell()
   llm.answer = response => response.writeHead(200, sse).write(eventsOf(chat.events.slice(0, 3)))
   const reader = (await post(chat.path)).body.getReader()
   await reader.read()
   llm.response.destroy()
   await expect(reader.read()).rejects.toMatchObject({ code: 'unreachable' })
-  await costs({ input: 10, output: 12 })
+  await costs({})
   for (const [status, answer] of [
     [200, response => response.writeHead(200, sse).end(eventsOf([{ error: { message: 'overloaded' } }]))],
     [200, response => response.writeHead(200, json).end('{"error":{"message":"overloaded"}}')],
@@ -212,6 +213,39 @@ it('charges only the output that has passed if the upstream fails, and nothing w
     expect(response.status).toBe(status)
     await costs({})
   }
+})
+
+it.for([{ error: { message: 'overloaded' } }, { type: 'response.failed' }])(
+  'charges nothing if the buyer leaves after %o',
+  async error => {
+    const { llm, post, costs } = await sell()
+    llm.answer = response => response.writeHead(200, sse).write(eventsOf([...chat.events.slice(0, 3), error]))
+    const reader = (await post(chat.path)).body.getReader()
+    await reader.read()
+    await reader.cancel()
+    await costs({})
+  },
+)
+
+it('charges an estimate if the upstream gives up on a buyer who does not read', async () => {
+  const { llm, post, costs } = await sell()
+  llm.answer = response => response.writeHead(200, sse).write(eventsOf(chat.events.slice(0, 3)))
+  const { body } = await post(chat.path)
+  const filler = `:${' '.repeat(1 << 20)}\n\n`
+  while (llm.response.write(filler) || (await atMost(2_500, once(llm.response, 'drain'))));
+  llm.response.destroy()
+  await expect(body.pipeTo(new WritableStream())).rejects.toMatchObject({ code: 'unreachable' })
+  await costs({ input: 10, output: 12 })
+})
+
+it('refuses a buyer more streams after one that ends without a finish, a usage or an error', async () => {
+  const { llm, post, costs } = await sell()
+  llm.answer = response => response.writeHead(200, sse).end(eventsOf(chat.events.slice(0, 3)))
+  await post(chat.path)
+    .then(response => response.text())
+    .catch(() => {})
+  await costs({})
+  expect((await (await post(chat.path)).json()).error.code).toBe('refused')
 })
 
 it('refuses a buyer the same kind of call for ten minutes after an answer without a usage', async () => {

@@ -90,7 +90,7 @@ export class TabCall implements CallListener {
     if (this.#phase === 'interrupted') return undefined
     if (this.#hasEnded()) return this.#fail(503, 'stopped', 'the till has stopped')
     if (held.brokenWith)
-      return this.#fail(held.brokenWith, 'unreachable', 'the handler has failed before its response was whole')
+      return this.#fail(held.brokenWith, 'unreachable', 'the seller has broken its response off, so the call is free')
     return this.#release(call, held, outcome)
   }
 
