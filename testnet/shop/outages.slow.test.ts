@@ -18,9 +18,11 @@ import { shopNetwork } from './shop.ts'
 import { loggingAs, Reader } from './testing/reader.ts'
 import { serverOf, walletHost } from './wallet-host.ts'
 
+/** `v1` is the only validator. */
 const blames = {
   bank: 'Your bank does not answer',
   auditor: 'The auditor, which approves your payments, does not answer',
+  v1: 'The ledger, which records all payments, does not answer',
   paywall: 'The site does not answer your wallet',
   site: /its server has not delivered|server could not deliver|This site is (down|slow)/,
 }
@@ -30,10 +32,13 @@ const [blame, article, applied, balance] = [undefined, 'The article', 'Waiting f
 const table = {
   bank: { joining: blame, paying: blame, reading: article, looking: blame },
   auditor: { joining: applied, paying: blame, reading: article, looking: blame },
+  v1: { joining: applied, paying: blame, reading: article },
   paywall: { joining: applied, paying: blame, reading: blame, looking: balance },
   site: { joining: applied, paying: blame, reading: /This site is (down|slow).*stays paid/s, looking: balance },
 }
-const outages = Object.keys(table).flatMap(party => ['hanging', 'dead'].map(how => [how, party]))
+// The payer's top-up arrives once the ledger is back, so a second outage of the ledger would find no top-up to delay.
+const waysOf = party => (party === 'v1' ? ['hanging'] : ['hanging', 'dead'])
+const outages = Object.keys(table).flatMap(party => waysOf(party).map(how => [how, party]))
 
 describe.skipIf(!chromium)(`the wallet's page${chromiumNote}`, { timeout: 180_000 }, () => {
   const folder = mkdtempSync(join(tmpdir(), 'mupib-outages-'))

@@ -4,16 +4,17 @@ import { type Party, silentServices } from './silence.ts'
 
 const ofParties: Record<Party, string> = {
   bank: 'Your bank does not answer.',
+  ledger: 'The ledger, which records all payments, does not answer.',
   auditor: 'The auditor, which approves your payments, does not answer.',
   site: 'The site does not answer your wallet.',
   server: 'The site takes payments, but its server has not delivered the page.',
   tab: 'Your wallet is busy with an earlier step, perhaps in another tab of this browser.',
 }
 
-/** Says who does not answer. Waiting for a site's server or for a tab may be a mere consequence of another's silence. */
+/** Says who does not answer. Waiting for the ledger, a site's server or a tab may be a mere consequence of another's silence. */
 export function silenceOf(parties: readonly Party[]): string {
   if (navigator.onLine === false) return 'You are offline. No money is lost, and you will not pay twice.'
-  const causes = parties.filter(party => party !== 'server' && party !== 'tab')
+  const causes = parties.filter(party => !['ledger', 'server', 'tab'].includes(party))
   const named = (causes.length > 0 ? causes : parties).toSorted().map(party => ofParties[party])
   return `${named.join(' ') || 'The payment service does not answer.'} No money is lost, and you will not pay twice.`
 }

@@ -1,7 +1,7 @@
 // Notes who does not answer the page, so that it can name them while it waits, and after a failure.
 
 /** `site` is a site's paywall, and `server` what stands behind it. `tab` is whoever has the wallet's store open. */
-export type Party = 'bank' | 'auditor' | 'site' | 'server' | 'tab'
+export type Party = 'bank' | 'ledger' | 'auditor' | 'site' | 'server' | 'tab'
 
 /** A party counts as silent once a request has waited so long, in milliseconds. */
 export const patienceMs = 3_000
@@ -42,4 +42,5 @@ export function silentParties(): Party[] {
   return [...new Set([...failed, ...late])]
 }
 
-export const silentServices = (): Party[] => silentParties().filter(party => party === 'bank' || party === 'auditor')
+export const silentServices = (): Party[] =>
+  silentParties().filter(party => ['bank', 'ledger', 'auditor'].includes(party))

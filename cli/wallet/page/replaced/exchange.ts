@@ -1,6 +1,8 @@
 // node/common/http/exchange.ts on `fetch`.
 import type { HttpReply, HttpRequest } from '../../../../node/common/http/exchange.ts'
+import { nonceBytes } from '../../../../node/common/http/signed-http.ts'
 import { deadline } from '../../../../node/common/runtime/deadline.ts'
+import { atMost } from '../../../../node/common/runtime/timers.ts'
 import { MupibError } from '../../../../proto/errors.ts'
 import { genesis, settings } from '../settings.ts'
 import { answerOf, givenUp, type Party } from '../silence.ts'
@@ -46,10 +48,29 @@ function partyAt({ origin, pathname }: URL): Party | undefined {
   return genesis.members.some(({ name, role }) => role === 'auditor' && isAt(name)) ? undefined : 'bank'
 }
 
+/** A bank or an auditor answers these only once the ledger has decided. */
+const needsLedger = ({ method, url }: HttpRequest): boolean =>
+  url.searchParams.get('wait') === '1' || (method === 'POST' && /\/(withdrawals|returns)$/.test(url.pathname))
+
+/** While such a request waits, and once if it fails, the page asks the party for the time, to see whether it is to blame. */
+async function sendForLedger(party: Party, request: HttpRequest): Promise<HttpReply> {
+  const url = new URL(`/time?nonce=${'00'.repeat(nonceBytes)}`, request.url)
+  const probe = { ...request, url, method: 'GET', headers: {}, body: new Uint8Array(), limitMs: 5_000 }
+  const sending = answerOf('ledger', send(request))
+  const succeeds = sending.then(({ status }) => status < 500).catch(() => false)
+  for (let ms = 500; ; ms = 2_000) {
+    const outcome = await atMost(ms, succeeds)
+    if (outcome) return sending
+    await answerOf(party, send(probe)).catch(() => {})
+    // With status 500, the party reports a failure of its own.
+    if (outcome === false) return (await sending).status === 500 ? answerOf(party, sending) : sending
+  }
+}
+
 /** Throws `unreachable`, `timeout`, `too_large` (the reply), and `stopped` if the signal aborts. */
 export async function exchange(request: HttpRequest): Promise<HttpReply> {
   const party = partyAt(request.url)
   if (!party) return send(request)
   if (givenUp.has(party)) throw new MupibError('timeout', `${request.url.origin} does not answer`)
-  return answerOf(party, send(request))
+  return needsLedger(request) ? sendForLedger(party, request) : answerOf(party, send(request))
 }
