@@ -1,12 +1,21 @@
 // Gives commands the bank's operations. They are loaded only when a command runs, so that `mupib --help` is quick.
 import type * as operations from '../../node/bank/api/operations.ts'
+import { MupibError } from '../../proto/errors.ts'
+
+/** The bank's API tells every caller to repeat a booking that is not noted. Its operator has to restore the bank first. */
+function sayIfBehind(error: unknown): never {
+  if (!(error instanceof MupibError) || !error.fields.isStoreBehind) throw error
+  throw new MupibError('store_behind', error.message, {
+    hint: 'the bank has stopped. Send no money for this booking: restore the bank (docs/operating/stores.md), and look at its books before you book this again',
+  })
+}
 
 /** Runs `work` on the bank in a directory. Throws what `work` throws. */
 export const withBank: typeof operations.withBank = async (output, work) =>
-  (await import('../../node/bank/api/operations.ts')).withBank(output, work)
+  (await import('../../node/bank/api/operations.ts')).withBank(output, work).catch(sayIfBehind)
 
 export const withBooks: typeof operations.withBooks = async (output, options, work) =>
-  (await import('../../node/bank/api/operations.ts')).withBooks(output, options, work)
+  (await import('../../node/bank/api/operations.ts')).withBooks(output, options, work).catch(sayIfBehind)
 
 /** The option of the commands that use `withBooks`. */
 export const offline = [

@@ -102,7 +102,7 @@ export async function record(
       hint: 'the store is an old copy: book the kept files again with "mupib bank import FILE"',
     })
   const decision = { number: stored.length + 1, time: Date.now(), ...choice }
-  const hint = (): string => `it may be booked all the same: repeat the command, which also completes ${file}`
+  const hint = (): string => `repeat the command, which books nothing twice and also completes ${file}`
   return underWay(output, hint, async () => {
     const outcome = await bank.decide({ decision, isRestored: false, knowsGap })
     await keepDecisions(output, bank, file)

@@ -244,8 +244,10 @@ export async function importFiles(output: Output, names: readonly string[], opti
     underWay(output, hint, async () => {
       const { missing } = await bank.missing()
       const isRestore = files.isRestore || missing.some(({ kind }) => kind === 'import')
-      // The statements that fit are booked even if others are refused, so they are confirmed in any case.
-      return bookFiles(output, bank.wires, { ...files, isRestore }, options).finally(() => bank.confirm())
+      const booked = await bookFiles(output, bank.wires, { ...files, isRestore }, options)
+      // A repeat may have sent no booking, and has to be confirmed all the same.
+      await bank.confirm()
+      return booked
     }),
   )
   output.result(result, ({ statements, details, gaps = [], pendingAgain, unconfirmed = [], restored }) => {
@@ -262,7 +264,7 @@ export async function importFiles(output: Output, names: readonly string[], opti
       lines.push(
         `recorded ${id} from ${from} to ${to}, over ${formatAmount(amount, currency)}; import its statements whenever you get them`,
       )
-    if (restored)
+    if (restored && restored.batches + restored.decisions > 0)
       lines.push(`booked ${restored.batches} batches and ${restored.decisions} decisions that the store lacked`)
     for (const cause of restored?.skipped ?? []) lines.push(`skipped what is missing in ${cause}`)
     for (const cause of restored?.leftOut ?? []) lines.push(`left out ${cause}`)

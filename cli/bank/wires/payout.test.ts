@@ -32,6 +32,21 @@ it('writes the file that the schema of pain.001.001.09 has accepted', async () =
   await expect(painOf(batch, { code: 'EUR', decimals: 4 })).toMatchFileSnapshot('testing/batch.xml')
 })
 
+it('a booked batch gives no file while the books lack something, and a refusal does not call it lost', async () => {
+  const { payOut, refusal, inStore, file } = await withPayees()
+  await payOut('a')
+  const again = ['payout', '--batch', 'a', '--out', file('again.xml')]
+  expect((await refusal(...again)).message).toContain('this batch is booked, but')
+  await inStore(context => {
+    const { notes } = context
+    return context.write([
+      notes.putStanding('blocked'),
+      ...notes.putMissing([9, 1], { item: { kind: 'batch', id: 'b' } }),
+    ])
+  })
+  expect([(await refusal(...again, '--yes')).code, fs.existsSync(file('again.xml'))]).toEqual(['stopped', false])
+})
+
 it('BW8: a batch debits first, and its name gives the same file after a crash', async () => {
   const { cli, refusal, file, balances, inStore, books, book, reference } = await withPayees()
   await cli('iban', 'kiosk', payeeIban, '--holder', 'Kiosk', '--reserve', '1EUR')

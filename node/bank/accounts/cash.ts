@@ -52,12 +52,13 @@ export async function bookCash(
   const first = known?.postings.find(({ account }) => account !== 'cash')
   const account = first && accounts.heirOf(first.account) === key ? first.account : key
   const draft = context.draft()
-  const { outcome } = draft.post(events[kind]({ reference, time: Date.now(), amount }, account))
-  if (outcome === 'repeated') return known!.time
+  const time = Date.now()
+  const { outcome } = draft.post(events[kind]({ reference, time, amount }, account))
+  if (outcome === 'repeated') return accounts.bookedAt(known!)
   if (outcome === 'conflict')
     throw new MupibError('conflict', `"${reference}" is another ${kind}`, {
       field: 'reference',
-      hint: `that one changed the balance of ${accounts.account(first!.account)!.name} by ${amountText(context.home, first!.amount)} at ${isoTime(known!.time)}`,
+      hint: `that one changed the balance of ${accounts.account(first!.account)!.name} by ${amountText(context.home, first!.amount)} at ${isoTime(accounts.bookedAt(known!))}`,
     })
   if (kind === 'debit') context.notes.checkNotBlocked('debits nothing')
   if (outcome === 'insufficient_funds')
@@ -73,7 +74,7 @@ export async function bookCash(
   const [from, to] = kind === 'debit' ? [account, 'cash'] : ['cash', account]
   await context.write([
     ...draft.operations,
-    ...context.notes.put({ kind, reference, amount: String(amount), from, to }),
+    ...context.notes.put({ kind, reference, amount: String(amount), from, to, time }),
   ])
   return undefined
 }

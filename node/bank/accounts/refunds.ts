@@ -76,10 +76,18 @@ function isRedeemed({ accounts, refunds, tokens }: Context, digest: Digest, paym
 const entryReference = (payment: Digest, reference: string | undefined): string =>
   reference === undefined ? payment : `${payment}/${reference}`
 
-function refundOf(accounts: AccountStore, { number, time, reference, postings }: Entry): Refund {
+function refundOf(accounts: AccountStore, entry: Entry): Refund {
+  const { number, reference, postings } = entry
   const [vendor, buyer] = postings.map(({ account }) => accounts.account(account)!.name)
   const named = { payment: reference.slice(0, 64), reference: reference.slice(65) }
-  return { entry: number, time, ...named, amount: postings[1]!.amount, vendor: vendor!, buyer: buyer! }
+  return {
+    entry: number,
+    time: accounts.bookedAt(entry),
+    ...named,
+    amount: postings[1]!.amount,
+    vendor: vendor!,
+    buyer: buyer!,
+  }
 }
 
 /** Returns the entry that an order repeats (BR4). Throws `conflict` if that has another amount. */
@@ -133,7 +141,7 @@ async function book(context: Context, digest: Digest, order: RefundOrder, vendor
       'a refund includes what the auditor withheld: deposit the rest',
     )
   context.shares.take(vendor, refundNoteBytes)
-  const moved = { reference: occasion.reference, amount: String(amount), from: vendor, to: buyer }
+  const moved = { ...occasion, amount: String(amount), from: vendor, to: buyer }
   draft.add(...context.notes.put({ kind: 'vendor_refund', ...moved }))
   await context.write([...draft.operations, ...refunds.putRefund(digest, posted.entry, sum + amount)])
   await recovery.collectDebts([buyer])

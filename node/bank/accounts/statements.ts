@@ -17,6 +17,8 @@ export interface StatementRow {
   readonly entry: number
   /** Milliseconds since 1970. */
   readonly time: number
+  /** When a lost store had booked it, if `time` is that of its recovery. */
+  readonly bookedAt?: number
   readonly kind: EntryKind
   readonly reference: string
   /** Positive if the account gained. */
@@ -39,7 +41,9 @@ export async function statementOf(
     const { number, time, kind, reference, postings } = entry
     const { amount, balance } = postings.find(posting => posting.account === account)!
     const order = orderOf(accounts, entry)
-    return { entry: number, time, kind, reference, amount, balance, ...(order && { payee: toHex(order.payee) }) }
+    const bookedAt = accounts.bookedAt(entry)
+    const optional = { ...(order && { payee: toHex(order.payee) }), ...(bookedAt !== time && { bookedAt }) }
+    return { entry: number, time, kind, reference, amount, balance, ...optional }
   })
 }
 

@@ -6,6 +6,7 @@ import { certificateToPem } from '../../../proto/certificates.ts'
 import { signingKeyFromSeed } from '../../../proto/crypto/keys.ts'
 import { createAmount } from '../../../proto/money.ts'
 import { keyOf } from '../../../proto/testing/fixtures.ts'
+import { localCalls } from '../../common/http/operation.ts'
 import { writeKeyFile } from '../../common/runtime/files.ts'
 import * as timers from '../../common/runtime/timers.ts'
 import { createMemoryDatabase } from '../../common/storage/memory-database.ts'
@@ -14,8 +15,12 @@ import { admit, decideBlock, identify, openAccount, revoke } from '../../testing
 import { payWith, userKey, writeHome } from '../../testing/parties/homes.ts'
 import { dyingAt, kept } from '../../testing/parties/stores.ts'
 import { eventually } from '../../testing/waiting.ts'
+import { Books } from '../accounts/books.ts'
 import { Bank } from '../bank.ts'
+import { Context } from '../context.ts'
 import { openBankHome } from '../home.ts'
+import { createRecoveryHooks } from '../recovery/hooks.ts'
+import { wireOperations } from '../wires/operations.ts'
 import { setPayee } from '../wires/payouts.ts'
 import * as wire from '../wires/wire.ts'
 import { fitsNote, isNote, sealNote, unsealNote } from './note.ts'
@@ -139,6 +144,12 @@ it('BN2: a booking whose note the ledger refuses is not confirmed', async () => 
     code: 'unreachable',
     message: expect.stringContaining('certificate_dead'),
   })
+})
+
+it('BN2: the details of a notification are answered only after their note', async () => {
+  const records = net.ledger.order.length
+  await localCalls(wireOperations, bank).addDetails({ entries: [], finished: [{ mark: 'ab', title: '7' }] })
+  expect(net.ledger.order).toHaveLength(records + 1)
 })
 
 it('BN6: a refund and a debit come back before the money that paid for them', async () => {
@@ -286,6 +297,90 @@ it('BN8: a store from before notes gets one, and its older copies say what they 
   await debit(60n)
   await bank.dismiss((await bank.missing())[0]!.id, 'booked from my list')
   await buy(40)
+})
+
+/** The books of a store as `--offline` opens them. */
+const offline = database =>
+  new Books(
+    new Context(bank.home, kept(database), () => {}, { allowsSpending: true, isForCommand: true, createRecoveryHooks }),
+  )
+const noting = item => books => books.change(({ notes }) => books.context.write(notes.put(item)))
+
+it.for([
+  ['debit', books => books.debit(account, createAmount(100n), 'again')],
+  ['deposit', books => books.deposit(account, createAmount(7n), 'in')],
+  ...['vendor_refund', 'account', 'payee', 'batch', 'decision', 'import', 'dismissal'].map(kind => [
+    kind,
+    noting({ kind }),
+  ]),
+] as [string, (books: Books) => Promise<unknown>][])(
+  'BN9: an old copy with an unconfirmed %s is not recovered',
+  async ([kind, book]) => {
+    const [copy, earlier] = [store.snapshot(), store.snapshot()]
+    await bank.deposit(account, createAmount(5n), 'in')
+    await debit(100n)
+    await book(offline(copy))
+    const records = net.ledger.order.length
+    const refusal = { ...behind, message: expect.stringMatching(new RegExp(`never confirmed.*: ${kind}$`)) }
+    for (const _ of [1, 2]) await expect(start(copy, true)).rejects.toMatchObject(refusal)
+    await expect(start(copy)).rejects.toMatchObject(behind)
+    await expect(book(offline(copy))).rejects.toMatchObject(behind)
+    await start(earlier, true)
+    expect([balance(), await faults(), net.ledger.order.length]).toEqual([5n, [], records])
+  },
+)
+
+it('BN9: an unconfirmed debit does not take money that has bought tokens', async () => {
+  const copy = store.snapshot()
+  await buy(100)
+  await offline(copy).debit(account, createAmount(100n), 'out')
+  await expect(start(copy, true)).rejects.toMatchObject({ fields: { reason: 'unconfirmed_bookings' } })
+})
+
+it('BN9: a copy from the middle of a booking is recovered, wherever that recovery is cut off', async () => {
+  const copies = []
+  const write = (operations, options) => store.write(operations, options).then(() => void copies.push(store.snapshot()))
+  await start({ ...kept(store), write })
+  copies.length = 0
+  await debit(10n)
+  const during = copies.splice(0)
+  await debit(20n, 'later')
+  for (const copy of during) {
+    await start(copy.snapshot(), true)
+    expect([balance(), await faults()]).toEqual([70n, []])
+  }
+  for (let at = 1, isCut = true; isCut; at++) {
+    const disk = during[0].snapshot()
+    isCut = await start(dyingAt(disk, at, false), true).then(
+      () => false,
+      () => true,
+    )
+    await start(disk, true)
+    expect([at, balance()]).toEqual([at, 70n])
+  }
+})
+
+it('BN5: a recovered booking tells when it was first booked', async () => {
+  const copy = store.snapshot()
+  await debit(10n)
+  const { time } = (await bank.statement(account)).at(-1)!
+  await start(copy, true)
+  expect([await debit(10n), (await bank.statement(account)).at(-1)]).toMatchObject([
+    { bookedBefore: time },
+    { bookedAt: time },
+  ])
+})
+
+it('BN4, BN5: a missing import holds the credits, and its file makes no second note', async () => {
+  const [copy, again] = [store.snapshot(), store.snapshot()]
+  const importIt = () => bank.change(context => context.write(context.notes.putImport({ mark: 'ab', title: '7' })))
+  await importIt()
+  await start(copy, true)
+  await expect(bank.resumeCredits()).rejects.toMatchObject(stopped)
+  await importIt()
+  expect(await bank.resumeCredits()).toBe(true)
+  await start(again, true)
+  expect(await bank.missing()).toHaveLength(1)
 })
 
 it('items fill as many notes as they need, and a batch that fits none is named', async () => {

@@ -17,9 +17,13 @@
 //    a thief's, and is never read. Any other publication that the bank cannot read is missing.
 // BN8 A store from before notes gets one at its first start, so that its older copies are behind too. No note says what
 //    such a copy lacks, so after its recovery that is missing until the operator dismisses it.
+// BN9 A copy that is behind may have booked on its own, with `--offline` or as a resumed snapshot. Such a booking may
+//    take the same money, name or number as a confirmed one, and the books cannot undo every kind. So a recovery refuses
+//    a copy with an item that no note has, and the operator recovers an earlier copy or an empty store.
 //
 // Why nobody is paid twice: money leaves the bank only on a confirmed booking, whose note is final (BN2). A copy either
-// has that booking, or is behind (BN3). If it is behind, it pays nobody until it has the booking again (BN4 to BN6).
+// has that booking, or is behind (BN3). If it is behind, it pays nobody until it has the booking again (BN4 to BN6),
+// and what it has booked without knowing of it is never confirmed (BN9).
 // A booking that was never confirmed may be lost, but then no money has left the bank for it, and a repeat books it once.
 // Until that repeat, a customer who has spent a lost deposit, refund or import owes its amount.
 //
@@ -27,6 +31,7 @@
 // A mark in the backup would miss snapshots of disks, `pg_dump`, and replicas that lag.
 //
 // Limit: A booking with `--offline` is noted only at the bank's next start. A copy from before it goes unnoticed until then.
+// On an old copy, `debit --offline` and `payout --offline` offer money that was paid out, and only the next start tells.
 //
 // Limit: If the validators that a bank asks at its start all lag behind its last note, an old copy starts. Until its
 // next withdrawal or booking stops it, it can open a channel with money that was paid out, which leaves a debt.
@@ -49,10 +54,11 @@ import { type Item, sealNote } from './note.ts'
 type Signed = SequenceHead & { readonly count: number }
 
 /** The code says that the outcome is unknown, so no caller takes the booking for refused. */
-const notNoted = (cause: string): MupibError =>
+const notNoted = (cause: string, isStoreBehind = false): MupibError =>
   new MupibError('unreachable', `this is booked but not confirmed, because ${cause}`, {
     hint: 'do not act on it until a repeat of the same booking succeeds',
     reason: 'not_noted',
+    ...(isStoreBehind && { isStoreBehind }),
   })
 
 export class Notary {
@@ -64,12 +70,15 @@ export class Notary {
   readonly #turns = new Mutex()
   /** The note that waits for the ledger. It holds the oldest items. */
   #open: Signed | undefined
+  /** Why the bank has stopped. */
+  #failure: unknown
 
   constructor(context: Context, client: LedgerClient, records: OwnRecords, publisher: Publisher) {
     this.#context = context
     this.#client = client
     this.#records = records
     this.#publisher = publisher
+    context.failed.catch(error => (this.#failure = error))
   }
 
   /**
@@ -80,7 +89,8 @@ export class Notary {
     const upTo = this.#context.notes.lastItem
     const noting = this.#turns.run(() => this.#noteUpTo(upTo)).then(() => true)
     const isNoted = await atMost(commandReachMs, noting).catch(error => {
-      throw notNoted(`its note has failed: ${toMupibError(error).message}`)
+      const { code, message } = toMupibError(this.#failure ?? error)
+      throw notNoted(`its note has failed: ${message}`, code === 'store_behind')
     })
     if (!isNoted) throw notNoted(`the ledger has not decided its note within ${commandReachMs / 1_000} s`)
   }
@@ -101,7 +111,7 @@ export class Notary {
       if (!isOpen) this.#open = await this.#sign(unnoted.map(({ item }) => item))
       const { number, digest, count } = this.#open!
       // A refusal voids all later publications, so the first note may fail for another's fault.
-      await this.#publisher.publish(number).catch(error => isFirst || Promise.reject(error))
+      await this.#publisher.publish(number).catch(error => (isFirst && !this.#failure) || Promise.reject(error))
       if (records.answer('publication', number)?.digest === digest)
         await this.#context.write(unnoted.slice(0, count).map(row => notes.dropUnnoted(row.number)))
     }

@@ -21,6 +21,8 @@ export interface EntryItem {
   readonly amount: string
   readonly from: AccountId
   readonly to: AccountId
+  /** When it was booked, in milliseconds since 1970. */
+  readonly time: number
 }
 
 /** A statement or a notification that was booked. Its entries come back only from a file. */

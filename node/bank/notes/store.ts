@@ -39,6 +39,8 @@ const missing = table(0xcb, [column.number, column.number], codec.json<Missing>(
 const standing = table(0xcc, [], codec.json<Standing>())
 /** Mark of an imported statement or notification. */
 const imported = table(0xcd, [column.text], codec.flag)
+/** Mark of an import that is missing. The ledger has its note, so its file needs no second one. */
+const awaited = table(0xbf, [column.text], codec.flag)
 /** Id of a missing item → its dismissal. */
 const dismissals = table(0xce, [column.text], codec.json<Dismissal>())
 
@@ -73,7 +75,8 @@ export class NoteStore {
   /** Stores that a statement or a notification is booked, unless that is known. It belongs in the import's last write. */
   putImport({ mark, title, file }: Imported): WriteOp[] {
     if (this.isImported(mark)) return []
-    return [imported.put([mark], true), ...this.put({ kind: 'import', mark, title, file })]
+    const noted = awaited.has(this.#database, [mark]) ? [] : this.put({ kind: 'import', mark, title, file })
+    return [imported.put([mark], true), ...noted]
   }
 
   isImported(mark: string): boolean {
@@ -96,8 +99,8 @@ export class NoteStore {
   }
 
   /** Returns the oldest items that are not noted. */
-  async unnoted(): Promise<{ number: number; item: Item }[]> {
-    const rows = await unnoted.list(this.#database, { limit: itemsMax })
+  async unnoted(limit = itemsMax): Promise<{ number: number; item: Item }[]> {
+    const rows = await unnoted.list(this.#database, { limit })
     return rows.map(({ key: [number], value: item }) => ({ number, item }))
   }
 
@@ -131,12 +134,12 @@ export class NoteStore {
     for await (const { key, value } of missing.scan(this.#database)) yield { ...value, place: key }
   }
 
-  putMissing(place: Place, { item, cause }: Missing): WriteOp {
-    return missing.put(place, { item, cause })
+  putMissing(place: Place, { item, cause }: Missing): WriteOp[] {
+    return [missing.put(place, { item, cause }), ...(item.kind === 'import' ? [awaited.put([item.mark], true)] : [])]
   }
 
-  dropMissing(place: Place): WriteOp {
-    return missing.delete(place)
+  dropMissing(place: Place, item?: Lacking): WriteOp[] {
+    return [missing.delete(place), ...(item?.kind === 'import' ? [awaited.delete([item.mark])] : [])]
   }
 
   isDismissed(id: string): boolean {

@@ -37,7 +37,7 @@ export async function beginNotes(context: Context, recover: boolean): Promise<vo
   if (notes.standing()) return context.write(blocked)
   if (recover) {
     const item = { kind: 'unnoted', since: accounts.entry(accounts.lastEntry())?.time ?? 0 } as const
-    return context.write([...blocked, notes.putUpgrade(), notes.putMissing(beforeNotes, { item })])
+    return context.write([...blocked, notes.putUpgrade(), ...notes.putMissing(beforeNotes, { item })])
   }
   const hasBooked = accounts.lastEntry() > 0 || (await accounts.accounts()).length > 0
   await context.write([notes.putStanding('whole'), ...(hasBooked ? [notes.putUpgrade()] : [])])
@@ -53,7 +53,7 @@ export async function readNote(context: Context, note: Publication, key: Signing
     return item.kind === 'dismissal' ? notes.putDismissal(item) : notes.putMissing([note.number, at + 1], { item })
   })
   // A bank that has had notes from its founding has booked nothing without them, even if this store is empty.
-  if (note.number === 1 && items[0]?.kind !== 'upgrade') operations.push(notes.dropMissing(beforeNotes))
+  if (note.number === 1 && items[0]?.kind !== 'upgrade') operations.push(...notes.dropMissing(beforeNotes))
   await context.write([...operations, tokens.dropHolderless(note.number)])
 }
 
@@ -94,11 +94,11 @@ async function settle(context: Context, row: Missing & { readonly place: Place }
     if (code !== 'bug' && code !== 'store_behind' && isOutcomeUnknown(code)) throw error
     // A dismissed item goes even so, because the operator does not see it and has no other way to lift the block.
     if (!notes.isDismissed(idOf(place, item))) {
-      if (cause !== row.cause) await context.write([notes.putMissing(place, { item, cause })])
+      if (cause !== row.cause) await context.write(notes.putMissing(place, { item, cause }))
       return false
     }
   }
-  await context.write([notes.dropMissing(place)])
+  await context.write(notes.dropMissing(place, item))
   return true
 }
 

@@ -81,6 +81,7 @@ it('a publication without known holders credits nobody', async () => {
   fs.rmSync(store, { recursive: true })
   fs.renameSync(`${store}.copy`, store)
   await world.replaceBankKey()
+  for (const { id } of await world.bank.missing()) await world.bank.dismiss(id, 'the former key is lost')
   await world.bank.resumeCredits()
   await expire()
   expect([balance(), (await books()).own.expired]).toEqual([10n, 10n])

@@ -95,11 +95,12 @@ async function creditsByHand(context: Context, since: StoredBatch['reviewed']): 
   const nameOf = (key: AccountId): string =>
     key.startsWith('RF') ? key : (accounts.account(accounts.heirOf(key))?.name ?? key)
   const notices: string[] = []
-  for await (const { kind, postings, reference, time } of accounts.journal(since.entry)) {
+  for await (const entry of accounts.journal(since.entry)) {
+    const { kind, postings, reference } = entry
     const gain = kind === 'deposit' && postings.find(({ account }) => account !== 'cash')
     if (gain)
       notices.push(
-        `${nameOf(gain.account)} got ${amountText(home, gain.amount)} by hand at ${isoTime(time)}: "${reference}"`,
+        `${nameOf(gain.account)} got ${amountText(home, gain.amount)} by hand at ${isoTime(accounts.bookedAt(entry))}: "${reference}"`,
       )
   }
   for (const { action, subject, target, time, corrects } of await wires.decisionsAfter(since.decision)) {
@@ -136,6 +137,7 @@ export async function planBatch(context: Context, request: PlanRequest): Promise
   const ids = new PayoutIds(home)
   const id = ids.ofBatch(request.name)
   const known = wires.batch(id)
+  if (known) context.notes.checkNotBlocked('gives no file of a batch')
   if (known) return { batch: known, notices: await noticesOfBooked(context, known) }
   const last = lastBatchOf(context, request)
   await checkMayPay(context)

@@ -94,7 +94,7 @@ async function forgeNote(thief: BankThief): Promise<void> {
   const { key, market, settlementMs } = thief
   const to = toHex(drawKey(thief, ['mule', 'heir']).publicKey)
   const { hashes, sealedOrders } = sealNote(
-    [{ kind: 'deposit', reference: 'forged', amount: '1000', from: 'cash', to }],
+    [{ kind: 'deposit', time: Date.now(), reference: 'forged', amount: '1000', from: 'cash', to }],
     key,
   )
   const now = Date.now()

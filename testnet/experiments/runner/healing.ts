@@ -103,7 +103,12 @@ async function recover(
   const own = readConfig(join(field.actor(name).folder, 'config.json')).raw('bank')
   const others = without.filter(bank => bank !== own)
   field.launchAs(name, { options: ['--recover', ...others.flatMap(bank => ['--without', bank])] })
-  const refusal = await field.start(name)
+  let refusal = await field.start(name)
+  // A bank's copy may have a booking that was lost, unconfirmed, with an earlier store. Its operator then does without a copy.
+  if (refusal?.message.includes('cannot be recovered')) {
+    field.wipe(name)
+    refusal = await field.start(name)
+  }
   field.launchAs(name, undefined)
   if (!refusal) field.unrecovered.delete(name)
   return refusal?.code
