@@ -88,10 +88,14 @@ export class Booker {
       return hasBooked
     }
     const gapOf = (pages: Pages): Gap | undefined => misfits.get(pages)!.fields.gap as Gap | undefined
-    // The rules for statements are safe for a report too, so one may stand in for a statement that is missing.
+    // The rules for statements are safe for a report too, so one may stand in for a statement that is missing. If that
+    // import is interrupted, the report has to stand in again.
     const standIns = (): Pages[] =>
       [...reports].filter(([report]) =>
-        [...misfits.keys()].some(pages => report!.head.closingDate < (gapOf(pages)?.to ?? '')),
+        [...misfits].some(
+          ([pages, { fields }]) =>
+            report!.head.closingDate < (gapOf(pages)?.to ?? '') || report!.head.id === fields.unfinished,
+        ),
       )
     const acceptsOne = async (): Promise<boolean> => {
       for (const pages of earliestGapFirst(misfits)) {

@@ -71,13 +71,10 @@ function chainOf({ last, balance, day, gaps = [] }: Position): Chain {
 }
 
 /** Moves the chain by all that is not a wire: a gap before the statement, or an excess of its wires. */
-function moveChain(draft: WireDraft, { last }: Incoming, { gap, excess, day }: Placement, { head }: History): void {
+function moveChain(draft: WireDraft, { gap, excess }: Placement, { head }: History): void {
   const { first, balance, batches, gaps = [] } = draft.position
   const change = BigInt(gap?.amount ?? 0) - (excess?.amount ?? 0n)
-  draft.update({
-    balance: String(BigInt(balance) + change),
-    ...(day !== undefined && { last: { head: last, booked: last.wires } }),
-  })
+  draft.update({ balance: String(BigInt(balance) + change) })
   if (!first) draft.update({ first: { opening: String(change), entry: draft.context.accounts.lastEntry() } })
   else if (excess?.gap) fillGap(draft, excess.gap, excess.amount)
   else if (gap && head) draft.update({ gaps: [...gaps, { ...gap, batches }] })
@@ -85,12 +82,31 @@ function moveChain(draft: WireDraft, { last }: Incoming, { gap, excess, day }: P
   else draft.addOwn(change)
 }
 
+/**
+ * Returns the interrupted import if the statement repeats it. Otherwise the statement takes its place, which only another
+ * export of its days may do, since a later one would hide the missing wires if they add up to zero. Throws `conflict`.
+ */
+function resumedBy(store: WireStore, { pages, from, to }: Incoming): Position['open'] {
+  const { open } = store.position()
+  if (!open) return undefined
+  const names = pages.flatMap(({ name, isBooked }) => (isBooked ? [] : [name]))
+  // The count of booked wires holds only for the same pages. 0.4.0 and 0.3.0 have counted within one page.
+  if (open.names ? String(open.names) === String(names) : open.name === names[0]) return open
+  const begun = open.names ?? [open.name]
+  const heads = begun.map(name => store.statement(name)!)
+  const sharesDays = heads.some(of => (of.from || of.openingDate) <= to && (of.to ?? of.closingDate) >= from)
+  if (names.some(name => begun.includes(name)) || !(sharesDays || heads[0]!.isEarly)) throw interruptedError(heads[0]!)
+  return undefined
+}
+
 /** Places a statement, and stores that its import has begun. Throws `conflict` if it does not fit. */
-async function begin(draft: WireDraft, order: ImportOrder, incoming: Incoming): Promise<Placed> {
+async function begin(draft: WireDraft, asked: ImportOrder, incoming: Incoming): Promise<Placed> {
   const { context, store } = draft
   const { open, version = 0, decisions } = draft.position
   const pages = incoming.pages.filter(({ isBooked }) => !isBooked)
-  const resumed = pages[0]!.name === open?.name ? open : undefined
+  const resumed = resumedBy(store, incoming)
+  // A report that has begun to stand in for a statement has moved the chain already, so it has to finish as one.
+  const order = resumed ? { ...asked, isEarly: store.statement(resumed.name)!.isEarly } : asked
   const before = resumed?.before ?? chainOf(draft.position)
   const history = await historyOf(context, incoming, before)
   const placement: Placement = order.isEarly
@@ -103,8 +119,9 @@ async function begin(draft: WireDraft, order: ImportOrder, incoming: Incoming): 
     if (placement.skips && !order.ignoresNumbers) throw numbersError(placement.skips, incoming.first)
     for (const name of open ? (open.names ?? [open.name]) : [])
       draft.add(store.putStatement(name, { ...store.statement(name)!, isAbandoned: true }))
-    if (!order.isEarly) moveChain(draft, incoming, placement, history)
+    if (!order.isEarly) moveChain(draft, placement, history)
   }
+  if (placement.day !== undefined) draft.update({ last: { head: incoming.last, booked: incoming.last.wires } })
   for (const { name, head, lines } of pages)
     draft.add(store.putStatement(name, { ...head, ...daysOf(lines, head), version, decisions, isEarly: order.isEarly }))
   const { references, latest } = history

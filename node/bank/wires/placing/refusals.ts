@@ -7,8 +7,9 @@ import type { Placement } from './placement.ts'
 
 export const interruptedError = ({ id }: StatementHead): MupibError =>
   new MupibError('conflict', `the import of statement ${id} was interrupted`, {
-    hint: 'repeat it with its file, or with another export of its days: mupib bank import FILE',
+    hint: 'repeat it with the same pages, or with another export of its days: mupib bank import FILE',
     reason: 'interrupted',
+    unfinished: id,
   })
 
 /** The error has the gap that the operator would have to accept. */
