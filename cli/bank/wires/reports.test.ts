@@ -96,3 +96,15 @@ it('BW17: a decision of 0.4.0 about an entry of a report replays', async () => {
   expect(await state()).toEqual([{ alice: 5 }, []])
   await books()
 })
+
+it('BW19: a wire that may be a repeat does not use up the early credit of another payment', async () => {
+  const { cli, day, report, to, state, decide, books } = await withReports()
+  const [moved, other] = ['R1', 'R2'].map(bankReference => to('alice', 5, { bankReference }))
+  await cli('import', day(11, 0, [moved]))
+  // The real bank has moved the first credit to the next day, and the report begins after it.
+  await cli('import', report(12, 5, [other]))
+  await cli('import', day(12, 0, [moved, other]))
+  expect(await state()).toEqual([{ alice: 10 }, ['5 maybe_repeat']])
+  await decide('assign', (await cli('unmatched'))[0].id, '--own')
+  expect((await books()).realAccount).toMatchObject({ closingBalance: '10', surplus: '0', unconfirmed: [] })
+})

@@ -25,7 +25,7 @@ const advice: Readonly<Record<WaitReason, string>> = {
   payout_differs: askBank,
   maybe_payout: askBank,
   maybe_repeat:
-    'ask your real bank whether it is a second payment. If so, assign it. If not, or if you have deposited it by hand, "assign ID --own"',
+    'ask your real bank whether it is a second payment. If so, or if only a report has credited it early, assign it. If not, or if you have deposited it by hand, "assign ID --own"',
   late: 'if you have deposited this credit by hand, "assign ID --own". If not, assign it',
 }
 /** A late statement makes the payouts of its gap pending again. After `--own` they would stay pending. */

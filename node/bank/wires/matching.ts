@@ -34,7 +34,8 @@ type Outcome = WaitReason | undefined
 export function bookWire(draft: WireDraft, wire: StoredWire): void {
   const amount = BigInt(wire.amount)
   const book = amount > 0n ? bookCredit : wire.isReturn ? bookReversal : bookDebit
-  if (wire.doubt && confirms(draft, wire, wire.paymentReference, wire.date)) return
+  // A wire that may be a repeat confirms nothing, or the payment for which the early credit stands would count as new.
+  if (wire.doubt === 'late' && confirms(draft, wire, wire.paymentReference, wire.date)) return
   // A late debit that names its payout is as sure as any other.
   const isSure =
     !wire.doubt || (wire.doubt === 'late' && book === bookDebit && (wire.isFee || namedIn(draft.ids, wire)))
