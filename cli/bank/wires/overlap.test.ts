@@ -725,3 +725,11 @@ it("BW15: details without the real bank's reference split a sum that has one, an
   await notify([to('alice', 1), to('kiosk', 2)])
   expect(await balances()).toEqual({ alice: 1, kiosk: 2 })
 })
+
+it('a page that comes alone follows the one before, even if it begins on a later day', async () => {
+  const { cli, day, to, balances } = await withFiles()
+  const page = (number: number) => ({ id: 'week', page: { number, isLast: number === 2 } })
+  await cli('import', day(11, 0, [to('alice', 5)], page(1)))
+  await cli('import', day(12, 5, [to('alice', 5)], page(2)))
+  expect(await balances()).toEqual({ alice: 10 })
+})

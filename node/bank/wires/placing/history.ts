@@ -133,9 +133,11 @@ export async function historyOf(context: Context, incoming: Incoming, chain: Cha
   const continues = opening === BigInt(chain.balance)
   const since = [from, first.openingDate, ...(continues ? [] : [chain.day])].sort()[0]!
   const own = new Set(pages.flatMap(({ name, isBooked }) => (isBooked ? [] : [name])))
-  // A day's statement usually lies after all others, and the bank then need not read any of them.
+  // A day's statement usually lies after all others, and the bank then need not read any of them. A further page needs
+  // the one before it.
   const { latest } = store.position()
-  const all = latest !== undefined && since > latest && since > chain.day ? [] : await store.statements()
+  const isAfterAll = first.page === 1 && latest !== undefined && since > latest && since > chain.day
+  const all = isAfterAll ? [] : await store.statements()
   const statements = all
     .filter(of => of.account === first.account && !of.isEarly && !own.has(of.name))
     .sort((a, b) => (a.version ?? -1) - (b.version ?? -1) || byAge(a, b))
