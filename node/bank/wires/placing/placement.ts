@@ -14,8 +14,9 @@
 // What remains is an entry that changes its day. If a statement covers the former day, it lacks the entry there. If not,
 // the entry has a known reference (BW18), or overshoots the closing balance (BW6). Reports only credit early (BW19).
 //
-// Limit: Entries that add up to zero are booked again if the real bank moves them to another day, gives them no lasting
-// references, and shows them in a file that omits their former day.
+// Limit: Entries are booked again if the real bank moves them to another day, gives them no lasting references, and shows
+// them in a file that omits their former day and still fits the balances. It fits if they add up to zero, or to the sum of
+// other entries of their former day that the bank has not seen.
 import { groupBy } from '../../../common/runtime/lists.ts'
 import { type Gap, hashOf, isNextPage, laterOf, type StatementHead, skipsNumber, sumOf } from '../wire.ts'
 import type { History, Incoming } from './history.ts'
