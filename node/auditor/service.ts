@@ -39,7 +39,12 @@ const findingsWork = 1_000
 /** Creates the routes of an auditor. */
 export function createAuditorServer(auditor: Auditor, options: ServerOptions): FastifyInstance {
   const server = createServer(options)
-  server.addHook<{ Querystring: { newest?: unknown } }>('preHandler', async ({ caller, query: { newest } }) => {
+  // A till adds its newest authorization to any request. The hook takes it out of the query, because a route's schema
+  // refuses every parameter that it does not list.
+  server.addHook<{ Querystring: { newest?: unknown } }>('preValidation', async request => {
+    const { caller } = request
+    const { newest, ...query } = request.query
+    request.query = query
     if (caller?.role === 'vendor' && typeof newest === 'string')
       await auditor.storeCheck.checkNewest(caller.name, newest)
   })

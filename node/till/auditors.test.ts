@@ -1,8 +1,10 @@
-// A till whose auditor takes questions and never answers.
+// A till's requests, at a real auditor and at one that never answers.
 import { once } from 'node:events'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { expect, it, onTestFinished, vi } from 'vitest'
+import { toHex } from '../../proto/bytes.ts'
+import { zeroDigest } from '../../proto/crypto/hash.ts'
 import { CertificateChecks } from '../common/http/identity.ts'
 import * as machine from '../common/runtime/connections-max.ts'
 import { numbered } from '../testing/p2p.ts'
@@ -10,6 +12,27 @@ import { PartyWorld } from '../testing/parties/party-world.ts'
 import { until } from '../testing/waiting.ts'
 import { Auditors, waitsOfUserMax } from './auditors.ts'
 import type { Sale } from './store.ts'
+
+it('gets an answer to each kind of request while it shows the newest authorization', async () => {
+  const world = await PartyWorld.start()
+  onTestFinished(() => world.close())
+  await world.auditor(20)
+  const { till } = await world.till('kiosk')
+  const wallet = await world.wallet('alice', 1)
+  await wallet.withdraw(1)
+  const { entry } = await wallet.pay({ vendor: 'kiosk', item: 'newspaper', price: 1n })
+  const { home, store, signal } = till.forCalls
+  expect(store.newestOf('auditor')).toBeDefined()
+
+  const auditors = new Auditors(home, 1, store, new CertificateChecks(home.roots), signal)
+  const sale = till.sale(entry.digest)
+  const approved = { answer: 'approved' }
+  expect(await auditors.present(sale)).toMatchObject(approved)
+  expect(await auditors.wait(sale)).toMatchObject(approved)
+  expect(await auditors.lookUp('auditor', sale.digest)).toMatchObject(approved)
+  expect(await auditors.isUnknown('auditor', zeroDigest, 0)).toBe(true)
+  expect(await auditors.isTrusted('auditor', toHex(wallet.home.key.publicKey), 1)).toBe(true)
+})
 
 const pending = (user: number): Sale =>
   ({ digest: 'ab', given: { payment: { auditor: 'auditor', holder: numbered(user) } } }) as Sale

@@ -25,7 +25,6 @@ const schema = route(
       {
         epoch: countText,
         recoveredAt: countText,
-        newest: { type: 'string' },
         wait: { type: 'string', enum: ['0', '1'] },
       },
     ),
