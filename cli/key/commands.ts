@@ -84,8 +84,10 @@ async function createKey(name: string, options: KeyOptions): Promise<Record<stri
   const passphrase = member.role === 'governor' ? await passphraseForNewKey(options) : undefined
   const content = passphrase === undefined ? seed : encryptedKeyText(seed, passphrase)
   makeFolder(options.out)
-  createKeyFile(keyFile, content, () => writeAtomic(memberFile, memberToText(member, key)))
-  if (member.role !== 'governor') writeMetricsToken(options.out)
+  createKeyFile(keyFile, content, () => {
+    writeAtomic(memberFile, memberToText(member, key))
+    if (member.role !== 'governor') writeMetricsToken(options.out)
+  })
   const host = member.role === 'governor' ? {} : { host: hostText(member.host) }
   const address = member.role === 'validator' && { address: nodeAddress(member.host, key.publicKey) }
   return {
