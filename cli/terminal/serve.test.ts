@@ -70,7 +70,7 @@ it('does not simply advise another port, since the original of a copy may hold t
 
 it('does not wait for validators with a certificate that has expired', async () => {
   const certificate = { name: 'bank', role: 'bank', facts: { notAfter: 0, publicKey: new Uint8Array(32) } }
-  const home = { certificate, http: { port: 0 } } as unknown as ServiceHome
+  const home = { certificate, http: { host: '127.0.0.1', port: 0 } } as unknown as ServiceHome
   await expect(serveParty(home, { progress: vi.fn() }, vi.fn())).rejects.toMatchObject({
     code: 'certificate_dead',
     hint: expect.stringContaining('mupib authority renew bank'),

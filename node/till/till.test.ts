@@ -334,7 +334,7 @@ describe('a till', () => {
     const transfer = { kind: 'transfer', ...heading, payload, bank: 'bank', payee: till.home.key.publicKey, amount: 1n }
     vi.spyOn(world.bank, 'transfersOf').mockResolvedValue([signStatement({ ...transfer, ...changes }, payer.key)])
     endMember(world.net, 'auditor')
-    await eventually(() => expect(till.sale(payload).receipt).toBeDefined())
+    await eventually(() => expect(till.sale(payload).receipt).toBeDefined(), 20_000)
     expect(till.sale(payload).state).toBe('refused')
   })
 

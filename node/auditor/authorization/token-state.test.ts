@@ -16,9 +16,9 @@ it('an auditor tells a user what it knows of the own tokens, and nobody what it 
   const auditor = await world.auditor(10)
   await world.till('kiosk')
   const wallet = await world.wallet('alice', 4)
-  await wallet.withdraw(4)
+  const { publication } = await wallet.withdraw(4)
   const pay = (price: bigint) => wallet.pay({ vendor: 'kiosk', item: 'newspaper', price })
-  const serials = [0, 1, 2, 3].map(index => `bank-1-${index}`)
+  const serials = [0, 1, 2, 3].map(index => `bank-${publication}-${index}`)
   const peer = serviceNamed(wallet.home.servicesFile, 'auditor', 'auditor')
   const ask = async (identity: Identity, asked = serials): Promise<string[]> => {
     const caller = { identity, checks: new CertificateChecks(identity.roots) }
