@@ -16,7 +16,7 @@ import { History } from './testing/histories.ts'
 import { bankWithRealAccount, payeeIban } from './testing/world.ts'
 
 const [firstSeed, lastSeed = firstSeed] = (process.env.HISTORY_SEEDS ?? '1-300').split('-').map(Number)
-const sum = amounts => amounts.reduce((total, amount) => total + Number(amount), 0)
+const sum = rows => rows.reduce((total, { amount }) => total + Number(amount), 0)
 
 /** A bank with two customers and two pending payouts, of which each history gets a copy in memory. */
 async function template() {
@@ -44,96 +44,89 @@ async function template() {
     fs.writeFileSync(world.file('page.xml'), text)
     return readStatements(world.file('page.xml'))
   }
-  return { cast, copy, read, reference: world.reference }
+  const [[alice, bob], [kiosk, shop]] = [cast.customers, cast.payouts.map(({ id }) => id)]
+  return { cast, copy, read, parties: { alice, bob, kiosk, shop } }
 }
 
-/** Imports a history's files, and returns what the operator had to do beyond that. */
-async function play(seed, { cast, copy, read, reference }, log) {
+const describePage = ({ head, wires }) => {
+  const entries = wires.map(of =>
+    [of.date, of.amount, (of.text || of.endToEndId).slice(-3), of.bankReference].join(' '),
+  )
+  return `${head.id} page ${head.page} number ${head.sequence}: ${head.opening} [${entries.join(', ')}] ${head.closing}`
+}
+
+/** Imports a history's files, checks the property, and returns what the operator had to do beyond importing them. */
+async function play(seed, { cast, copy, read, parties }, log) {
   const history = new History(seed, cast)
   const { habits, movements } = history
   const { books, bank } = await copy()
+  const { wires: store } = books.context
   const shown = new Set()
-  const nameOf = ({ text, endToEndId }) => text ?? endToEndId
-  const sent = (name, among = movements) =>
-    sum(among.flatMap(({ entry }) => (nameOf(entry) === name && entry.amount > 0 ? [entry.amount] : [])))
-  const parties = [
-    ...['alice', 'bob'].map(name => [name, reference(name)]),
-    ...['kiosk', 'shop'].map((name, at) => [name, cast.payouts[at].id]),
-  ]
-  const balanceOf = async name => Number((await books.accounts()).find(of => of.name === name).balance)
-  async function load(statements) {
-    const misfits = await new Booker({ progress() {} }, bank).bookAll(pagesOf(statements), { ignoresNumbers: false })
-    for (const { head, wires } of statements)
-      log.push(
-        `${head.id} page ${head.page} no. ${head.sequence}: ${head.opening} [${wires.map(of => `${of.date.slice(8)} ${of.amount} ${(of.text || of.endToEndId).slice(-3)} ${of.bankReference}`).join(', ')}] ${head.closing}`,
-      )
-    log.push(
-      `=> ${books.context.wires.position().balance} ${[...misfits.values()].map(({ fields }) => `${fields.statement} ${fields.reason}`)}`,
+  const creditsOf = (id, wires) => sum(wires.filter(of => [of.text, of.endToEndId].includes(id) && of.amount > 0))
+  const sent = (id, among) =>
+    creditsOf(
+      id,
+      among.map(({ entry }) => entry),
     )
+
+  /** Returns the downloads that the bank has refused. */
+  async function load(downloads, pages = downloads.flatMap(of => of.pages)) {
+    const statements = pages.flatMap(read)
+    const misfits = await new Booker({ progress() {} }, bank).bookAll(pagesOf(statements), { ignoresNumbers: false })
+    const refused = [...misfits.values()].map(({ fields }) => fields.statement)
+    log.push(...statements.map(describePage), `=> ${store.position().balance} ${refused}`)
+    for (const { number } of downloads.flatMap(({ shows }) => shows)) shown.add(number)
     const seen = movements.filter(({ number }) => shown.has(number))
-    for (const [name, id] of parties)
-      expect(await balanceOf(name), `${name} has too much`).toBeLessThanOrEqual(sent(id, seen))
-    for (const { id } of cast.payouts) expect(books.context.wires.payout(id).debits, 'paid twice').toBeUndefined()
-    return [...misfits.keys()].flat()
+    // The credits are counted too, because a reversal could hide a double one in the balance.
+    const credited = []
+    for await (const wire of store.wiresOf()) if (!wire.reason && wire.booking?.as !== 'confirms') credited.push(wire)
+    const balances = Object.fromEntries((await books.accounts()).map(({ name, balance }) => [name, Number(balance)]))
+    for (const [name, id] of Object.entries(parties))
+      expect(Math.max(creditsOf(id, credited), balances[name]), `${name} has too much`).toBeLessThanOrEqual(
+        sent(id, seen),
+      )
+    for (const { id } of cast.payouts) expect(store.payout(id).debits, 'paid twice').toBeUndefined()
+    return downloads.filter(({ id }) => refused.includes(id))
   }
+
   log.push(JSON.stringify(habits))
-  let refused = []
-  for (const { pages, of } of history.commands()) {
-    for (const { number } of of.flatMap(({ shows }) => shows)) shown.add(number)
-    const misfits = await load(pages.flatMap(read))
-    // The operator names a refused file again with all its pages.
-    refused.push(...of.filter(({ id }) => misfits.some(({ head }) => head.id === id)))
-  }
-  const wasRefused = refused.length > 0
-  const misfits = wasRefused ? await load(refused.flatMap(({ pages }) => pages.flatMap(read))) : []
-  refused = refused.filter(({ id, isRegular }) => isRegular && misfits.some(({ head }) => head.id === id))
-  // Without numbers, nothing says where a statement begins within its day, so only an export of whole days is complete.
-  const splitsBlindly = habits.splitsDays && habits.numbers !== 'statements'
-  const needsExport = refused.length > 0 || splitsBlindly
-  if (needsExport) expect(await load(history.wholeExport().pages.flatMap(read)), 'the export is refused').toEqual([])
+  const refused = []
+  for (const { pages, of } of history.commands()) refused.push(...(await load(of, pages)))
+  // The operator names the refused files again, with all their pages, and then fetches the export that an error asks for.
+  const needsExport = (await load(refused)).some(({ isRegular }) => isRegular)
+  // If a day's statements lack numbers of their own or share references, only an export surely shows all of that day.
+  const sharesReferences = ['repeated', 'anew in each file'].includes(habits.references)
+  const splitsBlindly = habits.splitsDays && (habits.numbers !== 'statements' || sharesReferences)
+  // The same holds if shuffled files lack the time at which they were made, which ISO 20022 requires.
+  const isUndated = !habits.hasTimes && habits.arrival === 'shuffled'
+  if (needsExport || splitsBlindly || isUndated)
+    expect(await load([history.wholeExport()]), 'the export is refused').toEqual([])
 
   const { wires } = await bank.list({})
-  const waiting = wires.filter(({ reason }) => reason)
-  const credits = wires.filter(({ amount, isEarly }) => !amount.startsWith('-') && !isEarly)
-  for (const [name, id] of parties)
-    expect(
-      sum(credits.filter(of => [of.text, of.endToEndId].includes(id)).map(of => of.amount)),
-      `${name} lacks a credit`,
-    ).toBeGreaterThanOrEqual(sent(id))
-  expect(Number(books.context.wires.position().balance), 'the balance').toBe(history.balance)
+  const stated = wires.filter(({ isEarly }) => !isEarly)
+  for (const [name, id] of Object.entries(parties))
+    expect(creditsOf(id, stated), `${name} lacks a credit`).toBeGreaterThanOrEqual(sent(id, movements))
+  expect(Number(store.position().balance), 'the balance').toBe(history.balance)
   expect((await books.books()).check.faults).toEqual([])
-  if (
-    habits.references === 'unique' &&
-    !habits.moves &&
-    habits.arrival === 'in order' &&
-    !history.looksLikeExport &&
-    !splitsBlindly
-  ) {
-    // A statement that lists a reversal before its credit makes it wait, whatever is booked.
-    expect(
-      waiting.filter(({ reason }) => reason !== 'returned'),
-      'what waits',
-    ).toEqual([])
-    expect(refused, 'what is refused').toEqual([])
-    expect(books.context.wires.position().early ?? '0', 'early credits').toBe('0')
-  }
-  return { wasRefused, needsExport: refused.length > 0, waits: waiting.some(({ reason }) => reason === 'maybe_repeat') }
+
+  const waiting = wires.filter(({ reason }) => reason)
+  const isOrderly = habits.references === 'unique' && !habits.moves && habits.arrival === 'in order'
+  const isClear = isOrderly && !splitsBlindly && !history.looksLikeExport
+  // A page that comes alone may have a reversal whose credit is on the next one.
+  const open = waiting.filter(({ reason }) => reason !== 'returned' || habits.pageEntries > 2)
+  if (isClear) expect([open, needsExport, await store.allEarly()], 'what waits').toEqual([[], false, []])
+  const inDoubt = waiting.some(({ reason }) => reason === 'maybe_repeat')
+  return { refused: refused.length > 0, needsExport, inDoubt, isOrderly, orderlyInDoubt: isOrderly && inDoubt }
 }
 
-it('BW6, BW11, BW12, BW18, BW19: no credit is booked twice or lost, and references leave no doubt', {
-  timeout: 3_600_000,
-}, async () => {
+it('BW6, BW11, BW12, BW18, BW19: no credit is booked twice or lost', { timeout: 3_600_000 }, async () => {
   const world = await template()
-  const [failures, counts] = [[], { wasRefused: 0, needsExport: 0, waits: 0 }]
+  const [failures, counts] = [[], {}]
   for (let seed = firstSeed; seed <= lastSeed; seed++) {
     const log = []
-    await play(seed, world, log).then(
-      outcome => {
-        for (const key of Object.keys(counts)) counts[key] += Number(outcome[key])
-      },
-      error => failures.push({ seed, message: error.message, log }),
-    )
+    const outcome = await play(seed, world, log).catch(({ message }) => void failures.push({ seed, message, log }))
+    for (const [key, holds] of Object.entries(outcome ?? {})) counts[key] = (counts[key] ?? 0) + Number(holds)
   }
-  if (process.env.HISTORY_SEEDS) console.log(counts, `${failures.length} failures`)
+  if (process.env.HISTORY_SEEDS) console.log(JSON.stringify({ counts, failures }))
   expect(failures.slice(0, 1)).toEqual([])
 })

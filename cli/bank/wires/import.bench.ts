@@ -1,9 +1,7 @@
 // Measures `bank import` of statements of several sizes, each at a new running bank: processor time and peak memory of
 // the command and of the bank. One entry in ten waits, and the others go to the vendors. Needs Linux.
-// Run: npm run build && npx tsx cli/bank/wires/import.bench.ts 10000 100000
-//
-// On the machine of docs/performance.md: 100,000 entries took 19 s of processor time, and the bank's memory peaked at
-// 377 MiB.
+// A size is a number of entries, or DAYSxENTRIES for a ZIP of daily statements. PROGRAM may name another cli/mupib.js.
+// Run: npm run build && npx tsx cli/bank/wires/import.bench.ts 100000 900x20
 import { execFileSync, spawnSync } from 'node:child_process'
 import * as fs from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -11,10 +9,13 @@ import { join } from 'node:path'
 import { openBankHome } from '../../../node/bank/home.ts'
 import { runningService } from '../../../node/common/party/party-home.ts'
 import { paymentReference } from '../../../proto/joining/payment-reference.ts'
-import { bankIban, camtOf } from './testing/statements.ts'
-import { program, reportUsage, usageOf } from './testing/usage.ts'
+import { bankIban, camtOf, closingOf, zipOf } from './testing/statements.ts'
+import { program as ownProgram, reportUsage, usageOf } from './testing/usage.ts'
 
-function measure(entries: number, folder: string) {
+const program = process.env.PROGRAM ?? ownProgram
+
+function measure(size: string, folder: string) {
+  const [entries = 0, days = 1] = size.split('x').map(Number).reverse()
   const dir = join(folder, 'network')
   const mupib = (...args: string[]) =>
     JSON.parse(execFileSync(process.execPath, [program, ...args, '--dir', dir, '--quiet']).toString())
@@ -27,15 +28,23 @@ function measure(entries: number, folder: string) {
     const credit = (at: number) => ({
       amount: 100 + at,
       name: `Sender ${at}`,
+      bankReference: `REF-${at + 1}`,
       text: `top-up ${at} ${at % 10 === 0 ? 'without a reference' : paymentReference(network, keys[at % keys.length]!)}`,
     })
-    const file = join(folder, 'statement.xml')
-    fs.writeFileSync(
-      file,
-      camtOf([
-        { id: '1', date: '2027-01-04', opening: 0, entries: Array.from({ length: entries }, (_, at) => credit(at)) },
-      ]),
-    )
+    let opening = 0
+    const texts = Array.from({ length: days }, (_, day) => {
+      const date = new Date(Date.UTC(2027, 0, 4 + day)).toISOString().slice(0, 10)
+      const statement = {
+        id: date,
+        date,
+        opening,
+        entries: Array.from({ length: entries }, (_, at) => credit(day * entries + at)),
+      }
+      opening = closingOf(statement)
+      return [`${date}.xml`, camtOf([statement])] as const
+    })
+    const file = join(folder, 'download')
+    fs.writeFileSync(file, days > 1 ? zipOf(Object.fromEntries(texts)) : texts[0]![1])
     const { pid } = runningService(dir, 'bank')!
     const [before, start] = [usageOf(pid), performance.now()]
     const { stdout, stderr } = spawnSync(process.execPath, [
@@ -53,7 +62,7 @@ function measure(entries: number, folder: string) {
     if (JSON.parse(String(stdout)).statements[0].booked !== entries) throw new Error(String(stderr))
     const command: NodeJS.ResourceUsage = JSON.parse(String(stderr))
     return {
-      entries,
+      size,
       'file MB': Math.round(fs.statSync(file).size / 1e6),
       'wall s': (wallMs / 1000).toFixed(1),
       'command s': ((command.userCPUTime + command.systemCPUTime) / 1e6).toFixed(1),
@@ -67,10 +76,10 @@ function measure(entries: number, folder: string) {
   }
 }
 
-const rows = process.argv.slice(2).map(entries => {
+const rows = process.argv.slice(2).map(size => {
   const folder = fs.mkdtempSync(join(tmpdir(), 'import-bench-'))
   try {
-    return measure(Number(entries), folder)
+    return measure(size, folder)
   } finally {
     fs.rmSync(folder, { recursive: true })
   }

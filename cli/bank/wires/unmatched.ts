@@ -84,7 +84,9 @@ function withConfirmations(wires: readonly Explained[]): Explained[] {
   const confirming = new Map(wires.flatMap(wire => (wire.bookedAs === 'confirms' ? [[wire.to[0], wire] as const] : [])))
   return wires.flatMap(wire => {
     const { date, bankReference } = confirming.get(wire.id) ?? wire
-    return wire.bookedAs === 'confirms' ? [] : [{ ...wire, date, bankReference }]
+    const isOpen = wire.isEarly && !wire.reason && !confirming.has(wire.id)
+    const why = isOpen && wire.decision === undefined ? 'early, and on no statement yet' : wire.why
+    return wire.bookedAs === 'confirms' ? [] : [{ ...wire, date, bankReference, why }]
   })
 }
 

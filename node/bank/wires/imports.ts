@@ -14,7 +14,7 @@ import { type Placement, place } from './placing/placement.ts'
 import { type References, rememberOldReferences } from './placing/references.ts'
 import { interruptedError, misfitError, numbersError } from './placing/refusals.ts'
 import { placeEarly } from './placing/reports.ts'
-import type { Chain, Position, WireStore } from './store.ts'
+import type { Chain, Position, StoredWire, WireStore } from './store.ts'
 import {
   copyName,
   daysOf,
@@ -42,6 +42,8 @@ interface Placed {
   readonly placement: Placement
   readonly references: References
   readonly counts: ReadonlyMap<Page, Counts>
+  /** The reversals that have found no credit so far. A statement may list the credit further down. */
+  readonly reversals: string[]
 }
 
 interface Upload {
@@ -138,7 +140,7 @@ async function begin(draft: WireDraft, asked: ImportOrder, incoming: Incoming): 
       lines.map(({ wire }) => wire),
     )
   const counts = new Map(pages.map(page => [page, { booked: 0, waiting: 0, left: 0 }]))
-  return { order, incoming, placement, references, counts }
+  return { order, incoming, placement, references, counts, reversals: [] }
 }
 
 /** Books lines by their marks. Returns the ids of the new wires. */
@@ -169,6 +171,9 @@ async function bookLines(draft: WireDraft, lines: Page['lines'], { placement, re
   return ids
 }
 
+const isOpenReversal = ({ reason, isReturn, amount }: StoredWire): boolean =>
+  reason === 'returned' && isReturn && amount.startsWith('-')
+
 /** Books the next part of a page, and writes the draft. */
 async function bookPart(draft: WireDraft, placed: Placed): Promise<Imported> {
   const { order, incoming, placement, counts } = placed
@@ -177,10 +182,13 @@ async function bookPart(draft: WireDraft, placed: Placed): Promise<Imported> {
   const page = incoming.pages.find(({ name }) => next[0]?.id.startsWith(name))
   const lines = next.filter(({ id }) => id.startsWith(page!.name))
   const ids = await bookLines(draft, lines, placed)
+  placed.reversals.push(...ids.filter(id => isOpenReversal(draft.wire(id)!)))
   const upTo = open!.booked + lines.length
   const isDone = upTo === incoming.lines.length
   draft.update({ version: version + 1, open: isDone ? undefined : { ...open!, booked: upTo } })
   if (isDone) {
+    for (const wire of placed.reversals.map(id => draft.store.wire(id)!))
+      if (isOpenReversal(wire)) bookWire(draft, wire)
     const gaps = draft.position.gaps?.filter(({ amount, paid }) => amount !== '0' || paid) ?? []
     draft.update({ gaps, day: placement.day ?? open!.before.day })
     for (const [at, head] of order.pages.entries()) {

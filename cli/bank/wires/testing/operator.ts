@@ -127,7 +127,8 @@ export class Operator {
   #ask(row, all): readonly Movement[] | undefined {
     const answers = this.#bank.ask(row.date, Number(row.amount))
     const others = all.filter(other => other.id !== row.id && other.date === row.date && other.amount === row.amount)
-    for (const other of others) {
+    // To assign an entry that a report has credited early moves no money again.
+    for (const other of others.filter(({ why }) => !why.startsWith('early'))) {
       const { bookedAs, to, reason, why } = other
       const ranked = this.#ranked(other, answers)
       const isIt = ({ movements: [{ kind, owner, payouts, undoes }], movements }): boolean =>

@@ -2,6 +2,7 @@
 // Two statements of one day usually overlap, because both begin with the day. But some real banks split a day into several
 // statements, and equal entries of those have to add up.
 
+import { groupBy } from '../../../common/runtime/lists.ts'
 import { type StatementHead, statementName, sumOf } from '../wire.ts'
 import type { History, Incoming, Neighbour } from './history.ts'
 import { type Booked, haveOtherReferences, type Line, pair } from './pairing.ts'
@@ -40,9 +41,14 @@ function mayShare(incoming: Incoming, history: History, run: readonly Neighbour[
   // The real bank may have moved some of the shared lines away, so the others need not add up to zero.
   const areOthers = !history.references.areReused && [...twins].every(both => haveOtherReferences(...both))
   if (isPartial(incoming) || (isEven && !areOthers)) return true
+  // The later of two statements would begin with entries that add up to zero.
+  if (run === history.after)
+    return [...groupBy(run, ({ head }) => head.sequence).values()].some(pages =>
+      hasBothSigns(pages.flatMap(of => of.booked)),
+    )
   // If the numbers lead back to the day's beginning, it shares all of those lines or none.
   const leadsBack = run.some(({ head }) => head.to < incoming.from || head.sequence === 1)
-  return leadsBack ? isEven && left.size === 0 : hasBothSigns(lines) || hasBothSigns(theirs)
+  return leadsBack ? isEven && left.size === 0 : hasBothSigns(lines)
 }
 
 /** Returns whether a statement that opens with the booked balance may begin before the chain's end. */
@@ -64,20 +70,21 @@ function mayBeginEarlier(incoming: Incoming, history: History): boolean {
 export function overlapOf(incoming: Incoming, history: History): { apart: Set<Booked>; unsure: Set<Booked> } {
   const { from, opening, first } = incoming
   const [apart, unsure] = [new Set<Booked>(), new Set<Booked>()]
+  const named = new Set([...history.references.known.values()].map(({ id }) => id))
+  const add = (lines: readonly Booked[], isUnsure: boolean): void => {
+    for (const line of lines) (isUnsure || named.has(line.id) ? unsure : apart).add(line)
+  }
   for (const run of [history.before, history.after]) {
     for (const line of run.flatMap(({ isPage, booked }) => (isPage ? booked : []))) apart.add(line)
     const theirs = [...new Set(run.flatMap(({ isPage, booked }) => (isPage ? [] : booked)))].filter(
       of => of.day >= from,
     )
-    const zone = theirs.length > 0 && mayShare(incoming, history, run, theirs) ? unsure : apart
-    for (const line of theirs) zone.add(line)
+    if (theirs.length > 0) add(theirs, mayShare(incoming, history, run, theirs))
   }
   const mayContinue = from === history.day && opening === BigInt(history.balance) && ageOf(incoming, history) >= 0
   const isCopy = (of: StatementHead): boolean =>
     of.opening === first.opening && statementName(of) === statementName(first)
-  if (mayContinue && history.before.length === 0 && !history.statements.some(isCopy)) {
-    const zone = mayBeginEarlier(incoming, history) ? unsure : apart
-    for (const line of lastDayOf(history)) zone.add(line)
-  }
+  if (mayContinue && history.before.length === 0 && !history.statements.some(isCopy))
+    add(lastDayOf(history), mayBeginEarlier(incoming, history))
   return { apart, unsure }
 }

@@ -26,7 +26,7 @@ export interface Booked extends Line<StoredWire> {
 export interface Pairing {
   /** The booked line with which a line pairs. If either is one detail of several, it stands for its whole entry. */
   readonly twins: Map<Line, Booked>
-  /** The lines that have only the day and the amount of a twin whose texts may be another entry's. */
+  /** The lines whose texts differ from their twin's, which may therefore be another entry. */
   readonly guesses: Set<Line>
   /** The booked lines that pair with nothing. */
   readonly left: Set<Booked>
@@ -64,6 +64,7 @@ const keys: readonly ((line: Line) => string)[] = [
     `${customer} ${contentOf(wire)} ${wire.bankReference} ${wire.isSum} ${wire.batchId} ${wire.position.includes('.')}`,
   ({ customer, wire }) => customer && bankReferenceOf(wire) && `${customer} ${wire.bankReference}`,
   ({ customer, wire }) => customer || (/\w/.test(contentOf(wire)) ? contentOf(wire) : ''),
+  ({ amount, wire }) => (amount < 0n ? wire.endToEndId.replace('NOTPROVIDED', '') : ''),
 ]
 
 /** Of several equal booked lines, the earlier ones in the list pair first. */
@@ -117,10 +118,8 @@ function pairEqual(pairing: Pairing, fresh: [Line, ...Line[]][], booked: [Booked
       const lines = fresh.splice(at, 1)[0]!
       for (const line of lines) pairing.twins.set(line, twin)
       for (const part of entry) pairing.left.delete(part)
-      if (!signs.includes(fits) && (guessed || !isOpen(entry))) {
-        guessed ??= twin.id
-        for (const line of lines) pairing.guesses.add(line)
-      }
+      if (!signs.includes(fits) && !isOpen(entry)) guessed ??= twin.id
+      if (guessed || !isOpen(entry)) for (const line of lines) pairing.guesses.add(line)
       // After a guess, these texts may be those of the settled wire, and would then credit its customer again.
       if (isOpen(entry) && !guessed && (lines.length > 1 || addsTo(twin.wire, lines[0].wire)))
         pairing.details.set(twin, lines)

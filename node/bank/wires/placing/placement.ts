@@ -101,7 +101,8 @@ function asNewest(sorting: Sorting, incoming: Incoming, history: History): Place
   }
   const waited = history.booked.filter(line => line.day >= from && line.wire.doubt === 'maybe_repeat')
   const doubts = [...inDoubt, ...waited, ...waited.map(line => ({ ...line, amount: -line.amount }))]
-  if (!goesFurther || !mayAddUpTo(doubts, amount)) return undefined
+  const showsWaited = [...sorting.twins.values()].some(({ wire }) => wire.doubt === 'maybe_repeat')
+  if (!(goesFurther || showsWaited) || !mayAddUpTo(doubts, amount)) return undefined
   return { ...sorting.placement(late), day, excess: { amount, gap: undefined } }
 }
 
@@ -114,7 +115,10 @@ function asPast(sorting: Sorting, incoming: Incoming, history: History): Placeme
   if (sumOf(fresh.filter(line => !sorting.gapOn(line.day))) !== 0n) return undefined
   // On the chain's last day it could also lie beyond the end, after a missing statement.
   const age = ageOf(incoming, history)
-  const isEarlier = age < 0 || after.length > 0 || statements.some(of => of.from === day && of.opening === last.closing)
+  const isEarlier =
+    age < 0 ||
+    after.length > 0 ||
+    (!isPartial(incoming) && statements.some(of => of.from === day && of.opening === last.closing))
   const isPrefix = age === 0 && (from < day || before[0]?.isPage || opensLastDay(incoming, history))
   // A statement that the real bank has made later cannot end earlier, whatever its references say.
   const unproved = age > 0 && last.closing !== balance ? lines : isPrefix ? [] : sorting.unproved.map(([line]) => line)

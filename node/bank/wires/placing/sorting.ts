@@ -64,7 +64,9 @@ export class Sorting {
     // The operator took this wire for a repeat, and the statement shows it beside the wire that it seemed to repeat.
     const isDisowned = ({ wire, amount }: Booked): boolean =>
       amount > 0n && wire.booking?.as === 'own' && shown.has(wire.rivals ?? '')
-    this.doubtPairs((_, twin) => unsure.has(twin) || isDisowned(twin))
+    // A wire that may be a repeat must not hide an entry with other texts.
+    const hides = (line: Line, { wire }: Booked): boolean => wire.doubt === 'maybe_repeat' && this.guesses.has(line)
+    this.doubtPairs((line, twin) => unsure.has(twin) || isDisowned(twin) || hides(line, twin))
     for (const [line, { id, day }] of history.references.known)
       if (day !== line.day && !this.twins.has(line)) this.#pairing.rivals.set(line, id)
   }
