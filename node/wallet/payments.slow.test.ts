@@ -36,10 +36,10 @@ afterEach(async () => {
   }
 })
 
-async function setUp(w0: number, timing = {}): Promise<{ world: PartyWorld; auditor: Auditor }> {
+async function setUp(w0: number, timing = {}, settings = {}): Promise<{ world: PartyWorld; auditor: Auditor }> {
   const world = await PartyWorld.start({ timing })
   worlds.push(world)
-  const auditor = await world.auditor(w0)
+  const auditor = await world.auditor(w0, 10_000, 'auditor', settings)
   await openAccount(world.bank, world.net, 'vendor', 'kiosk')
   await openAccount(world.bank, world.net, 'vendor', 'cafe')
   return { world, auditor }
@@ -202,7 +202,7 @@ describe('a payment at the real auditor', () => {
   })
 
   it('that is rejected gives its tokens back, and the valid ones buy elsewhere', async () => {
-    const { world } = await setUp(4)
+    const { world } = await setUp(4, {}, { declineSpent: false })
     await world.till('kiosk')
     await world.till('cafe')
     const disk = createMemoryDatabase()

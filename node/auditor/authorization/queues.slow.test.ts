@@ -444,11 +444,11 @@ it('a payment that an old copy holds stays approved if the bank has paid for it 
 })
 
 it('but not if somebody else was paid for it', async () => {
+  const accomplice = await openAccount(world.bank, world.net, 'vendor', 'accomplice')
   await closeBlock()
   const payment = world.pay(user, user.tokens.slice(6, 11))
   const present = ({ intake }: Auditor) => intake.present(world.presented(user, payment), world.vendor.certificate)
   const { payload } = (await present(first)).statement
-  const accomplice = await openAccount(world.bank, world.net, 'vendor', 'accomplice')
   const { network, fingerprint: signer, key, certificate } = first.home
   const order = { network, signer, payload, time: Date.now(), bank: 'bank', payee: accomplice.key.publicKey }
   await world.bank.transfer([signStatement({ kind: 'transfer', ...order, amount: 1n }, key)], certificate)

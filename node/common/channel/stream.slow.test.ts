@@ -600,12 +600,11 @@ describe('a channel over streams', () => {
     expect(world.claims).toHaveLength(1)
   })
 
-  it('leaves a close at what the vendor holds, or above it, to the window', async () => {
+  it('answers a close at what the vendor holds with its own claim, which settles at once', async () => {
     const world = await ready()
     await world.pay(5)
     await world.vendor.ledger(world.channel, { state: 'closing', index: 5 })
-    expect(world.claims).toEqual([])
-    expect((await world.vendor.progress(world.channel))!.phase).toBe('closed')
+    expect(world.claims).toMatchObject([{ form: 'vendor', index: 5 }])
   })
 
   it('leaves each side with a claim of its own if the other is silent', async () => {

@@ -198,12 +198,12 @@ export class PartyWorld extends BankWorld {
   }
 
   /** Starts a real auditor, with this much money at the bank to pay vendors. */
-  async auditor(w0: number, money = 10_000, name = 'auditor'): Promise<Auditor> {
+  async auditor(w0: number, money = 10_000, name = 'auditor', settings: object = {}): Promise<Auditor> {
     await openAccount(this.bank, this.net, 'auditor', name, money, keyOf(name))
     const folder = writeHome(
       this.net,
       'auditor',
-      { services: '../services.json', trust: { w0 }, declineSpent: undefined },
+      { services: '../services.json', trust: { w0 }, declineSpent: undefined, ...settings },
       name,
     )
     const auditor = await this.#serveAuditor(folder, false)
