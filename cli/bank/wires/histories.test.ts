@@ -15,7 +15,13 @@ import { readStatements } from './camt.ts'
 import { History } from './testing/histories.ts'
 import { bankWithRealAccount, payeeIban } from './testing/world.ts'
 
-const [firstSeed, lastSeed = firstSeed] = (process.env.HISTORY_SEEDS ?? '1-300').split('-').map(Number)
+/** The single seeds are rare histories, of which each has once broken a rule. */
+const usual =
+  '1-300,728,1647,2002,2447,3031,3845,5645,7751,9814,10266,11711,12061,12460,14096,105614,106697,108116,113189,113243,113384,115787,118923'
+const seeds = (process.env.HISTORY_SEEDS ?? usual).split(',').flatMap(range => {
+  const [first, last = first] = range.split('-').map(Number)
+  return Array.from({ length: last - first + 1 }, (_, at) => first + at)
+})
 const sum = rows => rows.reduce((total, { amount }) => total + Number(amount), 0)
 
 /** A bank with two customers and two pending payouts, of which each history gets a copy in memory. */
@@ -122,7 +128,7 @@ async function play(seed, { cast, copy, read, parties }, log) {
 it('BW6, BW11, BW12, BW18, BW19: no credit is booked twice or lost', { timeout: 3_600_000 }, async () => {
   const world = await template()
   const [failures, counts] = [[], {}]
-  for (let seed = firstSeed; seed <= lastSeed; seed++) {
+  for (const seed of seeds) {
     const log = []
     const outcome = await play(seed, world, log).catch(({ message }) => void failures.push({ seed, message, log }))
     for (const [key, holds] of Object.entries(outcome ?? {})) counts[key] = (counts[key] ?? 0) + Number(holds)

@@ -21,7 +21,7 @@ import { groupBy } from '../../../common/runtime/lists.ts'
 import { type Gap, hashOf, isNextPage, laterOf, type StatementHead, skipsNumber, sumOf } from '../wire.ts'
 import type { History, Incoming } from './history.ts'
 import { ageOf, isFurtherPage, isPartial, opensLastDay } from './overlap.ts'
-import { type Booked, haveOtherReferences, type Line, type Pairing } from './pairing.ts'
+import { type Booked, haveOtherReferences, haveSameReference, type Line, type Pairing } from './pairing.ts'
 import { gapBefore, type Mark, Sorting } from './sorting.ts'
 
 export interface Placement {
@@ -42,20 +42,26 @@ export interface Placement {
 const mayAddUpTo = (lines: readonly Line[], amount: bigint): boolean =>
   amount <= sumOf(lines.filter(line => line.amount > 0n)) && amount >= sumOf(lines.filter(line => line.amount < 0n))
 
-/** BW12. A statement that lacks a booked wire of a day that it covers may have that wire on another day. */
-function doubtLacking(sorting: Sorting, { first, from }: Incoming, history: History): void {
-  const lacking = sorting.lacking.filter(({ day }) => day >= first.openingDate || day >= from)
-  const atStart = lacking.filter(({ day }) => day <= from)
+/**
+ * BW12. A statement that lacks a booked wire of a day that it covers may have that wire on another day. Returns false if a
+ * missing statement may just as well be why the balances differ.
+ */
+function doubtLacking(sorting: Sorting, { first, from, opening }: Incoming, history: History): boolean {
+  const isCovered = ({ day }: Line): boolean => day >= first.openingDate || day >= from
+  const lacking = sorting.lacking.filter(isCovered)
   // It may begin after the wires of its first days. If the balances fit, it does so unless those add up to zero.
   const fits = sorting.excess() === 0n
-  const beginsAfter = fits && sumOf(atStart) !== 0n
+  const beginsAfter = fits && sumOf(lacking.filter(({ day }) => day <= from)) !== 0n
   // Some real banks date the opening balance on the day before, which the statement then only seems to cover.
   const isDayBefore = (line: Line, twin: Booked): boolean =>
     fits && twin.wire.date < from && (history.before.length > 0 || haveOtherReferences(line, twin))
-  sorting.doubtMoved(
+  const moved = sorting.doubtMoved(
     lacking.filter(({ day }) => !beginsAfter || day > from),
     (line, twin) => !isDayBefore(line, twin),
   )
+  if (fits || moved.every(([line, twin]) => twin.wire.date >= from || haveSameReference(line, twin))) return true
+  const covered = history.booked.filter(line => isCovered(line) && line.wire.doubt !== 'maybe_repeat')
+  return opening + sumOf(covered) === BigInt(history.balance)
 }
 
 /** Returns a numbered statement of the same day that has a twin, if a number between the two is not booked. */
@@ -80,30 +86,28 @@ const endOf = ({ pages, first, last, to }: Incoming): string =>
 /** BW6. Returns the placement of a statement that reaches the chain's end, or undefined. */
 function asNewest(sorting: Sorting, incoming: Incoming, history: History): Placement | undefined {
   const { last, from } = incoming
-  const [late, amount, end] = [sorting.late(), sorting.excess(), endOf(incoming)]
+  const [late, amount, end, age] = [sorting.late(), sorting.excess(), endOf(incoming), ageOf(incoming, history)]
   const day = laterOf(end, history.day)
-  const [age, { inDoubt }] = [ageOf(incoming, history), sorting]
   const onLastDay = sorting.fresh.filter(line => line.day === history.day)
+  const lacksNothing = !sorting.lacking.some(line => line.day >= from)
+  const isOlder = age < 0 && end <= history.day
+  if (last.closingDate < history.day || (isOlder && !lacksNothing)) return undefined
   const goesFurther = end > history.day || age > 0 || onLastDay.some(line => !sorting.paired.has(line))
-  if (last.closingDate < history.day) return undefined
   if (amount === 0n && (goesFurther || isFurtherPage(incoming, history) || last.closing === history.balance)) {
     const isNewer = late.length < sorting.fresh.length || last.closingDate >= history.head!.closingDate
     return { ...sorting.placement(late), day: isNewer ? day : undefined }
   }
   // A difference needs a whole statement that shows all booked wires of its days.
-  if (incoming.hasMore || (age < 0 && end <= history.day) || sorting.lacking.some(line => line.day >= from))
-    return undefined
+  if (incoming.hasMore || isOlder || !lacksNothing) return undefined
+  if (!goesFurther && from >= day && !sorting.showsWaited) return undefined
+  const waited = history.booked.filter(line => line.day >= from && line.wire.doubt === 'maybe_repeat')
+  const doubts = [...sorting.inDoubt, ...waited, ...waited.map(line => ({ ...line, amount: -line.amount }))]
+  if (mayAddUpTo(doubts, amount)) return { ...sorting.placement(late), day, excess: { amount, gap: undefined } }
   // If it reaches into a gap, the difference lies there, and so may the new wires of the gap's last day.
   const gap = [gapBefore(history.statements[0]!), ...history.gaps].findLast(({ to }) => to >= from)
-  if (gap && inDoubt.length === 0 && (from < end || (goesFurther && mayAddUpTo(onLastDay, amount)))) {
-    const marks = sorting.placement(gap.to < history.day ? late : [...late, ...onLastDay], late)
-    return { ...marks, day, excess: { amount, gap } }
-  }
-  const waited = history.booked.filter(line => line.day >= from && line.wire.doubt === 'maybe_repeat')
-  const doubts = [...inDoubt, ...waited, ...waited.map(line => ({ ...line, amount: -line.amount }))]
-  const showsWaited = [...sorting.twins.values()].some(({ wire }) => wire.doubt === 'maybe_repeat')
-  if (!(goesFurther || showsWaited) || !mayAddUpTo(doubts, amount)) return undefined
-  return { ...sorting.placement(late), day, excess: { amount, gap: undefined } }
+  if (!gap || !(from < day || mayAddUpTo(onLastDay, amount) || (age > 0 && sorting.paired.size > 0))) return undefined
+  const marks = sorting.placement(gap.to < history.day ? late : [...late, ...onLastDay], late)
+  return { ...marks, day, excess: { amount, gap } }
 }
 
 /** BW6. Returns the placement of a statement that lies before the chain's end, or undefined. */
@@ -146,13 +150,16 @@ export function place(incoming: Incoming, history: History): Placement {
   const { head } = history
   const sorting = new Sorting(incoming, head ? history : { ...history, booked: [], statements: [] })
   if (!head) return afterGap(sorting, incoming, history)
-  doubtLacking(sorting, incoming, history)
+  const isExplained = doubtLacking(sorting, incoming, history)
   const { first } = incoming
   const lacksPage = first.page > 1 && !history.statements.some(of => isNextPage({ ...of, made: 0 }, first))
   const [likely, other] = ageOf(incoming, history) < 0 ? [asPast, asNewest] : [asNewest, asPast]
-  // Its other pages may have what it seems to lack.
-  const needsPages = lacksPage || (isPartial(incoming) && sorting.inDoubt.length + sorting.guesses.size > 0)
-  const placement = needsPages ? undefined : (likely(sorting, incoming, history) ?? other(sorting, incoming, history))
+  // Its other pages may have what it seems to lack, or the true twins.
+  const isUnsure =
+    sorting.inDoubt.length + sorting.guesses.size > 0 || [...sorting.twins].some(both => haveOtherReferences(...both))
+  const needsPages = lacksPage || (isPartial(incoming) && isUnsure)
+  const placement =
+    needsPages || !isExplained ? undefined : (likely(sorting, incoming, history) ?? other(sorting, incoming, history))
   if (!placement) return afterGap(sorting, incoming, history)
   const isPlain = placement.day !== undefined && placement.marks.size === 0
   return {

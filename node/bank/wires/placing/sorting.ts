@@ -47,6 +47,8 @@ export class Sorting {
   readonly twins: Pairing['twins']
   /** The lines that have paired, also if they are in doubt by now. */
   readonly paired: ReadonlySet<Line>
+  /** True if the statement shows a wire that has waited as a repeat, beside the one that it seemed to repeat. */
+  readonly showsWaited: boolean
   readonly #incoming: Incoming
   readonly #history: History
   readonly #pairing: Pairing
@@ -61,6 +63,7 @@ export class Sorting {
     this.twins = this.#pairing.twins
     this.paired = new Set(this.twins.keys())
     const shown = new Set([...this.twins.values()].map(({ id }) => id))
+    this.showsWaited = [...this.twins.values()].some(({ wire }) => shown.has(wire.rivals ?? ''))
     // The operator took this wire for a repeat, and the statement shows it beside the wire that it seemed to repeat.
     const isDisowned = ({ wire, amount }: Booked): boolean =>
       amount > 0n && wire.booking?.as === 'own' && shown.has(wire.rivals ?? '')
@@ -99,15 +102,17 @@ export class Sorting {
       if (isDoubted(line, twin) && this.twins.delete(line)) this.#pairing.rivals.set(line, twin.id)
   }
 
-  /** Makes the new lines wait that may be these booked ones on another day. */
-  doubtMoved(booked: readonly Booked[], mayBeMoved = (_line: Line, _twin: Booked): boolean => true): void {
-    if (booked.length === 0) return
+  /** Makes the new lines wait that may be these booked ones on another day, and returns each with its twin. */
+  doubtMoved(booked: readonly Booked[], mayBeMoved = (_line: Line, _twin: Booked): boolean => true): [Line, Booked][] {
+    if (booked.length === 0) return []
     const undated = <T extends Line>(line: T): T => ({ ...line, day: '' })
     const fresh = new Map(this.fresh.map(line => [undated(line), line]))
     const { twins, rivals } = pair([...fresh.keys()], booked.map(undated))
-    const moved = [...twins].filter(both => mayBeMoved(...both)).map(([line, { id }]) => [line, id] as const)
-    const ids = new Set(moved.map(([, id]) => id))
-    for (const [line, id] of [...moved, ...rivals]) if (ids.has(id)) this.#pairing.rivals.set(fresh.get(line)!, id)
+    const moved = [...twins].filter(both => mayBeMoved(...both))
+    const ids = new Set(moved.map(([, { id }]) => id))
+    for (const [line, { id }] of moved) rivals.set(line, id)
+    for (const [line, id] of rivals) if (ids.has(id)) this.#pairing.rivals.set(fresh.get(line)!, id)
+    return moved
   }
 
   gapOn(day: string): Gap | undefined {
