@@ -17,7 +17,7 @@ import { bankWithRealAccount, payeeIban } from './testing/world.ts'
 
 /** The single seeds are rare histories, of which each has once broken a rule. */
 const usual =
-  '1-300,728,1647,2002,2447,3031,3845,5645,7751,9814,10266,11711,12061,12460,14096,105614,106697,108116,113189,113243,113384,115787,118923'
+  '1-300,728,1647,2002,2447,3031,3845,5645,7751,9814,10266,11711,12061,12460,14096,105614,106697,108116,113189,113243,113384,115787,118923,201680,204665,206919,207677,213470,217192'
 const seeds = (process.env.HISTORY_SEEDS ?? usual).split(',').flatMap(range => {
   const [first, last = first] = range.split('-').map(Number)
   return Array.from({ length: last - first + 1 }, (_, at) => first + at)
@@ -97,8 +97,12 @@ async function play(seed, { cast, copy, read, parties }, log) {
 
   log.push(JSON.stringify(habits))
   const refused = []
-  for (const { pages, of } of history.commands()) refused.push(...(await load(of, pages)))
-  // The operator names the refused files again, with all their pages, and then fetches the export that an error asks for.
+  for (const { pages, of } of history.commands()) {
+    const misfits = await load(of, pages)
+    // If the bank refuses a page that comes alone, the operator names all pages.
+    refused.push(...(misfits.length > 0 && pages.length === 1 ? await load(misfits) : misfits))
+  }
+  // The operator names the refused files again, and then fetches the export that an error asks for.
   const needsExport = (await load(refused)).some(({ isRegular }) => isRegular)
   // If a day's statements lack numbers of their own or share references, only an export surely shows all of that day.
   const sharesReferences = ['repeated', 'anew in each file'].includes(habits.references)

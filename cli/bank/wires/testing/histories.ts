@@ -156,7 +156,11 @@ export class History {
     }
     const state = (before: number, upTo: number, hour: number): void => {
       const count = (all: Movement[], { entry }: Movement): number =>
-        all.filter(of => of.entry.amount === entry.amount && (entry.amount < 0 || of.entry.text === entry.text)).length
+        all.filter(
+          of =>
+            of.entry.amount === entry.amount &&
+            (entry.amount < 0 || !of.entry.text || !entry.text || of.entry.text === entry.text),
+        ).length
       const [theirs, own] = [final.slice(0, before), final.slice(before, upTo)]
       this.looksLikeExport ||= before > 0 && total(theirs) === 0 && theirs.every(of => count(own, of) > 0)
       add('statement', day, before, upTo, hour, final)

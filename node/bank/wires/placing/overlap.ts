@@ -14,7 +14,7 @@ const hasBothSigns = (lines: readonly Line[]): boolean =>
 export function ageOf({ last }: Incoming, { head }: History): number {
   const byTime = last.made && head?.made ? last.made - head.made : 0
   const areNumbered = [last, head].every(of => of?.sequence && !of.isReport && of.closingDate === last.closingDate)
-  return Math.sign(byTime || (areNumbered ? last.sequence - head!.sequence : 0))
+  return Math.sign((areNumbered && last.sequence - head!.sequence) || byTime)
 }
 
 const lastDayOf = ({ booked, day }: History): Booked[] => booked.filter(line => line.day === day)
@@ -53,17 +53,13 @@ function mayShare(incoming: Incoming, history: History, run: readonly Neighbour[
 
 /** Returns whether a statement that opens with the booked balance may begin before the chain's end. */
 function mayBeginEarlier(incoming: Incoming, history: History): boolean {
-  const { day, gaps, statements } = history
+  const { lines } = incoming
   const theirs = lastDayOf(history)
-  // The entries from there on would add up to zero. If the day is not booked from its beginning, some may be unknown.
-  if (isPartial(incoming) || gaps.some(({ to }) => to >= day) || theirs.some(({ wire }) => wire.doubt === 'late'))
-    return true
-  if (statements[0]!.from >= day && hasBothSigns(incoming.lines)) return true
-  if (!hasBothSigns(theirs)) return false
-  // It would have all of those entries, or end among them.
-  const paired = [...pair(incoming.lines, theirs).twins.keys()]
-  const isWithin = paired.length === incoming.lines.length
-  return hasBothSigns(paired) || isWithin || opensLastDay(incoming, history)
+  // The entries from its beginning to the chain's end would add up to zero, and it would have all of them.
+  if (hasBothSigns(lines) || isPartial(incoming)) return true
+  // It could also end among them. They are booked, unless the day has a gap.
+  if (history.gaps.some(({ to }) => to >= history.day) || theirs.some(({ wire }) => wire.doubt === 'late')) return true
+  return hasBothSigns(theirs) && (pair(lines, theirs).twins.size === lines.length || opensLastDay(incoming, history))
 }
 
 /** BW12. Returns the booked lines that the statement cannot repeat, and those of which the files leave that open. */

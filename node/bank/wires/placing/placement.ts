@@ -21,7 +21,7 @@ import { groupBy } from '../../../common/runtime/lists.ts'
 import { type Gap, hashOf, isNextPage, laterOf, type StatementHead, skipsNumber, sumOf } from '../wire.ts'
 import type { History, Incoming } from './history.ts'
 import { ageOf, isFurtherPage, isPartial, opensLastDay } from './overlap.ts'
-import { type Booked, haveOtherReferences, haveSameReference, type Line, type Pairing } from './pairing.ts'
+import { type Booked, haveOtherReferences, type Line, type Pairing } from './pairing.ts'
 import { gapBefore, type Mark, Sorting } from './sorting.ts'
 
 export interface Placement {
@@ -59,7 +59,9 @@ function doubtLacking(sorting: Sorting, { first, from, opening }: Incoming, hist
     lacking.filter(({ day }) => !beginsAfter || day > from),
     (line, twin) => !isDayBefore(line, twin),
   )
-  if (fits || moved.every(([line, twin]) => twin.wire.date >= from || haveSameReference(line, twin))) return true
+  const isSure = ([line, twin]: [Line, Booked]): boolean =>
+    twin.wire.date >= from || twin.wire.doubt !== undefined || history.references.known.has(line)
+  if (fits || moved.every(isSure)) return true
   const covered = history.booked.filter(line => isCovered(line) && line.wire.doubt !== 'maybe_repeat')
   return opening + sumOf(covered) === BigInt(history.balance)
 }
@@ -89,16 +91,19 @@ function asNewest(sorting: Sorting, incoming: Incoming, history: History): Place
   const [late, amount, end, age] = [sorting.late(), sorting.excess(), endOf(incoming), ageOf(incoming, history)]
   const day = laterOf(end, history.day)
   const onLastDay = sorting.fresh.filter(line => line.day === history.day)
-  const lacksNothing = !sorting.lacking.some(line => line.day >= from)
   const isOlder = age < 0 && end <= history.day
-  if (last.closingDate < history.day || (isOlder && !lacksNothing)) return undefined
+  // An older statement that shows all of the last day and more has a wrong time.
+  const showsAll =
+    sorting.paired.size >= history.booked.filter(line => line.day >= from).length && sorting.paired.size > 0
+  if (last.closingDate < history.day || (isOlder && last.closing !== history.balance && !showsAll)) return undefined
   const goesFurther = end > history.day || age > 0 || onLastDay.some(line => !sorting.paired.has(line))
   if (amount === 0n && (goesFurther || isFurtherPage(incoming, history) || last.closing === history.balance)) {
     const isNewer = late.length < sorting.fresh.length || last.closingDate >= history.head!.closingDate
     return { ...sorting.placement(late), day: isNewer ? day : undefined }
   }
   // A difference needs a whole statement that shows all booked wires of its days.
-  if (incoming.hasMore || isOlder || !lacksNothing) return undefined
+  if (incoming.hasMore || isOlder || sorting.lacking.some(line => line.day >= from && !line.wire.doubt))
+    return undefined
   if (!goesFurther && from >= day && !sorting.showsWaited) return undefined
   const waited = history.booked.filter(line => line.day >= from && line.wire.doubt === 'maybe_repeat')
   const doubts = [...sorting.inDoubt, ...waited, ...waited.map(line => ({ ...line, amount: -line.amount }))]
@@ -119,10 +124,8 @@ function asPast(sorting: Sorting, incoming: Incoming, history: History): Placeme
   if (sumOf(fresh.filter(line => !sorting.gapOn(line.day))) !== 0n) return undefined
   // On the chain's last day it could also lie beyond the end, after a missing statement.
   const age = ageOf(incoming, history)
-  const isEarlier =
-    age < 0 ||
-    after.length > 0 ||
-    (!isPartial(incoming) && statements.some(of => of.from === day && of.opening === last.closing))
+  const precedes = !isPartial(incoming) && statements.some(of => of.from === day && of.opening === last.closing)
+  const isEarlier = age < 0 || after.length > 0 || (age === 0 && precedes)
   const isPrefix = age === 0 && (from < day || before[0]?.isPage || opensLastDay(incoming, history))
   // A statement that the real bank has made later cannot end earlier, whatever its references say.
   const unproved = age > 0 && last.closing !== balance ? lines : isPrefix ? [] : sorting.unproved.map(([line]) => line)
@@ -153,13 +156,14 @@ export function place(incoming: Incoming, history: History): Placement {
   const isExplained = doubtLacking(sorting, incoming, history)
   const { first } = incoming
   const lacksPage = first.page > 1 && !history.statements.some(of => isNextPage({ ...of, made: 0 }, first))
-  const [likely, other] = ageOf(incoming, history) < 0 ? [asPast, asNewest] : [asNewest, asPast]
   // Its other pages may have what it seems to lack, or the true twins.
   const isUnsure =
     sorting.inDoubt.length + sorting.guesses.size > 0 || [...sorting.twins].some(both => haveOtherReferences(...both))
   const needsPages = lacksPage || (isPartial(incoming) && isUnsure)
   const placement =
-    needsPages || !isExplained ? undefined : (likely(sorting, incoming, history) ?? other(sorting, incoming, history))
+    needsPages || !isExplained
+      ? undefined
+      : (asNewest(sorting, incoming, history) ?? asPast(sorting, incoming, history))
   if (!placement) return afterGap(sorting, incoming, history)
   const isPlain = placement.day !== undefined && placement.marks.size === 0
   return {
