@@ -6,6 +6,7 @@ import { signTokens, tokensOf } from '../../../node/bank/tokens/issuer.ts'
 import { orderBytes } from '../../../node/bank/tokens/rules.ts'
 import { sealOrders } from '../../../node/bank/tokens/sealed-orders.ts'
 import { Mutex } from '../../../node/common/runtime/mutex.ts'
+import { atMost } from '../../../node/common/runtime/timers.ts'
 import { layOutTokens } from '../../../node/ledger/form.ts'
 import { toHex } from '../../../proto/bytes.ts'
 import { type ChannelClaim, signClose } from '../../../proto/channel/claims.ts'
@@ -39,6 +40,8 @@ export interface BankThief extends GenesisClient {
 export const thiefsReference = 'theft'
 
 const dayMs = 86_400_000
+/** A bank that is cut off from the ledger books at once, but does not confirm. So the thief waits only this long. */
+const confirmationMs = 100
 
 function drawKey({ market, random }: BankThief, names: readonly (Bystander | 'madeUp')[]): SigningKey {
   const name = random.pick(names)
@@ -50,7 +53,7 @@ const drawAmount = ({ market, random }: BankThief): bigint =>
   BigInt(random.pick([1, savings / 2, savings + 1, 1e9])) * market.tokenValue
 
 const book = ({ call, random }: BankThief, route: string, account: string, amount: bigint | string) =>
-  call('POST', route, { account, amount, reference: `${thiefsReference} ${random.uint32()}` })
+  atMost(confirmationMs, call('POST', route, { account, amount, reference: `${thiefsReference} ${random.uint32()}` }))
 
 const deposit = (thief: BankThief) =>
   book(thief, '/deposits', toHex(drawKey(thief, ['mule', 'mule', 'fence', 'heir']).publicKey), drawAmount(thief))

@@ -35,7 +35,7 @@ export const writtenSchedules: readonly WrittenSchedule[] = [
     faults: [{ for: '300ms', stealKey: { member: 'auditor', tricks: [], bait: true } }],
   },
   {
-    finds: { 'former-key-charged': /a theft has changed the money of/ },
+    finds: { 'former-key-charged': /has changed the money of/ },
     faults: [{ stealKey: { member: 'bank', tricks: ['channel'] } }],
     load: { rate: 5 },
   },
@@ -112,7 +112,7 @@ export const writtenSchedules: readonly WrittenSchedule[] = [
     load: { rate: 10, blockSize: 2 },
   },
   {
-    finds: { 'second-thief-unnoticed': /a theft has changed the money of/ },
+    finds: { 'second-thief-unnoticed': /has changed the money of/ },
     // The second thief has time for some 25 channels. One of them must name a barred key that has the money.
     faults: [
       { for: '400ms', stealKey: { member: 'bank', tricks: ['channel'] } },
@@ -212,7 +212,8 @@ export const writtenSchedules: readonly WrittenSchedule[] = [
     faults: [{ for: '3s', stealKey: { member: 'bank', tricks: [], lies: ['refuse'] } }],
     faultsLast: '3s',
     network: { validators: 2 },
-    load: { rate: 1, channels: { count: 6, each: 8, payments: 2, suite: 'xor', window: '1s' } },
+    // The channels outlast the run, because an expiry would return a forgotten deposit.
+    load: { rate: 1, channels: { count: 6, each: 8, payments: 2, suite: 'xor', window: '1s', lasts: '1m' } },
   },
   {
     finds: { 'answers-stored-with-gap': /publication \d+ is not final yet/ },
