@@ -2,9 +2,9 @@
 import { createHash } from 'node:crypto'
 import fc from 'fast-check'
 import { afterEach, expect, it, vi } from 'vitest'
-import { toHex } from '../bytes.ts'
+import { concatBytes, toHex } from '../bytes.ts'
 import { nodeCrypto } from '../platform.ts'
-import { checkedLanes, sha256Each } from './hash-lanes.ts'
+import { beginBatch, checkedLanes, placedBytesMax } from './hash-lanes.ts'
 
 afterEach(() => {
   vi.unstubAllGlobals()
@@ -14,15 +14,18 @@ afterEach(() => {
 const noise = (length: number, seed: number) =>
   createHash('shake128', { outputLength: length }).update(String(seed)).digest()
 
-/** Passes all messages through one buffer, as the ledger does. Bytes between the digests must stay as they are. */
+/** Writes messages in place, with three bytes too many, and every third in parts. Bytes between the digests must stay. */
 function expectDigestsOfNode(messages: readonly Uint8Array[], stride = 32): void {
-  const buffer = new Uint8Array(1 + Math.max(0, ...messages.map(({ length }) => length)))
-  const messageAt = (index: number) => {
-    buffer.set(messages[index]!, 1)
-    return buffer.subarray(1, 1 + messages[index]!.length)
-  }
   const digests = new Uint8Array(3 + messages.length * stride).fill(0xee).subarray(3)
-  sha256Each(messages.length, messageAt, digests, stride)
+  const batch = beginBatch(messages.length, digests)
+  for (const [n, message] of messages.entries()) {
+    if (n % 3 === 2) batch.addParts(message.subarray(0, 7), message.subarray(7), n * stride)
+    else {
+      batch.bytes.set(concatBytes(message, Uint8Array.of(1, 2, 3)), batch.placeOf(message.length))
+      batch.add(message.length, n * stride)
+    }
+  }
+  batch.end()
   const expected = messages.map(message =>
     createHash('sha256')
       .update(message)
@@ -64,9 +67,14 @@ it.each([
 })
 
 it('leaves nothing of a batch that broke off', () => {
-  const failing = (index: number) => (index < 3 ? noise(9, index) : expect.unreachable())
-  expect(() => sha256Each(8, failing, new Uint8Array(8 * 96), 96)).toThrow()
+  const broken = beginBatch(8, new Uint8Array(8 * 96))
+  for (const n of [5, 6, 7]) broken.addParts(noise(9, n), noise(1, n), n * 96)
   expectDigestsOfNode([0, 1, 2, 3].map(n => noise(10, n)))
+})
+
+it.each([3, 4])('has a place for the longest message among %i, and takes longer ones in parts', count => {
+  expectDigestsOfNode([placedBytesMax, 9, 3 * placedBytesMax, 9].slice(0, count).map(length => noise(length, 1)))
+  expect(() => beginBatch(count, new Uint8Array(128)).placeOf(placedBytesMax + 1)).toThrow(RangeError)
 })
 
 const real = Reflect.get(globalThis, 'WebAssembly')

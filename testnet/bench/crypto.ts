@@ -3,7 +3,7 @@
 import { rounded } from '../../cli/terminal/statistics.ts'
 import { putLatin1 } from '../../proto/bytes.ts'
 import { hashParts, sha256, sha256Latin1 } from '../../proto/crypto/hash.ts'
-import { sha256Each } from '../../proto/crypto/hash-lanes.ts'
+import { beginBatch } from '../../proto/crypto/hash-lanes.ts'
 import { sign, signingKeyFromSeed, verify } from '../../proto/crypto/keys.ts'
 import { merkleRoot } from '../../proto/crypto/merkle.ts'
 import { TokenHasher } from '../../proto/token.ts'
@@ -29,11 +29,17 @@ type Operation = readonly [name: string, unit: string, run: () => unknown]
  */
 function hashBatches(length: number): Operation[] {
   const [message, digests] = [new Uint8Array(length), new Uint8Array(100 * 32)]
+  const nothing = new Uint8Array(0)
+  const asBatch = (): void => {
+    const batch = beginBatch(100, digests)
+    for (let at = 0; at < digests.length; at += 32) batch.addParts(nothing, message, at)
+    batch.end()
+  }
   const oneByOne = (): void => {
     for (let at = 0; at < digests.length; at += 32) putLatin1(sha256Latin1(message), digests, at)
   }
   return [
-    [`100 hashes of ${length} bytes, as a batch`, 'batches/s', () => sha256Each(100, () => message, digests)],
+    [`100 hashes of ${length} bytes, as a batch`, 'batches/s', asBatch],
     [`100 hashes of ${length} bytes, one by one`, 'batches/s', oneByOne],
   ]
 }
