@@ -90,7 +90,7 @@ class StoredWorld extends World {
     const before = { charged: this.#charged(signer), bytes: await this.#database.approximateSize() }
     const { draft: changed, answers, verdictRoot, stateRoot } = this.run(...records)
     const draft = this.#tree.final.fork()
-    for (const [key, row] of changed.rows) draft.put(new Uint8Array(Buffer.from(key, 'latin1')), row)
+    for (const [key, row] of changed.rows) draft.put(key, row)
     const { height, time } = this
     const roots = { outcome: zeroDigest, verdictRoot, stateRoot, historyRoot: zeroDigest }
     const block = createBlock(

@@ -24,7 +24,7 @@ function prepare(): { draft: RootlessDraft; blocks: SignedRecord[][] } {
   const held = users.map(user => world.publication(perUser, user))
   world.run(...held.map(({ signed }) => signed))
   const draft = new RootlessDraft()
-  for (const [key, value] of world.draft.all()) draft.put(Buffer.from(key, 'latin1'), value)
+  for (const [key, value] of world.draft.all()) draft.put(key, value)
   const blocks: SignedRecord[][] = []
   for (let from = 0; from < perUser; from += blockTokens)
     blocks.push(

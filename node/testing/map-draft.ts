@@ -1,7 +1,6 @@
 // State in memory, for tests and benchmarks. Stands in for the store behind the ledger's state port.
-import { toLatin1 } from '../../proto/bytes.ts'
 import { type Digest, sha256Hex } from '../../proto/crypto/hash.ts'
-import type { StateDraft } from '../ledger/state.ts'
+import type { StateDraft, StateKey } from '../ledger/state.ts'
 
 /** Rows in a map, optionally on top of another state. The root is a plain hash over all rows in key order. */
 export class MapDraft implements StateDraft {
@@ -12,20 +11,19 @@ export class MapDraft implements StateDraft {
     this.#parent = parent
   }
 
-  get(key: Uint8Array): Uint8Array | undefined {
-    const name = toLatin1(key)
+  get(key: StateKey): Uint8Array | undefined {
     for (let draft: MapDraft | undefined = this; draft; draft = draft.#parent) {
-      const value = draft.rows.get(name)
+      const value = draft.rows.get(key)
       if (value) return value
     }
     return undefined
   }
 
-  put(key: Uint8Array, value: Uint8Array): void {
-    this.rows.set(toLatin1(key), value)
+  put(key: StateKey, value: Uint8Array): void {
+    this.rows.set(key, value)
   }
 
-  /** Returns all rows, including the parent's, by key as latin1 text. */
+  /** Returns all rows, including the parent's. */
   all(): Map<string, Uint8Array> {
     const all = this.#parent?.all() ?? new Map<string, Uint8Array>()
     for (const [name, value] of this.rows) all.set(name, value)

@@ -13,11 +13,7 @@ const rowBytes = 1000
 const blocks = 100
 const rowsPerBlock = Number(process.env.ROWS_PER_BLOCK ?? 300)
 
-const keyOfRow = (index: number): Uint8Array => {
-  const key = new Uint8Array(16)
-  new DataView(key.buffer).setUint32(12, index)
-  return key
-}
+const keyOfRow = (index: number): string => String(index).padStart(16, '0')
 
 /** A row of which every 32 bytes differ, made cheaply. */
 function makeRow(seed: number): Uint8Array {

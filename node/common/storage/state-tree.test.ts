@@ -11,7 +11,7 @@ import { createStateTree, emptyStateRoot, type StateTree, type StateView } from 
 import { verifyState } from './verify-state.ts'
 
 const hash = (...parts: Uint8Array[]): Buffer => createHash('sha256').update(Buffer.concat(parts)).digest()
-const toKey = (number: number): Uint8Array => Uint8Array.of(number >> 8, number & 255)
+const toKey = (number: number): string => String.fromCharCode(number >> 8, number & 255)
 const toRow = (number: number): Uint8Array => new Uint8Array(number % 50).fill(number)
 
 type Rows = ReadonlyMap<number, number>
@@ -19,7 +19,7 @@ type Rows = ReadonlyMap<number, number>
 /** Computes the root directly from the definition in state-pages.ts. */
 function naiveRoot(rows: Rows): Uint8Array {
   const entries = [...rows].map(([number, value]) => {
-    const [key, row] = [toKey(number), toRow(value)]
+    const [key, row] = [Buffer.from(toKey(number), 'latin1'), toRow(value)]
     return { keyHash: hash(key), rowHash: hash(Buffer.from([0, 0, 0, 0, key.length]), key, row) }
   })
   const node = (entries: { keyHash: Buffer; rowHash: Buffer }[], depth: number): Buffer => {

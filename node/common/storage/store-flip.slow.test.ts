@@ -25,7 +25,7 @@ async function makeStore(location: string, copy: string): Promise<Uint8Array> {
     const tree = createStateTree(database, root)
     for (const block of [1, 2]) {
       const draft = tree.final.fork()
-      for (let row = 0; row < 3; row++) draft.put(Uint8Array.of(round, row), Uint8Array.of(block, row, 7, 7))
+      for (let row = 0; row < 3; row++) draft.put(String.fromCharCode(round, row), Uint8Array.of(block, row, 7, 7))
       const { ops, written } = tree.commit(draft.seal())
       await database.write([...ops, { type: 'put', key: blockKey(2 * round + block), value: genesisHash }], {
         sync: true,
@@ -120,7 +120,7 @@ test('damaged values in a table that was not verified at open: store_corrupt for
         const database = await openLevelDatabase(copy, { genesisHash, tableBytesVerified: 0 })
         const { final } = createStateTree(database, root)
         for (const row of [0, 1, 2]) {
-          const read = (): unknown => final.get(Uint8Array.of(1, row))
+          const read = (): unknown => final.get(String.fromCharCode(1, row))
           if (row === damagedRow) expect(read).toThrow(expect.objectContaining({ code: 'store_corrupt' }))
           else expect(read()).toEqual(Uint8Array.of(2, row, 7, 7))
         }
