@@ -174,3 +174,12 @@ describe('the checks that a block costs', () => {
     expect(expected(world, [block])).toEqual([{ checks: 0, open: 0 }])
   })
 })
+
+it('counts more buffers for a record whose tokens are scattered over segments', () => {
+  const world = new World()
+  const { signed, tokens } = world.publication(300, 'alice')
+  world.run(signed)
+  const rehearsal = new Rehearsal(new MapDraft(world.draft), { height: 2, time: signed.record.issuedAt }, 0)
+  rehearsal.costOf(world.block('alice', [spend('alice', [tokens[0]!, tokens[1]!, tokens[128]!, tokens[256]!])]))
+  expect(rehearsal.buffersMost).toBe(1 + 2 * 3)
+})
