@@ -1,7 +1,7 @@
 // Compares the state tree with plain maps and a simple root, and tests it with a database that returns wrong data.
 import { createHash } from 'node:crypto'
 import fc from 'fast-check'
-import { describe, expect, test } from 'vitest'
+import { describe, expect, test, vi } from 'vitest'
 import { bytesEqual } from '../../../proto/bytes.ts'
 import { rowsOf } from '../../testing/storage/database-suite.ts'
 import { CorruptionError } from './errors.ts'
@@ -228,6 +228,16 @@ describe('a database that lies', () => {
         await expect(verifyState(lying, root)).rejects.toThrow(CorruptionError)
       }
     }
+  })
+
+  test('a right guess saves reading a row, and a wrong one is never returned', async () => {
+    const { database, root } = await build()
+    const { final } = createStateTree(database, root)
+    const reads = vi.spyOn(database, 'get')
+    const rowsRead = () => reads.mock.calls.filter(([key]) => key[0] === prefixes.stateRow).length
+    expect([final.get(toKey(1), () => toRow(7)), rowsRead()]).toEqual([toRow(7), 0])
+    expect([final.get(toKey(2), () => toRow(7)), rowsRead()]).toEqual([toRow(14), 1])
+    expect(final.get(toKey(900), () => toRow(7))).toBeUndefined()
   })
 
   test('check goes through more rows than its table has room for at first', async () => {
