@@ -1,4 +1,4 @@
-// What a branch keeps in memory for records that wait.
+// What a branch keeps in memory for records that wait, and which records it takes for new.
 import { afterEach, expect, it, vi } from 'vitest'
 import { testGenesis } from '../../../proto/testing/fixtures.ts'
 import { TestLedger } from '../../testing/ledger.ts'
@@ -13,4 +13,16 @@ it('drops its rehearsal of arrivals now and then, also while no block becomes fi
   const signed = ledger.publication(1)
   for (let count = 0; count <= 2 * arrivalBuffersMax; count++) final.costOfArrival(signed, Date.now())
   expect(rehearsal).toHaveBeenCalledTimes(3)
+})
+
+it('takes no record for new that was accepted or refused', async () => {
+  const ledger = await TestLedger.open(await testGenesis())
+  const accepted = ledger.publication(1)
+  const refused = ledger.publication(1, { value: 123_456n })
+  const later = ledger.publication(1, { number: 2, previous: accepted.digest })
+  const areNew = () => [accepted, refused, later].map(signed => ledger.executor.final.isNew(signed))
+  expect(areNew()).toEqual([true, true, true])
+  await ledger.extend([accepted, refused])
+  await ledger.finalize()
+  expect(areNew()).toEqual([false, false, true])
 })
