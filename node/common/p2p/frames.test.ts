@@ -1,6 +1,6 @@
 import fc from 'fast-check'
-import { describe, expect, it } from 'vitest'
-import { encodeFrames, FrameDecoder } from './frames.ts'
+import { describe, expect, it, onTestFinished, vi } from 'vitest'
+import { encodeFrames, FrameDecoder, frameBytesAhead } from './frames.ts'
 
 function decodeAll(decoder: FrameDecoder): Uint8Array[] {
   const frames: Uint8Array[] = []
@@ -66,13 +66,27 @@ describe('frames', () => {
     expect(() => empty.next()).toThrow(expect.objectContaining({ code: 'malformed' }))
   })
 
-  it('hold no more memory than was received, whatever length is announced', () => {
-    const decoder = new FrameDecoder(1_000_000)
-    decoder.push(Uint8Array.of(0, 15, 0, 0))
-    for (let count = 0; count < 1000; count += 1) {
-      decoder.push(Uint8Array.of(1))
+  it('take little more memory than was received, whatever length is announced', () => {
+    const allocate = vi.spyOn(Buffer, 'allocUnsafeSlow')
+    onTestFinished(() => allocate.mockRestore())
+    const frame = Uint8Array.from({ length: 1_000_000 }, (_, at) => at % 251)
+    const bytes = encode([frame])
+    const decoder = new FrameDecoder(frame.length)
+    allocate.mockClear()
+    for (let end = 4; end < bytes.length; end += 1_000) {
+      decoder.push(bytes.subarray(Math.max(0, end - 1_000), end))
       expect(decoder.next()).toBeUndefined()
+      expect(decoder.bufferedBytes).toBe(end)
+      expect(allocate.mock.lastCall?.[0] ?? 0).toBeLessThanOrEqual(Math.max(frameBytesAhead, 2 * end))
     }
-    expect(decoder.bufferedBytes).toBe(1004)
+    decoder.push(bytes.subarray(-1_000))
+    expect(Buffer.compare(decoder.next()!, frame)).toBe(0)
+    expect(allocate.mock.calls.length).toBeLessThan(8)
+  })
+
+  it('keep no packet alive', () => {
+    const decoder = new FrameDecoder(300)
+    decoder.push(encode([new Uint8Array(100), new Uint8Array(200)]))
+    expect(decodeAll(decoder).map(({ buffer }) => buffer.byteLength)).toEqual([100, 200])
   })
 })

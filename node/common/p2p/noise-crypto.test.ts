@@ -22,6 +22,9 @@ it('seals and opens packets, and refuses one that is changed or cut short', () =
     const sealed = other.chaCha20Poly1305Encrypt(plain, nonce, data, key).subarray()
     expect(toHex(noiseCrypto.chaCha20Poly1305Encrypt(plain, nonce, data, key).subarray())).toBe(toHex(sealed))
     expect(toHex(open(sealed))).toBe(toHex(plain))
+    const text = Uint8Array.from(sealed.subarray(0, -16))
+    expect(noiseCrypto.chaCha20Poly1305Decrypt(sealed, nonce, data, key, text)).toBe(text)
+    expect(toHex(text)).toBe(toHex(plain))
     expect(() => open(sealed.subarray(0, at % sealed.length))).toThrow()
     sealed[at % sealed.length]! ^= 1
     expect(() => open(sealed)).toThrow()
