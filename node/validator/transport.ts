@@ -137,7 +137,12 @@ export class Transport implements Peers {
       onRequest: (peerId, bytes) => this.#onRequest(peerId, bytes),
       onReachable: peerId => this.#options.replica().peerReachable(this.#roster.numberOf(peerId)),
     })
-    this.#sessions = await createSessionServer({ host, onSession: session => this.#options.openSession(session) })
+    this.#sessions = await createSessionServer({
+      host,
+      inFlightMax: networkLimits.clientInFlight,
+      inFlightBytesMax: networkLimits.clientInFlightBytes,
+      onSession: session => this.#options.openSession(session),
+    })
     this.#gossip = await createGossip({
       host,
       topics: Object.values(topics),

@@ -19,7 +19,7 @@ const roles = admit({ 1: 'validator', 2: 'bank', 3: 'auditor', 4: 'authority', 5
 
 async function createServer(
   onSession: (session: Session) => SessionHandlers,
-  options: { listen?: string[]; inFlightMax?: number; queueBytesMax?: number } = {},
+  options: { listen?: string[]; inFlightMax?: number; inFlightBytesMax?: number; queueBytesMax?: number } = {},
 ): Promise<TestHost & { server: SessionServer }> {
   const { listen, ...serverOptions } = options
   const { host, events } = await createTestHost(1, roles, listen === undefined ? {} : { listen })
@@ -112,41 +112,44 @@ describe('client sessions', () => {
     expect(stream.writeBufferLength).toBeLessThan(2_000)
   })
 
-  it('that flood are read no faster than they are handled', async () => {
-    const handled: number[] = []
-    const release: (() => void)[] = []
-    let most = 0
-    const server = await createServer(
-      () => ({
-        async onFrame(frame) {
-          await new Promise<void>(resolve => release.push(resolve))
-          handled.push(numberOf(frame))
-        },
-      }),
-      { inFlightMax: 4 },
-    )
-    const client = await createClient(2)
-    const { session, ups } = open(client, server)
-    await until(() => session.isUp)
-    // as much as the client's queue accepts; what exceeds the window remains there
-    const frameBytes = 64 * 1024
-    let accepted = 0
-    while (session.bufferedBytes + frameBytes <= networkLimits.sessionQueueBytes) {
-      session.send(numbered(accepted, frameBytes))
-      accepted += 1
-    }
-    for (let turn = 0; turn < 200; turn += 1) await new Promise(resolve => setImmediate(resolve))
-    expect(release).toHaveLength(4)
-    expect(session.bufferedBytes).toBeGreaterThan(networkLimits.sessionQueueBytes - networkLimits.streamReadBytes)
-    while (handled.length < accepted) {
-      most = Math.max(most, release.length)
-      for (const resolve of release.splice(0)) resolve()
-      await new Promise(resolve => setImmediate(resolve))
-    }
-    expect(handled).toEqual(Array.from({ length: accepted }, (_, index) => index))
-    expect(most).toBe(4)
-    expect(ups).toHaveLength(1)
-  })
+  it.each([{ inFlightMax: 4 }, { inFlightMax: 128, inFlightBytesMax: 4 * 64 * 1024 }])(
+    'that flood are read no faster than they are handled: %j',
+    async limits => {
+      const handled: number[] = []
+      const release: (() => void)[] = []
+      let most = 0
+      const server = await createServer(
+        () => ({
+          async onFrame(frame) {
+            await new Promise<void>(resolve => release.push(resolve))
+            handled.push(numberOf(frame))
+          },
+        }),
+        limits,
+      )
+      const client = await createClient(2)
+      const { session, ups } = open(client, server)
+      await until(() => session.isUp)
+      // as much as the client's queue accepts; what exceeds the window remains there
+      const frameBytes = 64 * 1024
+      let accepted = 0
+      while (session.bufferedBytes + frameBytes <= networkLimits.sessionQueueBytes) {
+        session.send(numbered(accepted, frameBytes))
+        accepted += 1
+      }
+      for (let turn = 0; turn < 200; turn += 1) await new Promise(resolve => setImmediate(resolve))
+      expect(release).toHaveLength(4)
+      expect(session.bufferedBytes).toBeGreaterThan(networkLimits.sessionQueueBytes - networkLimits.streamReadBytes)
+      while (handled.length < accepted) {
+        most = Math.max(most, release.length)
+        for (const resolve of release.splice(0)) resolve()
+        await new Promise(resolve => setImmediate(resolve))
+      }
+      expect(handled).toEqual(Array.from({ length: accepted }, (_, index) => index))
+      expect(most).toBe(4)
+      expect(ups).toHaveLength(1)
+    },
+  )
 
   it('are cut when the client does not read, with bounded memory', async () => {
     let session: Session | undefined

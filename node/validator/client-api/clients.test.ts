@@ -22,9 +22,64 @@ it('does no work for a session that ended while its frames waited', async () => 
   expect(status).not.toHaveBeenCalled()
 })
 
+/** Serves sessions that ask for a record. `served` lists the answers, and each adds `answerBytes` that wait to be read. */
+function recordServer(answerBytes = 0) {
+  const chain = { finalRecord: () => undefined }
+  const clients = new Clients({ inbox: new FairQueue(5), chain } as unknown as ClientsPorts)
+  const served: string[] = []
+  const open = (peerId: string) => {
+    const read = withResolvers<void>()
+    const send = (frame: Uint8Array) => {
+      served.push(`${peerId} ${decodeClientFrame(frame).id}`)
+      session.bufferedBytes += answerBytes
+    }
+    const session = { peerId, isOpen: true, bufferedBytes: 0, send, drained: () => read.promise }
+    const { onFrame } = clients.open(session as unknown as Session)
+    const ask = (id: number) => onFrame(encodeClientFrame({ id, type: 'fetchRecord', digest: zeroDigest }))
+    return { ask, onFrame, read: read.resolve }
+  }
+  return { open, served }
+}
+
+it('lets clients take turns frame by frame, however many one has sent', async () => {
+  const { open, served } = recordServer()
+  const [mallory, bob] = [open('mallory'), open('bob')]
+  await Promise.all([...[1, 2, 3, 4].map(mallory.ask), ...[1, 2].map(bob.ask)])
+  expect(served).toEqual(['mallory 1', 'bob 1', 'mallory 2', 'bob 2', 'mallory 3', 'mallory 4'])
+})
+
+it('lets the sessions of one client take turns too', async () => {
+  const { open, served } = recordServer()
+  const [first, second] = [open('ann'), open('ann')]
+  await Promise.all([...[1, 2, 3].map(first.ask), second.ask(9)])
+  expect(served).toEqual(['ann 1', 'ann 9', 'ann 2', 'ann 3'])
+})
+
+it('handles no more frames of a client until it has read its answers', async () => {
+  const { open, served } = recordServer(networkLimits.sessionUnreadBytes)
+  const ann = open('ann')
+  const handled = Promise.all([1, 2, 3, 4].map(ann.ask))
+  await open('bob').ask(1)
+  for (let turn = 0; turn < 5; turn++) await setImmediate()
+  expect(served).toEqual(['ann 1', 'bob 1', 'ann 2'])
+  ann.read()
+  await handled
+  expect(served.slice(3)).toEqual(['ann 3', 'ann 4'])
+})
+
+it('handles nothing behind bytes that are no request', async () => {
+  const { open, served } = recordServer()
+  const { ask, onFrame } = open('mallory')
+  await expect(Promise.all([ask(1), onFrame(Uint8Array.of(0xff)), ask(2)])).rejects.toThrow(MupibError)
+  expect(served).toEqual(['mallory 1'])
+})
+
 /** Opens a session. Returns a function that sends a request, and returns what has come back since. */
 function sessionWith(ports: object) {
-  const inbox = { run: async (_: string, task: () => unknown) => task(), pause: () => {} }
+  const repeat = async (_: string, task: () => boolean) => {
+    while (!task());
+  }
+  const inbox = { run: async (_: string, task: () => unknown) => task(), repeat, pause: () => {} }
   const sent: Uint8Array[] = []
   const session = { peerId: 'ann', isOpen: true, bufferedBytes: 0, send: (frame: Uint8Array) => sent.push(frame) }
   const { onFrame } = new Clients({ inbox, ...ports } as unknown as ClientsPorts).open(session as unknown as Session)

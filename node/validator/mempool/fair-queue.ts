@@ -58,6 +58,25 @@ export class FairQueue {
     )
   }
 
+  /**
+   * Runs a task until it returns true, and rejects if it throws. Before each run it waits for its party's turn, behind
+   * whatever else that party has waiting.
+   */
+  repeat(party: string, task: () => boolean): Promise<void> {
+    return new Promise((resolve, reject) => {
+      const step = (): boolean => {
+        try {
+          if (task()) resolve()
+          else this.add(party, step)
+        } catch (error) {
+          reject(error)
+        }
+        return true
+      }
+      this.add(party, step)
+    })
+  }
+
   /** Gives a party no turn for so many milliseconds, unless it is paused already. Its steps stay in order. */
   pause(party: string, ms: number): void {
     if (this.#paused.has(party)) return
