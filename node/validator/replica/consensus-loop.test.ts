@@ -82,6 +82,16 @@ describe('a turn', () => {
     expect(log.slice(0, 4)).toEqual(['build 1', 'write 2', 'written', 'build 2'])
   })
 
+  it('steps once for work that came together, and keeps its order with other inputs', async () => {
+    const stepped: Input[] = []
+    const { loop, until } = loopOver(input => (stepped.push(input) === 3 ? [send] : []))
+    const work = (...records: string[]): Input => ({ type: 'work', records })
+    const dropped: Input = { type: 'dropped', records: ['a'] }
+    loop.push(work('a'), work('b', 'c'), dropped, work('a'))
+    await until('broadcast')
+    expect(stepped).toEqual([work('a', 'b', 'c'), dropped, work('a')])
+  })
+
   it('runs a task only once, however often it was asked for meanwhile', async () => {
     const { loop, log, until } = loopOver(() => [send])
     const task = async (): Promise<Input[]> => {
