@@ -26,3 +26,12 @@ it('takes no record for new that was accepted or refused', async () => {
   await ledger.finalize()
   expect(areNew()).toEqual([false, false, true])
 })
+
+it('takes a record without a number for new only until its block is final', async () => {
+  const ledger = await TestLedger.open(await testGenesis())
+  const charter = ledger.charter([0, 1, 2])
+  await ledger.extend([charter])
+  expect(ledger.executor.final.isNew(charter)).toBe(true)
+  await ledger.finalize()
+  expect(ledger.executor.final.isNew(charter)).toBe(false)
+})
