@@ -12,7 +12,7 @@ import { isAlive } from './run-file.ts'
  * Removes folders named `path`, a process id and perhaps an extension, if that process no longer runs or has the id
  * `reusedId`. Each is moved first, so that an owner in another container loses all of it or nothing.
  */
-export function removeAbandoned(path: string, reusedId?: number): void {
+function removeAbandoned(path: string, reusedId: number): void {
   const folder = dirname(path)
   for (const name of readdirSync(folder).filter(each => each.startsWith(basename(path)))) {
     const id = Number(/^([1-9]\d*)(\.[0-9a-f]{16})?$/.exec(name.slice(basename(path).length))?.[1])
