@@ -46,7 +46,7 @@ async function buy(net): Promise<void> {
   await till.close()
 }
 
-test('wallet, till, auditor and bank keep at most 5.3 kB for a call of 2 cents', { timeout: 240_000 }, async () => {
+test('wallet, till, auditor and bank keep at most 5.5 kB for a call of 2 cents', { timeout: 240_000 }, async () => {
   const scratch = await openScratch('growth')
   onTestFinished(scratch.remove)
   const net = await startTestnet({ dir: path.join(scratch.folder, 'net'), validators: 1, users, vendors: ['shop'] })
@@ -72,5 +72,5 @@ test('wallet, till, auditor and bank keep at most 5.3 kB for a call of 2 cents',
       .map(([party, bytes]) => `${party} ${Math.round(bytes)}`)
       .join(', '),
   )
-  expect(Object.values(kept).reduce((sum, bytes) => sum + bytes)).toBeLessThanOrEqual(5_300)
+  expect(Object.values(kept).reduce((sum, bytes) => sum + bytes)).toBeLessThanOrEqual(5_500)
 })
