@@ -1,6 +1,7 @@
 import * as path from 'node:path'
-import { expect, it, onTestFinished } from 'vitest'
+import { expect, it, onTestFinished, vi } from 'vitest'
 import { allBlocks, auditorOperations } from '../../node/auditor/operations.ts'
+import { NoteStore } from '../../node/bank/notes/store.ts'
 import { localCalls } from '../../node/common/http/operation.ts'
 import { partsOf } from '../../node/common/runtime/parts.ts'
 import { writeRunFile } from '../../node/common/runtime/run-file.ts'
@@ -64,6 +65,9 @@ it.for([
   ['the ledger refuses a block', /^refused blocks +1$/m],
   ['the bank has lost its account', /^bank +has lost the auditor's account/m],
 ] as const)('flush fails if %s, although no order is open', async ([what, line]) => {
+  // A recovery brings noted accounts back, so only a bank that opened the account before its notes can lose it.
+  const noting = vi.spyOn(NoteStore.prototype, 'put').mockReturnValue([])
+  onTestFinished(() => noting.mockRestore())
   const world = await AuditorWorld.start()
   onTestFinished(() => world.close())
   const auditor = await world.auditor({ trust: { w0: 10 } })

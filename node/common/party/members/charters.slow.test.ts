@@ -85,16 +85,17 @@ it('purchases go on through changes, tills and wallets hear of them, and every f
   const { till } = await world.till('kiosk')
   const wallet = await world.wallet('alice', 10)
   const buy = async () => {
-    await wallet.withdraw(2)
+    const { publication } = await wallet.withdraw(2)
     expect((await wallet.pay({ vendor: 'kiosk', item: 'newspaper', price: 2n })).entry.state).toBe('delivered')
+    return `bank-${publication}-0`
   }
   const formats = []
   for (const [number, next] of [{ rules: 2 }, { validators: ['w0'] }, { validators: ['w1'] }].entries()) {
     await net.changeValidators(next)
-    await buy()
+    const serial = await buy()
     await eventually(() => expect(till.home.epochs.present.number).toBe(number + 1), 10_000)
     const user = toHex(wallet.home.key.publicKey)
-    const files = [await tokenProof(auditor, `bank-${number + 1}-0`, undefined), await trustFileJson(auditor, user)]
+    const files = [await tokenProof(auditor, serial, undefined), await trustFileJson(auditor, user)]
     const [proof, trust] = files.map(file => verifyText(JSON.stringify(file), net.genesis).result.epoch)
     formats.push([...files.map(file => (file as { format: string }).format), proof, trust])
   }
