@@ -3,6 +3,7 @@ import type { Database, WriteOp } from '../../node/common/storage/database.ts'
 import { answerKey, blockKey, heightByDigestKey, historyKey, recordKey } from '../../node/common/storage/keys.ts'
 import { createMemoryDatabase } from '../../node/common/storage/memory-database.ts'
 import { type Answer, answerOf } from '../../node/ledger/leaves.ts'
+import { PackedLeaves } from '../../node/ledger/packed-leaves.ts'
 import { readHome } from '../../node/validator/home.ts'
 import {
   ChainStore,
@@ -10,7 +11,7 @@ import {
   heldRecordOperations,
   type StoredBlock,
 } from '../../node/validator/replica/chain-store.ts'
-import { toHex } from '../../proto/bytes.ts'
+import { toHex, Writer } from '../../proto/bytes.ts'
 import { createBlock, genesisBlock, outcomeOf } from '../../proto/chain.ts'
 import { type Digest, zeroDigest } from '../../proto/crypto/hash.ts'
 import { merkleRoot } from '../../proto/crypto/merkle.ts'
@@ -236,7 +237,7 @@ describe('verifyChain', () => {
       /its answer is to another record/,
     ],
     'a transaction that was not certified': [
-      made => answered(made, { transactions: [bytes] }),
+      made => answered(made, { transactions: PackedLeaves.at(new Writer().bytes(bytes).finish(), 1) }),
       /its transactions are not the certified ones/,
     ],
     'a missing record': [

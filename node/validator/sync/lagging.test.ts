@@ -13,6 +13,7 @@ import { keyOf, testGenesis } from '../../../proto/testing/fixtures.ts'
 import { type ClientMessage, decodeClientFrame, encodeClientFrame } from '../../../proto/wire/client-messages.ts'
 import type { Session } from '../../common/p2p/sessions.ts'
 import * as form from '../../ledger/form.ts'
+import { PackedLeaves } from '../../ledger/packed-leaves.ts'
 import { TestLedger } from '../../testing/ledger.ts'
 import { answerTo, RecentAnswers } from '../client-api/answers.ts'
 import { Clients, type ClientsPorts } from '../client-api/clients.ts'
@@ -124,7 +125,7 @@ it('keeps recent answers up to a limit in bytes, and forgets the oldest', async 
   const { ledger } = await laggingValidator()
   await ledger.extend([ledger.publication(1)])
   const [final] = (await ledger.finalize()).records
-  const answer = { ...final!.answer, transactions: [new Uint8Array(3 * 2 ** 20)] }
+  const answer = { ...final!.answer, transactions: new PackedLeaves(new Uint8Array(2.5 * 2 ** 20), 1) }
   const [recent, digests] = [new RecentAnswers(ledger.home.chain), ['a', 'b', 'c', 'd']]
   for (const digest of digests) recent.add([{ ...final!, digest, answer }])
   expect(digests.filter(digest => recent.answerTo(digest))).toEqual(['c', 'd'])
@@ -138,8 +139,13 @@ it('keeps of a recent answer neither its block nor a buffer around its leaf', as
   const leaf = Buffer.concat([answer.leaf], 2 ** 20).subarray(0, answer.leaf.length)
   const recent = new RecentAnswers(ledger.home.chain)
   recent.add([{ ...final!, answer: { ...answer, leaf } }])
-  expect(recent.leavesOf(digest)).toEqual({ leaf: new Uint8Array(leaf), transactions: [], height: 1, place: 0 })
-  expect(recent.leavesOf(digest)?.leaf.buffer.byteLength).toBe(leaf.length)
+  expect(recent.leavesOf(digest)).toEqual({
+    leaf: new Uint8Array(leaf),
+    transactions: PackedLeaves.none,
+    height: 1,
+    place: 0,
+  })
+  expect(recent.leavesOf(digest)?.leaf.buffer).not.toBe(leaf.buffer)
 })
 
 it.each([
