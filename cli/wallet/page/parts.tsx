@@ -1,6 +1,6 @@
 // What the page's views share.
 import type { ComponentChildren, JSX } from 'preact'
-import { useEffect, useRef, useState } from 'preact/hooks'
+import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { qrModules, type TransferOrder } from '../../../proto/joining/transfer.ts'
 import { detailsOf, sentenceFor, silenceOf, Trouble } from './sentences.ts'
 import { patienceMs, silentParties } from './silence.ts'
@@ -49,7 +49,8 @@ export function useRepeat<T>({ run, isBusy }: Work<T>, action: Action<T>, isWant
 /** Takes the focus when it appears, so that keyboards and screen readers start at a new view's top. */
 export function Title({ children }: { readonly children: ComponentChildren }): JSX.Element {
   const heading = useRef<HTMLHeadingElement>(null)
-  useEffect(() => heading.current?.focus(), [])
+  // An effect after the first paint would take the focus from a field that a quick reader has already chosen.
+  useLayoutEffect(() => heading.current?.focus(), [])
   return (
     <h1 ref={heading} tabIndex={-1}>
       {children}
