@@ -41,7 +41,8 @@ const most = (a: bigint, b: bigint): bigint => (a > b ? a : b)
 export function checkChannelMoney(inquiry: Inquiry, run: Run): void {
   const channels = channelsOf(run)
   const isRecovered = [...eventsOf(run, 'fault')].some(
-    ({ action, nodes }) => ['oldSnapshot', 'stealKey'].includes(action) && nodes.some(node => node.startsWith('bank')),
+    ({ action, nodes }) =>
+      ['oldSnapshot', 'wipe', 'stealKey'].includes(action) && nodes.some(node => node.startsWith('bank')),
   )
   for (const { agreed, settled, escrow } of channels) {
     const { channel, unit, paymentsMax } = agreed

@@ -356,13 +356,11 @@ const harmless: readonly (readonly [string, Spoil])[] = [
     'a unit that an honest till delivered and was not paid for',
     change('service', ofChannel(oldChannel), () => ({ delivered: 11 })),
   ],
-  [
-    'an escrow of no more than was paid, at a bank that has recovered',
+  ...['oldSnapshot', 'wipe'].map(action => [
+    `an escrow of no more than was paid, at a bank that has recovered from ${action}`,
     history =>
-      add(5_000, { ...find('fault', () => true), fault: 9, action: 'oldSnapshot', nodes: ['bank'] })(
-        withoutWhatWentBack(history),
-      ),
-  ],
+      add(5_000, { ...find('fault', () => true), fault: 9, action, nodes: ['bank'] })(withoutWhatWentBack(history)),
+  ]),
   ['whatever a dishonest client lost', change('service', ofChannel(oldChannel), () => ({ arrived: 0 }))],
   [
     'a duplicate, with its first use',
