@@ -84,7 +84,7 @@ export async function runExperiment(
       import('./run.ts'),
       import('../network/scratch.ts'),
     ])
-    const own = { progress, signal, checks, isRepeated: false }
+    const own = { progress, signal, checks }
     const { run, report } = await (out === undefined
       ? inScratch('run', folder => runTrial(trial, { ...own, folder }))
       : inFolder(out, '', folder => recordInto(trial, { ...own, folder })))

@@ -24,31 +24,31 @@ const engines: Readonly<Record<EngineName, () => Promise<Engine>>> = {
 }
 
 interface RunTrialOptions extends Omit<EngineOptions, 'seed'> {
-  /** Run a simulation twice, and have the report say whether its trace was the same (I13). */
-  readonly isRepeated: boolean
   /** Draw no violation, which saves a second run where nobody will see the report. */
   readonly skipsDiagram?: boolean
   readonly checks?: Readonly<Record<string, Check>> | undefined
 }
 
-/** Runs a trial to its end. Throws `usage` if the engine cannot run it at all, `stopped` if the signal came. */
+/**
+ * Runs a trial to its end. A simulation that fails runs a second time, so that its report says whether the seed repeats
+ * the failure (I13). Throws `usage` if the engine cannot run the trial at all, `stopped` if the signal came.
+ */
 export async function runTrial(trial: Trial, given: RunTrialOptions): Promise<RunRecord> {
-  const { isRepeated, skipsDiagram = false, checks = {}, ...options } = given
+  const { skipsDiagram = false, checks = {}, ...options } = given
   const { manifest, code } = await withAdversaries(parseManifest(trial.text, trial.file), trial.folder)
   const engine = await engines[trial.engine]()
   const own = { ...options, seed: trial.seed, adversaryCode: code }
   const run = await engine(manifest, own)
-  const isSimulated = trial.engine === 'simulated'
+  const ofChecks = { ownExpectations: await ownExpectations(checks, run) }
+  let report = buildReport(manifest, run, trial.command, ofChecks)
   // Messages take much memory, so only the repeat of a run that needs a diagram keeps them.
-  const isDrawn = isSimulated && !skipsDiagram && consensusViolation(run) !== undefined
-  const runsAgain = isSimulated && (isRepeated || isDrawn)
-  if (runsAgain)
+  const isDrawn = !skipsDiagram && consensusViolation(run) !== undefined
+  if (trial.engine === 'simulated' && (isDrawn || report.outcome === 'fail')) {
     options.progress(`the same seed runs again, to ${isDrawn ? 'draw the violation' : 'compare the traces'}`)
-  const again = runsAgain ? await engine(manifest, { ...own, progress: () => {}, keepsMessages: isDrawn }) : undefined
-  const built = buildReport(manifest, { ...run, repeatedTraceHash: again?.traceHash }, trial.command, {
-    ownExpectations: await ownExpectations(checks, run),
-  })
-  const report = again?.messages ? { ...built, diagram: diagramOf(again, again.messages) } : built
+    const again = await engine(manifest, { ...own, progress: () => {}, keepsMessages: isDrawn })
+    report = buildReport(manifest, { ...run, repeatedTraceHash: again.traceHash }, trial.command, ofChecks)
+    if (again.messages) report = { ...report, diagram: diagramOf(again, again.messages) }
+  }
   // With custom adversaries, save the manifest that names their bundles, which are stored beside the report.
   const text = Object.keys(code).length === 0 ? trial.text : formatManifest(manifest)
   return { report, run, text, code }

@@ -76,7 +76,6 @@ async function inTurn(trials: readonly Trial[], scratch: string, options: Trials
       folder: keepIn?.[at] ?? path.join(scratch, String(at + 1)),
       progress,
       signal,
-      isRepeated: false,
     })
     all.push(resultOf(report))
     if (endsAtFailure && report.outcome === 'fail') break

@@ -19,7 +19,7 @@ for (const name of ['SIGINT', 'SIGHUP'] as const) process.on(name, () => {})
 export default async function answer({ trial, keepIn }: WorkOrder): Promise<WorkAnswer> {
   try {
     // No folder is needed, because a simulation writes only to its own in-memory files.
-    const options = { folder: '', progress: () => {}, signal: new AbortController().signal, isRepeated: false }
+    const options = { folder: '', progress: () => {}, signal: new AbortController().signal }
     const report = await (keepIn === undefined
       ? runTrial(trial, { ...options, skipsDiagram: true }).then(record => record.report)
       : runInto(trial, { ...options, folder: keepIn }))
