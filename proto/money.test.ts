@@ -48,9 +48,19 @@ it('amounts are shown in major units only with a currency', () => {
 })
 
 it('a bare number means minor units, and one with its unit major units', () => {
-  const texts = ['20', '20EUR', '19.99EUR', '19.9 eur', '0.010EUR', '92233720368547758.07EUR']
+  const texts = ['20', '20EUR', '19.99EUR', '19.9 eur', '0.01EUR', '92233720368547758.07EUR']
   expect(texts.map(text => parseAmount(text, euro))).toEqual([20n, 2000n, 1999n, 1990n, 1n, 2n ** 63n - 1n])
-  for (const text of ['19.99', '19.999EUR', '19.99USD', '1.2.3EUR', '.5EUR', '-1EUR', '92233720368547758.08EUR'])
+  for (const text of [
+    '19.99',
+    '1.000EUR',
+    '1.500 eur',
+    '19.999EUR',
+    '19.99USD',
+    '1.2.3EUR',
+    '.5EUR',
+    '-1EUR',
+    '92233720368547758.08EUR',
+  ])
     expect(() => parseAmount(text, euro), text).toThrow(expect.objectContaining({ code: 'bad_input' }))
   expect(() => parseAmount('19.99EUR')).toThrow('no currency is known here')
 })

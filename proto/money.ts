@@ -71,7 +71,13 @@ export function parseAmount(text: string, currency?: Currency): Amount {
   const [, major, code] = /^([0-9.]+) ?([A-Za-z]{3,8})$/.exec(text) ?? []
   const hint = currency ? `write ${formatAmount(1999, currency).replace(' ', '')}, or 1999 in minor units` : amountHint
   if (major === undefined) throw new MupibError('bad_input', 'not an amount', { hint })
-  if (currency?.code === code!.toUpperCase()) return parseMajor(major, currency.decimals)
+  if (currency?.code === code!.toUpperCase()) {
+    // In much of Europe 1.000 is a thousand, so even zeros beyond the currency's decimals are refused.
+    if ((major.split('.')[1]?.length ?? 0) <= currency.decimals) return parseMajor(major, currency.decimals)
+    throw new MupibError('bad_input', `${major} has more than ${currency.decimals} decimals`, {
+      hint: `amounts are not rounded, and have no point between thousands: ${hint}`,
+    })
+  }
   const why = currency ? `amounts here are in ${currency.code}` : 'no currency is known here'
   throw new MupibError('bad_input', `an amount in ${code}, but ${why}`, { hint })
 }

@@ -24,6 +24,11 @@ export const unitsFor = (micros: bigint, unit: bigint): bigint => (micros + unit
 /** Parses what `parseAmount` takes, and also `0.0001EUR` and `250micro`. Returns micros. Throws `bad_input`. */
 export function parseMicros(text: string, currency: Currency | undefined): bigint {
   const [, number = '', code = ''] = /^([0-9.]+) ?([A-Za-z]{3,8})$/.exec(text) ?? []
+  // Such a number needs no third decimal, so its point may stand between thousands.
+  if (/^[1-9]\d{0,2}\.\d\d0$/.test(number) && (code === 'micro' || (currency?.decimals ?? 0) < 3))
+    throw new MupibError('bad_input', `${number} can be read in two ways`, {
+      hint: `write ${number.replace('.', '')}${code}, or ${Number(number)}${code}`,
+    })
   if (code.toUpperCase() === currency?.code) return parseMajor(number, currency.decimals + microDecimals)
   return code === 'micro' ? parseMajor(number, 0) : createAmount(parseAmount(text, currency) * micro)
 }

@@ -11,6 +11,7 @@ describe('a price in micros', () => {
   it.for([
     ['0.0001EUR', 10_000n, '0.0001 EUR'],
     ['0.00000001 eur', 1n, '0.00000001 EUR'],
+    ['1.005EUR', 100_500_000n, '1.005 EUR'],
     ['250micro', 250n, '0.0000025 EUR'],
     ['100', 100_000_000n, '1.00 EUR'],
     ['0', 0n, '0.00 EUR'],
@@ -19,9 +20,12 @@ describe('a price in micros', () => {
     expect(formatPrice({ kind: 'fixed', amount }, euro)).toBe(shown)
   })
 
-  it.for(['0.000000001EUR', '0.5', '0.5micro', '1USD', '-1', '', '9223372036855'])('refuses "%s"', text => {
-    expect(() => parseMicros(text, euro)).toThrow(expect.objectContaining({ code: 'bad_input' }))
-  })
+  it.for(['0.000000001EUR', '1.000EUR', '2.500micro', '0.5', '0.5micro', '1USD', '-1', '', '9223372036855'])(
+    'refuses "%s"',
+    text => {
+      expect(() => parseMicros(text, euro)).toThrow(expect.objectContaining({ code: 'bad_input' }))
+    },
+  )
 })
 
 describe('a meter', () => {
