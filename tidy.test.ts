@@ -71,6 +71,7 @@ describe('the tree', () => {
     expect(outside.filter(file => /from '[./]*\/recovery\//.test(fs.readFileSync(file, 'utf8'))).sort()).toEqual([
       'node/auditor/auditor.ts',
       'node/auditor/context.ts',
+      'node/bank/accounts/acts.ts',
       'node/bank/accounts/books-report.ts',
       'node/bank/accounts/books.ts',
       'node/bank/bank.ts',

@@ -38,7 +38,7 @@ export const headings: Readonly<Record<string, Readonly<Record<string, string>>>
   },
   bank: {
     Run: 'serve status books',
-    Accounts: 'open accounts statement deposit debit iban',
+    Accounts: 'open accounts statement deposit debit iban freeze unfreeze close',
     'Daily round': 'import unmatched assign send-back applications admit payout payouts cancel-payout',
     'Tokens by hand': 'issue publish tokens proof return redeem',
     'After a restore': 'missing dismiss redeem-ended resume-credits',

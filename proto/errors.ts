@@ -30,6 +30,9 @@ export const errorCodes = [
   'conflict',
   'no_change',
   'not_refundable',
+  'account_frozen',
+  'account_closed',
+  'not_empty',
   // paid HTTP calls
   'payment_required',
   'payment_pending',

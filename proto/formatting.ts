@@ -38,3 +38,6 @@ export const shortened = (text: string, charsMax: number): string =>
 
 /** Shortens a digest or a key for tables. */
 export const short = (hex: string): string => (hex.length > 16 ? `${hex.slice(0, 12)}…` : hex)
+
+/** Returns the digits of a key that was copied from a table, with or without its dots; undefined for any other text. */
+export const beginningOf = (text: string): string | undefined => /^([0-9a-f]{12,64})(?:…|\.{3})?$/.exec(text)?.[1]

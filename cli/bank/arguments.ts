@@ -18,6 +18,7 @@ import { usualServicesFile } from '../../node/common/runtime/settings/shared.ts'
 import { isHex, toHex } from '../../proto/bytes.ts'
 import { type Certificate, parseCertificate } from '../../proto/certificates.ts'
 import { MupibError } from '../../proto/errors.ts'
+import { beginningOf } from '../../proto/formatting.ts'
 import { isName } from '../../proto/records.ts'
 import { parseSerial } from '../../proto/serial.ts'
 import { decodeText } from '../../proto/text.ts'
@@ -76,16 +77,20 @@ export function keyOf(dir: string, party: string): string {
 export async function accountOf(bank: BooksOperations, dir: string, party: string): Promise<string> {
   if (isKey(party)) return keyOf(dir, party)
   const file = certificateFileOf(dir, party)
-  if (file === undefined && !isName(party)) throw unknownParty(party)
+  // A name may look like a shortened key, and comes first.
+  const isShort = file === undefined && beginningOf(party) !== undefined
+  if (file === undefined && !isName(party) && !isShort) throw unknownParty(party)
   const certificate = file === undefined ? undefined : readCertificateFile(file)
   const { name = party, role } = certificate ?? {}
   const own = certificate && toHex(certificate.facts.publicKey)
   // a file stands for its key: another person may have the same name
   if (own && file === party && role !== 'auditor') return own
   const found = (await bank.accounts({ name })).accounts.filter(account => account.role === (role ?? account.role))
+  if (isShort && found.length === 0)
+    found.push(...(await bank.accounts({ find: party })).accounts.filter(({ foundBy }) => foundBy?.includes('key')))
   if (found.length > 1)
     throw new MupibError('bad_input', `"${party}" is the name of ${found.length} parties`, {
-      hint: 'give the key: mupib bank accounts --json',
+      hint: `give the key: ${found.map(({ role, key }) => `${key} (${role})`).join(' or ')}`,
     })
   const key = found[0]?.key ?? own
   if (!key) throw unknownParty(party)

@@ -146,6 +146,9 @@ it('a user buys from a vendor at the command line, with processes that come and 
     account: { balance: '11' },
     totals: { received: 12, spent: 5, returned: 3 },
   })
+  const cut = await mupib('user', 'history', '--user', 'alice', '--limit', '1', '--no-json', '--dir', net.dir)
+  expect([cut.errors, history.errors]).toEqual([expect.stringContaining('--limit shows more'), ''])
+  expect(history.output).toMatch(/ [0-9a-f]{64}\b/)
   const kinds = history.output.split('\n').map(line => line.trim().split(/ {2,}/)[2])
   expect(kinds.slice(0, 5)).toEqual(['kind', 'return', 'payment', 'payment', 'withdrawal'])
   expect(json(await run('user', 'return', '--unchecked', '--dir', copy))).toMatchObject({

@@ -5,7 +5,7 @@ import { type Entry, entryView, historyView, itemOfEntry } from '../../node/wall
 import type { Outcome } from '../../node/wallet/entry-runner.ts'
 import { copyHint } from '../../node/wallet/rules.ts'
 import type { WalletCore } from '../../node/wallet/wallet.ts'
-import { type Json, short } from '../../proto/formatting.ts'
+import type { Json } from '../../proto/formatting.ts'
 import { formatAmount, parseAmount } from '../../proto/money.ts'
 import type { Refund } from '../../proto/payment/refund.ts'
 import { isoTime } from '../../proto/time.ts'
@@ -102,11 +102,14 @@ const entryTable = (rows: readonly Json[], ifEmpty: string, money: Money): strin
       { head: 'amount', cell: row => amountOf(row, money), right: true },
       { head: 'vendor', cell: row => String(row.vendor ?? '') },
       { head: 'item', cell: row => String(row.item ?? '') },
-      { head: 'payment', cell: row => short(String(row.payment ?? row.channel ?? '')) },
+      { head: 'payment', cell: row => String(row.payment ?? row.channel ?? '') },
       { head: 'remark', cell: remarkOf },
     ],
     ifEmpty,
   )
+
+const accountText = ({ balance, frozen, closed }: Json, money: Money): string =>
+  money(balance) + (closed || frozen ? ` (${closed ? 'closed' : 'frozen'}: contact your bank)` : '')
 
 const balanceText = (balance: Json, money: Money): string =>
   pairs([
@@ -122,5 +125,5 @@ const balanceText = (balance: Json, money: Money): string =>
     ],
     ['of other banks', balance.ofOtherBanks || undefined],
     ['open entries', balance.open],
-    ['account', balance.account ? money((balance.account as Json).balance) : undefined],
+    ['account', balance.account ? accountText(balance.account as Json, money) : undefined],
   ])

@@ -111,7 +111,7 @@ export class Funds {
     const { tokensMax } = shortage.fields
     if (typeof tokensMax === 'number' && !(await this.#canShorten(price, tokensMax))) throw shortage
     const bank = await this.#askBank().catch(error => {
-      if (shortage.code === 'insufficient_tokens') throw error
+      if (shortage.code === 'insufficient_tokens' || /^account_/.test(error?.code)) throw error
       throw shortage.code === 'too_many' ? shortage : noChange({ problem: toMupibError(error) })
     })
     const { values } = bank
@@ -144,12 +144,18 @@ export class Funds {
     return this.#context.state.tokensIn('free').filter(({ group }) => group.payBy > deadline)
   }
 
-  /** Throws what asking the bank throws, and `malformed`. */
+  /** Throws what asking the bank throws, `malformed`, `account_closed` and `account_frozen`. */
   async #askBank(): Promise<AtBank> {
     const { home, parties, news } = this.#context
     // Learn of revocations first. Otherwise the thief of a revoked key could answer as the bank, and confirm a return.
     await news.refresh()
     const account = new FieldReader(await parties.bank(home.own.bank, 'GET', '/account'), 'the account', 'malformed')
+    // The wallet must not return tokens for change then, because it could not withdraw their money again.
+    for (const state of ['closed', 'frozen'] as const)
+      if (account.has(state))
+        throw new MupibError(`account_${state}`, `the account of ${home.name} is ${state}`, {
+          hint: 'contact your bank',
+        })
     const { tokenValue } = home.members.named('bank', home.own.bank)
     const valueMax = account.has('tokenValueMax') ? account.amount('tokenValueMax', limits.amount) : 0n
     const balance = account.text('balance')

@@ -17,6 +17,8 @@ import { arrivalOf, checkWithdrawn } from './withdrawn.ts'
 const orderRefusals: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   'insufficient_funds',
   'blocked',
+  'account_frozen',
+  'account_closed',
   'too_large',
   'bad_input',
   'token_value',

@@ -24,7 +24,8 @@ export class CommandLine {
   /** Returns what a command prints. Throws `refused` if it fails. */
   async run<T = unknown>(command: string): Promise<T> {
     const { exitCode, output, errors } = await this.#spawn(command)
-    if (exitCode !== 0)
+    const isWaiting = command === 'bank unmatched' && exitCode === 1 && errors === ''
+    if (exitCode !== 0 && !isWaiting)
       throw new MupibError('refused', `"mupib ${command}" ended with exit code ${exitCode}: ${errors}${output}`)
     const answer = { command, output: JSON.parse(output) as T }
     this.answers.push(answer)

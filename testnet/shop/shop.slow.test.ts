@@ -168,6 +168,17 @@ describe.skipIf(!chromium)(`a person in a browser${chromiumNote}`, { timeout: 12
     expect(browser.complaints.filter(text => !text.includes('402'))).toEqual([])
   })
 
+  it('is told that its account is frozen, and not why', async () => {
+    const bank = async (...args) => JSON.parse((await mupib('bank', ...args, '--dir', files.dir)).output)
+    const { name } = (await bank('accounts')).find(({ role }) => role === 'user')
+    const other = await newTab()
+    await bank('freeze', name, '--reason', 'case 17')
+    await other.tab.goto(shop.wallet)
+    expect(await other.sees('Your bank has frozen your account')).not.toContain('case 17')
+    expect(await other.fits('frozen')).toBe(true)
+    await bank('unfreeze', name, '--reason', 'cleared')
+  })
+
   it('pays nothing for a reload, the back button or a lost cookie', async () => {
     const url = `${shop.site}articles/two-cents`
     await browser.leaveBy('history.back()')

@@ -130,4 +130,6 @@ export async function listUnmatched(output: Output, options: UnmatchedOptions): 
       .filter(Boolean)
       .join('\n\n')
   })
+  if (!options.all && rows.some(({ reason }) => reason !== 'applicant' && reason !== 'sending_back'))
+    process.exitCode = 1
 }

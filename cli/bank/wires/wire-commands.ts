@@ -51,8 +51,10 @@ function addMoneyIn(bank: Command): void {
     })
   bank
     .command('unmatched')
-    .description('the credits and debits of the real account that wait for an account or for your decision')
-    .option('--all', 'also those that are booked, with how and why')
+    .description(
+      'the credits and debits of the real account that wait for an account or for your decision; exit 1 if one needs your decision',
+    )
+    .option('--all', 'also those that are booked, with how and why; exit 0')
     .option(...offline)
     .examples('mupib bank unmatched', 'mupib bank unmatched --all')
     .does(async (output, options: UnmatchedOptions) => (await import('./unmatched.ts')).listUnmatched(output, options))

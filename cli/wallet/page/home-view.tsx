@@ -34,6 +34,7 @@ function Balance({ overview, work }: Shown): JSX.Element {
           'Probably spent': probablySpent,
         }}
       />
+      {heard.aboutAccount && <p class="notice">{heard.aboutAccount}</p>}
       {isChecking && (
         <p class="notice">
           This browser has gone back to older data. Your wallet is finding out how much of that money is left, which
@@ -83,7 +84,7 @@ function Allowances({ overview, work }: Shown): JSX.Element {
   )
 }
 
-function Purchases({ overview: { purchases } }: Pick<Shown, 'overview'>): JSX.Element {
+function Purchases({ overview: { purchases, hasOlder } }: Pick<Shown, 'overview'>): JSX.Element {
   return (
     <section>
       <h2>Purchases</h2>
@@ -104,6 +105,7 @@ function Purchases({ overview: { purchases } }: Pick<Shown, 'overview'>): JSX.El
           </li>
         ))}
       </ul>
+      {hasOlder && <p class="muted">Only your newest purchases are shown.</p>}
     </section>
   )
 }

@@ -5,7 +5,7 @@ import { itemOfEntry, type PaymentEntry } from '../../../node/wallet/entries.ts'
 import { isPaid, worthOf } from '../../../node/wallet/rules.ts'
 import { dailyBudgetOf, endAllowance, spentAt, topUpOf } from './allowances.ts'
 import { callOf } from './purchase.ts'
-import { readable, Trouble } from './sentences.ts'
+import { ofAccounts, readable, Trouble } from './sentences.ts'
 import { isUnfinished, peekAtWallet, type Session, shutOutBy, withWallet } from './session.ts'
 import { silentServices } from './silence.ts'
 import type { Allowance } from './store.ts'
@@ -23,6 +23,8 @@ export interface Bought {
 /** What bank and auditor have last said. It is empty until they have been asked. */
 interface Heard {
   readonly inAccount?: string | undefined
+  /** Says that the account is frozen or closed. */
+  readonly aboutAccount?: string | undefined
   /** Who does not answer, or that the bank no longer accepts this browser's key. */
   readonly trouble?: Trouble | undefined
   readonly isShutOut?: boolean
@@ -48,6 +50,8 @@ export interface Overview {
   readonly isChecking: boolean
   readonly isUnfinished: boolean
   readonly purchases: readonly Bought[]
+  /** Whether the wallet has older entries than those from which `purchases` come. */
+  readonly hasOlder: boolean
   readonly allowances: readonly (Allowance & { readonly limits: string })[]
 }
 
@@ -73,6 +77,7 @@ async function overviewOf({ wallet, store }: Session, heard: Heard): Promise<Ove
     const limits = `up to ${text(allowance.maxPrice)} a page; asks above ${text(dailyBudgetOf(wallet))} a day. ${spent}`
     return { ...allowance, limits }
   }
+  const entries = await wallet.history(entriesShown + 1)
   return {
     name: home.name,
     heard,
@@ -83,7 +88,11 @@ async function overviewOf({ wallet, store }: Session, heard: Heard): Promise<Ove
     topUp: text(topUpOf(wallet)),
     isChecking: unchecked > spent,
     isUnfinished: isUnfinished(wallet) || unchecked > spent,
-    purchases: (await wallet.history(entriesShown)).filter(entry => entry.kind === 'payment').map(boughtOf),
+    purchases: entries
+      .slice(0, entriesShown)
+      .filter(entry => entry.kind === 'payment')
+      .map(boughtOf),
+    hasOlder: entries.length > entriesShown,
     allowances: await Promise.all((store.records.allowances ?? []).map(withLimits)),
   }
 }
@@ -99,6 +108,7 @@ async function recovered(session: Session): Promise<Overview> {
   const silent = silentServices()
   return overviewOf(session, {
     inAccount: /^-?\d{1,20}$/.test(balance) ? amountText(wallet.home, BigInt(balance)) : undefined,
+    aboutAccount: account?.closed ? ofAccounts.closed : account?.frozen ? ofAccounts.frozen : undefined,
     trouble: shutOut ?? (silent.length > 0 || !account ? new Trouble(silent) : undefined),
     isShutOut: shutOut !== undefined,
     hasRecovered: problem === undefined,

@@ -27,6 +27,11 @@ const replaced =
   'This wallet has been replaced or revoked, and can no longer pay. Use your new wallet, or contact your bank.'
 const noChange = 'Your wallet could not get the exact amount from your bank. Nothing was paid. Try again later.'
 
+export const ofAccounts = {
+  frozen: 'Your bank has frozen your account, so no money can leave it. Please contact your bank.',
+  closed: 'Your account is closed. Please contact your bank.',
+} as const
+
 /** By the codes of the wallet's errors. Once a payment is signed, purchase.ts throws only a `Trouble`. */
 const ofCodes: Partial<Record<ErrorCode, string>> = {
   rate_limited: 'The payment service is busy. Try again in a minute.',
@@ -37,6 +42,8 @@ const ofCodes: Partial<Record<ErrorCode, string>> = {
   malformed: badTerms,
   refused: 'Your bank or the seller has refused this. Nothing was paid.',
   blocked: 'Your bank has blocked your account. Please contact it.',
+  account_frozen: ofAccounts.frozen,
+  account_closed: ofAccounts.closed,
   no_account: 'Your bank does not know this account. Check what you have typed, or contact the bank.',
   certificate_dead: replaced,
   store_behind:

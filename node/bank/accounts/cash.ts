@@ -28,7 +28,8 @@ export interface CashOrder {
 
 /**
  * Books a deposit or a debit, once for each reference. For a repeat, returns when it was booked, in milliseconds since
- * 1970. The caller holds the `books` mutex. Throws `bad_input`, `no_account`, `conflict`, `too_large`, `insufficient_funds`.
+ * 1970. The caller holds the `books` mutex. Throws `bad_input`, `no_account`, `conflict`, `too_large`, `insufficient_funds`,
+ * `account_frozen`, `account_closed`.
  */
 export async function bookCash(
   context: Context,
@@ -60,6 +61,7 @@ export async function bookCash(
       field: 'reference',
       hint: `that one changed the balance of ${accounts.account(first!.account)!.name} by ${amountText(context.home, first!.amount)} at ${isoTime(accounts.bookedAt(known!))}`,
     })
+  context.acts.checkNot(kind === 'debit' ? 'frozen' : 'closed', accounts.account(key))
   if (kind === 'debit') context.notes.checkNotBlocked('debits nothing')
   if (outcome === 'insufficient_funds')
     throw fundsError(

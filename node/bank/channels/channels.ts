@@ -153,6 +153,7 @@ export class Channels implements ChannelOwner {
       throw new MupibError('wrong_role', `the ${party} of a channel is a ${role}, not a ${account.role}`, {
         field: party,
       })
+    this.#context.acts.checkNot('closed', account)
     // Misconduct under a former key does not lower a reputation, so such a key gets no channel.
     if (isFormerKey(this.#context, account.key))
       throw new MupibError('blocked', `this key of the ${party} was revoked or replaced`, { field: party })

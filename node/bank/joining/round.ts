@@ -83,13 +83,14 @@ const signedPart = (stored: StoredApplication): Application => ({
   signature: stored.signature,
 })
 
-/** Yields the accounts of users and vendors whose certificate ends before a time, unless it was revoked or replaced. */
+/** Yields the accounts of users and vendors whose certificate ends before a time, unless it was revoked or replaced, or the account is closed. */
 export async function* accountsEndingBefore(context: Context, time: number): AsyncIterable<Account> {
   for await (const account of context.accounts.eachAccount())
     if (
       account.role !== 'auditor' &&
       parseCertificate(account.certificate).facts.notAfter < time &&
-      !isFormerKey(context, account.key)
+      !isFormerKey(context, account.key) &&
+      !context.acts.stateOf(account).closed
     )
       yield account
 }

@@ -1,8 +1,8 @@
 // A bank notes on the ledger whatever only its store would know, so that no old copy of that store can pay twice.
 // A note is an encrypted list of items, in a publication without tokens (note.ts).
 //
-// BN1 Each deposit, debit, refund, account, change of a customer's key, IBAN, batch, decision and import stores its item
-//    in the same write as the booking. So a crash loses both or neither, and the next start notes what was left.
+// BN1 Each deposit, debit, refund, account, change of a customer's key, freeze, closing, IBAN, batch, decision and import
+//    stores its item in the same write as the booking. So a crash loses both or neither, and the next start notes what was left.
 // BN2 The bank confirms a booking, and also its repeat, only once the ledger has decided notes of all items up to it.
 //    While the ledger is away, the booking stays in the books, and the caller is told to repeat it.
 // BN3 Notes are numbered with the publications. A copy that lacks one is therefore behind the ledger, and does not start
@@ -36,7 +36,7 @@
 // Limit: If the validators that a bank asks at its start all lag behind its last note, an old copy starts. Until its
 // next withdrawal or booking stops it, it can open a channel with money that was paid out, which leaves a debt.
 //
-// Limit: Whoever has a bank's key can read the notes that it has signed, with their amounts, names and IBANs.
+// Limit: Whoever has a bank's key can read the notes that it has signed, with their amounts, names, IBANs and reasons.
 import { signatureBytes } from '../../../proto/crypto/keys.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import { type Publication, type SequenceHead, signRecord } from '../../../proto/records.ts'

@@ -11,6 +11,7 @@ import type { SigningKey } from '../../../proto/crypto/keys.ts'
 import { limits } from '../../../proto/limits.ts'
 import type { Publication } from '../../../proto/records.ts'
 import type { AccountId } from '../accounts/accounts.ts'
+import type { Act, Party } from '../accounts/act-store.ts'
 import type { Payee } from '../wires/store.ts'
 import type { Batch, Decision } from '../wires/wire.ts'
 
@@ -48,6 +49,7 @@ export type Item =
   | EntryItem
   /** The certificate, in base64, has opened an account, renewed it, or replaced its key. */
   | { readonly kind: 'account'; readonly certificate: string }
+  | ({ readonly kind: 'act' } & Party & Act)
   /** `replaces` is the time of the payee's previous order. That is the later one if its clock was ahead. */
   | {
       readonly kind: 'payee'

@@ -3,9 +3,9 @@
 import { parseCertificate } from '../../../proto/certificates.ts'
 import type { SigningKey } from '../../../proto/crypto/keys.ts'
 import { MupibError } from '../../../proto/errors.ts'
-import { limits } from '../../../proto/limits.ts'
 import { certificateBytes } from '../../../proto/payment/certificate-text.ts'
 import type { Publication } from '../../../proto/records.ts'
+import { checkReason } from '../../../proto/text.ts'
 import { isoTime } from '../../../proto/time.ts'
 import { amountText } from '../../common/party/currency.ts'
 import { isOutcomeUnknown, toMupibError } from '../../common/runtime/errors.ts'
@@ -134,6 +134,8 @@ function describe({ accounts, home }: Context, [publication]: Place, item: Lacki
       const { role, name } = parseCertificate(certificateBytes(item.certificate))
       return [`the account of ${role} ${name}`, 'open the account of its former key first']
     }
+    case 'act':
+      return [`the order to ${item.action} the account of ${item.role} ${item.name}`, waits]
     case 'payee':
       return [`the IBAN of ${item.payee.role} ${item.payee.name}`, openIt]
     case 'import':
@@ -173,8 +175,7 @@ export async function listMissing(context: Context): Promise<MissingRow[]> {
 /** Records that the books do without a missing item. Idempotent. Throws `bad_input`, `not_found`. */
 export async function dismiss(context: Context, id: string, reason: string): Promise<void> {
   const { notes } = context
-  if (reason.trim() === '' || Buffer.byteLength(reason) > limits.reasonBytes)
-    throw new MupibError('bad_input', `a reason has 1 to ${limits.reasonBytes} bytes`, { field: 'reason' })
+  checkReason(reason)
   if (notes.isDismissed(id)) return
   const row = (await listMissing(context)).find(missing => missing.id === id)
   if (!row) throw new MupibError('not_found', `no item ${id} is missing`, { hint: 'mupib bank missing' })

@@ -128,6 +128,7 @@ async function debitPayee(
   const party = accounts.account(account)!
   const payee = draft.store.payee(party)
   if (payee?.iban !== iban || payee.holder !== holder) throw changedError(`the IBAN of ${party.name}`)
+  draft.context.acts.checkNot('frozen', party)
   await recovery.checkUnpledged(account, BigInt(amount), 'debit')
   if (draft.take('payout', id, BigInt(amount), account) > 0n) throw changedError(`the balance of ${party.name}`)
   draft.add(draft.store.putPayee({ ...payee, news: undefined }))

@@ -66,7 +66,8 @@ async function payeeOrders(context: Context, currency: Currency, notices: string
     const balance = accounts.keysOf(account).reduce((sum, key) => sum + (accounts.balanceOf(key) ?? 0n), 0n)
     const amount = payableOf(balance - BigInt(reserve), currency)
     if (amount <= 0n) continue
-    if (await mayDebit(context, account, amount))
+    if (context.acts.stateOf({ role, name }).frozen) notices.push(`${role} ${name} is left out, because it is frozen`)
+    else if (await mayDebit(context, account, amount))
       orders.push({ source: applications.referenceOf(account), amount: String(amount), iban, holder, address, bic })
     else notices.push(`${role} ${name} is left out, because it has a debt: mupib bank books`)
   }

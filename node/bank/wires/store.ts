@@ -5,6 +5,7 @@ import { codec, column, table } from '../../common/party/table.ts'
 import type { Database, WriteOp } from '../../common/storage/database.ts'
 import type { Account } from '../accounts/account-tables.ts'
 import type { AccountId } from '../accounts/accounts.ts'
+import { payerRows } from '../accounts/payer-index.ts'
 import {
   type Batch,
   copyName,
@@ -477,7 +478,7 @@ export class WireStore {
 
 function listingsOf(wire: StoredWire): WriteOp[] {
   const { id, number, amount, reason, paymentReference } = wire
-  if (!reason) return []
+  if (!reason) return payerRows(wire)
   const listed = waiting.put([number], { id, amount })
   if (waitsForAccount(wire)) return [listed, waitingByReference.put([paymentReference, number], id)]
   const isUrgent = BigInt(amount) < 0n || reason === 'sending_back' || reason === 'unknown_payout'

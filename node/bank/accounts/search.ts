@@ -1,0 +1,55 @@
+// Finds accounts by what a customer can tell the operator: a name, a payment reference, a key, or the name or IBAN of
+// whoever pays in or is paid out. A search reads neither the journal nor the credits that it does not find.
+import { paymentReferencesIn } from '../../../proto/joining/payment-reference.ts'
+import type { WriteOp } from '../../common/storage/database.ts'
+import type { Context } from '../context.ts'
+import type { AccountId } from './accounts.ts'
+import { payerRows, wordsOf } from './payer-index.ts'
+
+const rowsPerWrite = 10_000
+
+/** Indexes the credits that an earlier release has booked, once. */
+export function indexPayers(context: Context): Promise<void> {
+  return context.books.run(async () => {
+    if (context.payers.isComplete()) return
+    const rows: WriteOp[] = []
+    for await (const wire of context.wires.wiresOf())
+      if (rows.push(...payerRows(wire)) >= rowsPerWrite) await context.write(rows.splice(0))
+    await context.write([...rows, context.payers.putComplete()])
+  })
+}
+
+/** Returns the newest account of each party that a text finds, with what has matched. */
+export async function findAccounts(context: Context, text: string): Promise<Map<AccountId, string[]>> {
+  const { accounts, applications, payers, wires } = context
+  // A command with `--offline` may be the first to open the store of an earlier release.
+  if (!payers.isComplete()) await indexPayers(context)
+  const found = new Map<AccountId, string[]>()
+  const add = (key: AccountId, match: string): void => {
+    const heir = accounts.heirOf(key)
+    found.set(heir, [...new Set([...(found.get(heir) ?? []), match])])
+  }
+  const words = wordsOf(text)
+  if (words.length === 0) return found
+  for (const key of await accounts.keysNamedLike(text.trim().toLowerCase())) add(key, 'name')
+  for (const key of await accounts.keysLike(text)) add(key, 'key')
+  for (const reference of paymentReferencesIn(text)) {
+    const addressee = applications.addressee(reference)
+    if (addressee && 'account' in addressee) add(addressee.account, `payment reference ${reference}`)
+  }
+  // People write an IBAN in groups of four.
+  const joined = wordsOf(text.replace(/\s/g, '')).join('')
+  const fits = (name: string, iban: string): boolean => {
+    const own = [...wordsOf(iban), ...wordsOf(name)]
+    return [words, [joined]].some(wanted => wanted.every(word => own.some(other => other.startsWith(word))))
+  }
+  const longest = words.reduce((most, word) => (word.length > most.length ? word : most))
+  for (const beginning of new Set([/^[a-z]{2}\d\d/.test(joined) ? joined : longest, joined]))
+    for await (const id of payers.creditsOf(beginning)) {
+      const { account, name, iban } = wires.wire(id)!
+      if (account && fits(name, iban)) add(account, `paid in by ${name} ${iban}`.trim())
+    }
+  for (const { role, name, holder, iban } of await wires.payees())
+    if (iban && fits(holder, iban)) add(accounts.accountNamed(role, name)!, `paid out to ${holder} ${iban}`)
+  return found
+}
