@@ -26,7 +26,7 @@ export interface ExperimentOptions {
   readonly set?: Readonly<Record<string, string | number | boolean>>
   /**
    * Your own checks, each under the words for what it demands. They appear among the report's `expectations`. A check
-   * that throws has failed. `mupib experiment replay` does not repeat them.
+   * that throws has failed. `mupib experiment replay` repeats only those that the experiment names as files.
    */
   readonly checks?: Readonly<Record<string, Check>>
   /** A new or empty folder for the report's files. By default nothing is kept. */
@@ -88,8 +88,7 @@ export async function runExperiment(
     const { run, report } = await (out === undefined
       ? inScratch('run', folder => runTrial(trial, { ...own, folder }))
       : inFolder(out, '', folder => recordInto(trial, { ...own, folder })))
-    const { validators, adversaries, lost, timeoutMs, redialCapMs, linkMs, history } = run
-    return { report, engine, validators, adversaries, lost, timeoutMs, redialCapMs, linkMs, history }
+    return { report, ...report.run!, history: run.history }
   }
   const result = lastRun.then(work).catch(error => {
     throw signal.aborted ? signal.reason : error

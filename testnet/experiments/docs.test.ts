@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { adversaryNames } from '../../consensus/adversaries/index.ts'
+import { historyPage } from '../manual/history-page.ts'
 import { runProgram } from '../shared/run-program.ts'
 import { jsonSchemaText } from './file/json-schema.ts'
 import { parseManifest } from './file/parse.ts'
@@ -48,4 +49,14 @@ test('the examples are experiments', () => {
   const pages = read('researching/experiments') + reference
   const examples = [...pages.matchAll(/```yaml\n(.*?)```/gs)].map(([, text]) => parseManifest(text!, 'example.yaml'))
   expect(examples.map(({ faults }) => faults.length)).toEqual([1, 3])
+})
+
+test('the reference lists every event of a history, and every field', () => {
+  const source = readFileSync(new URL('./history.ts', import.meta.url), 'utf8')
+  const declared = source.slice(source.indexOf('export type Seen ='), source.indexOf('export type HistoryEvent'))
+  const names = [...declared.matchAll(/readonly (?:type: ')?(\w+)['?:]/g)].map(([, name]) => name)
+  const listed = historyPage()
+    .split('\n## ')[1]!
+    .matchAll(/^ *- \**`(\w+)`/gm)
+  expect([...listed].map(([, name]) => name)).toEqual(names)
 })

@@ -30,13 +30,13 @@ export function createFolder(asked: string | undefined, name: string): string {
 }
 
 /**
- * Subfolders written while runs last: `run` by a single run, `runs` by a series with `--keep`. Reports are written
+ * Subfolders written while runs last: `run` by a single run, `runs` by a series. Reports are written
  * afterwards.
  */
 export const workFolders = { run: 'run', kept: 'runs' } as const
 
 /** Removes a folder and the folders in it, as far as they hold no file. */
-function removeEmptyFolders(folder: string): void {
+export function removeEmptyFolders(folder: string): void {
   if (!statOf(folder)?.isDirectory()) return
   for (const entry of readdirSync(folder, { withFileTypes: true }))
     if (entry.isDirectory()) removeEmptyFolders(path.join(folder, entry.name))

@@ -18,13 +18,15 @@ export interface MoneySeen {
   readonly takenBack: number
   readonly expiredUnspent: number
   /** Further accounts that have to balance, each named, with both sides in minor units as decimal strings. */
-  readonly books: readonly {
-    readonly name: string
-    readonly left: string
-    readonly right: string
-    /** The first row that differs, also where the sums are equal. */
-    readonly fault?: string | undefined
-  }[]
+  readonly books: readonly AccountSeen[]
+}
+
+interface AccountSeen {
+  readonly name: string
+  readonly left: string
+  readonly right: string
+  /** The first row that differs, also where the sums are equal. */
+  readonly fault?: string | undefined
 }
 
 /** The figures of a decided token block that affect the user's trust. Counts are in tokens. */
@@ -73,6 +75,7 @@ export type CallResult = 'ok' | 'refused' | 'unknown'
 export type Traffic = Readonly<Record<string, { readonly messages: number; readonly bytes: number }>>
 
 export type Seen =
+  /** A phase of the run begins. `healed` is the end of all faults. */
   | { readonly type: 'phase'; readonly phase: 'warmUp' | 'faults' | 'healed' | 'settled' | 'ends' }
   /** A fault began or ended. If the engine cannot inject it, `edge` is `skipped` and `text` gives the reason. */
   | {
@@ -134,7 +137,7 @@ export type Seen =
       readonly height: number
       readonly validators: readonly string[]
     }
-  /** At the end of all faults: the traffic since the first payment. */
+  /** At the end of all faults: the `messages` and `bytes` between validators since the first payment, by kind of message. */
   | { readonly type: 'traffic'; readonly sent: Traffic }
   /** A vote of a node, as another one holds it. */
   | {
@@ -162,6 +165,7 @@ export type Seen =
   | { readonly type: 'replaced'; readonly node: string; readonly keptView: number; readonly lastView: number }
   /** The node `by` holds evidence that this validator signed two conflicting messages. */
   | { readonly type: 'accused'; readonly node: string; readonly by: string }
+  /** The state of a process changed. */
   | {
       readonly type: 'life'
       readonly node: string
@@ -169,6 +173,7 @@ export type Seen =
       /** Stable code if it refuses to run or to vote. */
       readonly code: string | undefined
     }
+  /** What a validator says of itself, with its memory, its open files and the records in its mempool. */
   | {
       readonly type: 'sample'
       readonly node: string
@@ -190,6 +195,7 @@ export type Seen =
       readonly record: string
       readonly tokens: readonly TokenSpent[]
     }
+  /** The `invoke` with the same `call` has ended. It is `ok` if decided, `refused` if it had no effect, or else `unknown`. */
   | {
       readonly type: 'return'
       readonly call: number
@@ -206,6 +212,7 @@ export type Seen =
       /** Undefined if nothing was signed. */
       readonly payment: string | undefined
       readonly tokens: number
+      /** What was done: `honest`, `double-spend`, `altered`, `forged` or `replay`. */
       readonly behaviour: string
       readonly outcome: 'delivered' | 'declined' | 'unknown' | 'unsent'
       /** Why it was declined or not sent. */
@@ -271,6 +278,7 @@ export type Seen =
    * lists what the party had confirmed to others but not stored.
    */
   | { readonly type: 'promised'; readonly node: string; readonly payments: number; readonly lacking: readonly string[] }
+  /** At the end: what became of all tokens. */
   | { readonly type: 'money'; readonly money: MoneySeen }
   /**
    * A bank closed an expired publication and kept the remaining money. Auditors had `redemptionMs` after the expiry to
@@ -423,16 +431,19 @@ export interface Run {
   readonly engine: 'simulated' | 'real'
   /** All that are validators or standbys at some time. */
   readonly validators: readonly string[]
+  /** The validators that misbehave. What they report may be false. */
   readonly adversaries: readonly string[]
   /** Validators that were dead, damaged or removed for good when faults ended: they need not catch up. */
   readonly lost: readonly string[]
-  /** View timeout of genesis and the longest pause between two dials, in milliseconds. */
+  /** The view timeout of genesis, in milliseconds. */
   readonly timeoutMs: number
+  /** The longest pause between two dials, in milliseconds. */
   readonly redialCapMs: number
   /** The longest that a message takes on a healthy link between validators, in milliseconds. */
   readonly linkMs: number
   /** What a correct clock showed at time 0 of the history, in milliseconds since 1970. */
   readonly zeroTime?: number
+  /** The events, in the order of time. */
   readonly history: readonly HistoryEvent[]
 }
 

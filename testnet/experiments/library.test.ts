@@ -84,13 +84,17 @@ test.for(['attack-51', 'late-voter'])('%s has the same adversaries in a copy in 
   )
 })
 
-test('an experiment reads the same in UTF-16, and with lines that end with CR', () => {
+test('an experiment reads the same in UTF-16, with lines that end with CR, and with the spaces of a web page', () => {
   const folder = fs.mkdtempSync(path.join(os.tmpdir(), 'mupib-experiment-'))
   onTestFinished(() => fs.rmSync(folder, { recursive: true }))
   const { text, manifest } = findExperiment('calm')
   const file = path.join(folder, 'saved.yaml')
   fs.writeFileSync(file, `\ufeff${text.replaceAll('\n', '\r')}`, 'utf16le')
   expect(findExperiment(file).manifest).toEqual(manifest)
+  for (const space of ['\u00a0', '\u202f', '\u200b ']) {
+    fs.writeFileSync(file, text.replaceAll(' ', space))
+    expect(findExperiment(file).manifest).toEqual(manifest)
+  }
 })
 
 test('an experiment is found by name or path, and a mistyped one gets a hint', () => {

@@ -16,6 +16,8 @@ export interface Experiment {
   readonly file: string
   /** What commands call it: the name of one that ships, or the path of a file. */
   readonly reference: string
+  /** Files of checks that the command line adds to those of the experiment. */
+  readonly checks?: readonly string[]
 }
 
 const libraryFolder = fileURLToPath(new URL('./library/', import.meta.url))
@@ -32,8 +34,12 @@ export const shippedNames = (): string[] =>
     .toSorted()
 
 function read(file: string, reference: string): Experiment {
-  // YAML allows lines that end with CR alone, but the library does not read them
-  const text = readText(file, 'bad_input', fileBytesMax).replace(/\r(?!\n)/g, '\n')
+  const text = readText(file, 'bad_input', fileBytesMax)
+    // YAML allows lines that end with CR alone, but the library does not read them.
+    .replace(/\r(?!\n)/g, '\n')
+    // Text from a web page has no-break spaces and spaces without width, which YAML would take for letters.
+    .replace(/\p{Zs}/gu, ' ')
+    .replace(/[\u200b\u2060\ufeff]/g, '')
   return { manifest: parseManifest(text, file), text, file, reference }
 }
 

@@ -32,6 +32,12 @@ export interface Measures {
   readonly verdictMeanMs: number | null
   readonly messagesPerBlock: number | null
   readonly bytesPerBlock: number | null
+  /** What all auditors paid for invalid tokens, in minor units; null if their books were not read. */
+  readonly loss: number | null
+  /** The figures of trust; null if no purchase was sent. */
+  readonly meanWaitMs: number | null
+  readonly waitedShare: number | null
+  readonly meanBlockSize: number | null
   readonly traceHash: string | null
 }
 
@@ -81,7 +87,7 @@ function throughputOf({ phases, series, durationMs }: ExperimentReport): number 
 }
 
 function measuresOf(report: ExperimentReport): Measures {
-  const { outcome, reasons, load, latency, recovery, consensus, verdictLatency, traceHash } = report
+  const { outcome, reasons, load, latency, recovery, consensus, verdictLatency, insurance, trust, traceHash } = report
   return {
     outcome,
     reasons,
@@ -104,6 +110,10 @@ function measuresOf(report: ExperimentReport): Measures {
     verdictMeanMs: verdictLatency?.mean ?? null,
     messagesPerBlock: consensus?.messagesPerBlock ?? null,
     bytesPerBlock: consensus?.bytesPerBlock ?? null,
+    loss: insurance.length === 0 ? null : sum(insurance.map(({ loss }) => Number(loss))),
+    meanWaitMs: trust?.meanWaitMs ?? null,
+    waitedShare: trust?.waitedShare ?? null,
+    meanBlockSize: trust?.meanBlockSize ?? null,
     traceHash: traceHash ?? null,
   }
 }

@@ -22,6 +22,8 @@ const reportSchema = z.object({
   traceHash: z.string().optional(),
   command: z.string(),
   manifest: z.unknown(),
+  environment: z.object({ mupib: z.string(), commit: z.string().optional() }).optional(),
+  run: z.custom<ExperimentReport['run']>().optional(),
 })
 
 /** A run to be replayed, and its recorded outcome. */
@@ -31,6 +33,8 @@ export interface Recorded {
   readonly trial: Trial
   readonly outcome: ExperimentReport['outcome']
   readonly traceHash: string | undefined
+  readonly version: string
+  readonly run: ExperimentReport['run']
 }
 
 /** Whether a run came out as the one before. */
@@ -39,8 +43,13 @@ export interface ReplayReport {
   readonly same: boolean
   readonly outcome: { readonly before: string; readonly now: string }
   readonly traceHash: { readonly before: string | undefined; readonly now: string | undefined }
+  /** Of the programs that made the two runs. Another version may send other messages, and so give another trace. */
+  readonly version: { readonly before: string; readonly now: string }
   readonly report: ExperimentReport
 }
+
+const versionOf = ({ mupib, commit }: { readonly mupib: string; readonly commit?: string | undefined }): string =>
+  commit === undefined ? mupib : `${mupib} (${commit.slice(0, 8)})`
 
 /** Reads a report, or the one in the folder of a run. Throws `bad_input`. */
 export function readRecorded(name: string): Recorded {
@@ -50,25 +59,28 @@ export function readRecorded(name: string): Recorded {
     throw new MupibError('bad_input', `${file} is no report of an experiment: ${z.prettifyError(read.error)}`, {
       hint: `its format is "${reportFormat}"`,
     })
-  const { engine, seed, command, outcome, traceHash, manifest } = read.data
-  const text = textOf(manifest, file)
+  const { engine, seed, command, outcome, traceHash, manifest, run, environment = { mupib: 'unknown' } } = read.data
+  const version = versionOf(environment)
+  const text = textOf(manifest, file, version)
   return {
     file,
     trial: { text, file: `${file} (its manifest)`, folder: path.dirname(file), engine, seed, command },
     outcome,
     traceHash,
+    version,
+    run,
   }
 }
 
 /** Converts a report's manifest back to the text of an experiment file, and validates it like any other file. */
-function textOf(manifest: unknown, file: string): string {
+function textOf(manifest: unknown, file: string, version: string): string {
   let text: string
   try {
     text = formatManifest(manifest as Manifest)
   } catch (error) {
     throw new MupibError('bad_input', `${file} holds no experiment: ${(error as Error).message}`)
   }
-  parseManifest(text, `${file} (its manifest)`)
+  parseManifest(text, `${file} (its manifest, by mupib ${version})`)
   return text
 }
 
@@ -82,13 +94,14 @@ export function checkTraceable({ file, trial }: Recorded, trace: string): void {
 }
 
 /** Compares a run with the one that it repeats: simulations by their trace, real ones by their outcome. */
-export function compared({ trial, outcome, traceHash }: Recorded, report: ExperimentReport): ReplayReport {
+export function compared({ trial, outcome, traceHash, version }: Recorded, report: ExperimentReport): ReplayReport {
   const isSame = trial.engine === 'simulated' ? traceHash === report.traceHash : outcome === report.outcome
   return {
     format: 'mupib-replay/1',
     same: isSame,
     outcome: { before: outcome, now: report.outcome },
     traceHash: { before: traceHash, now: report.traceHash },
+    version: { before: version, now: versionOf(report.environment) },
     report,
   }
 }

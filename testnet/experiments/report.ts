@@ -3,7 +3,7 @@
 import type { Environment } from '../shared/environment.ts'
 import type { Recovery } from './checkers/healing.ts'
 import type { Manifest } from './file/manifest.ts'
-import type { Finding } from './history.ts'
+import type { Finding, Run } from './history.ts'
 
 export const reportFormat = 'mupib-experiment/1'
 
@@ -58,6 +58,16 @@ export interface ConsensusFigures {
   readonly leaders?: readonly LeaderFigures[]
   /** The longest time in which a record waited and no block became final. */
   readonly longestStallMs?: number
+}
+
+/** What the trust model costs the users. */
+export interface TrustFigures {
+  /** The mean of the buyer's block size W at the end of each purchase, in tokens. A blocked user has 0. */
+  readonly meanBlockSize: number
+  /** The share of purchases that were held back for a verdict, without those of blocked users. */
+  readonly waitedShare: number
+  /** The latency of purchases that were held back, divided among all purchases except those of blocked users. */
+  readonly meanWaitMs: number
 }
 
 export interface ReportedFault {
@@ -153,6 +163,8 @@ export interface ExperimentReport {
   readonly environment: Environment
   /** For a simulation: a hash that is the same on every machine for the same seed. */
   readonly traceHash: string | undefined
+  /** What a check knows of the run besides its history. Reports of earlier versions lack this field. */
+  readonly run?: Omit<Run, 'history'>
   /** The result of each rule: `holds`, `broken` or `idle`, with evidence. */
   readonly findings: readonly Finding[]
   /** The lanes and steps of `violation.svg`, if a simulation broke a rule of consensus. */
@@ -196,6 +208,8 @@ export interface ExperimentReport {
   readonly consensus?: ConsensusFigures | undefined
   /** Tokens that purchases spent, by verdict: those of probes are left out. */
   readonly verdicts: Readonly<Record<string, number>>
+  /** Block sizes and waiting; undefined if no purchase was sent. */
+  readonly trust?: TrustFigures | undefined
   /** Each auditor's loss, withholding and deficit. */
   readonly insurance: readonly {
     readonly auditor: string

@@ -10,10 +10,10 @@ import type { Experiment } from './library.ts'
 import type { Measures, RunsReport } from './measures.ts'
 import type { ReplayReport } from './replay.ts'
 import { countText, loadText, probesNote, shortRunNote, slowestRecovery, warningsOf } from './report/text.ts'
-import type { ExperimentReport, LeaderFigures, Percentiles } from './report.ts'
+import type { Expectation, ExperimentReport, LeaderFigures, Percentiles } from './report.ts'
 import type { SeedsReport } from './seeds.ts'
-import { type Quantities, quantities } from './series/quantities.ts'
-import { type SweepReport, sweptColumns } from './series/sweep.ts'
+import { type Quantities, quantities, trustQuantities } from './series/quantities.ts'
+import { figureText, meanText, type SweepReport, sweptColumns } from './series/sweep.ts'
 import { canRun, type EngineName, engineNames, enginesFor, leftOutBy } from './support.ts'
 
 /** An experiment that ships, as `experiment list` shows it. */
@@ -87,6 +87,8 @@ const skippedText = ({ faults }: ExperimentReport): string | undefined => {
   return skipped.length === 0 ? undefined : skipped.map(({ action, skipped: why }) => `${action} (${why})`).join('; ')
 }
 
+export const expectationText = ({ text, holds }: Expectation): string => `${holds ? 'holds ' : 'FAILS '} ${text}`
+
 /** Formats a report for a terminal. `folder` holds the full report. */
 export function reportText(report: ExperimentReport, folder: string | undefined): string {
   const {
@@ -109,7 +111,7 @@ export function reportText(report: ExperimentReport, folder: string | undefined)
     { head: 'looked at', cell: ({ checked }) => checked, right: true },
     { head: '', cell: ({ rule }) => rule },
   ])
-  const hopes = expectations.map(({ text, holds }) => `  ${holds ? 'holds ' : 'FAILS '} ${text}`)
+  const hopes = expectations.map(one => `  ${expectationText(one)}`)
   return [
     `${manifest.name}: ${manifest.title} (${engine}, seed ${seed})`,
     '',
@@ -191,16 +193,24 @@ export function allText({ engine, outcome, experiments }: AllReport): string {
 /** A sweep's medians, and what did not pass. */
 export function sweepText(report: SweepReport, folder: string): string {
   const { experiment, title, engine, medians, runs, seeds, outcome, command } = report
-  const number = (value: number | null): string => (value === null ? '' : String(rounded(value)))
   const measured = quantities
     .filter(({ of }) => medians.some(row => row[of] !== null))
-    .map(({ of, shortHead }): Column<Quantities> => ({ head: shortHead, cell: row => number(row[of]), right: true }))
+    .map(
+      ({ of, shortHead }): Column<Quantities> => ({ head: shortHead, cell: row => figureText(row[of]), right: true }),
+    )
+  const ofTrust = trustQuantities.map(
+    ({ of, head }): Column<SweepReport['means'][number]> => ({ head, cell: row => meanText(row[of]), right: true }),
+  )
+  const trust = runs.some(run => run.meanBlockSize !== null)
+    ? ['means, with 95 % intervals', table(report.means, [...sweptColumns(report), ...ofTrust]), '']
+    : []
   const failures = runs.filter(run => run.outcome !== 'pass')
   return [
     `${experiment}: ${title} (${engine}, seeds ${seeds[0]} to ${seeds.at(-1)}; medians)`,
     '',
     table(medians, [...sweptColumns(report), ...measured]),
     '',
+    ...trust,
     ...(report.hasProbes ? [probesNote] : []),
     ...failures.map(run => `${run.outcome}: ${run.reasons.join('; ')}: ${run.command}`),
     ...warningLines(report),
@@ -213,7 +223,7 @@ export function sweepText(report: SweepReport, folder: string): string {
   ].join('\n')
 }
 
-export function replayText({ same, outcome, traceHash, report }: ReplayReport): string {
+export function replayText({ same, outcome, traceHash, version, report }: ReplayReport): string {
   const isSimulated = report.engine === 'simulated'
   return [
     pairs([
@@ -224,7 +234,12 @@ export function replayText({ same, outcome, traceHash, report }: ReplayReport): 
     '',
     same ? 'the same' : 'NOT THE SAME',
     ...(same && outcome.before !== outcome.now
-      ? ['the outcome differs: a replay does not run checks of your own']
+      ? ['the outcome differs: a replay runs only those checks of your own that are files']
+      : []),
+    ...(!same && version.before !== version.now
+      ? [
+          `the report is of mupib ${version.before}, and this is ${version.now}: replay it with the program that made it`,
+        ]
       : []),
   ].join('\n')
 }

@@ -15,6 +15,8 @@ export interface Trial {
   readonly file: string
   /** Paths in the experiment file are relative to this folder. */
   readonly folder: string
+  /** Files of further checks, relative to the working directory. */
+  readonly checks?: readonly string[]
   readonly engine: EngineName
   readonly seed: number
   /** In a sweep: this trial's value. */
@@ -46,10 +48,10 @@ export function trialOf(experiment: Experiment, settings: readonly Setting[], en
       },
     )
   const sets = settings.map(({ path, value }) => `--set ${quoted(`${pathText(path)}=${value}`)}`)
-  const command = ['mupib experiment run', quoted(experiment.reference), ...sets, `--${engine} --seed ${seed}`].join(
-    ' ',
-  )
-  return { text, file, folder: path.dirname(experiment.file), engine, seed, command }
+  const { checks = [] } = experiment
+  const options = [...sets, ...checks.map(check => `--check ${quoted(check)}`), `--${engine} --seed ${seed}`]
+  const command = ['mupib experiment run', quoted(experiment.reference), ...options].join(' ')
+  return { text, file, folder: path.dirname(experiment.file), checks, engine, seed, command }
 }
 
 /** Seeds are what a 32 bit generator can be started with. */

@@ -17,6 +17,8 @@ export interface TrialsOptions {
   readonly endsAtFailure: boolean
   /** A folder for each trial's files. If absent, no files are kept. */
   readonly keepIn?: readonly string[] | undefined
+  /** Only a run that fails leaves its files there. */
+  readonly keepsOnlyFailed: boolean
 }
 
 const workerFile = new URL('./worker.ts', import.meta.url)
@@ -39,7 +41,7 @@ export async function runTrials(trials: readonly Trial[], options: TrialsOptions
 }
 
 async function onCores(trials: readonly Trial[], options: TrialsOptions): Promise<RunResult[]> {
-  const { progress, signal, endsAtFailure, keepIn } = options
+  const { progress, signal, endsAtFailure, keepIn, keepsOnlyFailed } = options
   const answers: WorkAnswer[] = []
   let next = 0
   let done = 0
@@ -50,7 +52,7 @@ async function onCores(trials: readonly Trial[], options: TrialsOptions): Promis
     next: () => {
       if (next >= end) return undefined
       const at = next++
-      return { trial: trials[at]!, keepIn: keepIn?.[at] }
+      return { trial: trials[at]!, keepIn: keepIn?.[at], keepsOnlyFailed }
     },
     onAnswer: (answer, number) => {
       answers[number] = answer
@@ -68,7 +70,7 @@ async function onCores(trials: readonly Trial[], options: TrialsOptions): Promis
 }
 
 async function inTurn(trials: readonly Trial[], scratch: string, options: TrialsOptions): Promise<RunResult[]> {
-  const { progress, signal, endsAtFailure, keepIn } = options
+  const { progress, signal, endsAtFailure, keepIn, keepsOnlyFailed } = options
   const all: RunResult[] = []
   for (const [at, trial] of trials.entries()) {
     progress(`run ${at + 1} of ${trials.length}: ${trial.command}`)
@@ -76,6 +78,7 @@ async function inTurn(trials: readonly Trial[], scratch: string, options: Trials
       folder: keepIn?.[at] ?? path.join(scratch, String(at + 1)),
       progress,
       signal,
+      keepsOnlyFailed,
     })
     all.push(resultOf(report))
     if (endsAtFailure && report.outcome === 'fail') break

@@ -8,6 +8,7 @@ export interface WorkOrder {
   readonly trial: Trial
   /** If set, the run's files are written to this folder. */
   readonly keepIn: string | undefined
+  readonly keepsOnlyFailed: boolean
 }
 
 /** What a trial came to, or why it could not be run. */
@@ -16,12 +17,12 @@ export type WorkAnswer = { readonly result: RunResult } | { readonly failure: Re
 // Ctrl-C reaches every process of the terminal. Ignore it here, because the parent ends its workers.
 for (const name of ['SIGINT', 'SIGHUP'] as const) process.on(name, () => {})
 
-export default async function answer({ trial, keepIn }: WorkOrder): Promise<WorkAnswer> {
+export default async function answer({ trial, keepIn, keepsOnlyFailed }: WorkOrder): Promise<WorkAnswer> {
   try {
     // No folder is needed, because a simulation writes only to its own in-memory files.
-    const options = { folder: '', progress: () => {}, signal: new AbortController().signal }
+    const options = { folder: '', progress: () => {}, signal: new AbortController().signal, keepsOnlyFailed }
     const report = await (keepIn === undefined
-      ? runTrial(trial, { ...options, skipsDiagram: true }).then(record => record.report)
+      ? runTrial(trial, options).then(record => record.report)
       : runInto(trial, { ...options, folder: keepIn }))
     return { result: resultOf(report) }
   } catch (error) {

@@ -14,7 +14,7 @@ import { type PresentedPayment, returnTo, returnToJson, userPaymentToJson } from
 import type { Authorization } from '../../proto/statements.ts'
 import type { LooseToken } from '../../proto/token.ts'
 import { pause } from '../shared/waiting.ts'
-import { type MadePayment, Purse } from './purse.ts'
+import { asMade, type MadePayment, Purse } from './purse.ts'
 import {
   againMs,
   lastWordMs,
@@ -120,12 +120,17 @@ export class CheatingShopper extends Shopper {
     return reply
   }
 
-  protected pay(purchase: Purchase, count: number): Promise<Payment> {
+  protected async pay(purchase: Purchase, count: number): Promise<Payment> {
+    const made = this.#signInTurn(purchase, count)
+    return { ...(await this.offer(made)), purchase: asMade(purchase, made) }
+  }
+
+  #signInTurn(purchase: Purchase, count: number): SignedPurchase {
     const doubles = Math.ceil(count / 2)
-    if (this.#purchases++ % 2 === 0 || this.#doubles.balance < doubles) return this.offer(this.sign(purchase, count))
+    if (this.#purchases++ % 2 === 0 || this.#doubles.balance < doubles) return this.sign(purchase, count)
     const price = BigInt(2 * doubles) * this.baseValue
     const rounded = { ...purchase, item: `item at ${price}`, price }
-    return this.offer(this.sign(rounded, doubles, this.options.deadlineMs, this.#doubles))
+    return this.sign(rounded, doubles, this.options.deadlineMs, this.#doubles)
   }
 
   /** Signs a payment of so many tokens, to be offered within `deadlineMs`. Throws `insufficient_tokens`. */

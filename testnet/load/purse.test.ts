@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest'
 import { randomSeed, signingKeyFromSeed } from '../../proto/crypto/keys.ts'
 import type { LooseToken } from '../../proto/token.ts'
 import { groupDigest, signToken, type TokenGroup, verifyPayload, verifyToken } from '../../proto/token.ts'
-import { Purse } from './purse.ts'
+import { asMade, Purse } from './purse.ts'
 
 const network = '11'.repeat(32)
 const bank = signingKeyFromSeed(randomSeed())
@@ -93,4 +93,15 @@ describe('a cheating purse', () => {
     expect(tokens.map(isGenuine)).toEqual([false, false, false, true])
     expect(new Set(tokens.map(({ group }) => group.publication)).size).toBe(4)
   })
+})
+
+test('a purchase is recorded with what its payment did, and not with what was planned', () => {
+  const { wallet } = filledWallet(20)
+  const plain = { time: 0, user: 'cheat', vendor: 'shop', item: 'tea', price: 2n }
+  const made = (behaviour, count) => asMade({ ...plain, behaviour }, wallet.pay(behaviour, count, at(1)))
+  expect(made('double-spend', 2)).toEqual({ ...plain, behaviour: 'honest' })
+  expect(made('double-spend', 5)).toEqual({ ...plain, behaviour: 'double-spend', doubleSpends: 2 })
+  for (const behaviour of ['double-spend', 'altered', 'forged', 'honest'])
+    expect(made(behaviour, 2)).toEqual({ ...plain, behaviour })
+  expect(made('replay', 2).behaviour).toBe('honest')
 })

@@ -9,7 +9,7 @@ import { type HolderPayment, type PaymentHeading, paymentDigest } from '../../pr
 import type { LooseToken } from '../../proto/token.ts'
 import { groupDigest, signPayload, signToken } from '../../proto/token.ts'
 import { tokensSpentAgain } from '../paper/double-spend.ts'
-import type { Behaviour } from './trace/trace.ts'
+import type { Behaviour, Purchase } from './trace/trace.ts'
 
 /** A signed payment with its digest. */
 export interface LoosePayment extends HolderPayment {
@@ -20,6 +20,17 @@ export interface LoosePayment extends HolderPayment {
 export interface MadePayment {
   readonly payment: LoosePayment
   readonly taken: readonly LooseToken[]
+}
+
+/**
+ * Returns a purchase with what its payment really did. A purse can spend again only what it has spent before, so a
+ * user's first double spend is honest. And no vendor presents a purse's payment twice.
+ */
+export function asMade(purchase: Purchase, { payment, taken }: MadePayment): Purchase {
+  const { doubleSpends = payment.tokens.length, ...plain } = purchase
+  const again = payment.tokens.length - taken.length
+  if (again === 0) return { ...plain, behaviour: 'honest' }
+  return purchase.behaviour === 'double-spend' && again < doubleSpends ? { ...plain, doubleSpends: again } : purchase
 }
 
 // Higher than any bank's publication numbers, so that forged tokens belong to no publication.

@@ -14,6 +14,7 @@ import type { Purchase } from './trace/trace.ts'
 
 /** The outcome of a purchase. */
 export interface Outcome {
+  /** The purchase as it was made, which can be more honest than planned. */
   readonly purchase: Purchase
   /** The tokens in the payment or, if none was signed, the price in base values. */
   readonly tokens: number
@@ -44,7 +45,7 @@ export const sinceDueMs = ({
 }): number => lateMs + latencyMs
 
 /** The outcome of a payment. */
-export type Payment = Omit<Outcome, 'purchase' | 'lateMs'>
+export type Payment = Omit<Outcome, 'purchase' | 'lateMs'> & Partial<Pick<Outcome, 'purchase'>>
 
 export interface ShopperOptions {
   /** How many tokens to order when fewer than a third of this many are left. By default the user orders none. */

@@ -99,6 +99,7 @@ export function experimentPage(): string {
     ),
     report: members('field of `report.json`', report!, 'ExperimentReport'),
     consensus: members('field of `consensus`', report!, 'ConsensusFigures'),
+    trust: members('field of `trust`', report!, 'TrustFigures'),
     runs: members('column of `runs.csv`', tables!, 'runColumns'),
     series: members('column of `series.csv`', tables!, 'seriesColumns'),
   }

@@ -4,6 +4,7 @@ import { createProgram } from '../../cli/main.ts'
 import { jsonSchemaText } from '../experiments/file/json-schema.ts'
 import { commandsPage } from './commands-page.ts'
 import { experimentPage } from './experiment-page.ts'
+import { historyPage } from './history-page.ts'
 import { libraryPage } from './library-page.ts'
 import { limitsPage } from './limits-page.ts'
 import { settingsPage } from './settings-page.ts'
@@ -18,6 +19,7 @@ export async function generatedPages(): Promise<ReadonlyMap<string, string>> {
     [referenceFile('limits.md'), limitsPage(fileURLToPath(new URL('../..', import.meta.url)))],
     [referenceFile('library-types.md'), libraryPage()],
     [referenceFile('experiment-files.md'), experimentPage()],
+    [referenceFile('history.md'), historyPage()],
     [referenceFile('experiment.schema.json'), jsonSchemaText()],
   ])
 }

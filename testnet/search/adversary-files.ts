@@ -1,7 +1,7 @@
 // Builds the adversaries that a search names by their files.
 import { isAdversaryName } from '../../consensus/adversaries/index.ts'
 import { MupibError } from '../../proto/errors.ts'
-import { bundleAdversary } from '../experiments/file/adversaries.ts'
+import { bundle } from '../experiments/file/adversaries.ts'
 import { customAdversary } from '../network/byzantine/custom.ts'
 import type { OwnAdversaries } from './consensus/own-adversaries.ts'
 
@@ -9,7 +9,7 @@ import type { OwnAdversaries } from './consensus/own-adversaries.ts'
 const built = new Map<string, OwnAdversaries[string]>()
 
 async function build(file: string): Promise<OwnAdversaries[string]> {
-  const code = await bundleAdversary(file, '.')
+  const code = await bundle('adversary', file, '.')
   const load = () => customAdversary(code, {})
   try {
     load()

@@ -71,6 +71,8 @@ const markRowHeight = 15
 const markColour = '#a33c00'
 /** A line with more points than this gets dots only for isolated points, which would otherwise be invisible. */
 const dottedMax = 32
+/** The axis for values that are all 0, which have no range of their own. */
+const onlyZero = { domain: [0, 1] }
 const panelTitleY = 14
 const fontFamily = 'Helvetica, Arial, sans-serif'
 const panelFont = 'font-size="13" text-anchor="middle" fill="currentColor"'
@@ -81,7 +83,11 @@ function coloursOf(labels: readonly string[]): Map<string, string> {
       const step = labels.length < 2 ? 0 : Math.round((at * (orderedColours.length - 1)) / (labels.length - 1))
       // With more lines than ordered colours, the hues are spread evenly, so that no two lines share one.
       const spread = `hsl(${Math.round(280 - (280 * at) / (labels.length - 1))},70%,${at % 2 === 0 ? 35 : 55}%)`
-      return [label, modelColours[label] ?? (labels.length > orderedColours.length ? spread : orderedColours[step]!)]
+      return [
+        label,
+        modelColours[label.replace(/^.*=/, '')] ??
+          (labels.length > orderedColours.length ? spread : orderedColours[step]!),
+      ]
     }),
   )
 }
@@ -142,6 +148,7 @@ function drawPanel(
       labelArrow: 'none',
       ...ticks,
       ...(isFromZero && { zero: true }),
+      ...(!xTicks && xs.every(x => x === 0) && onlyZero),
       ...(events.length > 0 ? { domain: [0, end] } : { inset: xTicks ? namedInset : 4 }),
     },
     y: {
@@ -150,6 +157,7 @@ function drawPanel(
       labelArrow: 'none',
       grid: true,
       ...(isLogarithmic ? { type: 'log' as const, tickFormat: '~g', ticks: 5 } : { nice: true, ticks: 8 }),
+      ...(!isLogarithmic && [...rows, ...dots].every(({ y }) => !y) && onlyZero),
     },
     marks: [
       ...marksIn(events, named),

@@ -1,14 +1,21 @@
-// Runs the checks that a caller of the library has written.
+// Runs the checks that a user has written, as files or for the library.
 import type { Check, Run } from '../history.ts'
 import type { Expectation } from '../report.ts'
 
 /** A report lists this many violations of a check. */
 const violationsMax = 5
 
+/** Returns all that a check knows of a run besides its history. A report stores the same. */
+export function factsOf(run: Run): Omit<Run, 'history'> {
+  const { engine, validators, adversaries, lost, timeoutMs, redialCapMs, linkMs, zeroTime } = run
+  return { engine, validators, adversaries, lost, timeoutMs, redialCapMs, linkMs, ...(zeroTime && { zeroTime }) }
+}
+
 /** A check that throws fails with the error's message, so it can use any library of assertions. */
 async function violationsOf(check: Check, run: Run): Promise<readonly string[]> {
   try {
-    const result = await check(run)
+    // The check gets a copy, so that one which sorts the history changes neither the report nor other checks.
+    const result = await check(structuredClone({ ...factsOf(run), history: run.history }))
     if (typeof result === 'boolean') return result ? [] : ['the check returned false']
     return Array.isArray(result) ? result : ['the check returned neither a boolean nor a list of violations']
   } catch (error) {

@@ -1,4 +1,4 @@
-// Finds and bundles the custom adversaries that an experiment names with `file`.
+// Finds and bundles the user's own code: the adversaries that an experiment names with `file`, and checks.
 
 import { existsSync, readFileSync } from 'node:fs'
 import * as path from 'node:path'
@@ -13,7 +13,10 @@ import { misbehaviourOf } from './misbehaviour.ts'
 /** Bundled code, by the file name that the experiment uses. */
 export type AdversaryCode = Readonly<Record<string, string>>
 
-const builtBy = '// An adversary, built by mupib experiment'
+const kinds = {
+  adversary: { builtBy: '// An adversary, built by mupib experiment', page: 'adversaries.md' },
+  check: { builtBy: '// A check, built by mupib experiment', page: 'experiments.md#checks-of-your-own' },
+} as const
 
 /** Resolves an adversary's file name against `folder`. A name that starts with `mupib/` is a file of this project. */
 const placeOf = (name: string, folder: string): string =>
@@ -34,8 +37,9 @@ const ownSources: Plugin = {
     }),
 }
 
-/** Builds an adversary with what it imports. Throws `bad_input`. */
-export async function bundleAdversary(name: string, folder: string): Promise<string> {
+/** Builds a file with what it imports. Throws `bad_input`. */
+export async function bundle(kind: keyof typeof kinds, name: string, folder: string): Promise<string> {
+  const { builtBy, page } = kinds[kind]
   const file = placeOf(name, folder)
   try {
     const source = readFileSync(file, 'utf8')
@@ -57,8 +61,8 @@ export async function bundleAdversary(name: string, folder: string): Promise<str
     })
     return outputFiles[0]!.text
   } catch (error) {
-    throw new MupibError('bad_input', `the adversary in ${file} cannot be built: ${(error as Error).message}`, {
-      hint: 'see docs/researching/adversaries.md',
+    throw new MupibError('bad_input', `the ${kind} in ${file} cannot be built: ${(error as Error).message}`, {
+      hint: `see docs/researching/${page}`,
     })
   }
 }
@@ -76,7 +80,7 @@ export async function withAdversaries(
   for (const [node, entry] of Object.entries(byzantine)) {
     const { file } = misbehaviourOf(entry)
     if (file === undefined || typeof entry === 'string') continue
-    const built = await bundleAdversary(file, folder)
+    const built = await bundle('adversary', file, folder)
     const plain = `${path.parse(file).name}.js`
     const name = (code[plain] ?? built) === built ? plain : `${node}-${plain}`
     code[name] = built

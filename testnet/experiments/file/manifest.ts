@@ -5,6 +5,7 @@ import { adversaryNames } from '../../../consensus/adversaries/index.ts'
 import { channelLimits } from '../../../node/common/channel/limits.ts'
 import { lockSuites } from '../../../proto/channel/terms.ts'
 import { limits } from '../../../proto/limits.ts'
+import { type TrustModel, trustModels } from '../../../proto/records.ts'
 import { dishonestClients, dishonestVendors } from '../../load/dishonest/index.ts'
 import { bandwidthForm, bandwidthPattern } from '../../network/relay/geography.ts'
 import { actions } from './actions.ts'
@@ -155,7 +156,21 @@ const load = z.strictObject({
   // The default is longer than a service takes to restart.
   deadline: duration.prefault('20s').describe('How long a payment may be presented.'),
   blockSize: whole(1, 1_024).default(20).describe('W0, the block size that auditors give a new user.'),
-  cheats: cheats.prefault({}).describe('The share of payments that cheat, for each way of cheating.'),
+  trustModel: optional(
+    z.enum(Object.keys(trustModels) as [TrustModel, ...TrustModel[]]),
+    "How a user's block size W falls with its invalid tokens.",
+    '`neutral`',
+  ),
+  cheaters: optional(
+    share,
+    'The share of users who cheat as in the first paper: they buy as often as the others, but spend tokens again.',
+  ),
+  q: optional(share, 'The probability that each token of a cheater is one that it has spent before.', '`0.2`'),
+  cheats: cheats
+    .prefault({})
+    .describe(
+      'The share of payments that cheat, for each way of cheating. Users of their own make them, and nothing else.',
+    ),
   forgeries: optional(
     whole(1, limits.blockGroups - 1),
     'The most forged tokens in a forged payment. Each names another publication.',
@@ -219,6 +234,10 @@ const expect = z.strictObject({
   delivered: optional(whole(0), 'At least so many payments are delivered.'),
   recoversIn: optional(duration, 'The next verdict comes within this time after the fault phase.'),
   rateKept: optional(share, "During the faults, tokens are decided at this share of the warm-up's rate, or faster."),
+  checks: optional(
+    z.array(z.string().min(1)),
+    'Files with [checks of your own](../researching/experiments.md#checks-of-your-own), relative to this file.',
+  ),
   channels: optional(expectedOfChannels, 'Counts over all channels.'),
 })
 

@@ -55,6 +55,13 @@ describe('parseManifest', () => {
     ['deep brackets', `load: ${'['.repeat(5_000)}${']'.repeat(5_000)}`, /^1:\d+ : nested more than 32 deep/],
     ['deep lists', `faults:\n${'- '.repeat(5_000)}a`, /^2:\d+ : nested more than 32 deep/],
     ['a mapping that merges itself', 'load: &load {<<: *load}', /^1:18 : \*load stands inside what it repeats/],
+    [
+      'aliases of an empty list that multiply',
+      `x0: &a0 []\n${Array.from({ length: 12 }, (_, at) => `x${at + 1}: &a${at + 1} [${Array(9).fill(`*a${at}`)}]`).join('\n')}`,
+      /aliases stand for more than 100000 values/,
+    ],
+    ['a share of cheaters that splits a user', 'load: {users: 4, cheaters: 0.1}', /0.1 of 4 users .*such as 0.25/],
+    ['q without cheaters', 'load: {q: 0.1}', /load.q: needs cheaters/],
     ['merges that multiply', `m0: &m0 {a: 1}\n${doubling}`, /at most 100 aliases/],
   ])('refuses %s', (_, text, problem) => {
     expect(told(text)).toEqual([expect.stringMatching(problem)])

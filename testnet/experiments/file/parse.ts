@@ -3,8 +3,10 @@
 import {
   type Document,
   isAlias,
+  isCollection,
   isMap,
   isNode,
+  isPair,
   isScalar,
   isSeq,
   Lexer,
@@ -14,6 +16,7 @@ import {
   parseDocument,
   visit,
 } from 'yaml'
+import { sum } from '../../../node/common/runtime/lists.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import { translate } from './aliases.ts'
 import { type Flaw, flawsOf } from './explain.ts'
@@ -36,6 +39,9 @@ type ProblemAt = (offset: number, rest: Omit<Problem, 'line' | 'column'>) => Pro
 
 /** Guards against YAML bombs, whose aliases expand exponentially. Real experiments need only a few aliases. */
 const aliasesMax = 100
+
+/** How many values the aliases of a file may stand for. The library's own limit does not count empty lists and maps. */
+const repeatedMax = 100_000
 
 /** Several times as deep as any experiment. The YAML library recurses, and runs out of stack at some thousand levels. */
 const depthMax = 32
@@ -101,6 +107,23 @@ function fail(file: string, unordered: readonly Problem[]): never {
 export const problemText = (file: string, { line, column, path, message }: Problem): string =>
   `${file}:${line}:${column}: ${path === '' ? '' : `${path}: `}${message}`
 
+/** Counts the values that a document's aliases stand for, without expanding them. */
+function repeatedIn(document: Document.Parsed): number {
+  const sizes = new Map<string, number>()
+  let repeated = 0
+  const sizeOf = (node: unknown): number => {
+    if (isPair(node)) return sizeOf(node.key) + sizeOf(node.value)
+    const size = isAlias(node)
+      ? (sizes.get(node.source) ?? 1)
+      : 1 + sum(isCollection(node) ? node.items.map(sizeOf) : [])
+    if (isAlias(node)) repeated += size
+    else if (isNode(node) && node.anchor) sizes.set(node.anchor, size)
+    return size
+  }
+  sizeOf(document.contents)
+  return repeated
+}
+
 function contentOf(document: Document.Parsed, file: string, problemAt: ProblemAt): unknown {
   visit(document, {
     // Keep keys as they are written: the verdict 01 must not become the number 1.
@@ -116,6 +139,7 @@ function contentOf(document: Document.Parsed, file: string, problemAt: ProblemAt
     },
   })
   try {
+    if (repeatedIn(document) > repeatedMax) throw new Error(`its aliases stand for more than ${repeatedMax} values`)
     return document.toJS({ maxAliasCount: aliasesMax })
   } catch (error) {
     const hint = `write out what is repeated; at most ${aliasesMax} aliases are resolved`

@@ -21,7 +21,19 @@ export const hasProbes = (manifest: Manifest): boolean => manifest.load.probes >
 /** Keys that ask something of banks, auditors, vendors or users. The other keys of `load` only shape purchases. */
 export const partiesKeys = {
   network: ['banks', 'auditors', 'rules', 'tokenLife', 'paymentTime', 'bytesPerDay', 'declineSpent'],
-  load: ['cheats', 'forgeries', 'returns', 'thefts', 'swindles', 'denominations', 'refunds', 'channels'],
+  load: [
+    'trustModel',
+    'cheaters',
+    'q',
+    'cheats',
+    'forgeries',
+    'returns',
+    'thefts',
+    'swindles',
+    'denominations',
+    'refunds',
+    'channels',
+  ],
   phases: ['rest'],
   expect: ['verdicts', 'delivered', 'rateKept', 'channels'],
 } as const

@@ -283,6 +283,16 @@ function cheatsOf({ network, load }: Manifest): Flaw[] {
   return flaws
 }
 
+/** Refuses a share of cheaters that the users cannot make up, because charts would show it as if they did. */
+function cheatersOf({ load: { users, cheaters, q } }: Manifest): Flaw[] {
+  if (cheaters === undefined)
+    return q === undefined ? [] : [{ path: ['load', 'q'], message: 'needs cheaters', hint: 'write "cheaters: 0.5"' }]
+  // Allow for rounding, as in 0.33 of 6 users.
+  if (Math.abs(Math.round(cheaters * users) / users - cheaters) < 0.005) return []
+  const hint = `write a multiple of 1/${users}, such as ${(Math.ceil(cheaters * users) / users).toFixed(2)}, or change load.users`
+  return [{ path: ['load', 'cheaters'], message: `${cheaters} of ${users} users is no whole number`, hint }]
+}
+
 /** Checks the ranges of times. Genesis would refuse them too, but with its own field names and no line number. */
 function timingOf({ network }: Manifest): Flaw[] {
   const { timingMs, settlementMs } = limits
@@ -361,6 +371,7 @@ export function checkManifest(manifest: Manifest): Flaw[] {
     ...adversariesOf(manifest),
     ...misbehavioursOf(manifest),
     ...cheatsOf(manifest),
+    ...cheatersOf(manifest),
     ...deadlineOf(manifest),
     ...channelsOf(manifest),
     ...faults,

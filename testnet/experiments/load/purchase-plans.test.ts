@@ -47,6 +47,17 @@ test('cheats are the shares of all payments that the file says, by users of thei
     expect(due.filter(purchase => purchase.behaviour === behaviour).length / due.length).toBeCloseTo(0.1, 1)
 })
 
+test('cheaters buy as often as the others, and spend each token again with probability q', () => {
+  const plans = plansOf({ ...load, cheaters: 0.3, q: 0.25 }, options)
+  const cheaters = plans.filter(({ isHonest }) => !isHonest)
+  expect([plans.length, cheaters.length]).toEqual([10, 3])
+  const due = dueWithin(500, cheaters)
+  expect(due).toHaveLength(3_000)
+  const tokens = due.reduce((sum, { price }) => sum + Number(price / 5n), 0)
+  expect(due.reduce((sum, { doubleSpends = 0 }) => sum + doubleSpends, 0) / tokens).toBeCloseTo(0.25, 1)
+  expect(plansOf({ ...load, cheaters: 1 }, options).map(({ isHonest }) => isHonest)).toEqual(Array(10).fill(false))
+})
+
 test('the same tokens go to two vendors at once', () => {
   const [cheat] = plansOf({ ...load, cheats: { ...noCheats, twoVendors: 1 } }, options).slice(-1)
   const [first, second] = dueWithin(10, [cheat!])

@@ -2,11 +2,12 @@
 
 import type { CustomerPlan } from '../../load/customers.ts'
 import type { Behaviour, Purchase } from '../../load/trace/trace.ts'
+import { defaultSetting } from '../../paper/setting.ts'
 import { SeededRandom } from '../../shared/random.ts'
 import type { Manifest } from '../file/manifest.ts'
 
 /** The part of an experiment's `load` that purchases follow. */
-type PurchaseRates = Pick<Manifest['load'], 'users' | 'rate' | 'tokens' | 'forgeries' | 'cheats'>
+type PurchaseRates = Pick<Manifest['load'], 'users' | 'rate' | 'tokens' | 'forgeries' | 'cheats' | 'cheaters' | 'q'>
 
 /** What the plans need to know of the network. */
 export interface PlanOptions {
@@ -33,10 +34,24 @@ interface Group {
   readonly rate: number
   /** What they do, each with its share. */
   readonly behaviours: readonly (readonly [Behaviour | 'two-vendors', number])[]
+  /** The probability that each of their tokens is one that they have spent before. */
+  readonly q?: number
+}
+
+/** Sets the first paper's cheaters apart, and divides the other users and their purchases by `cheats`. */
+function groupsOf(rates: PurchaseRates): Group[] {
+  const { users, rate, cheaters = 0, q = defaultSetting.doubleSpendRate } = rates
+  const count = Math.round(users * cheaters)
+  const share = count / users
+  const groups: Group[] = [
+    ...groupsByCheats({ ...rates, users: users - count, rate: rate * (1 - share) }),
+    { name: 'cheater', count, rate: rate * share, behaviours: [['honest', 1]], q },
+  ]
+  return groups.filter(group => group.count > 0 && group.rate > 0)
 }
 
 /** Users who cheat with tokens form a group of their own, because a wallet does not sign such payments. */
-function groupsOf({ users, rate, cheats }: PurchaseRates): Group[] {
+function groupsByCheats({ users, rate, cheats }: PurchaseRates): Group[] {
   const { doubleSpend, altered, forged, doubleSelling, twoVendors } = cheats
   // Halve the share, because each such cheat makes two payments.
   const cheating = [
@@ -54,7 +69,7 @@ function groupsOf({ users, rate, cheats }: PurchaseRates): Group[] {
   return [
     { name: 'user', count: Math.max(1, users - count), rate: rate * (1 - share), behaviours: honest },
     { name: 'cheat', count, rate: rate * share, behaviours: cheating },
-  ].filter(group => group.count > 0 && group.rate > 0)
+  ]
 }
 
 function draw<T>(shares: readonly (readonly [T, number])[], random: SeededRandom): T {
@@ -69,18 +84,21 @@ function draw<T>(shares: readonly (readonly [T, number])[], random: SeededRandom
 /** Yields one user's purchases, evenly spaced and without end. Times are milliseconds since the load began. */
 function* purchasesOf(
   user: string,
-  { count, rate, behaviours }: Group,
+  { count, rate, behaviours, q }: Group,
   place: number,
   about: Pick<PurchaseRates & PlanOptions, 'tokens' | 'forgeries' | 'tokenValue' | 'vendors'>,
   random: SeededRandom,
 ): Generator<Purchase> {
   const { vendors, tokenValue } = about
   for (let number = place; ; number += count) {
-    const price = BigInt(random.between(1, about.tokens)) * tokenValue
+    const tokens = random.between(1, about.tokens)
+    const price = BigInt(tokens) * tokenValue
     const at = random.between(0, vendors.length - 1)
     const drawn = draw(behaviours, random)
     const purchase = { time: (number * 1_000) / rate, user, vendor: vendors[at]!, item: `item at ${price}`, price }
-    if (drawn === 'forged') yield { ...purchase, behaviour: drawn, forgeries: about.forgeries }
+    const doubleSpends = q ? Array.from({ length: tokens }).filter(() => random.fraction() < q).length : 0
+    if (doubleSpends > 0) yield { ...purchase, behaviour: 'double-spend', doubleSpends }
+    else if (drawn === 'forged') yield { ...purchase, behaviour: drawn, forgeries: about.forgeries }
     else if (drawn !== 'two-vendors') yield { ...purchase, behaviour: drawn }
     else {
       yield { ...purchase, behaviour: 'honest' }
@@ -124,7 +142,7 @@ export function plansOf(rates: PurchaseRates, options: PlanOptions, onlyName?: s
 /** Returns an honest user who comes later, and pays as often as the others. */
 export function planOfNewUser(name: string, auditor: string, rates: PurchaseRates, options: PlanOptions): CustomerPlan {
   const cheats = { doubleSpend: 0, altered: 0, forged: 0, doubleSelling: 0, twoVendors: 0 }
-  const alone = { ...rates, users: 1, rate: rates.rate / rates.users, cheats }
+  const alone = { ...rates, users: 1, rate: rates.rate / rates.users, cheats, cheaters: 0 }
   const [plan] = plansOf(alone, { ...options, auditors: [auditor], newcomers: [] }, name)
   return { ...plan!, startsEmpty: true }
 }

@@ -4,6 +4,7 @@ import { environment } from '../../shared/environment.ts'
 import { decisionTimes, recoveryOf } from '../checkers/healing.ts'
 import { check } from '../checkers/index.ts'
 import { type EventOf, endOf, eventsOf, phaseAt, unexcusedIn } from '../checkers/inquiry.ts'
+import { factsOf } from '../checkers/own.ts'
 import { sameTrace } from '../checkers/trace.ts'
 import type { EngineRun } from '../engine.ts'
 import type { Manifest } from '../file/manifest.ts'
@@ -22,6 +23,7 @@ import { consensusOf } from './consensus.ts'
 import { expectationsOf, faultPhase } from './expectations.ts'
 import { faultsOf, nodesOf } from './nodes.ts'
 import { deliveries, loadFinals, percentilesOf, seriesOf } from './series.ts'
+import { trustFiguresOf } from './trust.ts'
 
 /** Returns the findings in the order of the rules, including the comparison of traces (I13). */
 function findingsOf(run: EngineRun): Finding[] {
@@ -150,6 +152,7 @@ export function buildReport(
     durationMs: run.durationMs,
     environment: environment(),
     traceHash: run.traceHash,
+    run: factsOf(run),
     findings,
     unfinished: [...eventsOf(run, 'unfinished')].map(({ what }) => what),
     expectations,
@@ -163,6 +166,7 @@ export function buildReport(
     verdictLatency: latencyOf(eventsOf(run, 'verdict')),
     consensus: consensusOf(run),
     verdicts,
+    trust: trustFiguresOf(manifest, run),
     insurance: [...eventsOf(run, 'insurance')].map(({ auditor, loss, withheld, deficit }) => ({
       auditor,
       loss,

@@ -106,6 +106,7 @@ async function openNetwork(
     vendors,
     trustingVendors: trustingOf(vendors),
     blockSize: manifest.load.blockSize,
+    trustModel: manifest.load.trustModel ?? 'neutral',
     clientAuditors: [...probeClients, floodClient, ...(manifest.load.thefts > 0 ? [thiefClient] : [])],
     relay: validators > 1,
     geography: geographyOf(manifest),

@@ -54,4 +54,5 @@ export function curveChart(report: SweepReport): ReadonlyMap<string, string> {
   ])
 }
 
-const isLoad = (key: string): boolean => key.startsWith('load.')
+/** Who cheats, and how far users are trusted, does not change how much they buy. */
+const isLoad = (key: string): boolean => /^load\.(?!cheat|q$|trustModel)/.test(key)

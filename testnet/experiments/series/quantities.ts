@@ -81,7 +81,22 @@ export const quantities = [
   },
 ] as const
 
-export type Quantity = (typeof quantities)[number]['of']
+/** The first paper's quantities, which share one chart. */
+export const trustQuantities = [
+  { of: 'loss', head: 'loss', title: "The auditor's loss", unit: 'minor units' },
+  {
+    of: 'meanWaitMs',
+    head: 'wait (ms)',
+    title: "The users' waiting time",
+    unit: 'milliseconds for each purchase',
+  },
+  { of: 'meanBlockSize', head: 'mean W', title: 'Mean block size W', unit: 'tokens' },
+  { of: 'waitedShare', head: 'share that waits', title: 'Purchases that wait', unit: 'share' },
+] as const
+
+export const allQuantities = [...quantities, ...trustQuantities]
+
+export type Quantity = (typeof allQuantities)[number]['of']
 
 /** A value for each quantity; null where there is none. */
 export type Quantities = Readonly<Record<Quantity, number | null>>

@@ -11,7 +11,7 @@ import { curveChart } from './curve.ts'
 import { runsPage } from './runs-page.ts'
 import type { SweepReport } from './sweep.ts'
 import { sweepCharts } from './sweep-picture.ts'
-import { runsCsv, seriesCsv } from './tables.ts'
+import { meansCsv, runsCsv, seriesCsv } from './tables.ts'
 import { timeCharts } from './time-charts.ts'
 
 /** `manifests` has one for each point of a sweep, else one. `results` are those of the report's runs, in their order. */
@@ -30,6 +30,7 @@ export function writeRuns(
   for (const [chart, svg] of charts) writeAtomic(path.join(folder, 'charts', `${chart}.svg`), svg)
   writeAtomic(path.join(folder, 'runs.csv'), runsCsv(report))
   writeAtomic(path.join(folder, 'series.csv'), seriesCsv(report, results))
+  if (isSweep) writeAtomic(path.join(folder, 'means.csv'), meansCsv(report))
   const name = isSweep ? 'sweep' : 'seeds'
   writeAtomic(path.join(folder, `${name}.html`), runsPage(report, charts.values()))
   writeAtomic(path.join(folder, `${name}.json`), `${toJson(report, 2)}\n`)

@@ -1,21 +1,46 @@
-// The page of many runs: their charts, the medians of a sweep, every run with the command that repeats it.
-import { rounded } from '../../../cli/terminal/statistics.ts'
+// The page of many runs: what went wrong, the charts, the means of a sweep, and every run with the command that repeats it.
+import { groupBy } from '../../../node/common/runtime/lists.ts'
 import { escapeText } from '../../shared/drawing.ts'
 import { environmentText } from '../../shared/environment.ts'
+import { runFiles } from '../folder.ts'
 import type { RunsReport } from '../measures.ts'
 import { type Column, tableOf } from '../report/parts.ts'
 import { pageOf } from '../report/style.ts'
 import { probesNote } from '../report/text.ts'
-import { type Quantities, quantities } from './quantities.ts'
-import { pointText, type SweepReport, sweptColumns } from './sweep.ts'
+import { allQuantities, type Quantity } from './quantities.ts'
+import { figureText, keptFolder, meanText, pointText, type SweepReport, sweptColumns } from './sweep.ts'
 
-const measured = quantities.map(
-  ({ of, head }): Column<Quantities> => ({
-    head,
-    cell: ({ [of]: value }) => (value === null ? '–' : String(rounded(value))),
-    isNumber: true,
-  }),
-)
+type Run = RunsReport['runs'][number]
+
+/** A list on top of the page shows this many entries. */
+const listedMax = 10
+
+const nameOf = (report: RunsReport, run: Run): string => [...pointText(report, run), `seed ${run.seed}`].join(', ')
+
+function listOf(kind: 'fail' | 'unknown', items: readonly string[]): string {
+  const more = items.length > listedMax ? [`and ${items.length - listedMax} more`] : []
+  const shown = [...items.slice(0, listedMax), ...more].map(item => `<li>${item}</li>`)
+  return items.length === 0 ? '' : `<ul class="reasons ${kind}">${shown.join('\n')}</ul>`
+}
+
+/** Lists the runs that failed with links to their reports, then those that prove nothing, then each warning once. */
+function troublesOf(report: RunsReport): string {
+  const runsThat = (outcome: Run['outcome']): Run[] => report.runs.filter(run => run.outcome === outcome)
+  const reasonsOf = (run: Run): string => escapeText(`${nameOf(report, run)}: ${run.reasons.join('; ')}`)
+  const linkOf = (run: Run): string => [...keptFolder(run), runFiles.page].map(encodeURIComponent).join('/')
+  const warned = report.runs.flatMap(run => [...new Set(run.warnings)].map(warning => ({ warning, run })))
+  const warnings = [...groupBy(warned, ({ warning }) => warning)].map(([warning, [first, ...others]]) =>
+    escapeText(`${warning} (${nameOf(report, first!.run)}${others.length > 0 ? `, and ${others.length} more` : ''})`),
+  )
+  return [
+    listOf(
+      'fail',
+      runsThat('fail').map(run => `${reasonsOf(run)} (<a href="${linkOf(run)}">report</a>)`),
+    ),
+    listOf('unknown', runsThat('unknown').map(reasonsOf)),
+    listOf('unknown', warnings),
+  ].join('')
+}
 
 /** `charts` are SVGs. */
 export function runsPage(report: RunsReport | SweepReport, charts: Iterable<string>): string {
@@ -23,18 +48,19 @@ export function runsPage(report: RunsReport | SweepReport, charts: Iterable<stri
   const varied = sweptColumns(report)
   const keys = varied.map(({ head }) => `<code>${escapeText(head)}</code>`)
   const over = keys.length === 0 ? '' : ` over ${keys.join(' and ')}`
-  const medians = 'medians' in report ? tableOf(report.medians, [...varied, ...measured]) : ''
-  const failures = runs
-    .filter(run => run.outcome !== 'pass')
-    .map(run => {
-      const where = [...pointText(report, run), `seed ${run.seed}`].join(', ')
-      return `<li>${escapeText(`${where}: ${run.reasons.join('; ')}`)}</li>`
-    })
+  const measured = <Row>(text: (row: Row, of: Quantity) => string): Column<Row>[] =>
+    allQuantities
+      .filter(({ of }) => runs.some(run => run[of] !== null))
+      .map(({ of, head }) => ({ head, cell: row => text(row, of) || '–', isNumber: true }))
+  const means =
+    'means' in report
+      ? tableOf(report.means, [...varied, ...measured<(typeof report.means)[number]>((row, of) => meanText(row[of]))])
+      : ''
   const all = tableOf(runs, [
     ...varied,
     { head: 'seed', cell: ({ seed }) => String(seed) },
     { head: 'outcome', cell: run => run.outcome },
-    ...measured,
+    ...measured<Run>((run, of) => figureText(run[of])),
     { head: 'again', cell: run => run.command },
   ])
   return pageOf(
@@ -42,10 +68,10 @@ export function runsPage(report: RunsReport | SweepReport, charts: Iterable<stri
     `<h1>${escapeText(title)}</h1>
 <p><span class="badge ${outcome}">${outcome}</span> ${runs.length} runs of <code>${escapeText(experiment)}</code>${over}.
 Again: <code>${escapeText(command)}</code></p>
+${troublesOf(report)}
 ${report.hasProbes ? `<p class="note">${escapeText(probesNote)}</p>` : ''}
 ${[...charts].join('\n')}
-${medians === '' ? '' : `<h2>Medians over the seeds</h2>\n${medians}`}
-${failures.length === 0 ? '' : `<h2>Not passed</h2>\n<ul>\n${failures.join('\n')}\n</ul>`}
+${means === '' ? '' : `<h2>Means over the seeds, with 95 % intervals</h2>\n${means}`}
 <h2>All runs</h2>
 ${all}
 <footer>${escapeText(environmentText(environment))}</footer>`,

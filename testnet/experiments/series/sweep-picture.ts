@@ -1,11 +1,11 @@
-// A sweep's charts: one for each quantity, all runs as dots, and a line through their medians. With two
-// swept keys, the first is the x axis, and each value of the second has a line.
+// A sweep's charts: all runs as dots, a line through their means, and a band for the 95 % intervals. With two swept
+// keys, the first is the x axis, and each value of the second has a line.
 import { unitsMs } from '../../../cli/terminal/durations.ts'
-import { percentile } from '../../../cli/terminal/statistics.ts'
-import { type Chart, type ChartSeries, drawChart } from '../../shared/chart.ts'
+import { meanOf } from '../../paper/statistics.ts'
+import { type Chart, type ChartPanel, type ChartSeries, drawChart } from '../../shared/chart.ts'
 import { timeAt } from '../file/schema.ts'
 import { parameterPath } from '../file/settings.ts'
-import { type Quantity, quantities } from './quantities.ts'
+import { type Quantity, quantities, trustQuantities } from './quantities.ts'
 import { isUnknown, type SweepReport, unknownNote } from './sweep.ts'
 
 /** A value's place on an axis: a number, or a time in milliseconds; undefined for words. */
@@ -20,42 +20,68 @@ export function placesOf(values: readonly string[]): Map<string, number> {
   return new Map(values.map((value, at) => [value, sizes.includes(undefined) ? at : sizes[at]!]))
 }
 
-/** An SVG for each quantity that any run gave, by name. */
-export function sweepCharts(report: SweepReport): ReadonlyMap<string, string> {
+/** Returns a quantity's line through the means with their intervals, and a dot for each run. */
+function lineOf(report: SweepReport, label: string, of: Quantity, secondValue?: string): ChartSeries {
   const places = placesOf(report.values)
-  const lineOf = (label: string, of: Quantity | 'recoveryBoundMs', secondValue?: string): ChartSeries => {
-    const seen = report.runs.flatMap(run => {
-      const y = run[of]
-      return y === null || run.secondValue !== secondValue
-        ? []
-        : [{ x: places.get(run.value!)!, y, isUnknown: isUnknown(run) }]
-    })
-    const points = [...places.values()].flatMap(x => {
-      const median = percentile(
-        seen.filter(dot => dot.x === x && !dot.isUnknown).map(({ y }) => y),
-        0.5,
-      )
-      return median === undefined ? [] : [{ x, y: median, low: null, high: null }]
-    })
-    return { label, points: points.toSorted((a, b) => a.x - b.x), dots: of === 'recoveryBoundMs' ? [] : seen }
-  }
-  const { experiment, title, parameter, values, secondParameter, secondValues, seeds, engine } = report
+  const dots = report.runs.flatMap(run =>
+    run[of] === null || run.secondValue !== secondValue
+      ? []
+      : { x: places.get(run.value!)!, y: run[of], isUnknown: isUnknown(run) },
+  )
+  const points = report.means.flatMap(point => {
+    const seen = point[of]
+    if (seen === null || point.secondValue !== secondValue) return []
+    // No quantity can be negative, although Student's interval can.
+    return { x: places.get(point.value)!, y: seen.mean, low: seen.low && Math.max(0, seen.low), high: seen.high }
+  })
+  return { label, points: points.toSorted((a, b) => a.x - b.x), dots }
+}
+
+/** Returns the line of the longest recovery that I9 allows. */
+function boundOf({ runs, values }: SweepReport): ChartSeries {
+  const points = [...placesOf(values)].flatMap(([value, x]) => {
+    const bounds = runs.flatMap(run => (run.value === value && !isUnknown(run) ? (run.recoveryBoundMs ?? []) : []))
+    return bounds.length === 0 ? [] : { x, y: meanOf(bounds), low: null, high: null }
+  })
+  return { label: 'allowed (I9)', points: points.toSorted((a, b) => a.x - b.x) }
+}
+
+/** Returns a quantity's panel; none if no run gave the quantity. */
+function panelOf(report: SweepReport, of: Quantity, title: string, yLabel: string, label: string): ChartPanel[] {
+  if (report.runs.every(run => run[of] === null)) return []
+  const { secondParameter, secondValues } = report
+  const lines = secondValues?.map(value => lineOf(report, `${secondParameter}=${value}`, of, value))
+  const series = lines ?? [lineOf(report, label, of), ...(of === 'recoveryMs' ? [boundOf(report)] : [])]
+  return [{ title, yLabel, isLogarithmic: false, series }]
+}
+
+/** Returns the charts as SVG, by name. */
+export function sweepCharts(report: SweepReport): ReadonlyMap<string, string> {
+  const { experiment, title, parameter, values, seeds, engine } = report
   const isTime = timeAt(parameterPath(parameter)) !== undefined
   const isSized = !values.map(placeOf).includes(undefined)
+  const seedsText =
+    seeds.length === 1
+      ? `seed ${seeds[0]}`
+      : `seeds ${seeds[0]} to ${seeds.at(-1)}, each a dot; lines: means; bands: 95 % intervals`
   const common: Omit<Chart, 'panels'> = {
     title: `${experiment}: ${title}`,
-    subtitle: `${engine}; seeds ${seeds[0]} to ${seeds.at(-1)}, each a dot; lines: medians${unknownNote(report)}`,
+    subtitle: `${engine}; ${seedsText}${unknownNote(report)}`,
     xLabel: isTime && isSized ? `${parameter} (ms)` : parameter,
-    ...(isTime && isSized ? {} : { xTicks: [...places].map(([name, x]) => ({ name, x })) }),
+    ...(isTime && isSized ? {} : { xTicks: [...placesOf(values)].map(([name, x]) => ({ name, x })) }),
   }
-  const drawn = quantities.flatMap(({ of, chart: { name, title: what, label }, unit: yLabel }) => {
-    const bound = of === 'recoveryMs' ? [lineOf('allowed (I9)', 'recoveryBoundMs')] : []
-    const lines = secondValues?.map(value => lineOf(`${secondParameter}=${value}`, of, value))
-    const series = (lines ?? [lineOf(label, of), ...bound]).filter(
-      ({ points, dots = [] }) => points.length + dots.length > 0,
-    )
-    if (series.length === 0) return []
-    return [[name, drawChart({ ...common, panels: [{ title: what, yLabel, isLogarithmic: false, series }] })] as const]
-  })
-  return new Map(drawn)
+  const ofSpeed = quantities.map(({ of, chart, unit }) => ({
+    name: chart.name,
+    panels: panelOf(report, of, chart.title, unit, chart.label),
+  }))
+  const ofTrust = {
+    name: 'sweep-trust',
+    panels: trustQuantities.flatMap(one => panelOf(report, one.of, one.title, one.unit, 'mean')),
+  }
+  const charts = report.runs.some(({ loss }) => loss) ? [ofTrust, ...ofSpeed] : [...ofSpeed, ofTrust]
+  return new Map(
+    charts
+      .filter(({ panels }) => panels.length > 0)
+      .map(({ name, panels }) => [name, drawChart({ ...common, panels })]),
+  )
 }

@@ -12,7 +12,7 @@ import { curveChart } from './curve.ts'
 import { runsPage } from './runs-page.ts'
 import { addSweep, sweepReport, sweepTrials, valueFolder } from './sweep.ts'
 import { sweepCharts } from './sweep-picture.ts'
-import { runsCsv, seriesCsv } from './tables.ts'
+import { meansCsv, runsCsv, seriesCsv } from './tables.ts'
 import { timeCharts } from './time-charts.ts'
 
 const plausible = buildReport(plausibleManifest, plausibleRun(), '')
@@ -35,6 +35,10 @@ const measured = (change: Partial<Measures>): RunResult => ({
     verdictMeanMs: 310,
     messagesPerBlock: 27,
     bytesPerBlock: 5_000,
+    loss: 40,
+    meanWaitMs: 12.5,
+    waitedShare: 0.125,
+    meanBlockSize: 18,
     traceHash: 'abc',
     ...change,
   },
@@ -79,17 +83,19 @@ describe('a sweep', () => {
       expect(chart).toContain('×: outcome unknown')
       expect(chart).toMatch(/<path [^>]*d="M[^"]*M/)
       expect(chart).toMatch(/d="M[\d.]+,[\d.]+L[\d.]+,[\d.]+"/)
-      expect(chart).not.toMatch(/d="M[\d.]+,[\d.]+L[\d.]+,[\d.]+L/)
+      expect(chart).not.toMatch(/d="M[\d.]+,[\d.]+L[\d.]+,[\d.]+L[^"Z]*"/)
     }
   })
 
   it('is a table for others to read', () => {
     const lines = runsCsv(report).trimEnd().split('\n')
     expect(lines[0]).toBe(
-      'network.validators,seed,outcome,purchases_due,purchases_sent,purchases_delivered,purchases_declined,latency_p50_ms,latency_p99_ms,tokens_per_s,recovery_ms,recovery_bound_ms,trace_hash,block_period_ms,finality_ms,verdict_p50_ms,messages_per_block,bytes_per_block,finality_mean_ms,verdict_mean_ms',
+      'network.validators,seed,outcome,purchases_due,purchases_sent,purchases_delivered,purchases_declined,latency_p50_ms,latency_p99_ms,tokens_per_s,recovery_ms,recovery_bound_ms,trace_hash,block_period_ms,finality_ms,verdict_p50_ms,messages_per_block,bytes_per_block,finality_mean_ms,verdict_mean_ms,loss,wait_mean_ms,waited_share,w_mean',
     )
-    expect(lines[4]).toBe('7,1,pass,30,29,25,4,20,90,143.857,400,3000,abc,104,155,207,27,5000,160.5,310')
-    expect(lines[8]).toBe('10,2,fail,30,29,25,4,20,90,102,,3000,abc,104,155,207,27,5000,160.5,310')
+    expect(lines[4]).toBe(
+      '7,1,pass,30,29,25,4,20,90,143.857,400,3000,abc,104,155,207,27,5000,160.5,310,40,12.5,0.125,18',
+    )
+    expect(lines[8]).toBe('10,2,fail,30,29,25,4,20,90,102,,3000,abc,104,155,207,27,5000,160.5,310,40,12.5,0.125,18')
   })
 
   it('is charts with a dot for each run, and a page that needs nothing else', () => {
@@ -98,12 +104,49 @@ describe('a sweep', () => {
       expect(chart).toMatch(/^<svg xmlns="http:\/\/www\.w3\.org\/2000\/svg"/)
       expect(chart).not.toMatch(/NaN|undefined/)
     }
-    // nine runs each, recovery with eight; three medians in each line; one entry of the legend for each line
-    expect(charts.map(chart => chart.match(/<circle/g)!.length)).toEqual([13, 13, 13, 8 + 6 + 2, ...Array(7).fill(13)])
+    // nine runs each, recovery with eight; three means in each line; one entry of the legend for each line
+    expect(charts.map(chart => chart.match(/<circle/g)!.length)).toEqual([
+      4 * 12 + 1,
+      13,
+      13,
+      13,
+      8 + 6 + 2,
+      ...Array(7).fill(13),
+    ])
     const page = runsPage(report, charts)
     expect(charts.filter(chart => !page.includes(chart))).toEqual([])
     expect(page).toContain('I1 &lt;broken&gt;')
     expect(page).not.toMatch(/<script|https?:\/\/(?!www\.w3\.org)|\ssrc=|url\(/)
+  })
+
+  it('gives means with 95 % intervals in its JSON, its table, its page and its charts', () => {
+    const lossy = swept('users=4,8', (value, seed) => ({ loss: 10 * Number(value) + seed }))
+    // Student's t for three values is 4.303, and their standard deviation is 1.
+    const [low, high] = [-1, 1].map(sign => expect.closeTo(42 + (sign * 4.3027) / Math.sqrt(3), 3))
+    expect(lossy.means[0]!.loss).toEqual({ mean: 42, low, high, seeds: 3 })
+    expect(meansCsv(lossy)).toMatch(/^load\.users,quantity,mean,low,high,seeds\n.*\n8,loss,82,79\.516,84\.484,3\n/s)
+    for (const text of [sweepText(lossy, 'out'), runsPage(lossy, [])]) expect(text).toContain('82 ± 2.5')
+    expect(sweepCharts(lossy).get('sweep-trust')).toMatch(/fill-opacity="0.18"[^>]*><path [^>]*d="M[^"]+Z"/)
+  })
+
+  it('has failures with their reports, and warnings, above the charts', () => {
+    const stalled = swept('delay=1ms,2ms', (value, seed) => ({
+      warnings: ['Nothing became final'],
+      ...(value === '2ms' && seed === 3 && { outcome: 'fail', reasons: ['I9 is broken'] }),
+    }))
+    expect(runsPage(stalled, ['<svg>']).split('<svg>')[0]).toMatch(
+      /seed 3: I9 is broken \(<a href="runs\/2ms\/3\/report.html">.*Nothing became final \(network.delay=1ms, seed 1, and 5 more\)/s,
+    )
+  })
+
+  it('has readable axes where all is 0, and no chart where nothing was measured', () => {
+    const idle = swept('rate=10,20', () => ({ tokensPerSecond: 0, loss: 0 }))
+    const nothing = { ...plausible.series, latencyP50: [], tokens: plausible.series.tokens.map(() => 0) }
+    const results = idle.runs.map(() => ({ ...measured({}), series: nothing }))
+    const overTime = timeCharts([plausibleManifest, plausibleManifest], idle, results)
+    expect(overTime.has('latency')).toBe(false)
+    for (const chart of [...overTime.values(), ...sweepCharts(idle).values(), ...curveChart(idle).values()])
+      expect(chart).not.toMatch(/>0\.0{3,}</)
   })
 
   it('draws each value for as long as it ran, and marks only what all values share', () => {

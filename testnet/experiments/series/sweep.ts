@@ -1,15 +1,17 @@
 // A sweep: one or two values of an experiment varied, each variant run with the same seeds. Reports of it as JSON and as CSV.
 
 import { quoted } from '../../../cli/terminal/advice.ts'
-import { percentile } from '../../../cli/terminal/statistics.ts'
+import { percentile, rounded } from '../../../cli/terminal/statistics.ts'
 import { MupibError } from '../../../proto/errors.ts'
+import { intervalOf, meanOf } from '../../paper/statistics.ts'
 import { type Path, pathText } from '../file/schema.ts'
 import { readSetting, type Setting } from '../file/settings.ts'
+import { workFolders } from '../folder.ts'
 import type { Experiment } from '../library.ts'
 import { type RunResult, type RunsReport, runsOf } from '../measures.ts'
 import type { EngineName } from '../support.ts'
 import { type Trial, trialOf } from '../trial.ts'
-import { type Quantities, type Quantity, quantities } from './quantities.ts'
+import { allQuantities, type Quantities, type Quantity } from './quantities.ts'
 
 /** What is varied, and over which values. */
 export interface Sweep {
@@ -25,6 +27,16 @@ export interface SweepPoint {
   readonly secondValue?: string
 }
 
+/** A mean over seeds, with its 95 % interval by Student's t. One seed gives no interval. */
+export interface Mean {
+  readonly mean: number
+  readonly low: number | null
+  readonly high: number | null
+  readonly seeds: number
+}
+
+export type Means = SweepPoint & Readonly<Record<Quantity, Mean | null>>
+
 export interface SweepReport extends RunsReport {
   readonly format: 'mupib-sweep/1'
   /** Path of the value in the experiment file. */
@@ -34,6 +46,8 @@ export interface SweepReport extends RunsReport {
   readonly seeds: readonly number[]
   /** Over the seeds of each point; null if no seed gave one. */
   readonly medians: readonly (SweepPoint & Quantities)[]
+  /** The same for means, without the runs whose outcome is unknown. */
+  readonly means: readonly Means[]
 }
 
 const valuesMax = 64
@@ -52,6 +66,13 @@ export function readSweep(text: string): Sweep {
 /** Returns the name of a value's folder. Different values get different names, and none leads out of its parent. */
 export const valueFolder = (value: string): string =>
   encodeURIComponent(value).replaceAll('%2B', '+').replace(/^\./, '%2E')
+
+/** Returns where the files of one of many runs are kept, below the folder of all. */
+export const keptFolder = ({ value, secondValue, seed }: Partial<SweepPoint> & { readonly seed: number }): string[] => [
+  workFolders.kept,
+  ...[value, secondValue].flatMap(one => (one === undefined ? [] : valueFolder(one))),
+  String(seed),
+]
 
 const present = (values: readonly (number | null)[]): number[] => values.filter(value => value !== null)
 
@@ -105,6 +126,11 @@ export function sweepReport(
     seeds,
     command: `${command} --seeds ${seeds.length} ${options.join(' ')}`,
     medians: mediansOf(pointsOf(sweeps), report.runs),
+    means: byPoint(
+      pointsOf(sweeps),
+      report.runs.filter(run => !isUnknown(run)),
+      meanWithInterval,
+    ),
   }
 }
 
@@ -112,13 +138,33 @@ export function sweepReport(
 const worstOf = (runs: RunsReport['runs']): RunsReport['outcome'] =>
   (['fail', 'unknown'] as const).find(bad => runs.some(({ outcome }) => outcome === bad)) ?? 'pass'
 
-/** Medians of the runs, point by point. */
-export const mediansOf = (points: readonly SweepPoint[], runs: RunsReport['runs']): SweepReport['medians'] =>
+/** Sums up each quantity over the runs of each point. */
+const byPoint = <T>(
+  points: readonly SweepPoint[],
+  runs: RunsReport['runs'],
+  sumUp: (values: readonly number[]) => T,
+): (SweepPoint & Record<Quantity, T>)[] =>
   points.map(point => {
     const own = runs.filter(run => run.value === point.value && run.secondValue === point.secondValue)
-    const median = (of: Quantity): number | null => percentile(present(own.map(run => run[of])), 0.5) ?? null
-    return { ...point, ...(Object.fromEntries(quantities.map(({ of }) => [of, median(of)])) as Quantities) }
+    const entries = allQuantities.map(({ of }) => [of, sumUp(present(own.map(run => run[of])))])
+    return { ...point, ...(Object.fromEntries(entries) as Record<Quantity, T>) }
   })
+
+export const mediansOf = (points: readonly SweepPoint[], runs: RunsReport['runs']): SweepReport['medians'] =>
+  byPoint(points, runs, values => percentile(values, 0.5) ?? null)
+
+function meanWithInterval(values: readonly number[]): Mean | null {
+  const [low = null, high = null] = intervalOf(values) ?? []
+  return values.length === 0 ? null : { mean: meanOf(values), low, high, seeds: values.length }
+}
+
+/** Rounds a figure for a table. Shares need more digits than the rest. */
+export const figureText = (value: number | null): string =>
+  value === null ? '' : String(rounded(value, value < 1 ? 3 : 1))
+
+/** Formats a mean with its interval, as in "39.5 ± 2.1". */
+export const meanText = (of: Mean | null): string =>
+  of === null ? '' : `${figureText(of.mean)}${of.high === null ? '' : ` ± ${figureText(of.high - of.mean)}`}`
 
 /** Charts draw a run whose outcome is unknown as a cross, and leave it out of their lines. */
 export const isUnknown = ({ outcome }: RunsReport['runs'][number]): boolean => outcome === 'unknown'

@@ -2,6 +2,8 @@
 // docs/reference/experiment-files.md shows the doc comments of the columns.
 import { csv } from '../../../node/common/runtime/csv.ts'
 import type { Measures, RunResult, RunsReport } from '../measures.ts'
+import { allQuantities } from './quantities.ts'
+import { type SweepReport, sweptColumns } from './sweep.ts'
 
 const digits = 3
 
@@ -52,6 +54,14 @@ const runColumns = (run: Measures) => ({
   finality_mean_ms: run.finalityMeanMs,
   /** The mean latency of verdicts. */
   verdict_mean_ms: run.verdictMeanMs,
+  /** What the invalid tokens of delivered purchases were worth, which the auditors bear. In minor units. */
+  loss: run.loss,
+  /** The report's `trust.meanWaitMs`. */
+  wait_mean_ms: run.meanWaitMs,
+  /** Its `trust.waitedShare`. */
+  waited_share: run.waitedShare,
+  /** Its `trust.meanBlockSize`. */
+  w_mean: run.meanBlockSize,
 })
 
 const seriesColumns = (series: RunResult['series'], at: number) => ({
@@ -82,6 +92,16 @@ const seriesColumns = (series: RunResult['series'], at: number) => ({
 export const runsCsv = (report: RunsReport): string =>
   csv(
     report.runs.map((run, at) => ({ ...keysOf(report, at), ...runColumns(run) })),
+    { digits },
+  )
+
+/** Returns a line for each point of a sweep and each quantity that it gave. */
+export const meansCsv = (report: SweepReport): string =>
+  csv(
+    report.means.flatMap(point => {
+      const keys = Object.fromEntries(sweptColumns(report).map(({ head, cell }) => [head, cellOf(cell(point))]))
+      return allQuantities.flatMap(({ of }) => (point[of] ? { ...keys, quantity: of, ...point[of] } : []))
+    }),
     { digits },
   )
 

@@ -89,7 +89,7 @@ function sharedMarks(manifests: readonly Manifest[]): { marks: ChartMark[]; isPa
 }
 
 /**
- * An SVG for each quantity, by name; a line for each point of a sweep. `manifests` has one for each line, and `results` are those of the
+ * An SVG for each quantity that any run gave, by name; a line for each point of a sweep. `manifests` has one for each line, and `results` are those of the
  * report's runs, in their order.
  */
 export function timeCharts(
@@ -108,11 +108,12 @@ export function timeCharts(
       faults: manifest.faults.filter(({ action }) => givesFault(engine, action)),
     })),
   )
-  const drawn = quantities.map(({ name, title: what, yLabel, isLogarithmic = false, of }) => {
+  const drawn = quantities.flatMap(({ name, title: what, yLabel, isLogarithmic = false, of }) => {
     const series = labels.map((label, at) => {
       const own = resultsOf(label).map(result => result.series)
       return { label, points: pointsOf(own.map(of), own[0]!.everyMs, plannedMs(manifests[at]!)) }
     })
+    if (series.every(({ points }) => points.every(({ y }) => Number.isNaN(y)))) return []
     const subtitle = `${engine}, ${seeds} seeds; lines: medians of the runs, bands: from the 10th to the 90th percentile`
     const chart = drawChart({
       title: `${experiment}: ${title}`,
@@ -121,7 +122,7 @@ export function timeCharts(
       marks,
       panels: [{ title: what, yLabel, isLogarithmic, series }],
     })
-    return [name, chart] as const
+    return [[name, chart] as const]
   })
   return new Map(drawn)
 }

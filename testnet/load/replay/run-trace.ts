@@ -91,6 +91,12 @@ export async function runTrace(
     const watchTrust = options.outcomesFile !== undefined
     const onOutcome = progressOf(purchases.length, progress)
     const outcomes = await replay(customers, network, { speed: options.speed, watchTrust, onOutcome }, signal)
+    const cheatsIn = (all: readonly Purchase[]): number => all.filter(({ behaviour }) => behaviour !== 'honest').length
+    const honest = cheatsIn(purchases) - cheatsIn(outcomes.map(({ purchase }) => purchase))
+    if (honest > 0)
+      progress(
+        `warning: ${honest} of the trace's cheats were paid honestly, such as a double spend before any spending`,
+      )
     progress('end of the day: the auditor sends what is queued, waiting for the last verdicts and the money')
     await network.auditor('POST', '/flush', {})
     const seconds = (performance.now() - start) / 1000

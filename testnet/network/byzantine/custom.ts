@@ -14,11 +14,16 @@ export const exportsName = 'adversary'
 /** The variable that replaces the module URL in the bundle. Our sources use that URL to find packages. */
 export const urlName = 'mupibUrl'
 
-/** Runs bundled code, and calls its default export with `options` to get the adversary. Throws `bad_input`. */
-export function customAdversary(code: string, options: AdversaryOptions): Wrap {
+/** Runs bundled code, and returns its default export. */
+export function defaultExportOf(code: string): unknown {
   // Compile synchronously instead of importing, because a simulation cannot wait for real I/O.
-  const run = compileFunction(`${code}\nreturn ${exportsName}.default`, ['require', urlName])
-  const make: unknown = run(createRequire(import.meta.url), import.meta.url)
+  const run = compileFunction(`${code}\nreturn ${exportsName}?.default`, ['require', urlName])
+  return run(createRequire(import.meta.url), import.meta.url)
+}
+
+/** Calls the default export of bundled code with `options` to get the adversary. Throws `bad_input`. */
+export function customAdversary(code: string, options: AdversaryOptions): Wrap {
+  const make = defaultExportOf(code)
   if (typeof make !== 'function')
     throw new MupibError('bad_input', 'the file of an adversary has no function as its default export', {
       hint: 'see docs/researching/adversaries.md',
