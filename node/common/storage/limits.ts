@@ -41,6 +41,9 @@ export const storeLimits = {
   joinedBatchBytes: 8 * MiB,
   /** Bytes of verified pages of the state tree in memory. Ten million published tokens have about 12 MiB of them. */
   pageBytesCached: 32 * MiB,
+  /** Changed pages are written once they and their notes take so many bytes, or after so many commits. */
+  deferredBytes: 8 * MiB,
+  deferredCommits: 1024,
   /** Bytes of verified state rows in memory. */
   rowBytesCached: 8 * MiB,
 } as const

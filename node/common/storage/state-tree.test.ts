@@ -5,8 +5,10 @@ import { describe, expect, test, vi } from 'vitest'
 import { bytesEqual } from '../../../proto/bytes.ts'
 import { rowsOf } from '../../testing/storage/database-suite.ts'
 import { CorruptionError } from './errors.ts'
-import { prefixes, rangeOf } from './keys.ts'
+import { prefixes, rangeOf, stateNoteKey } from './keys.ts'
+import { storeLimits } from './limits.ts'
 import { createMemoryDatabase, type MemoryDatabase } from './memory-database.ts'
+import { StateBase, type StateCacheOptions } from './state-base.ts'
 import { createStateTree, emptyStateRoot, type StateTree, type StateView } from './state-tree.ts'
 import { verifyState } from './verify-state.ts'
 
@@ -52,9 +54,9 @@ async function commit(database: MemoryDatabase, tree: StateTree, view: StateView
   written()
 }
 
-const newTree = (): { database: MemoryDatabase; tree: StateTree } => {
+const newTree = (options: StateCacheOptions = {}): { database: MemoryDatabase; tree: StateTree } => {
   const database = createMemoryDatabase()
-  return { database, tree: createStateTree(database, emptyStateRoot) }
+  return { database, tree: createStateTree(database, emptyStateRoot, options) }
 }
 
 const anyRows = fc.array(fc.tuple(fc.nat(1500), fc.nat(255)), { maxLength: 400 })
@@ -131,7 +133,7 @@ describe('overlays', () => {
     fc.assert(
       fc.asyncProperty(fc.array(step, { maxLength: 12 }), fc.constantFrom(1, 3, 1000), async (steps, cached) => {
         const database = createMemoryDatabase()
-        const options = { pageBytesCached: 300 * cached, rowBytesCached: 300 * cached }
+        const options = { pageBytesCached: 300 * cached, rowBytesCached: 300 * cached, deferredBytes: 20_000 * cached }
         const tree = createStateTree(database, emptyStateRoot, options)
         let live: { view: StateView; rows: Rows; ancestors: StateView[] }[] = [
           { view: tree.final, rows: new Map(), ancestors: [] },
@@ -176,13 +178,70 @@ describe('overlays', () => {
   })
 })
 
+describe('deferred pages', () => {
+  const rowsIn = (database: MemoryDatabase, prefix: 'statePage' | 'stateNote') =>
+    rowsOf(database, rangeOf(prefixes[prefix]))
+
+  test('after a crash at any commit, the state has every row and page, and goes on to the same roots', () =>
+    fc.assert(
+      fc.asyncProperty(
+        fc.array(fc.tuple(anyRows, fc.boolean()), { maxLength: 8 }),
+        fc.nat(200_000),
+        async (blocks, deferredBytes) => {
+          const prompt = newTree({ deferredBytes: 0 })
+          let { database, tree } = newTree({ deferredBytes })
+          const rows = new Map<number, number>()
+          for (const [block, crashes] of blocks) {
+            await commit(prompt.database, prompt.tree, extend(prompt.tree.final, block))
+            await commit(database, tree, extend(tree.final, block))
+            for (const [key, value] of block) rows.set(key, value)
+            expect(tree.final.root).toEqual(naiveRoot(rows))
+            if (crashes) tree = createStateTree(database, tree.final.root, { deferredBytes })
+          }
+          const hex = (row: readonly Uint8Array[]) => row.map(bytes => Buffer.from(bytes).toString('hex')).join()
+          const pages = []
+          for await (const page of new StateBase(database, tree.final.root).allPages()) pages.push(hex(page))
+          expect(pages).toEqual((await rowsIn(prompt.database, 'statePage')).map(hex))
+          expect(await verifyState(database, tree.final.root)).toMatchObject({ rows: rows.size })
+        },
+      ),
+      { numRuns: 25 },
+    ))
+
+  test('are written after a limited number of commits, also across restarts, and their notes are deleted', async () => {
+    let { database, tree } = newTree()
+    for (let block = 0; block < storeLimits.deferredCommits; block++) {
+      await commit(database, tree, extend(tree.final, [[block % 8, block]]))
+      if (block === 500) tree = createStateTree(database, tree.final.root)
+    }
+    expect(await rowsIn(database, 'statePage')).toHaveLength(0)
+    await commit(database, tree, extend(tree.final, [[9, 9]]))
+    expect(await rowsIn(database, 'statePage')).toHaveLength(1)
+    expect(await rowsIn(database, 'stateNote')).toHaveLength(0)
+  })
+
+  test('a note that is missing or changed gives CorruptionError, never an old row or "absent"', async () => {
+    const { database, tree } = newTree()
+    for (const key of [0, 1, 2]) await commit(database, tree, extend(tree.final, [[key, 1]]))
+    for (const key of [0, 1, 2].map(stateNoteKey)) {
+      const changed = database.get(key)!.map((byte, at) => (at === 40 ? byte ^ 1 : byte))
+      for (const value of [undefined, changed, new Uint8Array(0)]) {
+        const lying = database.snapshot()
+        await lying.write([value ? { type: 'put', key, value } : { type: 'delete', key }], { sync: true })
+        expect(() => createStateTree(lying, tree.final.root).final.get(toKey(0))).toThrow(CorruptionError)
+        await expect(verifyState(lying, tree.final.root)).rejects.toThrow(CorruptionError)
+      }
+    }
+  })
+})
+
 describe('a database that lies', () => {
   const count = 700
   const present = Array.from({ length: count }, (_, i): [number, number] => [i, (i * 7) % 256])
   const absent = [900, 901, 902, 2000]
 
   const build = async (): Promise<{ database: MemoryDatabase; root: Uint8Array }> => {
-    const { database, tree } = newTree()
+    const { database, tree } = newTree({ deferredBytes: 0 })
     await commit(database, tree, extend(tree.final, present))
     return { database, root: tree.final.root }
   }

@@ -22,7 +22,7 @@ async function makeStore(location: string, copy: string): Promise<Uint8Array> {
   let database: LevelDatabase | undefined
   for (const round of [1, 2]) {
     database = await openLevelDatabase(location, { genesisHash })
-    const tree = createStateTree(database, root)
+    const tree = createStateTree(database, root, { deferredBytes: 0 })
     for (const block of [1, 2]) {
       const draft = tree.final.fork()
       for (let row = 0; row < 3; row++) draft.put(String.fromCharCode(round, row), Uint8Array.of(block, row, 7, 7))

@@ -14,6 +14,7 @@ const rebuilt: readonly (keyof typeof prefixes)[] = [
   'batchMarker',
   'stateRow',
   'statePage',
+  'stateNote',
   'block',
   'heightByDigest',
   'history',
