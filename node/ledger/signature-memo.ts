@@ -4,42 +4,38 @@
 import type { LedgerRecord } from '../../proto/records.ts'
 
 export class SignatureMemo {
-  readonly #results = new Map<number | string, boolean>()
-  #hashes: PaymentHashes | undefined
-
-  /** Returns the hashes of the record's tokens and payments, computed once. */
-  hashes(compute: () => PaymentHashes): PaymentHashes {
-    this.#hashes ??= compute()
-    return this.#hashes
-  }
+  /** The hashes of the record's tokens and payments, once they are computed. */
+  hashes: PaymentHashes | undefined
+  /** Most records need no check. */
+  #results: Map<number | string, boolean> | undefined
 
   /** Returns the result for a signature, by the caller's name for it; undefined until it was computed. */
   known(name: number | string): boolean | undefined {
-    return this.#results.get(name)
+    return this.#results?.get(name)
   }
 
   /** Returns the result for a signature, computed once. */
   recall(name: number | string, verify: () => boolean): boolean {
-    const known = this.#results.get(name)
+    const known = this.known(name)
     if (known !== undefined) return known
     const result = verify()
+    this.#results ??= new Map()
     this.#results.set(name, result)
     return result
   }
 }
 
 /** What execution needs to know about one record's signatures. */
-export type RecordChecks = Pick<SignatureMemo, 'recall' | 'hashes'>
+export type RecordChecks = Pick<SignatureMemo, 'recall'>
 
-// Records never change, so results stay true. A memo is dropped with its record.
-const memos = new WeakMap<LedgerRecord, SignatureMemo>()
+/**
+ * Where a record keeps its memo. Records never change, so results stay true, and copies made with `...` do not have it.
+ * A WeakMap would make the collector copy every memo, also that of a record which is gone.
+ */
+const memoKey = Symbol('signature memo')
 
-export function signatureMemoOf(record: LedgerRecord): SignatureMemo {
-  const known = memos.get(record)
-  if (known) return known
-  const memo = new SignatureMemo()
-  memos.set(record, memo)
-  return memo
+export function signatureMemoOf(record: LedgerRecord & { readonly [memoKey]?: SignatureMemo }): SignatureMemo {
+  return record[memoKey] ?? Object.defineProperty(record, memoKey, { value: new SignatureMemo() })[memoKey]!
 }
 
 /**
@@ -63,7 +59,6 @@ export class BlockChecks {
   of(record: LedgerRecord): RecordChecks {
     const memo = signatureMemoOf(record)
     return {
-      hashes: compute => memo.hashes(compute),
       recall: (name, verify) => {
         this.#count += 1
         return !this.isExceeded && memo.recall(name, verify)
@@ -91,7 +86,6 @@ export class ExpectedChecks {
   of(record: LedgerRecord): RecordChecks {
     const memo = signatureMemoOf(record)
     return {
-      hashes: compute => memo.hashes(compute),
       recall: (name, verify) => {
         this.#checks += 1
         const known = memo.known(name)
