@@ -29,7 +29,7 @@ export const headings: Readonly<Record<string, Readonly<Record<string, string>>>
   vendor: {
     'Get a till': 'join create',
     Sell: 'serve paywall',
-    'After a sale': 'sales refund statement',
+    'After a sale': 'sales events refund statement',
   },
   node: {
     Run: 'start status ready',
@@ -46,7 +46,7 @@ export const headings: Readonly<Record<string, Readonly<Record<string, string>>>
   },
   auditor: {
     Run: 'serve status books risk',
-    'Look up users and payments': 'trust queue blocks proof payload',
+    'Look up users and payments': 'payments trust queue blocks proof payload',
     'Payments by hand': 'submit flush',
     'After trouble at a bank': 'frozen wind-up',
   },

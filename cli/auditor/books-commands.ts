@@ -1,13 +1,54 @@
 // The commands `auditor books`, `auditor frozen` and `auditor wind-up`.
 
+import type { AuditorOperations } from '../../node/auditor/operations.ts'
 import type { Ruling } from '../../node/auditor/recovery/frozen-transfers.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Json } from '../../proto/formatting.ts'
 import { type Money, moneyIn } from '../bank/money.ts'
-import { pairs, table } from '../terminal/output.ts'
+import { type JournalOptions, withJournal } from '../bank/period-options.ts'
+import { type Output, pairs, table } from '../terminal/output.ts'
 import type { Command } from '../terminal/program.ts'
 import { digestOf, withAuditor } from './lazy.ts'
 import type { Reconciled } from './reconcile.ts'
+
+const lossLegend = `covered losses: the full price of invalid tokens in delivered payments
+gross loss: the part of that which vendors were paid; the rest is margin that the auditor never got
+risk: covered losses less margin, in decided blocks; below 0 it is a gain
+profit: the fees of all sales, less covered losses and what was lost under revoked keys`
+
+function profitText(period: Awaited<ReturnType<AuditorOperations['profit']>>, money: Money): string {
+  const head = pairs([
+    ['fees', money(period.fees)],
+    ['less covered losses (invalid tokens)', money(period.invalidTokens)],
+    ['less lost under revoked keys', money(period.thefts)],
+    ['profit', money(period.profit)],
+  ])
+  const amounts = (['sales', 'fees', 'pay'] as const).map(name => ({
+    head: name,
+    cell: (row: (typeof period.vendors)[number]) => money(row[name]),
+    right: true,
+  }))
+  const vendors = table(
+    period.vendors,
+    [
+      { head: 'vendor', cell: row => row.name },
+      { head: 'payments', cell: row => row.payments, right: true },
+      ...amounts,
+    ],
+    'no sales',
+  )
+  return `${head}\n\n${vendors}`
+}
+
+/** Shows the profit of a period, or writes its journal. */
+async function showPeriod(output: Output, options: JournalOptions, money: Money): Promise<void> {
+  const [{ spanOf }, { writeJournal }] = await Promise.all([import('../bank/period.ts'), import('../bank/journal.ts')])
+  const span = spanOf(options)
+  await withAuditor(output, async operations => {
+    if (options.journal) await writeJournal(output, operations, span, options.journal)
+    else output.result(await operations.profit(span), period => profitText(period, money))
+  })
+}
 
 function booksText(books: Json, money: Money): string {
   const decided = books.decided as Json
@@ -29,6 +70,7 @@ function booksText(books: Json, money: Money): string {
       `${money(undecided.worth)} in ${undecided.payments} payments, of which ${money(undecided.paid)} is paid`,
     ],
     ['lost under revoked keys', `${money(stray.paid)} in ${stray.transfers} transfers`],
+    ['profit', money(books.profit)],
     ['open transfers', open.transfers.length],
     ['open redemptions', open.redemptions.length],
   ])
@@ -40,7 +82,7 @@ function booksText(books: Json, money: Money): string {
     { head: 'paid', cell: row => money(row.paid), right: true },
     { head: 'of it open', cell: row => money(row.open), right: true },
   ])
-  return `${head}\n\n${vendors}`
+  return `${head}\n\n${vendors}\n\n${lossLegend}`
 }
 
 function reconciledText(
@@ -71,16 +113,25 @@ function reconciledText(
 
 /** Adds `auditor books`. */
 export function addBooks(auditor: Command): void {
-  auditor
-    .command('books')
-    .description('what was paid, withheld, received and covered')
+  withJournal(auditor.command('books'))
+    .description("what was paid, withheld, received and covered; for a period, the profit and each vendor's sales")
     .option(
       '--reconcile',
       'hold the books to the verdicts, to the banks, and to the vendors that are here; exit 1 if they differ',
     )
-    .examples('mupib auditor books', 'mupib auditor books --reconcile')
-    .does(async (output, options: { reconcile?: boolean }) => {
+    .examples(
+      'mupib auditor books',
+      'mupib auditor books --reconcile',
+      'mupib auditor books --from 2027-01-01 --to 2027-01-31',
+      'mupib auditor books --from 2027-01-01 --to 2027-01-31 --journal hledger > auditor.journal',
+    )
+    .does(async (output, options: JournalOptions & { reconcile?: boolean }) => {
       const money = await moneyIn(output.dir)
+      if ((options.from ?? options.to ?? options.journal) !== undefined) {
+        if (options.reconcile)
+          throw new MupibError('usage', '--reconcile checks all the books, and takes no --from, --to or --journal')
+        return showPeriod(output, options, money)
+      }
       if (!options.reconcile) {
         await withAuditor(output, async operations =>
           output.result(await operations.books(), books => booksText(books, money)),

@@ -7,6 +7,7 @@ import { type Output, pairs, table } from '../terminal/output.ts'
 import type { Command } from '../terminal/program.ts'
 import { addBooks, addFrozen, addWindUp } from './books-commands.ts'
 import { digestOf, withAuditor } from './lazy.ts'
+import { addPayments } from './payments-command.ts'
 import { addRisk, addTrust, userColumn } from './trust-commands.ts'
 
 /** Adds `auditor` with its subcommands. */
@@ -37,6 +38,7 @@ export function addAuditorCommands(program: Command): void {
   addSubmit(auditor)
   addTrust(auditor)
   addRisk(auditor)
+  addPayments(auditor)
   addLists(auditor)
   addBooks(auditor)
   addFrozen(auditor)

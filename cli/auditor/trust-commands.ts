@@ -49,7 +49,8 @@ trust: T(γ), from 1 down to 0
 W: tokens that the auditor lets the user spend before it asks the ledger; 0 if the user is blocked`
 
 const riskLegend = `at risk: what is delivered and not verified yet; it stays below the limit, which falls with W
-risk: what the user has cost the auditor so far; below 0 it is a gain`
+risk: what the user has cost the auditor so far; below 0 it is a gain
+gross loss: what vendors were paid for its invalid tokens`
 
 const trustTable = (rows: readonly Json[]): string =>
   `${table(rows, [
@@ -135,7 +136,7 @@ function userRiskText(risk: Json, money: Money): string {
     ['at risk', `${money(amount)} (${tokens} tokens)`],
     ['limit', `${money(below.amount)} (${below.tokens} tokens)`],
     ['risk', money(risk.risk)],
-    ['gross loss', money(risk.grossLoss)],
+    ['gross loss', `${money(risk.grossLoss)} (paid to vendors for invalid tokens; "covered" is their full price)`],
   ])
   const rows = table(risk.history as Json[], [
     { head: 'block', cell: row => String(row.number), right: true },

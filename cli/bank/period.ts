@@ -1,10 +1,14 @@
 // The period of a statement: `--from` and `--to`, and the rows and balances in it.
-import { nextPageAfter, type StatementOfJson } from '../../node/bank/api/json.ts'
+import { nextPageAfter, type StatementOfJson, type StatementRowJson } from '../../node/bank/api/json.ts'
+import type { AskedEntries, Span } from '../../node/common/party/journal.ts'
 import { MupibError } from '../../proto/errors.ts'
+import { isoTime } from '../../proto/time.ts'
+import type { Output } from '../terminal/output.ts'
+import { type JournalSource, pagesOf, post } from './journal.ts'
 
 export interface PeriodOptions {
-  readonly from?: string
-  readonly to?: string
+  readonly from?: string | undefined
+  readonly to?: string | undefined
 }
 
 /** In milliseconds since 1970. `end` is no longer part of it. */
@@ -37,6 +41,12 @@ export function periodOf({ from, to }: PeriodOptions): Period {
   return { start, end }
 }
 
+/** Returns a period as operations take it, without the bounds that were not given. Throws `usage`. */
+export function spanOf(options: PeriodOptions): Span {
+  const { start, end } = periodOf(options)
+  return { start: options.from === undefined ? undefined : start, end: options.to === undefined ? undefined : end }
+}
+
 /** Joins the pages of a statement in a period, after entry `since`. `page` gets the query of each. */
 export async function statementIn(
   page: (query: { after: number; from?: number }) => Promise<StatementOfJson>,
@@ -52,4 +62,30 @@ export async function statementIn(
   const rows = all.some(isLate) ? all.slice(0, all.findIndex(isLate)) : all
   const opening = all[0] ? String(BigInt(all[0].balance) - BigInt(all[0].amount)) : account.balance
   return { account, opening, closing: rows.at(-1)?.balance ?? opening, rows }
+}
+
+/** Returns the statements of the bank's own accounts, such as `cash`. As in any statement, a credit is positive. */
+export async function ownStatements(
+  output: Output,
+  bank: JournalSource,
+  asked: AskedEntries,
+): Promise<StatementOfJson[]> {
+  const [period, balances] = [await bank.period(asked), new Map<string, bigint>()]
+  const own = new Map<string, StatementRowJson[]>()
+  post(balances, period.opening)
+  for await (const page of pagesOf(output, bank, period))
+    for (const { number: entry, time, kind, reference, postings } of page)
+      for (const { account, amount, balance } of post(balances, postings)) {
+        const [, name = account, party] = account.split(':')
+        if (party !== undefined) continue
+        const row = { entry, time: isoTime(time), kind, reference, amount: `${-amount}`, balance: `${-balance}` }
+        own
+          .set(name, own.get(name) ?? [])
+          .get(name)!
+          .push(row as StatementRowJson)
+      }
+  return [...own].map(([name, rows]) => ({
+    account: { key: '', role: 'bank', name, balance: rows.at(-1)!.balance },
+    rows,
+  }))
 }

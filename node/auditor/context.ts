@@ -9,6 +9,7 @@ import type { AuditorHome } from './home.ts'
 import { SalesWindow } from './recovery/sales-window.ts'
 import type { RecoveryHooks } from './recovery-hooks.ts'
 import { Newest } from './reports/newest.ts'
+import { Journal } from './settlement/journal.ts'
 import { MoneyStore } from './settlement/money-store.ts'
 import { AuditorStore } from './store.ts'
 import { TrustStore } from './trust/trust-store.ts'
@@ -25,6 +26,7 @@ export class Context {
   readonly store: AuditorStore
   readonly trust: TrustStore
   readonly money: MoneyStore
+  readonly journal: Journal
   readonly newest: Newest = new Newest()
   /** By bank: what the auditor's account held at its last reply, in minor units. Only metrics use it. */
   readonly balances = new Map<string, bigint>()
@@ -51,14 +53,16 @@ export class Context {
     this.store = new AuditorStore(database)
     this.trust = new TrustStore(database)
     this.money = new MoneyStore(database)
+    this.journal = new Journal(database)
     this.shares = new LedgerShares(home.genesis, database)
     this.salesWindow = new SalesWindow(this.store, home.genesis.timing.paymentMs)
     this.failed.catch(() => {})
   }
 
-  /** Writes several changes at once. If a write fails, the auditor stops. */
+  /** Writes several changes at once, with their entries in the journal. If a write fails, the auditor stops. */
   write(changes: readonly Change[]): Promise<void> {
-    const stored = this.store.write(changes.flatMap(({ operations }) => operations))
+    const rows = changes.flatMap(({ operations }) => operations)
+    const stored = this.store.write([...rows, ...this.journal.rowsFor(rows)])
     this.#lastWrite = stored
     stored.then(
       () => {

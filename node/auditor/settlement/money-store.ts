@@ -212,6 +212,10 @@ export class MoneyStore {
     return tables.bankRevocations.put([bank], count)
   }
 
+  booksOf(user: string, number: number): StoredBlockBooks | undefined {
+    return tables.blockBooks.get(this.#database, [user, number])
+  }
+
   putBlockBooks(user: string, number: number, books: StoredBlockBooks): WriteOp {
     return tables.blockBooks.put([user, number], books)
   }

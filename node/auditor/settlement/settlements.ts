@@ -6,13 +6,16 @@ import { decodeHeader } from '../../../proto/chain.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'
 import { type SignedStatement, signStatement, type Transfer } from '../../../proto/statements.ts'
 import { decodeRecordVerdict, type TokenVerdict } from '../../../proto/verdict.ts'
+import { Mutex } from '../../common/runtime/mutex.ts'
 import { partsOf } from '../../common/runtime/parts.ts'
+import { inTurns } from '../../common/runtime/timers.ts'
 import type { WriteOp } from '../../common/storage/database.ts'
 import { type BankExposure, isBanksFault, type Worth } from '../authorization/exposure.ts'
 import type { OpenPayment } from '../authorization/rules.ts'
 import { consumedIn, type ValuedVerdict, withValues, worthIn } from '../authorization/token-value.ts'
 import type { Change, Context } from '../context.ts'
 import { bookedOf, type TakenPayment, transactionsOf } from '../store.ts'
+import { booking, saleBooking, verdictBooking } from './journal.ts'
 import type { MoneyStore } from './money-store.ts'
 import type { OpenRedemption, Settlement, VendorShare } from './money-tables.ts'
 import { riskOf } from './risk.ts'
@@ -54,6 +57,8 @@ export class Settlements {
   readonly #totals: Map<string, VendorTotals>
   /** Settlements that may be newer than those in the store. An ordinary one stays here until its block is booked. */
   readonly #recent = new Map<Digest, Settlement>()
+  /** Two reports at once would both reverse the stale books of a block. */
+  readonly #correcting = new Mutex()
 
   constructor(context: Context, sender: Sender, banks: BankExposure, totals: Map<string, VendorTotals>) {
     this.#context = context
@@ -111,8 +116,10 @@ export class Settlements {
   #put(settlement: Settlement, totals: VendorTotals | undefined, isOpen: boolean): Change {
     const { money } = this.#context
     const { payload, vendor } = settlement
+    const before = this.find(payload)
     this.#recent.set(payload, settlement)
-    const operations = [money.putSettlement(settlement)]
+    const row = money.putSettlement(settlement)
+    const operations: WriteOp[] = [booking(row, saleBooking(settlement), before && saleBooking(before))]
     if (totals) operations.push(this.putTotals(vendor, totals))
     if (!isOpen) return { operations }
     const number = this.#sender.next('transfer')
@@ -172,15 +179,26 @@ export class Settlements {
     }
   }
 
-  /**
-   * Yields the books of one user's blocks or of all. First recomputes the books that a restored payment has made stale.
-   * Doing that after each restored payment would take minutes for a large block.
-   */
+  /** Yields the books of one user's blocks or of all, after `bookCorrections`. */
   async *blockBooks(...which: Parameters<MoneyStore['blockBooks']>): ReturnType<MoneyStore['blockBooks']> {
-    const { money } = this.#context
-    for (const part of partsOf(await money.staleBooks(), bookedAtOnce))
-      await this.#context.write(part.map(stale => this.#recomputeBooks(stale.user, stale.number)))
-    yield* money.blockBooks(...which)
+    await this.bookCorrections()
+    yield* inTurns(this.#context.money.blockBooks(...which))
+  }
+
+  /**
+   * Recomputes the books that a restored payment has made stale, and books the stray transfers that no settlement
+   * orders. Doing that after each restored payment would take minutes for a large block.
+   */
+  bookCorrections(): Promise<void> {
+    const { money, journal } = this.#context
+    return this.#correcting.run(async () => {
+      for (const part of partsOf(await money.staleBooks(), bookedAtOnce))
+        await this.#context.write(part.map(stale => this.#recomputeBooks(stale.user, stale.number)))
+      let [transfers, paid] = [0n, 0n]
+      for await (const { amount } of money.strays()) [transfers, paid] = [transfers + 1n, paid + amount]
+      const operations = journal.rowsForThefts([transfers, paid])
+      if (operations.length > 0) await this.#context.write([{ operations }])
+    })
   }
 
   #recomputeBooks(user: string, number: number): Change {
@@ -225,7 +243,9 @@ export class Settlements {
       grossLoss: sum(({ grossLoss }) => grossLoss),
       vendors: sharesOf(settled.map(({ settlement }) => settlement)),
     }
-    return this.#context.money.putBlockBooks(user, number, books)
+    const { money } = this.#context
+    const before = money.booksOf(user, number)
+    return booking(money.putBlockBooks(user, number, books), verdictBooking(books), before && verdictBooking(before))
   }
 
   /**

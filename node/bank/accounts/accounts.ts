@@ -16,7 +16,7 @@ import type { Amount } from '../../../proto/money.ts'
 
 /** A party's public key in hex, or one of the bank's own accounts. */
 export type AccountId = string
-const ownAccounts = ['cash', 'tokens', 'expired', 'unmatched'] as const
+export const ownAccounts = ['cash', 'tokens', 'expired', 'unmatched'] as const
 
 const escrowPrefix = 'channel/'
 

@@ -10,6 +10,8 @@ interface Layout {
   /** Most digits after a number's point. */
   readonly digits?: number
   readonly lineEnd?: '\n' | '\r\n'
+  /** False for the later parts of a long file. */
+  readonly hasHeader?: boolean
 }
 
 /**
@@ -26,8 +28,8 @@ export const textOfCell = (cell: string): string => (cell.startsWith("'") && for
 
 /** Formats a header and one line for each row. */
 export function csv(rows: readonly Readonly<Record<string, Cell>>[], layout: Layout = {}): string {
-  const { columns = Object.keys(rows[0] ?? {}), digits = 12, lineEnd = '\n' } = layout
-  return stringify([columns, ...rows.map(row => columns.map(column => row[column]))], {
+  const { columns = Object.keys(rows[0] ?? {}), digits = 12, lineEnd = '\n', hasHeader = true } = layout
+  return stringify([...(hasHeader ? [columns] : []), ...rows.map(row => columns.map(column => row[column]))], {
     record_delimiter: lineEnd,
     quoted_match: needsQuotes,
     cast: { string: text => (formula.test(text) ? `'${text}` : text), number: each => String(+each.toFixed(digits)) },

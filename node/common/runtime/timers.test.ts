@@ -1,6 +1,6 @@
 // Alarms, and waits with a limit.
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { Alarm, atMost } from './timers.ts'
+import { Alarm, atMost, inTurns } from './timers.ts'
 import { withResolvers } from './with-resolvers.ts'
 
 test('a limit gives way to what is in time and to failures', async () => {
@@ -32,4 +32,16 @@ test('an alarm reports what fails when it rings', async () => {
   const failed = withResolvers<unknown>()
   await new Alarm({ next: async () => 0, ring: () => Promise.reject('no disk'), onFailure: failed.resolve }).set()
   expect(await failed.promise).toBe('no disk')
+})
+
+test('lets other work run while the reader of a long list is busy', async () => {
+  vi.useRealTimers()
+  let [now, turns] = [0, 0]
+  const clock = vi.spyOn(performance, 'now').mockImplementation(() => now)
+  for await (const _ of inTurns(Array(20))) {
+    if (now % 10 === 0) setImmediate(() => turns++)
+    now += 1
+  }
+  clock.mockRestore()
+  expect(turns).toBe(2)
 })

@@ -77,3 +77,17 @@ export async function atMost<T>(milliseconds: number, promise: Promise<T>): Prom
     clearTimeout(timer)
   }
 }
+
+/** How long a report may keep its service from other work, in milliseconds. */
+const turnMs = 10
+
+/** Yields the same items, and lets other work run whenever their reader has been busy for a while. */
+export async function* inTurns<T>(items: Iterable<T> | AsyncIterable<T>): AsyncGenerator<T> {
+  let begun = performance.now()
+  for await (const item of items) {
+    yield item
+    if (performance.now() - begun < turnMs) continue
+    await new Promise(resolve => setImmediate(resolve))
+    begun = performance.now()
+  }
+}

@@ -1,0 +1,92 @@
+// The auditor's books for a period: its journal in double entry, its profit, and what each vendor has sold.
+//
+// A transfer counts as paid when the auditor orders it, and valid tokens count as received with their verdict. So
+// `assets:banks` is ahead of the banks' own books by the orders that are open.
+
+import {
+  type EntryRange,
+  entriesPerPage,
+  type JournalEntry,
+  type JournalPeriod,
+  type Posting,
+  rangeOf,
+  type Span,
+} from '../../common/party/journal.ts'
+import type { Auditor } from '../auditor.ts'
+import { figuresOf, reversed, type Total, type Totals } from '../settlement/journal.ts'
+
+/** After the loss of a store, the auditor may know only a vendor's key, or nothing. */
+const vendorOf = ({ name, vendor }: Total): string => name || vendor || '(unknown)'
+
+/** Returns the postings of an entry. For a total, they are the sums of its entries' postings. */
+function postingsOf(total: Total): Posting[] {
+  if (total.kind === 'sale') {
+    const { worth, paid } = figuresOf('sale', total)
+    return [
+      ['assets:tokens', worth],
+      [`income:fees:${vendorOf(total)}`, paid - worth],
+      ['assets:banks', -paid],
+    ]
+  }
+  if (total.kind === 'verdict') {
+    const { paid, margin, received, covered } = figuresOf('verdict', total)
+    return [
+      ['assets:banks', received],
+      ['expenses:invalid-tokens', covered],
+      ['assets:tokens', -(paid + margin)],
+    ]
+  }
+  const { paid } = figuresOf('theft', total)
+  return [
+    ['expenses:thefts', paid],
+    ['assets:banks', -paid],
+  ]
+}
+
+/** Returns the entries of a period, and the totals before and after them. */
+async function totalsAround(auditor: Auditor, span: Span): Promise<EntryRange & Record<'before' | 'upTo', Totals>> {
+  const { journal } = auditor.context
+  await auditor.bookCorrections()
+  const { after, last } = rangeOf(span, time => journal.lastBefore(time))
+  return { after, last, before: await journal.totalsUpTo(after), upTo: await journal.totalsUpTo(last) }
+}
+
+/** Returns the sums of a period's entries. */
+export async function totalsIn(auditor: Auditor, span: Span): Promise<Totals> {
+  const { before, upTo } = await totalsAround(auditor, span)
+  for (const total of before.values()) upTo.add(reversed(total))
+  return upTo
+}
+
+export async function journalPeriod(auditor: Auditor, span: Span): Promise<JournalPeriod> {
+  const { before, upTo, ...range } = await totalsAround(auditor, span)
+  const balances = (totals: Totals): Posting[] => [...totals.values()].flatMap(postingsOf)
+  return { ...range, opening: balances(before), closing: balances(upTo) }
+}
+
+/** Returns the first page of these entries. */
+export async function journalPage({ context }: Auditor, { after, last }: EntryRange): Promise<JournalEntry[]> {
+  const page: JournalEntry[] = []
+  for await (const entry of context.journal.entries({ after, last: Math.min(last, after + entriesPerPage) })) {
+    const { number, time, reference, figures } = entry
+    const kind = figures[0]! < 0n ? `${entry.kind}_reversal` : entry.kind
+    page.push({ number, time, kind, reference, postings: postingsOf(entry) })
+  }
+  return page
+}
+
+/** Returns the profit, and each vendor's sales, fees and pay under all its keys. */
+export function profitOf(totals: Totals) {
+  const vendors = new Map<string, { name: string; payments: number; sales: bigint; fees: bigint; pay: bigint }>()
+  for (const total of totals.of('sale')) {
+    const [name, { payments, worth, paid }] = [vendorOf(total), figuresOf('sale', total)]
+    const sums = vendors.get(name) ?? { payments: 0, sales: 0n, pay: 0n }
+    const [sales, pay] = [sums.sales + worth, sums.pay + paid]
+    vendors.set(name, { name, payments: sums.payments + Number(payments), sales, fees: sales - pay, pay })
+  }
+  const fees = [...vendors.values()].reduce((sum, vendor) => sum + vendor.fees, 0n)
+  const invalidTokens = figuresOf('verdict', totals.of('verdict')[0]).covered
+  const thefts = figuresOf('theft', totals.of('theft')[0]).paid
+  const byName = [...vendors.keys()].sort().map(name => vendors.get(name)!)
+  return { fees, invalidTokens, thefts, profit: fees - invalidTokens - thefts, vendors: byName }
+}

@@ -1,0 +1,169 @@
+// The auditor's journal: a numbered entry for each change of its money. Entries never change, so a closed period stays
+// as it was. If a recovery or a ruling changes a settlement or a block's books, a new entry reverses the earlier one.
+//
+// A row that changes money carries its bookings (`booking`), and `Context.write` stores them in the same write. Only
+// there do they get their numbers, so a crash leaves no gap. Now and then the journal also stores the totals of all its
+// entries, so the totals up to any entry take few reads.
+
+import { bytesOfHex, Reader, toHex, Writer } from '../../../proto/bytes.ts'
+import { type EntryRange, lastWhere } from '../../common/party/journal.ts'
+import { type Codec, codec, column, table } from '../../common/party/table.ts'
+import type { Database, WriteOp } from '../../common/storage/database.ts'
+import type { Settlement, StoredBlockBooks } from './money-tables.ts'
+
+/** What each kind of entry counts. The order of kinds and of their figures is part of the stored format. */
+// biome-ignore format: a table
+const figureNames = {
+  sale: ['payments', 'worth', 'paid'],
+  verdict: ['blocks', 'payments', 'settled', 'tokens', 'invalid', 'paid', 'margin', 'received', 'covered', 'risk', 'grossLoss'],
+  theft: ['transfers', 'paid'],
+} as const
+export type Kind = keyof typeof figureNames
+const kinds = Object.keys(figureNames) as Kind[]
+
+/** The figures of one entry, or their sums over the entries of one kind and vendor. A reversal has them negated. */
+export interface Total {
+  readonly kind: Kind
+  /** The vendor's key in hex and its name, as far as a sale's settlement has them. */
+  readonly vendor: string
+  readonly name: string
+  readonly figures: readonly bigint[]
+}
+
+export interface Booking extends Total {
+  /** The digest of the payment or of the token block; empty for a theft. */
+  readonly reference: string
+}
+
+/** `time` is in milliseconds since 1970. */
+export type Entry = Booking & { readonly time: number }
+
+export const figuresOf = <K extends Kind>(kind: K, total: Total | undefined) =>
+  Object.fromEntries(figureNames[kind].map((name, at) => [name, total?.figures[at] ?? 0n])) as Record<
+    (typeof figureNames)[K][number],
+    bigint
+  >
+
+export function saleBooking({ payload, vendor, vendorName, worth, transfer }: Settlement): Booking {
+  const figures = [1n, worth, transfer?.statement.amount ?? 0n]
+  return { kind: 'sale', reference: payload, vendor, name: vendorName, figures }
+}
+
+export function verdictBooking(books: StoredBlockBooks): Booking {
+  const figures = figureNames.verdict.map(name => (name === 'blocks' ? 1n : BigInt(books[name])))
+  return { kind: 'verdict', reference: books.record, vendor: '', name: '', figures }
+}
+
+export const reversed = <T extends Total>(total: T): T => ({ ...total, figures: total.figures.map(figure => -figure) })
+
+const subjectOf = ({ kind, vendor, name }: Total): string => `${kind} ${vendor} ${name}`
+
+type BookingOp = WriteOp & { readonly bookings?: readonly Booking[] }
+
+/** Has a row book `now`, in place of what was booked for the row `before`. */
+export function booking(row: WriteOp, now: Booking, before: Booking | undefined): BookingOp {
+  if (!before) return { ...row, bookings: [now] }
+  const isSame = subjectOf(before) === subjectOf(now) && String(before.figures) === String(now.figures)
+  return isSame ? row : { ...row, bookings: [reversed(before), now] }
+}
+
+/** Totals by their kind and vendor. */
+export class Totals extends Map<string, Total> {
+  add({ kind, vendor, name, figures }: Total): void {
+    const subject = subjectOf({ kind, vendor, name, figures })
+    const sums = this.get(subject)?.figures
+    this.set(subject, { kind, vendor, name, figures: sums?.map((sum, at) => sum + figures[at]!) ?? figures })
+  }
+
+  /** Returns the totals of a kind, without those whose entries were all reversed. */
+  of(kind: Kind): Total[] {
+    return [...this.values()].filter(total => total.kind === kind && total.figures.some(figure => figure !== 0n))
+  }
+}
+
+export const entryCodec: Codec<Entry> = {
+  encode({ kind, time, reference, vendor, name, figures }) {
+    const writer = new Writer(160).u8(kinds.indexOf(kind)).u64(time)
+    return writer.bytes(bytesOfHex(reference)).bytes(bytesOfHex(vendor)).text(name).text(String(figures)).finish()
+  },
+  decode(row) {
+    const reader = new Reader(row)
+    const [kind, time] = [kinds[reader.u8()]!, reader.u64()]
+    const [reference, vendor, name] = [toHex(reader.bytes(32)), toHex(reader.bytes(32)), reader.text(row.length)]
+    return { kind, time, reference, vendor, name, figures: reader.text(row.length).split(',').map(BigInt) }
+  },
+}
+
+/** number → entry. */
+const entries = table(0x68, [column.number], entryCodec)
+/** number → the totals of all entries up to that one. */
+const checkpoints = table(
+  0x69,
+  [column.number],
+  codec.json<Total[]>({ from: rows => rows.map(row => ({ ...row, figures: row.figures.map(BigInt) })) }),
+)
+
+/** Entries between two checkpoints: at least `least`, and more with many vendors, whose totals take more room. */
+const checkpointGap = { least: 1_024, perTotal: 16 } as const
+
+export class Journal {
+  readonly #database: Database
+  /** These include the entries that are on their way to the disk. */
+  #last = 0
+  #totals = new Totals()
+  #checkpoint = 0
+
+  constructor(database: Database) {
+    this.#database = database
+  }
+
+  /** Must have resolved before the first entry is added. */
+  async load(): Promise<void> {
+    this.#last = this.lastBefore(Infinity)
+    this.#totals = await this.totalsUpTo(this.#last)
+  }
+
+  /** Returns the rows that book what these rows carry. The caller writes them at once. */
+  rowsFor(operations: readonly BookingOp[]): WriteOp[] {
+    const time = Date.now()
+    return operations.flatMap(({ bookings }) => bookings?.flatMap(each => this.append({ ...each, time })) ?? [])
+  }
+
+  /** Returns the rows for the next entry. The caller writes them at once. */
+  append(entry: Entry): WriteOp[] {
+    const number = ++this.#last
+    this.#totals.add(entry)
+    const row = entries.put([number], entry)
+    if (number - this.#checkpoint < Math.max(checkpointGap.least, checkpointGap.perTotal * this.#totals.size))
+      return [row]
+    this.#checkpoint = number
+    return [row, checkpoints.put([number], [...this.#totals.values()])]
+  }
+
+  /** Returns the rows that bring the booked thefts to these figures. The caller writes them at once. */
+  rowsForThefts(figures: readonly bigint[]): WriteOp[] {
+    const booked = this.#totals.of('theft')[0]?.figures
+    const more = figures.map((figure, at) => figure - (booked?.[at] ?? 0n))
+    if (more.every(figure => figure === 0n)) return []
+    return this.append({ kind: 'theft', reference: '', vendor: '', name: '', figures: more, time: Date.now() })
+  }
+
+  /** Returns the number of the last stored entry before a time (milliseconds since 1970), or 0. */
+  lastBefore(time: number): number {
+    const last = lastWhere(Number.MAX_SAFE_INTEGER, number => entries.has(this.#database, [number]))
+    return lastWhere(last, number => entries.get(this.#database, [number])!.time < time)
+  }
+
+  async *entries({ after, last }: EntryRange): AsyncGenerator<Entry & { readonly number: number }> {
+    for await (const { key, value } of entries.scan(this.#database, { after: [after], before: [last + 1] }))
+      yield { ...value, number: key[0] }
+  }
+
+  async totalsUpTo(last: number): Promise<Totals> {
+    const [checkpoint] = await checkpoints.list(this.#database, { before: [last + 1], reverse: true, limit: 1 })
+    const totals = new Totals()
+    for (const total of checkpoint?.value ?? []) totals.add(total)
+    for await (const entry of this.entries({ after: checkpoint?.key[0] ?? 0, last })) totals.add(entry)
+    return totals
+  }
+}
