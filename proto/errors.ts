@@ -33,6 +33,7 @@ export const errorCodes = [
   'account_frozen',
   'account_closed',
   'not_empty',
+  'unknown_cursor',
   // paid HTTP calls
   'payment_required',
   'payment_pending',

@@ -1,15 +1,17 @@
-// Follows the sales of a running till for its operator, also across the till's restarts.
+// Follows the sales or the events of a running till for its operator, also across the till's restarts.
 
 import { setTimeout as pause } from 'node:timers/promises'
 import { transientCodes } from '../../proto/errors.ts'
 import { ownService } from '../common/http/client.ts'
+import { remoteCalls } from '../common/http/operation.ts'
 import { identityOf, runningService } from '../common/party/party-home.ts'
 import { toMupibError } from '../common/runtime/errors.ts'
+import type { EventsStart } from './event-log.ts'
+import { type EventRow, pollMs } from './events.ts'
 import { openVendorHome, salesPageMax, vendorFolder } from './home.ts'
 import type { SaleRow } from './json.ts'
+import { tillOperations } from './operations.ts'
 import { isOpen } from './rules.ts'
-
-const pollMs = 250
 
 export interface Following {
   readonly dir: string
@@ -57,16 +59,34 @@ export async function followSales({ dir, name, earlier, take, progress, signal }
       seen = fresh.at(-1)!.number
     }
   }
-  let wasRunning: boolean | undefined
+  const atTill = whileRunning(dir, name, progress)
   while (!signal.aborted) {
+    await atTill(look)
+    await pause(pollMs)
+  }
+}
+
+/** Returns a function that asks the till at its present address, and returns undefined while the till is away. */
+function whileRunning(dir: string, name: string | undefined, progress: Following['progress']) {
+  const home = openVendorHome(dir, name)
+  let wasRunning: boolean | undefined
+  return async <T>(ask: (base: string) => Promise<T>): Promise<T | undefined> => {
     const running = runningService(dir, 'vendor', vendorFolder(name))
     if ((running !== undefined) !== wasRunning)
       progress(running ? `following the sales of ${home.name}; Ctrl-C stops that` : `waiting for ${home.name} to run`)
     wasRunning = running !== undefined
-    if (running)
-      await look(running.http).catch(error => {
-        if (!transientCodes.includes(toMupibError(error).code)) throw error
-      })
-    await pause(pollMs)
+    try {
+      return running && (await ask(running.http))
+    } catch (error) {
+      if (!transientCodes.includes(toMupibError(error).code)) throw error
+      return undefined
+    }
   }
+}
+
+/** Returns a function that reads a page of events from the running till. The page is empty while the till is away. */
+export function eventsOfRunning(dir: string, name: string | undefined, progress: Following['progress']) {
+  const [home, atTill] = [openVendorHome(dir, name), whileRunning(dir, name, progress)]
+  return async (start: EventsStart): Promise<readonly EventRow[]> =>
+    (await atTill(base => remoteCalls(tillOperations, identityOf(home), base).events(start))) ?? []
 }

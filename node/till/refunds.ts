@@ -5,14 +5,18 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { MupibError } from '../../proto/errors.ts'
 import {
   checkRefundOrder,
+  type Refund,
   type RefundOrder,
   type RefundResult,
   refundOrderToJson,
   refundResultFromJson,
+  refundsFromJson,
+  refundsPerPage,
 } from '../../proto/payment/refund.ts'
-import { longPollLimitMs } from '../common/http/client.ts'
+import { longPollLimitMs, silentMs } from '../common/http/client.ts'
 import { isOutcomeUnknown, toMupibError } from '../common/runtime/errors.ts'
 import { KeyedMutex } from '../common/runtime/mutex.ts'
+import { atMost } from '../common/runtime/timers.ts'
 import { callerTo } from './bank.ts'
 import { isOpen } from './rules.ts'
 import type { TillContext } from './sales.ts'
@@ -23,6 +27,15 @@ export type RefundRequest = Omit<RefundOrder, 'payment'>
 
 /** How often, and how far apart in milliseconds, the till asks a bank that has not redeemed the payment yet. */
 const redemption = { attempts: 40, pauseMs: 250 }
+
+/**
+ * In milliseconds: how often the till asks the bank for refunds whose answer it has missed, how long a reader of events
+ * waits for that, and how long after a call its refund may still be booked.
+ */
+const missed = { everyMs: 5_000, waitMs: 2_000, lateMs: 600_000 }
+
+/** A page of refunds with the longest references. */
+const pageBytesMax = 256 * 1_024
 
 /** Gives a request for an amount a random reference if it has none. Throws `bad_input`. */
 export function withReference({ amount, reference }: RefundRequest): RefundRequest {
@@ -37,6 +50,12 @@ export function withReference({ amount, reference }: RefundRequest): RefundReque
 export class Refunds {
   readonly #till: TillContext
   readonly #ofSale = new KeyedMutex<string>()
+  /** Until the bank has answered after this time, it may have refunds that the store lacks. A crash may have left some. */
+  #unsureUntil: number | undefined = 0
+  #askAt = 0
+  #asking: Promise<unknown> = Promise.resolve()
+  /** The entry of the last refund that the bank has listed. */
+  #listedUpTo = 0
 
   constructor(till: TillContext) {
     this.#till = till
@@ -62,10 +81,47 @@ export class Refunds {
       })
     } catch (cause) {
       const { code, message, fields } = toMupibError(cause)
+      if (isOutcomeUnknown(code)) [this.#unsureUntil, this.#askAt] = [performance.now() + missed.lateMs, 0]
       if (!isOutcomeUnknown(code) || reference === undefined) throw cause
       const hint = `the money may have moved; repeat the refund with the reference ${reference}`
       throw new MupibError(code, message, { ...fields, reference, hint, cause })
     }
+  }
+
+  /** Notes the refunds that the bank has booked without the till hearing of it. If the bank is away, a later call does. */
+  async noteMissed(): Promise<void> {
+    const now = performance.now()
+    if (this.#unsureUntil !== undefined && now >= this.#askAt) {
+      this.#askAt = now + missed.everyMs
+      const { log } = this.#till
+      this.#asking = this.#noteListed(now).catch(error => log({ kind: 'bank_failed', code: toMupibError(error).code }))
+    }
+    await atMost(missed.waitMs, this.#asking)
+  }
+
+  async #noteListed(begun: number): Promise<void> {
+    const { home, signal } = this.#till
+    const bank = callerTo(home, 'bank', home.own.bank, { signal, limitMs: silentMs, replyBytesMax: pageBytesMax })
+    for (let isFull = true; isFull; ) {
+      const page = refundsFromJson(await bank('GET', `/refunds?after=${this.#listedUpTo}`))
+      for (const refund of page) await this.#ofSale.run(refund.payment, () => this.#noteIfNew(refund))
+      const last = page.at(-1)?.entry ?? 0
+      isFull = page.length === refundsPerPage && last > this.#listedUpTo
+      this.#listedUpTo = Math.max(this.#listedUpTo, last)
+    }
+    if (begun >= (this.#unsureUntil ?? 0)) this.#unsureUntil = undefined
+  }
+
+  async #noteIfNew(refund: Refund): Promise<void> {
+    const { store, failStop } = this.#till
+    const sale = store.sale(refund.payment)
+    const { total = '0', each = [] } = sale?.refunds ?? {}
+    if (!sale || each.some(({ reference }) => reference === refund.reference)) return
+    // The answer to a later refund has brought a total that includes this one.
+    const sum = each.reduce((all, { amount }) => all + BigInt(amount), refund.amount)
+    await failStop.guard(
+      store.putRefund(sale.digest, { ...refund, refunded: sum > BigInt(total) ? sum : BigInt(total) }),
+    )
   }
 
   async #order({ digest }: Sale, order: RefundOrder): Promise<RefundResult> {
