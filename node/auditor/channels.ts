@@ -12,7 +12,7 @@ import {
   type ChannelOwner,
   type ChannelShown,
   ChannelTracker,
-  refusedError,
+  openingError,
 } from '../common/channel/escrow/tracker.ts'
 import type { LedgerClient } from '../common/ledger-client/types.ts'
 import { Mutex } from '../common/runtime/mutex.ts'
@@ -50,7 +50,7 @@ export class Channels implements ChannelOwner {
       checkTerms(this.#context.home.network, opening.terms, opening.signatures)
       this.#checkBank(channel, opening)
       const refused = await this.book.open(opening, caller)
-      if (refused) throw refusedError(channel, refused.refusal)
+      if (refused) throw openingError(channel, refused, opening.terms)
     }
     return this.book.show(channel)
   }

@@ -369,6 +369,16 @@ describe('a channel that is paid out', () => {
 })
 
 describe('an opening that the ledger does not take', () => {
+  it("names the ledger's time, if that has run ahead", async () => {
+    const party = await agree({ openBy: Date.now() + 60_000 })
+    net.ledger.passTo(party.terms.openBy + 1)
+    await expect(bank.openChannel(party)).rejects.toMatchObject({
+      code: 'too_late',
+      message: expect.stringMatching(/had to be open by 2.*, and the ledger's time is 2/),
+      hint: expect.stringContaining('ahead'),
+    })
+  })
+
   it('costs the client nothing: its money comes back once it can never open, also over a stop', async () => {
     const party = await agree({ openBy: Date.now() + 15_000 })
     net.ledger.isHolding = true

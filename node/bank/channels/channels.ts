@@ -23,6 +23,7 @@ import {
   type ChannelShown,
   ChannelTracker,
   type OpeningRefused,
+  openingError,
   refusedError,
 } from '../../common/channel/escrow/tracker.ts'
 import type { LedgerClient } from '../../common/ledger-client/types.ts'
@@ -170,7 +171,7 @@ export class Channels implements ChannelOwner {
     const refused = await this.book.open(file, caller)
     if (!refused) return
     await this.#onRefusal(file.channel, refused)
-    throw refusedError(file.channel, refused.refusal)
+    throw openingError(file.channel, refused, file.terms)
   }
 
   /** Has the ledger settle a channel whose time is over. If it refuses, updates the books and throws the refusal. */
