@@ -13,7 +13,8 @@ import { addReportCommand } from './experiments/report/commands.ts'
 import { addFaultCommands } from './faults-commands.ts'
 import { addPrograms } from './hidden-commands.ts'
 import { addTraceCommand } from './load/trace/commands.ts'
-import { killActor, pauseActor, restartActor, resumeActor, stopNetwork } from './network/control.ts'
+import { byHand } from './network/by-hand/faults.ts'
+import { stopNetwork } from './network/control.ts'
 import {
   type Actor,
   actorNamed,
@@ -145,7 +146,7 @@ function addUpAndDown(testnet: Command): void {
     })
   testnet
     .command('down')
-    .description('stop every process of the network; safe to repeat')
+    .description('stop every process of the network, and end all faults; safe to repeat')
     .examples('mupib testnet down --dir /tmp/seven')
     .does(async output => {
       const { reapAbandoned } = await import('./network/scratch.ts')
@@ -190,10 +191,10 @@ async function runningState({ kind, runFile }: Actor): Promise<string> {
 
 function addFaults(testnet: Command): void {
   const faults: readonly (readonly [string, string, string, (actor: Actor) => unknown])[] = [
-    ['kill', 'end a process at once (kill -9)', 'dead', killActor],
-    ['pause', 'stop a process where it stands', 'paused', pauseActor],
-    ['resume', 'let a paused process go on', 'running', resumeActor],
-    ['restart', 'stop a process where it runs, and start it again', 'running', restartActor],
+    ['kill', 'end a process at once (kill -9)', 'dead', byHand.kill],
+    ['pause', 'stop a process where it stands', 'paused', byHand.pause],
+    ['resume', 'let a paused process go on', 'running', byHand.resume],
+    ['restart', 'stop a process where it runs, and start it again', 'running', byHand.restart],
   ]
   for (const [name, description, state, act] of faults)
     testnet

@@ -3,8 +3,9 @@ import { InvalidArgumentError } from 'commander'
 import { signedMs, timeIn } from '../cli/terminal/durations.ts'
 import { pairs } from '../cli/terminal/output.ts'
 import type { Command } from '../cli/terminal/program.ts'
+import { groupBy } from '../node/common/runtime/lists.ts'
 import { MupibError } from '../proto/errors.ts'
-import { setClock } from './network/clock/clock.ts'
+import { byHand } from './network/by-hand/faults.ts'
 import { actorNamed, type NetworkFiles, openNetwork } from './network/folders.ts'
 import type { RelayClient } from './network/relay/client.ts'
 import { directionsBetween, directionsOf, partitionRules } from './network/relay/rules.ts'
@@ -42,15 +43,26 @@ const groupsText = (groups: readonly (readonly string[])[]): string => groups.ma
 function addPartitionAndHeal(testnet: Command): void {
   testnet
     .command('partition <groups>')
-    .description('cut the links between groups of validators; those that are not named are alone')
+    .description('cut the links between groups of validators, until heal; those that are not named are alone')
     .examples('mupib testnet partition v1,v2/v3,v4', 'mupib testnet partition v1,v2,v3')
     .does(async (output, text: string) => {
       const network = openNetwork(output.dir)
+      const { validators } = network.names
       const named = parseGroups(text)
-      const rules = partitionRules(network.names.validators, named)
-      await (await relayOf(network)).set(rules)
-      const alone = network.names.validators.filter(name => !named.flat().includes(name))
-      const groups = [...named, ...alone.map(name => [name])]
+      const cuts = partitionRules(validators, named)
+      const relay = await relayOf(network)
+      if (cuts.length === 0)
+        throw new MupibError('usage', 'one group with all validators cuts no link', {
+          hint: 'name two groups, such as v1,v2/v3,v4; "mupib testnet heal" mends links',
+        })
+      const links = await relay.change(cuts, rules => ({ ...rules, cut: true }))
+      // Earlier cuts hold too, so the groups may be smaller than those that were named.
+      const cutFrom = (name: string): string =>
+        links
+          .flatMap(({ from, to, rules }) => (from === name && rules.cut ? to : []))
+          .sort()
+          .join()
+      const groups = [...groupBy(new Set([...named.flat(), ...validators]), cutFrom).values()]
       output.result({ groups }, result => `cut off from each other: ${groupsText(result.groups)}`)
     })
   testnet
@@ -86,7 +98,9 @@ function addDelay(testnet: Command): void {
       const relay = await relayOf(network)
       const { link } = options
       const directions = link ? directionsBetween([link[0]], [link[1]]) : directionsOf(network.names.validators)
-      await relay.setDelay(directions, delayMs, options.jitter)
+      await relay.change(directions, ({ delayMs: _delay, jitterMs: _jitter, ...others }) =>
+        delayMs === 0 ? others : { ...others, delayMs, jitterMs: options.jitter },
+      )
       const result = { delayMs, jitterMs: options.jitter, links: link ? [link] : 'all' }
       output.result(result, () =>
         pairs([
@@ -116,11 +130,8 @@ function addClock(testnet: Command): void {
     .examples('mupib testnet clock v1 +5s', 'mupib testnet clock bank -0.3', 'mupib testnet clock v1 +0')
     .does(async (output, name: string, offsetMs: number) => {
       const actor = actorNamed(openNetwork(output.dir), name)
-      setClock(actor, { offsetMs })
-      output.result({ name: actor.name, offsetMs }, () => {
-        if (offsetMs === 0) return `${actor.name} has the right time`
-        return `${actor.name} is ${Math.abs(offsetMs) / 1_000} s ${offsetMs > 0 ? 'ahead' : 'behind'}`
-      })
+      const text = byHand.clock(actor, offsetMs)
+      output.result({ name: actor.name, offsetMs }, () => text)
     })
 }
 

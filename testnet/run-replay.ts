@@ -15,7 +15,8 @@ import { localTokenValue, trustingOf } from './network/create.ts'
 import { type NetworkFiles, networkExists, openNetwork } from './network/folders.ts'
 import { onScratchNetwork } from './network/network.ts'
 import { listProcesses, processesOf } from './network/process-table.ts'
-import { addVendors } from './network/vendors.ts'
+import { addVendors, makeChecking } from './network/vendors.ts'
+import { forAll } from './shared/waiting.ts'
 
 function runningNetwork(dir: string): NetworkFiles | undefined {
   if (!networkExists(dir)) return undefined
@@ -84,8 +85,22 @@ export async function replayFile(
       await close()
     }
   }
+  // The vendors that a trace adds stay in a running network, where they must not go on taking unchecked tokens.
+  const visit = async (network: NetworkFiles): Promise<ReplaySummary> => {
+    const added = trustingVendors.filter(name => !network.names.vendors.includes(name))
+    if (added.length > 0)
+      progress(`${added.join(', ')}: no check of tokens during this trace, so that bad ones reach the ledger`)
+    try {
+      return await replayOn(network)
+    } finally {
+      await forAll(
+        openNetwork(network.dir).vendors.filter(({ name }) => added.includes(name)),
+        makeChecking,
+      )
+    }
+  }
   const summary = running
-    ? await replayOn(running)
+    ? await visit(running)
     : await onScratchNetwork(
         { vendors, trustingVendors, denominations: needsDenominations, declineSpent: false },
         progress,

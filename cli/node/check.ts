@@ -1,6 +1,7 @@
 // `node check`: verifies the whole store of a stopped validator offline.
 
 import { readGenesis } from '../../node/common/runtime/network-files.ts'
+import type { Database } from '../../node/common/storage/database.ts'
 import { checkStore, openLevelDatabase } from '../../node/common/storage/level-database.ts'
 import { finishReplacement } from '../../node/common/storage/replacement.ts'
 import { verifyState } from '../../node/common/storage/verify-state.ts'
@@ -11,7 +12,7 @@ import { Journal } from '../../node/validator/replica/journal.ts'
 import { Kept } from '../../node/validator/snapshots/kept.ts'
 import { seldom } from '../../node/validator/snapshots/operations.ts'
 import { bytesOfHex } from '../../proto/bytes.ts'
-import { genesisHash } from '../../proto/genesis.ts'
+import { type Genesis, genesisHash } from '../../proto/genesis.ts'
 import { verifyChain } from './verify-chain.ts'
 
 export interface CheckReport {
@@ -44,18 +45,27 @@ export async function checkNode(configFile: string, progress: (line: string) => 
   const { files, rows } = await checkStore(config.store, network)
   const database = await openLevelDatabase(config.store, { genesisHash: network, createIfMissing: false })
   try {
-    progress('blocks, records and answers')
-    const store = new ChainStore(database)
-    const kept = await Kept.of(database, store.horizon, store.mustHave(store.tipHeight() ?? 0))
-    const told = seldom(progress)
-    const chain = await verifyChain(store, genesis, (height, tip) => told(`block ${height} of ${tip}`), kept)
-    progress('the state')
-    const state = await verifyState(database, bytesOfHex(chain.stateRoot), verifier => kept.excuse(verifier))
-    progress('the consensus journal')
-    await new Journal().restore(database)
-    const counts = { files: files.files, values: rows, stateRows: state.rows }
-    return { holds: true, store: config.store, ...chain, prunedUntil: prunedUntil(store.horizon), ...counts }
+    const held = await checkRows(database, genesis, progress)
+    return { holds: true, store: config.store, ...held, files: files.files, values: rows }
   } finally {
     await database.close()
   }
+}
+
+/** Verifies the chain, the state and the consensus journal in an open store. Throws `store_corrupt`. */
+export async function checkRows(
+  database: Database,
+  genesis: Genesis,
+  progress: (line: string) => void,
+): Promise<Omit<CheckReport, 'holds' | 'store' | 'files' | 'values'>> {
+  progress('blocks, records and answers')
+  const store = new ChainStore(database)
+  const kept = await Kept.of(database, store.horizon, store.mustHave(store.tipHeight() ?? 0))
+  const told = seldom(progress)
+  const chain = await verifyChain(store, genesis, (height, tip) => told(`block ${height} of ${tip}`), kept)
+  progress('the state')
+  const state = await verifyState(database, bytesOfHex(chain.stateRoot), verifier => kept.excuse(verifier))
+  progress('the consensus journal')
+  await new Journal().restore(database)
+  return { ...chain, prunedUntil: prunedUntil(store.horizon), stateRows: state.rows }
 }

@@ -7,7 +7,7 @@ const light = `
   --shade: #d08700; --fault: #e0a13a; --fault-ink: #8a5a00;
   --pass: #0b6b3a; --pass-back: #e3f3e9; --fail: #b0212b; --fail-back: #fbe6e6; --unknown: #74550a; --unknown-back: #f8efd8;
   --voting: #bfe0dc; --following: #dcebf5; --starting: #e6e6e2; --suspended: #d9cdec; --paused: #f5df9f; --down: #a9adb3;
-  --refuses: #eda9a4; --adversary: #f2c3cf;`
+  --stalled: #f6c9a0; --refuses: #eda9a4; --adversary: #f2c3cf;`
 
 const dark = `
   --paper: #14171a; --card: #1b1f23; --ink: #e8eaec; --muted: #a0a8b1; --line: #30363c;
@@ -15,7 +15,7 @@ const dark = `
   --shade: #e0a13a; --fault: #a87316; --fault-ink: #ecbb62;
   --pass: #6fd39b; --pass-back: #16331f; --fail: #ff9a98; --fail-back: #431b1d; --unknown: #ecc66a; --unknown-back: #382c0d;
   --voting: #1f4d4b; --following: #233c4e; --starting: #34373a; --suspended: #43356a; --paused: #5e4a12; --down: #5a6068;
-  --refuses: #74302f; --adversary: #6b2f42;`
+  --stalled: #70401a; --refuses: #74302f; --adversary: #6b2f42;`
 
 /** CSS that defines the colours and follows the reader's preference. */
 export const palette = `

@@ -150,26 +150,25 @@ describe.skipIf(!chromium)(`the console in Chromium${chromiumNote}`, () => {
     expect(faults[1]!.at).toBeGreaterThan(faults[0]!.lasts!)
   })
 
-  test('notes a step as ended once another takes its place', async () => {
+  test('keeps each fault of links until they are healed', async () => {
     const control = (given: object): Promise<unknown> => ask(server, '/controls', given)
-    const lateLinks = async (): Promise<number> =>
-      (await RelayClient.of(network.files).links()).filter(({ rules }) => rules.delayMs !== undefined).length
     await control({ action: 'delay', nodes: [], ms: 20 })
-    expect(await lateLinks()).toBe(12)
-    await control({ action: 'delay', nodes: ['v1'], ms: 20 })
-    expect(await lateLinks()).toBe(6)
+    await control({ action: 'delay', nodes: ['v1'], ms: 30 })
     await control({ action: 'partition', nodes: ['v4'] })
-    expect(await lateLinks()).toBe(0)
-    const { faults } = await ask<Now>(server, '/now')
-    expect(faults!.slice(-3)).toEqual([
-      { text: 'all links 20 ms late', from: expect.any(Number), to: expect.any(Number) },
-      { text: 'v1 20 ms late', from: expect.any(Number), to: expect.any(Number) },
-      { text: 'v4 cut off', from: expect.any(Number) },
+    await control({ action: 'partition', nodes: ['v3'] })
+    const links = await RelayClient.of(network.files).links()
+    expect(links.filter(({ to }) => to === 'v2').map(({ from, rules }) => [from, rules])).toEqual([
+      ['v1', { delayMs: 50 }],
+      ['v3', { delayMs: 20, cut: true }],
+      ['v4', { delayMs: 20, cut: true }],
     ])
+    const open = async () => (await ask<Now>(server, '/now')).faults!.flatMap(({ text, to }) => (to ? [] : text))
+    expect(await open()).toEqual(['all links 20 ms late', 'v1 30 ms late', 'v4 cut off', 'v3 cut off'])
     await control({ action: 'heal' })
+    expect(await open()).toEqual([])
   })
 
-  test('notes it as ended also if it is mended by a command', async () => {
+  test('notes a step as ended also if it is mended by a command', async () => {
     const open = async () => (await ask<Now>(server, '/now')).faults!.filter(({ to }) => to === undefined).length
     await ask(server, '/controls', { action: 'kill', nodes: ['v2'] })
     await ask(server, '/controls', { action: 'delay', nodes: [], ms: 20 })

@@ -6,13 +6,12 @@ import type { Now } from '../../cli/console/api.ts'
 import { Mutex } from '../../node/common/runtime/mutex.ts'
 import { shutDown } from '../../node/common/runtime/shut-down.ts'
 import { MupibError } from '../../proto/errors.ts'
-import { setClock } from '../network/clock/clock.ts'
-import { killActor, pauseActor, restartActor, resumeActor } from '../network/control.ts'
+import { byHand } from '../network/by-hand/faults.ts'
 import { actorNamed, type NetworkFiles, openNetwork } from '../network/folders.ts'
 import { listProcesses, processesOf } from '../network/process-table.ts'
 import { RelayClient } from '../network/relay/client.ts'
 import { type Geography, roundTripMs } from '../network/relay/geography.ts'
-import { directionsBetween, directionsOf, partitionRules } from '../network/relay/rules.ts'
+import { directionsOf, partitionRules } from '../network/relay/rules.ts'
 import { Steps } from './steps.ts'
 
 const hourMs = 3_600_000
@@ -47,6 +46,7 @@ export class Controls {
   /** Serializes controls, because two browser tabs may send them at once. */
   readonly #turn = new Mutex()
   #isChecking = false
+  #delays = 0
 
   constructor(network: NetworkFiles) {
     this.#dir = network.dir
@@ -93,15 +93,19 @@ export class Controls {
       const processes = stopped.length > 0 ? listProcesses() : []
       for (const actor of stopped)
         if (processesOf(actor, processes).some(({ paused }) => !paused)) steps.end(`process ${actor.name}`)
-      const ofLinks = steps.open().filter(key => key === 'partition' || key === 'delay')
-      if (ofLinks.length === 0) return
+      if (!steps.open().some(key => /^(partition|delay) /.test(key))) return
       const links = await RelayClient.byHand(this.#network).links()
-      if (links.every(({ rules }) => Object.keys(rules).length === 0)) for (const key of ofLinks) steps.end(key)
+      if (!links.some(({ rules }) => rules.cut)) this.#endAll('partition')
+      if (!links.some(({ rules }) => rules.delayMs)) this.#endAll('delay')
     }
     this.#isChecking = true
     // Ignore errors: the relay may be down, and the page's next poll asks again.
     await this.#turn.run(notice).catch(() => {})
     this.#isChecking = false
+  }
+
+  #endAll(kind: 'partition' | 'delay'): void {
+    for (const key of this.#steps.open()) if (key.startsWith(`${kind} `)) this.#steps.end(key)
   }
 
   async #perform(asked: Control): Promise<void> {
@@ -112,17 +116,23 @@ export class Controls {
         return this.#partition(asked.nodes)
       case 'heal':
         await RelayClient.byHand(this.#network).heal()
-        steps.end('partition')
-        return steps.end('delay')
+        this.#endAll('partition')
+        return this.#endAll('delay')
       case 'delay': {
         const { nodes: some, ms } = asked
         const all = this.#network.validators.map(({ name }) => name)
-        const relay = RelayClient.byHand(this.#network)
-        // A new delay replaces the previous one on all links, because the steps record only one delay at a time.
-        await relay.setDelay(directionsOf(all), some.length === 0 ? ms : 0, 0)
-        if (some.length > 0) await relay.setDelay(directionsBetween(some, all), ms, 0)
+        const directions = directionsOf(all).filter(
+          ({ from, to }) => some.length === 0 || some.includes(from) || some.includes(to),
+        )
+        // Delays add up, as they do in the file that the steps are saved to.
+        await RelayClient.byHand(this.#network).change(directions, rules => ({
+          ...rules,
+          delayMs: (rules.delayMs ?? 0) + ms,
+        }))
         const links = some.length === 0 ? 'all' : { of: some }
-        return steps.begin('delay', `${names || 'all links'} ${ms} ms late`, { delay: { links, by: `${ms}ms` } })
+        return steps.begin(`delay ${++this.#delays}`, `${names || 'all links'} ${ms} ms late`, {
+          delay: { links, by: `${ms}ms` },
+        })
       }
       default:
         // Act on every node, even if the action fails for one that is already dead.
@@ -134,9 +144,8 @@ export class Controls {
     const all = this.#network.validators.map(({ name }) => name)
     const rest = all.filter(name => !some.includes(name))
     const groups = rest.length > 0 ? [some, rest] : some.map(name => [name])
-    await RelayClient.byHand(this.#network).set(partitionRules(all, groups))
-    this.#steps.end('delay')
-    this.#steps.begin('partition', `${some.join(', ')} cut off`, { partition: { groups } })
+    await RelayClient.byHand(this.#network).change(partitionRules(all, groups), rules => ({ ...rules, cut: true }))
+    this.#steps.begin(`partition ${some}`, `${some.join(', ')} cut off`, { partition: { groups } })
   }
 
   async #onProcess(asked: Extract<Control, { nodes: string[] }>, name: string): Promise<void> {
@@ -144,22 +153,22 @@ export class Controls {
     const actor = actorNamed(this.#network, name)
     switch (asked.action) {
       case 'kill':
-        await killActor(actor)
+        await byHand.kill(actor)
         return steps.begin(`process ${name}`, `${name} killed`, { kill: { nodes: name } })
       case 'pause':
-        await pauseActor(actor)
+        await byHand.pause(actor)
         return steps.begin(`process ${name}`, `${name} paused`, { pause: { nodes: name } })
       case 'resume':
-        await resumeActor(actor)
+        await byHand.resume(actor)
         return steps.end(`process ${name}`)
       case 'restart': {
         const isRunning = processesOf(actor).length > 0
-        await restartActor(actor)
+        await byHand.restart(actor)
         steps.end(`process ${name}`)
         return isRunning ? steps.once(`${name} restarted`, { restart: { nodes: name } }) : undefined
       }
       case 'clock': {
-        setClock(actor, { offsetMs: asked.ms })
+        byHand.clock(actor, asked.ms)
         steps.end(`clock ${name}`)
         const by = `${asked.ms < 0 ? '-' : '+'}${Math.abs(asked.ms)}ms`
         if (asked.ms !== 0) steps.begin(`clock ${name}`, `clock of ${name} ${by}`, { clockSkew: { nodes: name, by } })

@@ -13,7 +13,7 @@ const measured = (outcome: Measures['outcome'], ...reasons: string[]): RunResult
   ({ measures: { outcome, reasons, warnings: [] } }) as unknown as RunResult
 
 test('each experiment has its own runs, and what did not hold in them', () => {
-  const none = measured('unknown', 'this engine gives none of its faults')
+  const none = measured('unknown', 'none of its faults had an effect')
   const report = allReport(experiments, trials, [measured('pass'), measured('fail', 'I1 is broken'), none, none])
   expect(report).toMatchObject({
     outcome: 'fail',

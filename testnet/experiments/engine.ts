@@ -11,6 +11,8 @@ export interface EngineOptions {
   /** Receives progress messages, one line at a time. */
   readonly progress: (line: string) => void
   readonly signal: AbortSignal
+  /** A real run uses the ports from this one on. By default it takes free ones. */
+  readonly basePort?: number | undefined
   /** The bundled code of custom adversaries, by the file name that the experiment uses. */
   readonly adversaryCode?: Readonly<Record<string, string>>
   /** A simulation also returns the messages between validators. That costs memory, and does not change the run. */

@@ -77,7 +77,7 @@ export type Traffic = Readonly<Record<string, { readonly messages: number; reado
 export type Seen =
   /** A phase of the run begins. `healed` is the end of all faults. */
   | { readonly type: 'phase'; readonly phase: 'warmUp' | 'faults' | 'healed' | 'settled' | 'ends' }
-  /** A fault began or ended. If the engine cannot inject it, `edge` is `skipped` and `text` gives the reason. */
+  /** A fault began or ended. If the engine cannot inject it, or it finds no link to act on, `edge` is `skipped` and `text` gives the reason. */
   | {
       readonly type: 'fault'
       readonly fault: number

@@ -77,7 +77,7 @@ export interface ReportedFault {
   readonly nodes: readonly string[]
   readonly fromMs: number
   readonly toMs: number
-  /** Why the engine skipped the fault. */
+  /** Why the fault had no effect: the engine cannot inject it, or it found nothing to act on. */
   readonly skipped: string | undefined
   /**
    * For a fault that cut links between validators and ended while no other was active: the time to the next verdict,
@@ -151,7 +151,7 @@ export interface ExperimentReport {
   readonly reasons: readonly string[]
   /** The experiment, with its defaults filled in and its times in milliseconds. */
   readonly manifest: Manifest
-  /** True for a network that a user runs by hand, which has no experiment file, and so no load, phases or faults. */
+  /** True for a network that a user runs by hand, which has no experiment file, and so no load or phases. */
   readonly isByHand?: boolean
   /** The command that repeats the run. */
   readonly command: string
@@ -175,7 +175,7 @@ export interface ExperimentReport {
   readonly expectations: readonly Expectation[]
   /** When each phase began. */
   readonly phases: readonly { readonly phase: string; readonly atMs: number }[]
-  /** When each fault began and ended. One that cut links has a `recovery` of its own. */
+  /** When each fault began and ended, and whom it hit. One without effect has the reason in `skipped`, and one that cut links has a `recovery` of its own. */
   readonly faults: readonly ReportedFault[]
   /** Each validator's states and heights over time. */
   readonly nodes: readonly ReportedNode[]

@@ -128,7 +128,7 @@ export function reportText(report: ExperimentReport, folder: string | undefined)
       ['note', shortRunNote(report)],
       ['after links healed', recoveryText(slowestRecovery(report.faults))],
       ['after the fault phase', recoveryText(report.recovery)],
-      ['not given', skippedText(report)],
+      ['no effect', skippedText(report)],
       ['trace', traceHash],
       ['diagram', folder && report.diagram && path.join(folder, runFiles.diagram)],
       ['report', folder],

@@ -19,6 +19,7 @@ export interface TrialsOptions {
   readonly keepIn?: readonly string[] | undefined
   /** Only a run that fails leaves its files there. */
   readonly keepsOnlyFailed: boolean
+  readonly basePort: number | undefined
 }
 
 const workerFile = new URL('./worker.ts', import.meta.url)
@@ -70,7 +71,7 @@ async function onCores(trials: readonly Trial[], options: TrialsOptions): Promis
 }
 
 async function inTurn(trials: readonly Trial[], scratch: string, options: TrialsOptions): Promise<RunResult[]> {
-  const { progress, signal, endsAtFailure, keepIn, keepsOnlyFailed } = options
+  const { progress, signal, endsAtFailure, keepIn, keepsOnlyFailed, basePort } = options
   const all: RunResult[] = []
   for (const [at, trial] of trials.entries()) {
     progress(`run ${at + 1} of ${trials.length}: ${trial.command}`)
@@ -79,6 +80,7 @@ async function inTurn(trials: readonly Trial[], scratch: string, options: Trials
       progress,
       signal,
       keepsOnlyFailed,
+      basePort,
     })
     all.push(resultOf(report))
     if (endsAtFailure && report.outcome === 'fail') break

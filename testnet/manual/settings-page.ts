@@ -24,7 +24,11 @@ export const environment: readonly (readonly string[])[] = [
   ['TMPDIR', 'folder for temporary networks, and for the rows of a large `books --reconcile`', '`/tmp`'],
   ['PATH', 'where experiments and benchmarks look for PostgreSQL before `/usr/lib/postgresql`', 'none'],
   ['HOME', 'what `~/` in a path stands for', "the user's home"],
-  ['NODE_OPTIONS', "Node's own options, such as `--max-old-space-size`", 'none'],
+  [
+    'NODE_OPTIONS',
+    "Node's own options, such as `--max-old-space-size`. A local network's processes get only those preloads that have an absolute path or a URL",
+    'none',
+  ],
   ['MUPIB_CHROMIUM', "path of the browser for the console's tests", 'Chromium or Chrome in `/usr/bin`'],
 ]
 

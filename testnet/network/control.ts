@@ -2,6 +2,8 @@
 // and working directory.
 import { removeFile } from '../../node/common/runtime/files.ts'
 import { MupibError } from '../../proto/errors.ts'
+import { noteEnd } from './by-hand/journal.ts'
+import { clockShiftOf, setClock } from './clock/clock.ts'
 import type { Actor, NetworkFiles } from './folders.ts'
 import {
   isEnding,
@@ -110,8 +112,8 @@ export async function killUnder(folder: string, isMeant = (_: ProcessEntry): boo
 }
 
 /**
- * Stops all processes of the network: vendors, then auditors, then banks, then validators and the relay. Safe to
- * repeat.
+ * Stops all processes of the network: vendors, then auditors, then banks, then validators and the relay. That
+ * ends all faults. Safe to repeat.
  */
 export async function stopNetwork(network: NetworkFiles): Promise<ReadonlyMap<string, Ending>> {
   const endings = new Map<string, Ending>()
@@ -120,5 +122,14 @@ export async function stopNetwork(network: NetworkFiles): Promise<ReadonlyMap<st
     const processes = listProcesses()
     await Promise.all(group.map(async actor => endings.set(actor.name, await stopActor(actor, processes))))
   }
+  endFaults(network)
   return endings
+}
+
+/** Sets the clocks of a stopped network right, and ends all faults in its journal. Returns whose clock was wrong. */
+export function endFaults({ dir, actors }: NetworkFiles): Actor[] {
+  const shifted = actors.filter(clockShiftOf)
+  for (const actor of shifted) setClock(actor, {})
+  noteEnd(dir)
+  return shifted
 }

@@ -52,6 +52,8 @@ export interface NetworkNames {
   readonly byzantine?: Byzantine
   /** The seed of the adversaries' randomness. */
   readonly seed?: number
+  /** The port from which all processes get theirs, also those that join later. */
+  readonly basePort?: number | undefined
 }
 
 /** An adversary with options, custom code or a delayed start. */
@@ -161,6 +163,7 @@ export function networkFiles(dir: string, given: NetworkNames): NetworkFiles {
     geography: given.geography && withNodes(given.geography, given.validators),
     byzantine: given.byzantine ?? {},
     seed: given.seed ?? 1,
+    basePort: given.basePort,
   }
   const validators = names.validators.map(name => validatorAt(root, name, names))
   const banks = names.banks.map(name => actorAt(root, name, 'bank', name))

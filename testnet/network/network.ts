@@ -15,7 +15,7 @@ import { type Currency, parseCurrency } from '../../proto/money.ts'
 import { forAll } from '../shared/waiting.ts'
 import { openAccounts } from './accounts.ts'
 import { introduceValidators } from './address-books.ts'
-import { startLimitMs, stopNetwork } from './control.ts'
+import { endFaults, startLimitMs, stopNetwork } from './control.ts'
 import { createNetwork, leftByMaking, type NetworkOptions } from './create.ts'
 import { lockFolder, lockName, type Unlock, wasLocked } from './folder-lock.ts'
 import {
@@ -176,9 +176,10 @@ async function openOrCreate(dir: string, options: UpOptions, progress: Progress)
       hint: `"mupib testnet status --dir ${quoted(dir)}" shows them, "mupib testnet down --dir ${quoted(dir)}" stops them`,
     })
   completeConfigs(network, options)
+  for (const { name } of endFaults(network)) progress(`${name}: its clock was wrong, and is set right`)
   await renewPorts(network, options.basePort, progress)
   progress(`starting the network of ${network.validators.length} validators again that was made in ${network.dir}`)
-  return network
+  return openNetwork(dir)
 }
 
 /**

@@ -7,6 +7,7 @@ import { type Actor, editConfig, type NetworkFiles, peersFileBehindRelay, portsF
 import { holdPort } from './hold-port.ts'
 import { releasePorts, reserveAgain, reservePorts } from './port-blocks.ts'
 import type { LinkPorts } from './relay/relay.ts'
+import { directionsOf } from './relay/rules.ts'
 
 /** Ports of one process: for other nodes (validators only), for HTTP, and for links (the relay only). 0 lets the system choose. */
 export interface Ports {
@@ -48,9 +49,9 @@ function portsFrom(network: NetworkFiles, take: () => number): NetworkPorts {
 const listOf = ({ node, http, links = {} }: Ports): number[] =>
   [node, http, ...Object.values(links).flatMap(to => Object.values(to))].filter(port => port !== 0)
 
-function linkPorts({ validators }: NetworkFiles, take: () => number): LinkPorts {
+function linkPorts({ validators }: NetworkFiles, take: (from: string, to: string) => number): LinkPorts {
   const portsOf = (from: string): [string, number][] =>
-    validators.filter(({ name }) => name !== from).map(({ name }) => [name, take()])
+    validators.filter(({ name }) => name !== from).map(({ name }) => [name, take(from, name)])
   return Object.fromEntries(validators.map(({ name }) => [name, Object.fromEntries(portsOf(name))]))
 }
 
@@ -139,4 +140,33 @@ export async function renewPorts(
     }
   releasePorts(network.dir)
   writePorts(network, await choosePorts(network, basePort))
+  editConfig(network.networkFile, () => ({ basePort }))
+}
+
+/** Returns ports for what joins a network: the first free ones from its base port on, if it has one. Throws `port_taken`. */
+export async function morePorts({ dir, names, actors }: NetworkFiles, count: number): Promise<number[]> {
+  if (names.basePort === undefined) return reservePorts(dir, count)
+  // A process that is down keeps its ports, although nobody listens on them.
+  const made = actors.filter(({ kind, configFile }) => kind !== 'client' && statOf(configFile))
+  const used = new Set(made.map(portsOf).flatMap(listOf))
+  const ports: number[] = []
+  for (let port = names.basePort; ports.length < count; port++) {
+    if (port > 65_535)
+      throw new MupibError('port_taken', `too few ports are free from ${names.basePort} on`, {
+        hint: 'start the network with a lower --base-port',
+      })
+    if (!used.has(port) && (await holdPort(port).catch(() => undefined))?.close()) ports.push(port)
+  }
+  return ports
+}
+
+/** Gives each link that has no port yet one in the relay's file. */
+export async function addLinkPorts(network: NetworkFiles, relay: Actor): Promise<void> {
+  const kept = readLinkPorts(portsFileOf(relay))
+  const lacking = directionsOf(network.names.validators).filter(({ from, to }) => !kept[from]?.[to])
+  const ports = await morePorts(network, lacking.length)
+  writeJson(
+    portsFileOf(relay),
+    linkPorts(network, (from, to) => kept[from]?.[to] || ports.shift()!),
+  )
 }

@@ -8,6 +8,7 @@ import { toMupibError } from '../../node/common/runtime/errors.ts'
 import { type RunInfo, readRunFile } from '../../node/common/runtime/run-file.ts'
 import { type ErrorCode, MupibError } from '../../proto/errors.ts'
 import { programFile } from '../shared/run-program.ts'
+import { noteEnd } from './by-hand/journal.ts'
 import { clockArguments } from './clock/clock.ts'
 import type { Actor } from './folders.ts'
 import { heapFlags } from './heap-flags.ts'
@@ -37,6 +38,12 @@ export interface Launch {
 }
 
 const lifeline = new URL('lifeline.js', import.meta.url).href
+/**
+ * Matches an option of Node that preloads a relative path or a package. That belongs to the caller's project, and a process
+ * in the network's folder would not find it. Absolute paths and URLs do not match.
+ */
+const projectPreload =
+  /(?<=^|\s)(-r|--require|--import|--(experimental-)?loader)(=|\s+)(?!"?(\/|[a-z]+:))("(\\.|[^"\\])*"|\S+)/g
 const ownedNetworks = new Set<string>()
 
 /** Makes the network's processes that this process starts from now on exit when it exits, however it exits. */
@@ -94,6 +101,7 @@ export async function startProcess(
   const watcher = fs.watch(actor.folder)
   const child = spawn(...commandOf(actor, launch), {
     cwd: actor.dir,
+    env: { ...process.env, NODE_OPTIONS: process.env.NODE_OPTIONS?.replaceAll(projectPreload, '') },
     detached: true,
     stdio: [ownedNetworks.has(actor.dir) ? 'pipe' : 'ignore', log, log],
   })
@@ -122,6 +130,7 @@ export async function startProcess(
       )
       look()
     })
+    noteEnd(actor.dir, `process ${actor.name}`)
     child.unref()
     // typed as a stream; a pipe to a child is a socket, which can stay open without keeping this process alive
     ;(child.stdin as net.Socket | null)?.unref()

@@ -61,14 +61,14 @@ function runOf(actor: Actor): RunInfo | undefined {
 
 async function actorStatus(actor: Actor, processes: readonly ProcessEntry[]): Promise<ActorStatus> {
   const entries = processesOf(actor, processes)
+  const clock = clockShiftOf(actor)
   if (entries.length === 0) {
     const error = errorInLog(lastLogLines(actor, 1))
-    return { name: actor.name, state: 'dead', ...(error && { reason: error.message }) }
+    return { name: actor.name, state: 'dead', ...(error && { reason: error.message }), ...(clock && { clock }) }
   }
   const run = runOf(actor)
   // a wrapper such as `timeout` has the same command line
   const entry = entries.find(({ pid }) => pid === run?.pid) ?? entries[0]!
-  const clock = clockShiftOf(actor)
   const known = {
     name: actor.name,
     pid: entry.pid,

@@ -13,6 +13,7 @@ import { randomSeed } from '../../proto/crypto/keys.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { pause } from '../shared/waiting.ts'
 import { introduceValidators } from './address-books.ts'
+import { noteEnd } from './by-hand/journal.ts'
 import { charterNetwork, epochsOfNetwork, type WantedEpoch } from './ceremony.ts'
 import { restartActor, stopActor } from './control.ts'
 import { actorConfig } from './create.ts'
@@ -28,7 +29,7 @@ import {
   writeNetworkFile,
 } from './folders.ts'
 import type { Progress } from './network.ts'
-import { reservePorts } from './port-blocks.ts'
+import { addLinkPorts, morePorts } from './ports.ts'
 import { processesOf } from './process-table.ts'
 import { RelayClient } from './relay/client.ts'
 import { networkStatus } from './status.ts'
@@ -80,7 +81,7 @@ async function withNewNode(network: NetworkFiles, name: string): Promise<Network
     throw new MupibError('name_taken', `${folder} is there already, but the network lists no such validator`, {
       hint: 'move that folder away, or give the validator another name',
     })
-  const [node, port] = await reservePorts(network.dir, 2)
+  const [node, port] = await morePorts(network, 2)
   const listening = { listen: [`/ip4/127.0.0.1/tcp/${node}`], http: { host: '127.0.0.1', port: port! } }
   const options = { relay: network.names.relay, newcomers: [name] }
   await makeWhole(folder, async draft => {
@@ -104,6 +105,7 @@ async function introduce(network: NetworkFiles): Promise<void> {
   if (network.relay) {
     const { validators } = network.names
     editConfig(network.relay.configFile, () => ({ validators }))
+    await addLinkPorts(network, network.relay)
     await RelayClient.byHand(network).join(validators)
   }
   introduceValidators(network)
@@ -146,6 +148,7 @@ export function removeValidator(dir: string, name: string, options: ChangeOption
     const wanted = { validators: namesOf(present.validators, name), standbys: namesOf(present.standbys, name) }
     const epoch = await enter(network, wanted, options)
     await stopActor(actor)
+    for (const what of ['process', 'clock'] as const) noteEnd(network.dir, `${what} ${name}`)
     const shrunk = withValidators(
       network,
       network.names.validators.filter(each => each !== name),

@@ -6,7 +6,7 @@ import { readJson, statOf } from '../../node/common/runtime/files.ts'
 import { makeWhole } from '../../node/common/runtime/own-folders.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { openAccounts } from './accounts.ts'
-import { stopActor } from './control.ts'
+import { restartActor, stopActor } from './control.ts'
 import { actorConfig } from './create.ts'
 import { lockFolder } from './folder-lock.ts'
 import {
@@ -20,7 +20,7 @@ import {
   writeNetworkFile,
 } from './folders.ts'
 import { type Progress, startServices } from './network.ts'
-import { reservePorts } from './port-blocks.ts'
+import { morePorts } from './ports.ts'
 import { listProcesses, processesOf } from './process-table.ts'
 
 /** Days that a vendor's certificate holds. */
@@ -35,7 +35,7 @@ export async function makeVendor(
 ): Promise<void> {
   await issue({ dir: network.dir }, name, { role: 'vendor', out: folder, days: certificateDays })
   const shared = path.relative(folder, network.dir)
-  const [port] = await reservePorts(network.dir, 1)
+  const [port] = await morePorts(network, 1)
   const listening = { http: { host: '127.0.0.1', port: port! } }
   const addresses = readJson(network.servicesFile, 'bad_config') as Record<string, string>
   // An auditor without an address has not joined yet.
@@ -47,6 +47,12 @@ export async function makeVendor(
 /** Adds an auditor to those that a vendor accepts, from its next start on. */
 export function acceptAuditor({ configFile }: Actor, auditor: string): void {
   editConfig<{ auditors: string[] }>(configFile, ({ auditors }) => ({ auditors: [...new Set([...auditors, auditor])] }))
+}
+
+/** Makes a vendor check the bank's signatures on tokens, and restarts it if it runs. */
+export async function makeChecking(vendor: Actor): Promise<void> {
+  editConfig(vendor.configFile, () => ({ checkTokens: true }))
+  if (processesOf(vendor).length > 0) await restartActor(vendor)
 }
 
 /**

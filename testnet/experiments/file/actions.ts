@@ -72,7 +72,7 @@ export const actions = {
   delay: action('Links take longer.', {
     links,
     by: duration.describe('The added delay.'),
-    jitter: duration.prefault('0ms').describe('How much the delay varies.'),
+    jitter: duration.prefault('0ms').describe('How much the delay varies, up and down; at most `by`.'),
   }),
   throttle: action('Links carry less.', { links, kilobytesPerSecond: whole(1).describe('What each link carries.') }),
   loss: action(

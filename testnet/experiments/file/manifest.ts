@@ -72,7 +72,9 @@ const network = z.strictObject({
   rules: optional(rules, "The version of the ledger's rules in genesis. Version 1 has no governors.", 'the newest'),
   timeout: duration.prefault('1s').describe('The view timeout.'),
   delay: duration.prefault('0ms').describe('The delay of every link between validators, before any fault.'),
-  jitter: duration.prefault('0ms').describe('How much that delay varies.'),
+  jitter: duration
+    .prefault('0ms')
+    .describe('How much that delay varies, up and down; without regions, at most `delay`.'),
   kilobytesPerSecond: optional(whole(1), 'What each link between validators carries.', 'no limit'),
   regions: optional(
     z.union([z.array(region).min(1), z.record(region, z.array(resident))]),

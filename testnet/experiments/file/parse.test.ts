@@ -247,6 +247,20 @@ expect: {verdicts: {01: 3, 11: 4}}
       ],
     ],
     [
+      'faults that would not do what they say',
+      'network: {jitter: 1ms}\nfaults:\n  - partition: {groups: [[v1, v2, v3, v4]]}\n  - delay: {by: 5ms, jitter: 6ms}',
+      [
+        expect.stringContaining('network.jitter: is more than the delay of 0'),
+        expect.stringContaining('faults[0].partition: cuts no link'),
+        expect.stringContaining('faults[1].delay.jitter: is more than the delay of 5ms'),
+      ],
+    ],
+    [
+      'a short fault that would end a long one',
+      'faults:\n  - diskFull: {nodes: v1}\n  - {at: 1s, for: 1s, diskFull: {nodes: leader}}',
+      [expect.stringContaining('faults[1]: comes while the same disk is still full')],
+    ],
+    [
       'a validator on two sides',
       'faults:\n  - partition: {groups: [[v1, v2], [v2, v3]]}\n  - cut: {from: v1, to: [v1, v2]}',
       [

@@ -5,8 +5,7 @@ import { sum } from '../../../node/common/runtime/lists.ts'
 import { faultsTolerated } from '../../../proto/chain.ts'
 import { limits } from '../../../proto/limits.ts'
 import { lockSuite } from '../../../proto/locks/suites.ts'
-import { stretchesOf } from '../runner/schedule.ts'
-import { auditorTricks, bankTricks, floodsBy } from './actions.ts'
+import { clippedJitterIn, idleIn, overlapsIn } from './effects.ts'
 import type { Flaw } from './explain.ts'
 import { type Fault, type Manifest, newcomersOf } from './manifest.ts'
 import { misbehaviourOf } from './misbehaviour.ts'
@@ -156,64 +155,6 @@ function choicesFor({ action }: Fault, at: number, { network }: Manifest): Flaw[
   const kind = action === 'changeBank' ? 'banks' : action === 'changeAuditor' ? 'auditors' : undefined
   if (kind === undefined || network[kind] > 1) return []
   return [{ path: ['faults', at, action], message: `needs two ${kind}`, hint: `write "${kind}: 2" under network` }]
-}
-
-/** Refuses faults and options that would have no effect, although the report would list them. */
-function idleIn(fault: Fault, at: number, { network, load }: Manifest): Flaw[] {
-  const path = ['faults', at, fault.action]
-  const replaced = fault.action === 'wipe' || fault.action === 'oldSnapshot' ? fault.nodes : []
-  if (load.channels && replaced.some(name => /^(all$|till$|client-)/.test(name)))
-    return [{ path, message: 'does not reach the stores of channels', hint: 'name other processes' }]
-  if ('without' in fault && fault.without && (network.banks < 2 || !replaced.every(name => /^auditor(-|$)/.test(name))))
-    return [{ path: [...path, 'without'], message: 'is for auditors with two banks', hint: 'leave it out' }]
-  if (fault.action === 'remove' && fault.lastStatement && fault.member !== 'bank-2')
-    return [{ path: [...path, 'lastStatement'], message: 'is for a bank', hint: 'leave it out' }]
-  if (fault.action === 'flood' && fault.what && !floodsBy[fault.by].some(what => what === fault.what))
-    return [
-      {
-        path: [...path, 'what'],
-        message: 'is not what this sender has',
-        hint: `write ${floodsBy[fault.by].join(' or ')}`,
-      },
-    ]
-  if (fault.action === 'flood' && fault.signer && fault.what !== 'claims')
-    return [{ path: [...path, 'signer'], message: 'signs only claims', hint: 'write "what: claims"' }]
-  if (fault.action === 'stealKey' && fault.tricks.length > 0) {
-    const fitting = fault.member.startsWith('bank') ? bankTricks : auditorTricks
-    if (!fitting.some(trick => fault.tricks.includes(trick)))
-      return [{ path: [...path, 'tricks'], message: 'none works with this key', hint: `write ${fitting.join(' or ')}` }]
-  }
-  if (
-    network.validators === 1 &&
-    ('links' in fault || ['cut', 'partition', 'isolate', 'bridge', 'followLeader'].includes(fault.action))
-  )
-    return [{ path, message: 'one validator has no links to others', hint: 'write "validators: 4" under network' }]
-  return []
-}
-
-/** Returns whether a name stands for a process, alone or with others. */
-const covers = (name: string, process: string): boolean =>
-  name === process || name === 'all' || (name === 'validators' && /^(v\d+|leader)$/.test(process))
-
-/**
- * Refuses overlapping faults of one clock. A clock has only one shift, so the later fault would replace the earlier.
- */
-function clocksOf({ faults, phases }: Manifest): Flaw[] {
-  const stretches = stretchesOf(faults, phases.faults).flatMap(({ fault: at, from, to }) => {
-    const fault = faults[at]!
-    if (!fault.action.startsWith('clock') || !('nodes' in fault)) return []
-    return [{ at, from, to: fault.action === 'clockJump' ? phases.faults : to, nodes: fault.nodes }]
-  })
-  const second = stretches.find(({ from, nodes }, nth) =>
-    stretches
-      .slice(0, nth)
-      .some(
-        first =>
-          from < first.to && first.nodes.some(one => nodes.some(other => covers(one, other) || covers(other, one))),
-      ),
-  )
-  const message = 'comes while the same clock is still wrong'
-  return second ? [{ path: ['faults', second.at], message, hint: 'end the earlier fault first; a jump lasts' }] : []
 }
 
 /** Refuses `stalls` and `recoversIn` without probes, because an idle ledger then looks like a stalled one. */
@@ -367,6 +308,7 @@ export function checkManifest(manifest: Manifest): Flaw[] {
   })
   return [
     ...timingOf(manifest),
+    ...clippedJitterIn(manifest),
     ...regionsIn(manifest, known),
     ...adversariesOf(manifest),
     ...misbehavioursOf(manifest),
@@ -376,7 +318,7 @@ export function checkManifest(manifest: Manifest): Flaw[] {
     ...channelsOf(manifest),
     ...faults,
     ...(faults.length === 0 ? [...changesIn(manifest), ...archivesIn(manifest)] : []),
-    ...(faults.length === 0 ? clocksOf(manifest) : []),
+    ...(faults.length === 0 ? overlapsIn(manifest) : []),
     ...unprobedIn(manifest),
   ]
 }

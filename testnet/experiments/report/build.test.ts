@@ -77,6 +77,14 @@ describe('a report', () => {
     expect(warningsOf(report)).toEqual([])
   })
 
+  test('says each warning once', () => {
+    const idle = report.findings.slice(0, 2).map(one => ({ ...one, verdict: 'idle' as const, evidence: ['no quorum'] }))
+    expect(warningsOf({ ...report, findings: idle, unfinished: Array(14).fill('a sale is open') })).toEqual([
+      'At the end, a sale is open (14 times)',
+      'I1, I2 were not checked: no quorum',
+    ])
+  })
+
   test('tells what was broken when, and what this engine could not give', () => {
     expect(report.faults.map(({ action, fromMs, toMs }) => [action, fromMs, toMs])).toEqual([
       ['kill', 4_000, 7_000],
@@ -175,7 +183,9 @@ describe('a report', () => {
       buildReport(expecting(expected), having([event, ...split.history]), command).reasons
     expect(reasonsOf({ broken: ['I1'] }, { ...bug, shows: 'I1' })).toEqual([])
     expect(reasonsOf({ broken: ['I1'] }, bug)).toEqual(['v2 had a bug: it stops'])
-    expect(reasonsOf({}, { ...bug, shows: 'I1' })).toContain('v2 had a bug: it stops')
+    expect(reasonsOf({}, { ...bug, shows: 'I1' })).toContainEqual(
+      expect.stringMatching(/^I1 is broken.*at v2: it stops/),
+    )
   })
 
   test('is unknown if the run shows nothing', () => {

@@ -21,13 +21,18 @@ import { leftOutBy } from '../support.ts'
 import { plannedMs } from '../timeline.ts'
 import { consensusOf } from './consensus.ts'
 import { expectationsOf, faultPhase } from './expectations.ts'
-import { faultsOf, nodesOf } from './nodes.ts'
+import { faultsOf } from './faults.ts'
+import { nodesOf } from './nodes.ts'
 import { deliveries, loadFinals, percentilesOf, seriesOf } from './series.ts'
 import { trustFiguresOf } from './trust.ts'
 
-/** Returns the findings in the order of the rules, including the comparison of traces (I13). */
+/** Returns the findings in the order of the rules, including the comparison of traces (I13) and what validators detected. */
 function findingsOf(run: EngineRun): Finding[] {
-  const findings = check(run)
+  const findings = check(run).map((finding): Finding => {
+    const shown = [...eventsOf(run, 'bug')].find(({ shows }) => shows === finding.invariant)
+    if (!shown || finding.verdict === 'broken') return finding
+    return { ...finding, verdict: 'broken', evidence: [`at ${shown.node}: ${shown.text}`] }
+  })
   findings.splice(
     findings.findIndex(({ invariant }) => invariant === 'I15'),
     0,
@@ -63,7 +68,7 @@ function failures(
   if (leftOutBy(run.engine, manifest).length === 0) reasons.push(...unbroken(manifest, findings))
   for (const { text, holds } of expectations) if (!holds) reasons.push(`expected: ${text}`)
   for (const { node, text, shows } of eventsOf(run, 'bug'))
-    if (shows === undefined || !manifest.expect.broken.includes(shows)) reasons.push(`${node} had a bug: ${text}`)
+    if (shows === undefined) reasons.push(`${node} had a bug: ${text}`)
   return reasons
 }
 
@@ -93,7 +98,7 @@ function doubts(
   if (manifest.faults.length > 0 && given.size === 0 && run.adversaries.length === 0)
     reasons.push(
       skipped.size === manifest.faults.length
-        ? 'this engine gives none of its faults'
+        ? 'none of its faults had an effect'
         : 'none of its faults was seen to begin',
     )
   return reasons

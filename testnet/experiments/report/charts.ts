@@ -86,7 +86,7 @@ export function faultChart(report: ExperimentReport): string {
         ...(['start', 'end'] as const).map(textAnchor =>
           Plot.text(
             labels.filter(label => label.textAnchor === textAnchor),
-            { x: 'x', y: 'y', text: 'text', textAnchor, fill: 'var(--ink)' },
+            { x: 'x', y: 'y', text: 'text', textAnchor, fill: 'var(--ink)', stroke: 'var(--paper)', strokeWidth: 3 },
           ),
         ),
       ],
@@ -94,11 +94,21 @@ export function faultChart(report: ExperimentReport): string {
   })
 }
 
+/** The pixels that the longest name of a phase takes. */
+const phaseWidth = 66
+
 /** Labels the start of each phase. If two labels would overlap, only the later one is drawn. */
 function phaseNames(report: ExperimentReport, frame: Frame): Plot.Markish[] {
-  const edges = phaseEdges(report)
-  const shown = edges.filter(({ x }, at) => ((edges[at + 1]?.x ?? Infinity) - x) * frame.scale > 62)
-  const isLate = ({ x }: { x: number }): boolean => (frame.endS - x) * frame.scale < 64
+  const isLate = ({ x }: { x: number }): boolean => (frame.endS - x) * frame.scale < phaseWidth
+  let takenFrom = Number.POSITIVE_INFINITY
+  const shown = phaseEdges(report)
+    .toReversed()
+    .filter(edge => {
+      const left = edge.x * frame.scale - (isLate(edge) ? phaseWidth : 0)
+      if (left + phaseWidth > takenFrom) return false
+      takenFrom = left
+      return true
+    })
   return (['start', 'end'] as const).map(textAnchor =>
     Plot.text(
       shown.filter(edge => isLate(edge) === (textAnchor === 'end')),
@@ -115,18 +125,21 @@ function phaseNames(report: ExperimentReport, frame: Frame): Plot.Markish[] {
   )
 }
 
-/** Places a fault's label to the right of its bars if there is room, and otherwise to the left. */
+/** Places a fault's label to the right of its bars or to their left. If neither has room, it stands on them. */
 function labelOf(times: readonly ReportedFault[], row: number, frame: Frame) {
-  const { fault, skipped, nodes, action, fromMs } = times[0]!
+  const { fromMs } = times[0]!
+  const { fault, skipped, nodes, action } = times.find(one => one.skipped === undefined) ?? times[0]!
   const who = nodes.length > 0 && nodes.length < 4 ? ` ${nodes.join(' ')}` : ''
-  const full = `${fault + 1}  ${action}${who}${skipped === undefined ? '' : ' (not given)'}`
+  const full = `${fault + 1}  ${action}${who}${skipped === undefined ? '' : ' (no effect)'}`
   const text = full.length > 40 ? `${full.slice(0, 39)}…` : full
   const gap = (skipped === undefined ? 6 : 9) / frame.scale
   const after = seconds(times.at(-1)!.toMs) + gap
-  const isRoom = (frame.endS - after) * frame.scale > text.length * 6.4
-  return isRoom
-    ? { x: after, y: row + 0.5, text, textAnchor: 'start' }
-    : { x: seconds(fromMs) - gap, y: row + 0.5, text, textAnchor: 'end' }
+  const before = seconds(fromMs) - gap
+  const width = (text.length * 6.4) / frame.scale
+  if (after + width <= frame.endS) return { x: after, y: row + 0.5, text, textAnchor: 'start' }
+  return before >= width
+    ? { x: before, y: row + 0.5, text, textAnchor: 'end' }
+    : { x: Math.max(0, Math.min(before + 2 * gap, frame.endS - width)), y: row + 0.5, text, textAnchor: 'start' }
 }
 
 interface Point {

@@ -9,7 +9,12 @@ import { roleText, timeText } from './text.ts'
 export const laneColours: Readonly<Record<string, string>> = {
   voting: 'var(--voting)',
   following: 'var(--following)',
+  standby: 'var(--following)',
+  stalled: 'var(--stalled)',
+  silent: 'var(--stalled)',
   starting: 'var(--starting)',
+  leaving: 'var(--starting)',
+  retired: 'var(--starting)',
   suspended: 'var(--suspended)',
   paused: 'var(--paused)',
   down: 'var(--down)',
@@ -39,9 +44,10 @@ function turnMs({ manifest, phases }: ExperimentReport, { name, role }: Reported
 function staysOf(report: ExperimentReport, node: ReportedNode, lane: number, endS: number): Stay[] {
   const turn = turnMs(report, node)
   return node.states.flatMap(({ fromMs, state }, at) => {
+    if (state === 'absent') return []
     const toMs = node.states[at + 1]?.fromMs ?? endS * 1_000
     const stay = { lane, from: seconds(fromMs), to: seconds(toMs), state, text: state }
-    if (toMs <= turn || (state !== 'voting' && state !== 'following')) return [stay]
+    if (toMs <= turn || !['voting', 'following', 'stalled'].includes(state)) return [stay]
     const lies = {
       ...stay,
       from: seconds(Math.max(fromMs, turn)),
@@ -81,12 +87,10 @@ export function lanesChart(report: ExperimentReport): string {
         }),
         Plot.rect(
           givenFaults(report).flatMap(fault =>
-            fault.nodes.length === nodes.length
-              ? []
-              : fault.nodes.flatMap(name => {
-                  const lane = nodes.findIndex(node => node.name === name)
-                  return lane < 0 || fault.toMs <= fault.fromMs ? [] : [{ lane, ...fault }]
-                }),
+            fault.nodes.flatMap(name => {
+              const lane = nodes.findIndex(node => node.name === name)
+              return lane < 0 || fault.toMs <= fault.fromMs ? [] : [{ lane, ...fault }]
+            }),
           ),
           {
             x1: ({ fromMs }) => seconds(fromMs),

@@ -1,40 +1,55 @@
-// Derives from the history a report's timelines of validators and faults.
-import { mendedOf } from '../checkers/healing.ts'
-import { type EventOf, endOf, eventsOf, phaseAt } from '../checkers/inquiry.ts'
-import type { Manifest } from '../file/manifest.ts'
+// Derives from the history a report's timelines of validators.
+import { type EventOf, eventsOf } from '../checkers/inquiry.ts'
 import type { Run } from '../history.ts'
-import type { ReportedFault, ReportedNode } from '../report.ts'
+import type { ReportedNode } from '../report.ts'
 
 /** So many points of a node's heights are kept. */
 const heightsMax = 160
 
-const stateNames: Readonly<Record<EventOf<'life'>['state'], string>> = {
-  starts: 'starting',
-  ready: 'following',
-  votes: 'voting',
-  suspended: 'suspended',
-  refuses: 'refuses',
-  ends: 'down',
-  paused: 'paused',
-  resumed: '',
+/** What a validator's process does, and what the validator last said of itself. */
+interface Condition {
+  readonly process: 'absent' | 'starting' | 'running' | 'paused' | 'down'
+  readonly said: string
 }
 
-function statesOf(run: Run, name: string): ReportedNode['states'] {
-  const states: { fromMs: number; state: string }[] = []
-  let running = 'voting'
-  for (const event of run.history) {
-    // Only its status tells that a validator has halted, so only samples show it.
-    const isChange = event.type === 'life' || (event.type === 'sample' && event.state === 'halted')
-    if (!isChange || event.node !== name) continue
-    const { at, type, state } = event
-    const next = state === 'resumed' ? running : type === 'life' ? stateNames[state] : state
-    if (next !== 'paused') running = next
-    if (at < 0 || states.at(-1)?.state === next) continue
-    states.push({ fromMs: at, state: next })
+function afterLife(before: Condition, state: EventOf<'life'>['state']): Condition {
+  const { process, said } = before
+  switch (state) {
+    case 'starts':
+      return { process: 'starting', said: 'following' }
+    case 'ready':
+    case 'resumed':
+      return { process: 'running', said }
+    case 'paused':
+      return { process: 'paused', said }
+    case 'ends':
+      return { process: 'down', said: 'following' }
+    case 'refuses':
+      return { process: 'running', said: state }
+    default:
+      // A validator's word may arrive just after its process was stopped, and must not bring it back.
+      if (process === 'down') return before
+      return { process: process === 'paused' ? process : 'running', said: state === 'votes' ? 'voting' : state }
   }
-  // The report omits the time before the load. Users have tokens by then, so the validators have already voted.
-  if (states[0]?.fromMs !== 0)
-    states.unshift({ fromMs: 0, state: states[0]?.state === 'voting' ? 'following' : 'voting' })
+}
+
+/** Samples count only while the process runs. The history has a start or a stop at its exact time, and a sample later. */
+const afterSample = (before: Condition, state: string): Condition =>
+  before.process === 'running' && state !== 'dead' ? { ...before, said: state } : before
+
+function statesOf(run: Run, name: string): ReportedNode['states'] {
+  const states = [{ fromMs: 0, state: 'absent' }]
+  let condition: Condition = { process: 'absent', said: 'following' }
+  for (const event of run.history) {
+    if ((event.type !== 'life' && event.type !== 'sample') || event.node !== name) continue
+    condition = event.type === 'life' ? afterLife(condition, event.state) : afterSample(condition, event.state)
+    const state = condition.process === 'running' ? condition.said : condition.process
+    // The report omits the time before the load, so the last state of that time is its first.
+    const fromMs = Math.max(0, event.at)
+    if (states.at(-1)!.state === state) continue
+    if (states.at(-1)!.fromMs === fromMs) states.pop()
+    if (states.at(-1)?.state !== state) states.push({ fromMs, state })
+  }
   return states
 }
 
@@ -68,39 +83,4 @@ export function nodesOf(run: Run): ReportedNode[] {
       heights: thinned(heights),
     }
   })
-}
-
-/** Returns the interval of each fault. A repeated fault has one interval for each repetition. */
-export function faultsOf(manifest: Manifest, run: Run): ReportedFault[] {
-  const until = phaseAt(run, 'healed') ?? endOf(run)
-  const open = new Map<number, EventOf<'fault'>>()
-  const faults: ReportedFault[] = []
-  const close = ({ fault, action, nodes, text, at }: EventOf<'fault'>, toMs: number, skipped?: string): void =>
-    void faults.push({ fault, action, text, nodes, fromMs: at, toMs, skipped })
-  for (const event of eventsOf(run, 'fault')) {
-    const began = open.get(event.fault)
-    if (event.edge === 'skipped') close(event, event.at, event.text)
-    else if (event.edge === 'begins') {
-      if (began) close(began, event.at)
-      open.set(event.fault, event)
-    } else if (began) {
-      close(began, event.at)
-      open.delete(event.fault)
-    }
-  }
-  for (const event of open.values()) {
-    // The history has no end for this fault, so use its planned duration, or else the end of the phase.
-    const lasts = manifest.faults[event.fault]?.lasts
-    close(
-      event,
-      lasts === undefined ? Math.max(event.at, until) : Math.min(event.at + lasts, Math.max(event.at, until)),
-    )
-  }
-  const mended = mendedOf(run)
-  return faults
-    .sort((a, b) => a.fromMs - b.fromMs || a.fault - b.fault)
-    .map(reported => {
-      const recovery = mended.find(({ fault, at }) => fault === reported.fault && at === reported.toMs)?.recovery
-      return recovery ? { ...reported, recovery } : reported
-    })
 }

@@ -7,8 +7,8 @@ import type { AddressInfo } from 'node:net'
 import * as os from 'node:os'
 import * as path from 'node:path'
 import { promisify } from 'node:util'
-import { describe, expect, test } from 'vitest'
-import { chromium, chromiumFlags, chromiumNote } from '../../../cli/testing/browser.ts'
+import { describe, expect, onTestFinished, test } from 'vitest'
+import { Browser, chromium, chromiumFlags, chromiumNote } from '../../../cli/testing/browser.ts'
 import { plausibleManifest, plausibleRun } from '../../testing/experiments.ts'
 import type { HistoryEvent } from '../history.ts'
 import type { ExperimentReport } from '../report.ts'
@@ -133,6 +133,33 @@ describe('the page', () => {
       [],
     )
     expect(loaded.dom.match(/<svg/g)).toHaveLength(14)
+  })
+
+  test.skipIf(!chromium)(`prints no label over another, and none beside its chart${chromiumNote}`, async () => {
+    const faults = [
+      { ...report.faults[0]!, action: 'killAtBoundary', fromMs: 200, toMs: 19_500 },
+      ...report.faults.slice(1),
+    ]
+    const phases = [
+      { phase: 'warmUp', atMs: 0 },
+      { phase: 'healed', atMs: 17_400 },
+      { phase: 'settled', atMs: 19_000 },
+    ]
+    const browser = await Browser.open()
+    onTestFinished(() => browser.close())
+    await browser.goto('about:blank')
+    await browser.read(`document.write(${JSON.stringify(reportPage({ ...report, faults, phases }))})`)
+    const clashes = await browser.read(`[...document.querySelectorAll('svg.chart')].flatMap(chart => {
+      chart.style.cssText = 'display: block; width: ' + chart.viewBox.baseVal.width + 'px'
+      const frame = chart.getBoundingClientRect()
+      const labels = [...chart.querySelectorAll('text')].map(text => [text.textContent, text.getBoundingClientRect()])
+      const meet = (a, b) => a.left < b.right - 1 && b.left < a.right - 1 && a.top < b.bottom - 3 && b.top < a.bottom - 3
+      return labels.flatMap(([text, box], at) => [
+        ...(box.left < frame.left - 8 || box.right > frame.right + 8 ? [text] : []),
+        ...labels.slice(0, at).filter(([, other]) => meet(box, other)).map(([other]) => text + ' on ' + other),
+      ])
+    })`)
+    expect(clashes).toEqual([])
   })
 
   test.skipIf(!chromium)(`lets no text of a report act in Chromium${chromiumNote}`, async () => {

@@ -68,7 +68,7 @@ function lanesPart(report: ExperimentReport): string {
   const lines = [
     [line('ink'), 'height, from the lane’s floor to its ceiling'],
     ...(report.faults.some(({ nodes }) => nodes.length > 0)
-      ? [['<span class="swatch outline"></span>', 'a fault of this validator'] as const]
+      ? [['<span class="swatch outline"></span>', 'a fault of this validator or its links'] as const]
       : []),
   ] as const
   return `<section><h2>Validators</h2>${legendOf([...legend, ...lines])}<figure>${lanesChart(report)}</figure>${nodesTable(report)}</section>`
@@ -88,7 +88,7 @@ export const reportPage = (report: ExperimentReport): string =>
     [
       headPart(report),
       tilesPart(report),
-      report.isByHand ? '' : triedPart(report),
+      triedPart(report),
       diagramPart(report),
       consensusPart(report),
       timePart(report),

@@ -9,7 +9,17 @@ import { misbehaviourText } from '../file/misbehaviour.ts'
 import { geographyOf } from '../file/regions.ts'
 import { isConsensusAlone } from '../file/scope.ts'
 import type { ExperimentReport, Percentiles, ReportedFault } from '../report.ts'
-import { amountText, countText, digestText, loadText, roleText, slowestRecovery, timeText, warningsOf } from './text.ts'
+import {
+  amountText,
+  countText,
+  digestText,
+  loadText,
+  onceEach,
+  roleText,
+  slowestRecovery,
+  timeText,
+  warningsOf,
+} from './text.ts'
 
 const marks = { pass: '✓', fail: '✗', unknown: '?' } as const
 const outcomeNames = { pass: 'Pass', fail: 'Fail', unknown: 'Unknown' } as const
@@ -46,7 +56,9 @@ export function headPart(report: ExperimentReport): string {
   const eyebrow = isByHand
     ? `mupib testnet · ${engineText}`
     : `mupib experiment <strong>${e(manifest.name)}</strong> · ${engineText} · seed ${seed}`
-  const list = reasons.map(reason => `<li>${e(reason)}</li>`).join('')
+  const list = onceEach(reasons)
+    .map(reason => `<li>${e(reason)}</li>`)
+    .join('')
   const warnings = warningsOf(report).map(warning => `<li>${e(warning)}</li>`)
   return `<header>
 <p class="eyebrow">${eyebrow} · ${timeText(durationMs)}</p>
@@ -125,7 +137,9 @@ function lengthText(times: FaultTimes): string {
 }
 
 /** Network, load, and every fault. */
-export function triedPart({ manifest, faults }: ExperimentReport): string {
+export function triedPart(report: ExperimentReport): string {
+  if (report.isByHand) return `<section><h2>What was broken by hand</h2>${faultsTable(report)}</section>`
+  const { manifest } = report
   const { network, load, phases } = manifest
   const byzantine = Object.entries(network.byzantine).map(([name, entry]) => `${name}: ${misbehaviourText(entry)}`)
   const geography = geographyOf(manifest)
@@ -159,11 +173,17 @@ export function triedPart({ manifest, faults }: ExperimentReport): string {
       `warm-up ${timeText(phases.warmUp)}, faults ${timeText(phases.faults)}, settling ${timeText(phases.settle)}`,
     ],
   ])
+  return `<section><h2>What was tried</h2>${facts}${faultsTable(report)}</section>`
+}
+
+function faultsTable({ manifest: { network }, faults }: ExperimentReport): string {
+  if (faults.length === 0) return '<p class="note">No faults.</p>'
   const withRole = (name: string): string =>
     network.byzantine[name] === undefined ? name : `${name} (${misbehaviourText(network.byzantine[name])})`
-  // All repetitions of a fault share one row.
-  const rows = [...groupBy(faults, ({ fault }) => fault).values()].sort(([one], [other]) => one.fault - other.fault)
-  const list = tableOf(rows, [
+  // The repetitions of a fault share one row, and those without effect another.
+  const groups = groupBy(faults, ({ fault, skipped }) => `${fault} ${skipped === undefined}`)
+  const rows = [...groups.values()].sort(([one], [other]) => one.fault - other.fault)
+  return tableOf(rows, [
     { head: 'No.', cell: ([{ fault }]) => String(fault + 1) },
     { head: 'From', cell: ([{ fromMs }]) => timeText(fromMs), isNumber: true },
     { head: 'For', cell: lengthText, isNumber: true },
@@ -171,17 +191,12 @@ export function triedPart({ manifest, faults }: ExperimentReport): string {
     { head: 'Of', cell: times => eachOf(times, ({ nodes }) => nodes.map(withRole).join(' ')) },
     {
       head: 'What',
-      cell: times => {
-        const [{ skipped }] = times
-        if (skipped !== undefined) return `not given by this engine: ${skipped}`
-        return eachOf(times, ({ text }) => text)
-      },
+      cell: times => eachOf(times, ({ text, skipped }) => (skipped === undefined ? text : `no effect: ${skipped}`)),
     },
     ...(faults.some(({ recovery }) => recovery)
       ? [{ head: 'Next verdict after it', cell: mendedText, isNumber: true }]
       : []),
   ])
-  return `<section><h2>What was tried</h2>${facts}${faults.length === 0 ? '<p class="note">No faults.</p>' : list}</section>`
 }
 
 /** Every rule with its verdict and what it rests on. */

@@ -49,6 +49,7 @@ function writeLogs(...logs: readonly (readonly string[])[]): void {
 
 const alive = [
   line(0, 'started'),
+  line(0.5, 'link', { peer: 'v2', up: true }),
   line(1, 'may_vote'),
   block(2, 1, 5),
   block(4, 2, 7),
@@ -57,7 +58,14 @@ const alive = [
 ]
 
 test('what was killed without a word is down from its last line until it starts again', async () => {
-  const caughtUp = [line(8, 'started'), block(10, 3, 18), line(10, 'caught_up', { height: 3 }), line(10.5, 'may_vote')]
+  const caughtUp = [
+    line(8, 'started'),
+    line(9, 'link', { peer: 'v1', up: true }),
+    block(10, 3, 18),
+    line(10, 'caught_up', { height: 3 }),
+    line(10.5, 'may_vote'),
+    line(11, 'stopped'),
+  ]
   writeLogs(alive, [line(0, 'started'), line(1, 'may_vote'), block(2.5, 1, 5), ...caughtUp, '{"level":30,"ti'])
   const { manifest, run } = await runningNetwork(network)
   const report = buildReport(manifest, run, 'mupib testnet report', { isByHand: true })
@@ -67,15 +75,17 @@ test('what was killed without a word is down from its last line until it starts 
   expect(report.verdicts['11']).toBe(23)
   const [first, second] = report.nodes
   expect(first!.states.map(({ fromMs, state }) => [fromMs, state])).toEqual([
-    [0, 'starting'],
-    [0, 'following'],
+    [0, 'stalled'],
+    [500, 'following'],
     [1_000, 'voting'],
     [20_000, 'down'],
   ])
-  expect(second!.states.map(({ fromMs, state }) => [fromMs, state]).slice(3, 6)).toEqual([
+  expect(second!.states.map(({ fromMs, state }) => [fromMs, state]).slice(1)).toEqual([
     [2_500, 'down'],
-    [8_000, 'starting'],
-    [8_000, 'following'],
+    [8_000, 'stalled'],
+    [9_000, 'following'],
+    [10_500, 'voting'],
+    [11_000, 'down'],
   ])
   expect(second!.heights).toEqual([
     { atMs: 2_500, height: 1 },

@@ -10,33 +10,20 @@ import type { ListedBlock } from '../../../node/validator/monitoring/http.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import { isDigest } from '../../../proto/payment/payment.ts'
 import type { Verdict } from '../../../proto/verdict.ts'
-import type { Actor, NetworkFiles } from '../../network/folders.ts'
-import { jsonLines } from '../../network/logs.ts'
+import { epochOfView } from '../../../proto/views.ts'
+import { readJournal } from '../../network/by-hand/journal.ts'
+import type { NetworkFiles } from '../../network/folders.ts'
 import { type ActorStatus, networkStatus } from '../../network/status.ts'
 import type { EngineRun } from '../engine.ts'
 import { type Manifest, manifestSchema } from '../file/manifest.ts'
-import type { HistoryEvent, Seen } from '../history.ts'
+import type { HistoryEvent } from '../history.ts'
+import { faultsIn, type LogLine, lifeOf, logsOf, sampleOf, samplesOf, withJournal } from './by-hand.ts'
 
 /** Milliseconds that a validator gets for all pages of blocks. */
 const answersLimitMs = 20_000
 /** Blocks on a page, and pages that are read of each validator: the newest blocks. */
 const pageBlocks = 100
 const pagesMax = 200
-
-interface LogLine {
-  /** Milliseconds since 1970. */
-  readonly at: number
-  readonly event: string
-  readonly [field: string]: unknown
-}
-
-/** Reads a process's log, skipping truncated lines and lines without an event or a time. */
-function logOf({ logFile }: Actor): LogLine[] {
-  return jsonLines(logFile).flatMap(line => {
-    const at = Date.parse(String(line.time))
-    return typeof line.event === 'string' && !Number.isNaN(at) ? [{ ...line, at, event: line.event }] : []
-  })
-}
 
 const hex = z.string().refine(isDigest)
 const roots = { digest: hex, parent: hex, outcome: hex, verdictRoot: hex, stateRoot: hex }
@@ -63,56 +50,15 @@ export async function blocksOf({ http, height }: ActorStatus): Promise<ListedBlo
   return blocks
 }
 
-const lives: Readonly<Record<string, Extract<Seen, { type: 'life' }>['state']>> = {
-  may_vote: 'votes',
-  suspended: 'suspended',
-  stopped: 'ends',
-  failed: 'refuses',
-  outcome_differs: 'refuses',
-  split: 'refuses',
-}
-
 const noVerdicts: Readonly<Record<Verdict, number>> = { '11': 0, '01': 0, '10': 0, '00': 0 }
 
 /**
- * Derives a validator's starts, stops and states from its log. If a process died without logging it, its last line
- * counts as its end.
- */
-function lifeOf(node: string, lines: readonly LogLine[], status: ActorStatus, now: number): HistoryEvent[] {
-  const history: HistoryEvent[] = []
-  const life = (at: number, state: Extract<Seen, { type: 'life' }>['state'], code?: string): void =>
-    void history.push({ at, type: 'life', node, state, code })
-  let isUp = false
-  let lastAt = 0
-  for (const line of lines) {
-    const { at, event } = line
-    if (event === 'started') {
-      if (isUp) life(lastAt, 'ends')
-      life(at, 'starts')
-      life(at, 'ready')
-      isUp = true
-    } else if (event === 'equivocation') {
-      history.push({ at, type: 'accused', node: String(line.validator), by: node })
-    } else if (event === 'bug') {
-      history.push({ at, type: 'bug', node, text: String((line.err as { message?: unknown })?.message ?? line.msg) })
-    } else if (lives[event]) {
-      life(at, lives[event], typeof line.code === 'string' ? line.code : undefined)
-      if (event === 'stopped' || event === 'failed') isUp = false
-    }
-    lastAt = at
-  }
-  if (isUp && status.state === 'dead') life(lastAt, 'ends')
-  if (status.state === 'paused') life(now, 'paused')
-  return history
-}
-
-/**
- * Estimates when a node got a block that it did not log: at the block's time or, if the node was down then, when it had
- * caught up.
+ * Estimates when a node got a block that it did not log: at the block's time or, if the node was down then or did not
+ * exist, when it had caught up.
  */
 function untoldAt(time: number, life: readonly HistoryEvent[], lines: readonly LogLine[]): number {
-  const isDown = life.findLast(({ type, at }) => type === 'life' && at <= time)
-  if (isDown?.type !== 'life' || isDown.state !== 'ends') return time
+  const last = life.findLast(({ type, at }) => type === 'life' && at <= time)
+  if (last?.type === 'life' && last.state !== 'ends') return time
   const up = life.find(event => event.type === 'life' && event.state === 'starts' && event.at > time)
   return up ? (lines.find(({ event, at }) => event === 'caught_up' && at >= up.at)?.at ?? up.at) : time
 }
@@ -183,11 +129,38 @@ function finalsOf(
   return finals
 }
 
+/** Returns what a validator's status says at this moment. */
+function presentOf({ name: node, state, height, view, pendingRecords }: ActorStatus, at: number): HistoryEvent[] {
+  if (state === 'paused') return [{ at, type: 'life', node, state, code: undefined }]
+  if (typeof height !== 'number') return []
+  const pending = typeof pendingRecords === 'number' ? pendingRecords : undefined
+  return [{ ...sampleOf(at, node, state), height, view: Number(view), pending }]
+}
+
+/** Returns who validated in each epoch, up to the first epoch whose beginning no log has. */
+function epochsIn(
+  lines: readonly LogLine[],
+  seen: readonly HistoryEvent[],
+  founders: readonly string[],
+): HistoryEvent[] {
+  const begun = lines.filter(({ event }) => event === 'epoch').sort((one, other) => one.at - other.at)
+  const epochs: HistoryEvent[] = [{ at: 0, type: 'epoch', epoch: 0, height: 0, validators: founders }]
+  for (const { at, epoch, validators } of begun) {
+    if (epoch !== epochs.length) continue
+    const height = seen.reduce(
+      (top, one) => (one.type === 'final' && epochOfView(one.view) < epoch ? Math.max(top, one.height) : top),
+      0,
+    )
+    epochs.push({ at, type: 'epoch', epoch, height, validators: validators as string[] })
+  }
+  return epochs
+}
+
 function manifestOf(network: NetworkFiles, timeoutMs: number): Manifest {
   return manifestSchema.parse({
     name: 'running-network',
     title: `The network in ${path.basename(network.dir)} so far`.slice(0, 120),
-    about: 'What its validators logged, and what they answer now. What was broken by hand shows in their lanes.',
+    about: 'What its validators logged, what they answer now, and what commands and the console have broken.',
     network: {
       validators: network.validators.length,
       auditors: Math.min(4, Math.max(1, network.auditors.length)),
@@ -198,39 +171,37 @@ function manifestOf(network: NetworkFiles, timeoutMs: number): Manifest {
 
 /** What was seen of a network until now. Throws `not_found` if it never ran. */
 export async function runningNetwork(network: NetworkFiles): Promise<{ manifest: Manifest; run: EngineRun }> {
-  const { timing } = readGenesis(network.genesisFile)
+  const { timing, validators: keys } = readGenesis(network.genesisFile)
+  const founders = keys.map(({ name }) => name)
   const now = Date.now()
-  const { validators } = await networkStatus(network)
-  const logs = network.validators.map(logOf)
-  const pages = await Promise.all(validators.map(blocksOf))
-  const known = knownOf(logs, pages.flat())
-  const events = network.validators.flatMap(({ name }, at): HistoryEvent[] => {
-    const status = validators[at]!
-    const { height, view, state, pendingRecords } = status
-    const pending = typeof pendingRecords === 'number' ? pendingRecords : undefined
-    const use = { rssBytes: undefined, descriptors: undefined, pending }
-    const life = lifeOf(name, logs[at]!, status, now)
-    return [
-      ...life,
-      ...finalsOf(name, logs[at]!, life, pages[at]!, known),
-      ...(typeof height === 'number'
-        ? [{ at: now, type: 'sample' as const, node: name, height, view: Number(view), state, ...use }]
-        : []),
-    ]
+  const statuses = (await networkStatus(network)).validators
+  const journal = readJournal(network.dir)
+  const logs = logsOf(network)
+  const names = [...new Set([...founders.filter(name => logs.has(name)), ...logs.keys()])]
+  const pages = new Map(await Promise.all(statuses.map(async one => [one.name, await blocksOf(one)] as const)))
+  const known = knownOf([...logs.values()], [...pages.values()].flat())
+  const ofNodes = names.flatMap((node): HistoryEvent[] => {
+    const status = statuses.find(({ name }) => name === node)
+    const lines = withJournal(node, logs.get(node)!, journal)
+    const life = lifeOf(node, lines, status?.state === 'dead')
+    const finals = finalsOf(node, lines, life, pages.get(node) ?? [], known)
+    return [...life, ...samplesOf(node, lines, founders), ...finals, ...(status ? presentOf(status, now) : [])]
   })
-  const startedAt = logs.flat().reduce((first, { at }) => Math.min(first, at), Infinity)
+  const allLines = [...logs.values()].flat()
+  const events = [...ofNodes, ...epochsIn(allLines, ofNodes, founders), ...faultsIn(journal)]
+  const startedAt = allLines.reduce((first, { at }) => Math.min(first, at), Infinity)
   if (!Number.isFinite(startedAt))
     throw new MupibError('not_found', `no validator of ${network.dir} has logged anything`, {
       hint: 'start the network with "mupib testnet up"',
     })
   const history = events
-    .map(event => ({ ...event, at: Math.max(0, event.at - startedAt) }))
+    .map(event => ({ ...event, at: Math.max(0, Math.min(event.at, now) - startedAt) }))
     .sort((one, other) => one.at - other.at)
   const run: EngineRun = {
     engine: 'real',
-    validators: network.names.validators,
+    validators: names,
     adversaries: [],
-    lost: [],
+    lost: names.filter(name => !network.names.validators.includes(name)),
     timeoutMs: timing.timeoutMs,
     redialCapMs: networkLimits.redialCapMs,
     linkMs: 0,

@@ -1,4 +1,5 @@
 // Numbers and times as the page says them.
+import { groupBy } from '../../../node/common/runtime/lists.ts'
 import type { Recovery } from '../checkers/healing.ts'
 import { misbehaviourText } from '../file/misbehaviour.ts'
 import { placedParties } from '../file/regions.ts'
@@ -55,6 +56,10 @@ export function shortRunNote({ consensus }: ExperimentReport): string | undefine
   return `Messages and bytes include the blocks still under way at the end, but are divided by only ${consensus.blocks} final ones. Run longer to see what one block costs.`
 }
 
+/** Returns each text once, and says how often it came. */
+export const onceEach = (texts: readonly string[]): string[] =>
+  [...groupBy(texts, text => text)].map(([text, { length }]) => (length > 1 ? `${text} (${length} times)` : text))
+
 /** If a smaller share of the scheduled purchases was sent, the report warns that the load was not reached. */
 const sentShareMin = 0.95
 
@@ -67,7 +72,7 @@ const stallTimeouts = 4
  */
 export function warningsOf(report: ExperimentReport): string[] {
   const { load, engine, manifest, nodes, findings, consensus, unfinished = [] } = report
-  const warnings = unfinished.map(what => `At the end, ${what}`)
+  const warnings = onceEach(unfinished).map(what => `At the end, ${what}`)
   const { longestStallMs = 0 } = consensus ?? {}
   if (longestStallMs > stallTimeouts * manifest.network.timeout && manifest.expect.stalls !== true)
     warnings.push(`Nothing became final for ${timeText(longestStallMs)} while records waited`)
@@ -75,8 +80,11 @@ export function warningsOf(report: ExperimentReport): string[] {
     warnings.push('Only a simulation takes network.syncTime: writes took as long as this disk needs')
   for (const { name, role, states, height } of nodes)
     if (role === 'honest' && states.at(-1)?.state === 'halted') warnings.push(`${name} has halted at height ${height}`)
-  for (const { invariant, verdict, evidence } of findings)
-    if (verdict === 'idle' && evidence[0]) warnings.push(`${invariant} was not checked: ${evidence[0]}`)
+  const unchecked = findings.filter(({ verdict, evidence }) => verdict === 'idle' && evidence[0])
+  for (const [why, rules] of groupBy(unchecked, ({ evidence }) => evidence[0]))
+    warnings.push(
+      `${rules.map(({ invariant }) => invariant).join(', ')} ${rules.length > 1 ? 'were' : 'was'} not checked: ${why}`,
+    )
   const unplaced = engine === 'real' ? placedParties(manifest) : []
   if (unplaced.length > 0)
     warnings.push(`Only a simulation gives a region to ${unplaced.join(', ')}: they had no delay`)

@@ -78,7 +78,7 @@ const loadSeconds = ({ warmUp, faults, settle: settling }: Manifest['phases']): 
 
 async function openNetwork(
   manifest: Manifest,
-  { folder, scratch, seed, progress, signal, adversaryCode = {} }: RealOptions,
+  { folder, scratch, seed, progress, signal, basePort, adversaryCode = {} }: RealOptions,
   cleanups: Cleanup[],
 ): Promise<RunningNetwork> {
   const validators = manifest.network.validators + addedIn(manifest).length
@@ -109,6 +109,7 @@ async function openNetwork(
     trustModel: manifest.load.trustModel ?? 'neutral',
     clientAuditors: [...probeClients, floodClient, ...(manifest.load.thefts > 0 ? [thiefClient] : [])],
     relay: validators > 1,
+    ...(basePort !== undefined && { basePort }),
     geography: geographyOf(manifest),
     byzantine: byzantineOf(manifest, adversaryCode, scratch),
     timeoutMs: timeout,

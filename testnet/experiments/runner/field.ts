@@ -30,6 +30,7 @@ import { endText, type Launch, type StartedProcess } from '../../network/start-p
 import { runProgram } from '../../shared/run-program.ts'
 import { holdsWithin } from '../../shared/waiting.ts'
 import { tillName } from '../load/channels/parties.ts'
+import { Holds } from './faults/holds.ts'
 import type { Recorder } from './recorder.ts'
 
 const statusLimitMs = 400
@@ -72,6 +73,7 @@ export class Field {
   readonly replaced = new Set<string>()
   /** The processes in `replaced` that have not been started with `--recover` since. */
   readonly unrecovered = new Set<string>()
+  readonly holds = new Holds()
   /** Processes between `pause` and `resume`. The `slowCpu` fault must not resume them. */
   readonly keptPaused = new Set<string>()
   /** Parties whose certificate is dead. Validators do not let such members in, so those never become ready again. */
@@ -224,15 +226,18 @@ export class Field {
 
   pause(name: string): Promise<void> {
     return this.exclusive(name, async () => {
+      const wasPaused = this.keptPaused.has(name) && this.isPaused(name)
       this.keptPaused.add(name)
       await pauseActor(this.actor(name)).catch(unlessAbsent)
-      if (!this.isPaused(name)) return
+      if (wasPaused || !this.isPaused(name)) return
       this.#recorder.see({ type: 'life', node: name, state: 'paused', code: undefined })
     })
   }
 
+  /** Does nothing while a fault holds the process. */
   resume(name: string): Promise<void> {
     return this.exclusive(name, async () => {
+      if (this.holds.has(name)) return
       this.keptPaused.delete(name)
       if (!this.isPaused(name)) return
       await resumeActor(this.actor(name)).catch(unlessAbsent)
@@ -244,9 +249,14 @@ export class Field {
     setClock(this.actor(name), shift)
   }
 
+  /** Does work that starts a process, once no fault holds it and all earlier work on it is done. */
+  #whenFree<T>(name: string, work: () => Promise<T>): Promise<T> {
+    return this.holds.whenFree(name, () => this.exclusive(name, work))
+  }
+
   /** Starts a process unless it is running. Returns the error if it refuses to start. */
   start(name: string): Promise<MupibError | undefined> {
-    return this.exclusive(name, () => (this.isRunning(name) ? Promise.resolve(undefined) : this.#start(name)))
+    return this.#whenFree(name, () => (this.isRunning(name) ? Promise.resolve(undefined) : this.#start(name)))
   }
 
   /** Starts a newcomer for the first time, and tells everybody its address. Throws if it refuses to start. */
@@ -278,7 +288,7 @@ export class Field {
 
   /** Stops a process and starts it again. No other fault starts it during `meanwhile`, which may change its files. */
   restart(name: string, meanwhile?: () => unknown): Promise<MupibError | undefined> {
-    return this.exclusive(name, async () => {
+    return this.#whenFree(name, async () => {
       if (meanwhile) await this.#stop(name).then(meanwhile)
       return this.#start(name)
     })
@@ -295,11 +305,11 @@ export class Field {
     // Do not start a revoked member that has failed before: each attempt would block the run until it times out.
     if (this.revoked.has(name) && ['timeout', 'bad_certificate'].includes(this.#problems.get(name) ?? ''))
       return new MupibError('certificate_dead', `${name} is revoked`)
-    this.#recorder.see({ type: 'life', node: name, state: 'starts', code: undefined })
     if (!this.isRunning(name) && !this.replaced.has(name)) await this.inspect?.(name)
     try {
       this.#problems.delete(name)
       await this.#stop(name)
+      this.#recorder.see({ type: 'life', node: name, state: 'starts', code: undefined })
       const limitMs = this.revoked.has(name) ? revokedStartMs : undefined
       const starting = new AbortController()
       this.#starts.set(name, starting)

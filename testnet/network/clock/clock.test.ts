@@ -52,7 +52,7 @@ beforeEach(async () => {
   fs.writeFileSync(path.join(home, 'worker.mjs'), workerProgram)
   child = spawn(process.execPath, [...clockArguments(actor), path.join(home, 'program.mjs')], {
     cwd: home,
-    stdio: ['pipe', 'pipe', 'inherit'],
+    stdio: ['pipe', 'pipe', 'ignore'],
   })
   lines = readline.createInterface({ input: child.stdout! })[Symbol.asyncIterator]()
   expect((await lines.next()).value).toBe('ready')

@@ -19,6 +19,21 @@ const now = () => {
   return isTrue ? real : Math.round(real + offsetMs + driftRate * (real - since))
 }
 
+let loggedSince = 0
+
+/** Writes the shift into the process's log, so that `testnet report` can correct the times of the lines that follow. */
+function logShift() {
+  loggedSince = since
+  const line = {
+    level: 30,
+    time: new TrueDate(now()).toISOString(),
+    event: 'clock',
+    offsetMs,
+    msg: 'the clock was set',
+  }
+  fs.writeSync(2, `${JSON.stringify(line)}\n`)
+}
+
 function read() {
   try {
     const told = JSON.parse(fs.readFileSync(file, 'utf8'))
@@ -26,6 +41,7 @@ function read() {
     driftRate = Number(told.driftRate ?? 0)
     since = Number(told.since ?? 0)
     isTrue = offsetMs === 0 && driftRate === 0
+    if (since !== loggedSince) logShift()
   } catch {
     // The file is half written. The rest of the write triggers another read.
   }

@@ -4,7 +4,7 @@ import { type CallLimits, call } from '../../../node/common/http/client.ts'
 import { readRunFile } from '../../../node/common/runtime/run-file.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import type { NetworkFiles } from '../folders.ts'
-import type { Direction, LinkRule, LinkState } from './rules.ts'
+import type { Direction, LinkRule, LinkRules, LinkState } from './rules.ts'
 
 /** How long a person is kept waiting for the relay, in milliseconds. */
 const byHandLimitMs = 5_000
@@ -52,15 +52,12 @@ export class RelayClient {
     await this.#call('PUT', '/links', rules)
   }
 
-  /** Sets the delay of these directions, and keeps their other rules. */
-  async setDelay(directions: readonly Direction[], delayMs: number, jitterMs: number): Promise<void> {
+  /** Changes the rules of these directions, from those that they have. Returns all directions as they are afterwards. */
+  async change(directions: readonly Direction[], changed: (rules: LinkRules) => LinkRules): Promise<LinkState[]> {
     const links = await this.links()
     const rulesOf = ({ from, to }: Direction) => links.find(link => link.from === from && link.to === to)?.rules ?? {}
-    const changes = directions.map(direction => {
-      const { delayMs: _delay, jitterMs: _jitter, ...others } = rulesOf(direction)
-      return { ...direction, rules: delayMs === 0 ? others : { ...others, delayMs, jitterMs } }
-    })
-    await this.set(changes)
+    await this.set(directions.map(({ from, to }) => ({ from, to, rules: changed(rulesOf({ from, to })) })))
+    return this.links()
   }
 
   /** Makes the relay link exactly these nodes from now on. It has stored the ports of new links when this resolves. */

@@ -49,7 +49,7 @@ test(
 )
 
 test(
-  'a delayed network decides later; a relay that was killed has its ports again, and its links are whole',
+  'a delayed network decides later; a relay that was killed has its ports and its rules again',
   async () => {
     const relay = RelayClient.of(network.bench.network.files)
     const before = await relay.links()
@@ -67,7 +67,7 @@ test(
     await load.stop()
     const after = await RelayClient.of(network.bench.network.files).links()
     expect(after.map(({ port }) => port)).toEqual(before.map(({ port }) => port))
-    expect(after.every(({ rules }) => Object.keys(rules).length === 0)).toBe(true)
+    expect(after.every(({ rules }) => rules.delayMs === 80)).toBe(true)
     await network.agreedBlocks(names)
   },
   3 * failureLimitMs,

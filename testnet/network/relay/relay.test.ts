@@ -246,11 +246,10 @@ describe('rules', () => {
   })
 })
 
-test('a partition cuts between groups, mends within them, and leaves those alone that are not named', () => {
+test('a partition cuts between groups, and leaves those alone that are not named', () => {
   const rules = partitionRules(['v1', 'v2', 'v3', 'v4'], [['v1', 'v2'], ['v3']])
-  const whole = rules.filter(({ rules: { cut } }) => cut !== true).map(({ from, to }) => `${from}${to}`)
-  expect(rules).toHaveLength(12)
-  expect(whole).toEqual(['v1v2', 'v2v1'])
+  const cut = rules.flatMap(({ from, to, rules }) => (rules.cut ? `${from}${to}` : []))
+  expect(cut.join(' ')).toBe('v1v3 v1v4 v2v3 v2v4 v3v1 v3v2 v3v4 v4v1 v4v2 v4v3')
   expect(() => partitionRules(['v1', 'v2'], [['v1'], ['v1']])).toThrow(/twice/)
   expect(() => partitionRules(['v1', 'v2'], [['v7']])).toThrow(/no validator is called v7/)
 })

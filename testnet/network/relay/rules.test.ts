@@ -5,7 +5,7 @@ import { directionsOf, linksText, partitionRules, ruleAll } from './rules.ts'
 const validators = ['v1', 'v2', 'v3']
 
 test('broken links are told by what is broken, each pair once', () => {
-  const cut = partitionRules(validators, [['v1', 'v2']]).filter(({ rules }) => rules.cut)
+  const cut = partitionRules(validators, [['v1', 'v2']])
   expect(linksText(validators, cut)).toEqual(['v1 v2 – v3: cut'])
   const slow = ruleAll(directionsOf(validators), { delayMs: 100, jitterMs: 20 })
   expect(linksText(validators, slow)).toEqual(['all links: 100 ms longer, ± 20 ms'])

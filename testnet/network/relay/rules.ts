@@ -65,8 +65,8 @@ export const ruleAll = (directions: readonly Direction[], rules: LinkRules): Lin
   directions.map(({ from, to }) => ({ from, to, rules }))
 
 /**
- * Rules that split validators into groups that do not reach each other; whoever is in no group is alone. Links within a group get no
- * rules, so that a new partition takes the place of an old one. Throws `usage` for a name that is unknown or in two groups.
+ * Returns the cuts that split validators into groups; whoever is in no group is alone.
+ * Throws `usage` for a name that is unknown or in two groups.
  */
 export function partitionRules(validators: readonly string[], groups: readonly (readonly string[])[]): LinkRule[] {
   const groupOf = new Map<string, number>()
@@ -78,10 +78,10 @@ export function partitionRules(validators: readonly string[], groups: readonly (
       groupOf.set(name, index)
     }
   const isTogether = ({ from, to }: Direction): boolean => groupOf.has(from) && groupOf.get(from) === groupOf.get(to)
-  return directionsOf(validators).map(direction => ({
-    ...direction,
-    rules: isTogether(direction) ? {} : { cut: true },
-  }))
+  return ruleAll(
+    directionsOf(validators).filter(direction => !isTogether(direction)),
+    { cut: true },
+  )
 }
 
 const ruleTexts: Readonly<Record<keyof LinkRules, (rules: LinkRules) => string | undefined>> = {

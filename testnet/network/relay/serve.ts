@@ -18,6 +18,7 @@ import {
   type Values,
 } from '../../../node/common/runtime/settings/table.ts'
 import { isName } from '../../../proto/records.ts'
+import { noteLinks, readJournal } from '../by-hand/journal.ts'
 import { networkExists, openNetwork, writeJson } from '../folders.ts'
 import { readLinkPorts } from '../ports.ts'
 import { Relay } from './relay.ts'
@@ -86,7 +87,7 @@ const listOf = (properties: Record<string, unknown>) => ({
 
 const statuses: Readonly<Record<string, number>> = { usage: 400, permission: 403 }
 
-function createControl(relay: Relay, keepPorts: () => void): FastifyInstance {
+function createControl(relay: Relay, { portsFile }: RelayHome, dir: string): FastifyInstance {
   const ajv = { customOptions: { removeAdditional: false, coerceTypes: false } } as const
   const server = Fastify({ forceCloseConnections: true, bodyLimit: 4 * 1024 * 1024, ajv })
   server.setErrorHandler((error, _request, reply) => {
@@ -109,16 +110,18 @@ function createControl(relay: Relay, keepPorts: () => void): FastifyInstance {
   server.get('/links', () => relay.links())
   server.put<{ Body: LinkRule[] }>('/links', { schema: { body: listOf({ ...direction, rules }) } }, request => {
     relay.set(request.body)
+    noteLinks(dir, relay.links())
     return {}
   })
   const names = { type: 'array', maxItems: 1_000, items: { type: 'string' } }
   server.put<{ Body: string[] }>('/validators', { schema: { body: names } }, async request => {
-    await relay.join(request.body)
-    keepPorts()
+    await relay.join(request.body, readLinkPorts(portsFile))
+    writeJson(portsFile, relay.ports())
     return {}
   })
   server.delete('/links', () => {
     relay.heal()
+    noteLinks(dir, relay.links())
     return {}
   })
   server.post<{ Body: { pairs?: Direction[] } }>(
@@ -142,10 +145,11 @@ export async function serveRelay(folder: string, progress: (line: string) => voi
     random: systemRandom,
   })
   try {
-    const keepPorts = (): void => writeJson(home.portsFile, relay.ports())
-    keepPorts()
+    writeJson(home.portsFile, relay.ports())
+    const { rules: kept = [] } = readJournal(dir).findLast(({ subject }) => subject === 'links') ?? {}
+    relay.set(kept.filter(({ from, to }) => home.validators.includes(from) && home.validators.includes(to)))
     const failed = new Promise<never>(() => {})
-    const service = { server: createControl(relay, keepPorts), peerId: '', failed, close: async () => {} }
+    const service = { server: createControl(relay, home, dir), peerId: '', failed, close: async () => {} }
     await runService(service, home, http => progress(`the relay answers at ${http}; Ctrl-C stops it`))
   } finally {
     await relay.close()

@@ -1,20 +1,26 @@
 // The validators of an experiment on consensus alone: the real replicas that a search of consensus runs too. The cluster
 // starts and stops them for the faults, and records what they do in the history.
 import { adversaries, isAdversaryName } from '../../../consensus/adversaries/index.ts'
-import type { Observed } from '../../../consensus/invariants/invariant.ts'
+import { createAgreement } from '../../../consensus/invariants/agreement.ts'
+import type { Invariant, Observed } from '../../../consensus/invariants/invariant.ts'
+import { createOutcomes } from '../../../consensus/invariants/outcomes.ts'
+import { createValidity } from '../../../consensus/invariants/validity.ts'
+import { createVotes } from '../../../consensus/invariants/votes.ts'
 import type { CoreEvent } from '../../../consensus/types.ts'
 import { KeyedMutex } from '../../../node/common/runtime/mutex.ts'
 import type { InjectedMachineFor } from '../../../node/validator/replica/fault-injection.ts'
 import type { Peers } from '../../../node/validator/replica/replica.ts'
 import { leaderOf, quorumOf } from '../../../proto/chain.ts'
-import { defaultLimits, type Genesis } from '../../../proto/genesis.ts'
+import { defaultLimits, type Genesis, genesisHash } from '../../../proto/genesis.ts'
 import type { EngineOptions } from '../../experiments/engine.ts'
+import type { InvariantId } from '../../experiments/file/invariants.ts'
 import type { Manifest } from '../../experiments/file/manifest.ts'
 import { misbehaviourOf } from '../../experiments/file/misbehaviour.ts'
 import { geographyOf } from '../../experiments/file/regions.ts'
 import { foundersOf } from '../../experiments/file/validators.ts'
 import type { Seen } from '../../experiments/history.ts'
 import type { Processes } from '../../experiments/runner/faults/fault.ts'
+import { Holds } from '../../experiments/runner/faults/holds.ts'
 import type { Recorder } from '../../experiments/runner/recorder.ts'
 import { beginningLater, customAdversary } from '../../network/byzantine/custom.ts'
 import { injectedOf } from '../../network/byzantine/injected.ts'
@@ -42,6 +48,7 @@ export class Cluster implements Processes {
   faultsBeganAt = Infinity
   /** Called with the records of each block that an honest validator makes final. */
   onFinal: (records: readonly string[]) => void = () => {}
+  readonly holds = new Holds()
   /** Processes between `pause` and `resume`. */
   readonly keptPaused = new Set<string>()
   readonly #manifest: Manifest
@@ -49,6 +56,9 @@ export class Cluster implements Processes {
   readonly #scheduler: Scheduler = currentScheduler()!
   readonly #turns = new KeyedMutex<string>()
   readonly #recorded = new Set<string>()
+  readonly #invariants: readonly Invariant[]
+  /** The latest time that a clock showed before it was last set. */
+  #latestClock = 0
 
   constructor(manifest: Manifest, options: EngineOptions, recorder: Recorder) {
     const { validators: count, timeout: timeoutMs } = manifest.network
@@ -62,6 +72,9 @@ export class Cluster implements Processes {
       { timeoutMs, idleMs, driftMs },
       { proposalRecords, clientRecords, isGoverned: true },
     )
+    // A block may be as far ahead of the fastest clock as genesis allows, and its successors a little more.
+    const validity = createValidity(genesisHash(this.genesis), () => this.#latestTime() + 2 * driftMs)
+    this.#invariants = [createAgreement(), validity, createOutcomes(), createVotes()]
     const cluster = this
     let network: ((own: Validator) => Peers) | undefined
     const world: World = {
@@ -120,7 +133,7 @@ export class Cluster implements Processes {
   }
 
   async start(name: string): Promise<undefined> {
-    await this.#turns.run(name, () => this.#start(name))
+    await this.holds.whenFree(name, () => this.#turns.run(name, () => this.#start(name)))
   }
 
   async #start(name: string): Promise<void> {
@@ -157,12 +170,14 @@ export class Cluster implements Processes {
     await this.#turns.run(name, () => this.#stop(name).then(() => this.#start(name)))
   }
 
-  async pause(name: string): Promise<void> {
-    const { life } = this.node(name)
-    if (!life || this.keptPaused.has(name)) return
-    this.keptPaused.add(name)
-    life.suspend()
-    this.#life(name, 'paused')
+  pause(name: string): Promise<void> {
+    return this.#turns.run(name, async () => {
+      const { life } = this.node(name)
+      if (!life || this.keptPaused.has(name)) return
+      this.keptPaused.add(name)
+      life.suspend()
+      this.#life(name, 'paused')
+    })
   }
 
   async resume(name: string): Promise<void> {
@@ -172,7 +187,12 @@ export class Cluster implements Processes {
   }
 
   setClock(name: string, { offsetMs = 0, driftRate = 0 }: ClockShift): void {
+    this.#latestClock = this.#latestTime()
     this.node(name).party.setClock(offsetMs, driftRate)
+  }
+
+  #latestTime(): number {
+    return Math.max(this.#latestClock, ...this.nodes.map(({ party }) => party.wallMs))
   }
 
   /** Returns the word that `/status` would have, as far as faults and reports need it. */
@@ -195,6 +215,7 @@ export class Cluster implements Processes {
 
   #observe(validator: Validator, observed: Observed): void {
     const node = nameAt(validator.position)
+    if (this.isHonest(node)) this.#check(validator.position, observed)
     if (observed.type === 'restarts') this.#life(node, 'ready')
     else if (observed.type === 'crashes') this.#life(node, 'ends')
     else if (observed.type === 'reports') this.#reported(node, observed.event)
@@ -212,6 +233,16 @@ export class Cluster implements Processes {
     } else if (observed.type === 'votes' && observed.vote.kind !== 'finalize') {
       const { view, kind, digest, outcome } = observed.vote
       this.#recorder.see({ type: 'signed', node, view, kind, digest, outcome })
+    }
+  }
+
+  /** Gives the checkers of `consensus/invariants` what an honest validator did, and records each rule's first violation. */
+  #check(position: number, observed: Observed): void {
+    if (observed.type === 'accuses' && !this.isHonest(nameAt(observed.validator))) return
+    const observation = { at: this.#scheduler.now, node: position, ...observed }
+    for (const { name, observe } of this.#invariants) {
+      const text = observe(observation)?.replaceAll(/\bn(\d+)\b/g, (_, at) => nameAt(Number(at)))
+      if (text) this.#once(name, { type: 'bug', node: nameAt(position), text, shows: name as InvariantId })
     }
   }
 

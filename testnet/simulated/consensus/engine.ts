@@ -1,8 +1,9 @@
 // The engine of `network.scope: consensus`: validators without libp2p, HTTP or other parties, under the phases and faults
 // of an experiment. It runs inside a simulated world, and records the same kind of history as the other engine.
 import { setMaxListeners } from 'node:events'
+import { checkRows } from '../../../cli/node/check.ts'
 import { networkLimits } from '../../../node/common/p2p/limits.ts'
-import { ChainStore } from '../../../node/validator/replica/chain-store.ts'
+import { toMupibError } from '../../../node/common/runtime/errors.ts'
 import type { Engine } from '../../experiments/engine.ts'
 import type { Manifest } from '../../experiments/file/manifest.ts'
 import { longestTravelMs } from '../../experiments/file/regions.ts'
@@ -10,7 +11,7 @@ import { runFaults } from '../../experiments/runner/faults/index.ts'
 import { baseRules, LinkBook } from '../../experiments/runner/faults/link-book.ts'
 import { votingLimitMs } from '../../experiments/runner/healing.ts'
 import { Recorder } from '../../experiments/runner/recorder.ts'
-import { contentOf } from '../../experiments/runner/stores.ts'
+import { contentOf, unsoundStore } from '../../experiments/runner/stores.ts'
 import { directionsOf, ruleAll } from '../../network/relay/rules.ts'
 import { SeededRandom } from '../../shared/random.ts'
 import { forAll, holdsWithin, pause } from '../../shared/waiting.ts'
@@ -118,13 +119,15 @@ async function sample({ field, recorder, progress }: ClusterContext, until: Abor
   }
 }
 
-/** Records a digest of what each honest validator has stored, for I4 and I5. */
+/** Verifies each honest validator's store as `node check` does, and records a digest of it, for I4 and I5. */
 async function readStores({ field, recorder }: ClusterContext): Promise<void> {
   for (const node of field.validators.filter(field.isHonest)) {
     const rows = field.node(node).storedRows
-    const chain = new ChainStore(rows)
-    const height = chain.tipHeight()!
-    const { stateRoot } = chain.mustHave(height)
-    recorder.see({ type: 'store', node, height, stateRoot, ...(await contentOf(rows)), check: 'sound' })
+    try {
+      const { height, stateRoot } = await checkRows(rows, field.genesis, () => {})
+      recorder.see({ type: 'store', node, height, stateRoot, ...(await contentOf(rows)), check: 'sound' })
+    } catch (error) {
+      recorder.see(unsoundStore(node, toMupibError(error)))
+    }
   }
 }

@@ -4,7 +4,7 @@ import type { ConsensusAction } from '../../experiments/file/scope.ts'
 import * as clocks from '../../experiments/runner/faults/clocks.ts'
 import { type Begin, type Begun, named, repeating, type SharedContext } from '../../experiments/runner/faults/fault.ts'
 import * as links from '../../experiments/runner/faults/links.ts'
-import { boundaries, kill, pause, restart, slowTurnMs } from '../../experiments/runner/faults/processes.ts'
+import { boundaries, hold, kill, pause, restart, slowTurnMs } from '../../experiments/runner/faults/processes.ts'
 import { forAll, holdsWithin, pause as pauseFor } from '../../shared/waiting.ts'
 import type { Cluster } from './cluster.ts'
 
@@ -12,18 +12,22 @@ export interface ClusterContext extends SharedContext {
   readonly field: Cluster
 }
 
-const powerLoss: Begin<'powerLoss', ClusterContext> = async ({ field }, { nodes }) => {
-  await forAll(nodes, name => field.kill(name, true))
-  const text = `power lost by the disks of ${named(nodes)}`
-  return { nodes, text, end: () => forAll(nodes, name => field.start(name)) }
+const powerLoss: Begin<'powerLoss', ClusterContext> = async (context, { nodes }) => {
+  const end = hold(context, nodes, 'kill')
+  await forAll(nodes, name => context.field.kill(name, true))
+  return { nodes, text: `power lost by the disks of ${named(nodes)}`, end }
 }
 
 const killAtBoundary: Begin<'killAtBoundary', ClusterContext> = async (context, { nodes }) => {
-  const lives = nodes.flatMap(name => context.field.node(name).life ?? [])
-  for (const life of lives) life.endAfter(context.random.between(0, boundaries.most))
-  await holdsWithin(boundaries.limitMs, 10, () => lives.every(({ isAlive }) => !isAlive))
-  const killed = await kill(context, { action: 'kill', nodes })
-  return { ...killed, text: `${named(nodes)} killed between two writes or sends` }
+  const { field, random } = context
+  const end = hold(context, nodes, 'kill')
+  await forAll(nodes, async name => {
+    const { life } = field.node(name)
+    life?.endAfter(random.between(0, boundaries.most))
+    await holdsWithin(boundaries.limitMs, 10, () => !life?.isAlive)
+    await field.kill(name)
+  })
+  return { nodes, text: `${named(nodes)} killed between two writes or sends`, end }
 }
 
 const slowCpu: Begin<'slowCpu', ClusterContext> = async ({ field, signal }, { nodes, share }) => {

@@ -11,7 +11,17 @@ import type { LinkBook } from './link-book.ts'
 
 export type Processes = Pick<
   Field,
-  'validators' | 'resolve' | 'leader' | 'start' | 'kill' | 'restart' | 'pause' | 'resume' | 'setClock' | 'untilState'
+  | 'holds'
+  | 'validators'
+  | 'resolve'
+  | 'leader'
+  | 'start'
+  | 'kill'
+  | 'restart'
+  | 'pause'
+  | 'resume'
+  | 'setClock'
+  | 'untilState'
 >
 
 /** What a run of consensus alone has too. A fault that needs no more works in both scopes. */
@@ -40,6 +50,8 @@ export interface FaultContext extends SharedContext {
 export interface Begun {
   readonly nodes: readonly string[]
   readonly text: string
+  /** Set if the fault found nothing to act on. `text` then says why. */
+  readonly isIdle?: true
   /** Undoes the fault as far as possible. Remaining damage is repaired when the run heals. */
   end(): Promise<void>
 }
@@ -56,6 +68,8 @@ export type Begin<Name extends ActionName, Context = FaultContext> = (
 
 /** The `end` of a momentary fault. */
 export const nothingToEnd = async (): Promise<void> => {}
+
+export const withoutEffect = (why: string): Begun => ({ nodes: [], text: why, isIdle: true, end: nothingToEnd })
 
 /** Repeats a step until the run ends or the returned function is called, which throws what a step has thrown. */
 export function repeating(signal: AbortSignal, step: (ended: AbortSignal) => Promise<void>): () => Promise<void> {

@@ -94,6 +94,10 @@ async function runStretch(
   await whenPassed(start, from, signal)
   const { action } = fault
   const began = recorder.now
+  const skip = (why: string): void => {
+    progress(`${action} has no effect: ${why}`)
+    recorder.see({ type: 'fault', fault: place, action, edge: 'skipped', nodes: [], text: why })
+  }
   let begun: Begun
   try {
     if (isTooLate) throw new Skipped('the phase was over before it could begin again')
@@ -101,11 +105,10 @@ async function runStretch(
   } catch (error) {
     if (!(error instanceof Skipped)) throw failure(error, `${action} could not begin`)
     skipped.add(place)
-    progress(`${action} is skipped: ${error.message}`)
-    recorder.see({ type: 'fault', fault: place, action, edge: 'skipped', nodes: [], text: error.message })
-    return
+    return skip(error.message)
   }
-  const { nodes, text, end } = begun
+  const { nodes, text, end, isIdle } = begun
+  if (isIdle) return skip(text)
   progress(`fault: ${text}`)
   // Date the fault from when it was requested, because part of it may act before `begin` returns.
   recorder.see({ type: 'fault', fault: place, action, edge: 'begins', nodes, text }, began)

@@ -9,7 +9,16 @@ import {
   ruleAll,
 } from '../../../network/relay/rules.ts'
 import { pause } from '../../../shared/waiting.ts'
-import { type ActionOf, type Begin, type Begun, named, nothingToEnd, repeating, type SharedContext } from './fault.ts'
+import {
+  type ActionOf,
+  type Begin,
+  type Begun,
+  named,
+  nothingToEnd,
+  repeating,
+  type SharedContext,
+  withoutEffect,
+} from './fault.ts'
 
 type Links = ActionOf<'delay'>['links']
 
@@ -37,6 +46,8 @@ async function held(
   nodes: readonly string[],
   text: string,
 ): Promise<Begun> {
+  // The file's check cannot see this if the fault names `leader`.
+  if (rules.length === 0) return withoutEffect('it names no link between two validators')
   const token = {}
   await links.put(token, rules)
   return { nodes, text, end: () => links.put(token, []) }
@@ -65,6 +76,7 @@ export const flap: Begin<'flap', SharedContext> = (context, { links, down, up })
 export const reset: Begin<'reset', SharedContext> = async (context, action) => {
   const { of, nodes } = await directionsIn(context, action.links)
   const connections = await context.links.reset(of)
+  if (connections === 0) return withoutEffect(`${named(nodes)} had no such connection`)
   return { nodes, text: `${connections} connections of ${named(nodes)} reset`, end: nothingToEnd }
 }
 
@@ -74,8 +86,6 @@ export const cut: Begin<'cut', SharedContext> = async (context, action) => {
   const text = `nothing comes from ${named(from)} to ${named(to)}`
   return held(context, ruleAll(directions, { cut: true }), [...new Set([...from, ...to])], text)
 }
-
-const cutOnly = (rules: readonly LinkRule[]): LinkRule[] => rules.filter(({ rules: { cut: isCut } }) => isCut)
 
 export const partition: Begin<'partition', SharedContext> = async (context, action) => {
   const { validators } = context.field
@@ -87,7 +97,7 @@ export const partition: Begin<'partition', SharedContext> = async (context, acti
     .filter(group => group.length > 0)
   const alone = validators.filter(name => !groups.flat().includes(name)).map(name => [name])
   const text = [...groups, ...alone].map(named).join(' | ')
-  return held(context, cutOnly(partitionRules(validators, groups)), validators, text)
+  return held(context, partitionRules(validators, groups), validators, text)
 }
 
 const isolated = (validators: readonly string[], nodes: readonly string[]): LinkRule[] =>

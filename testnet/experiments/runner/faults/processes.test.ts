@@ -1,10 +1,12 @@
 import { expect, test } from 'vitest'
 import type { SharedContext } from './fault.ts'
+import { Holds } from './holds.ts'
 import { restart } from './processes.ts'
 
 test('a rolling restart stops the next process only once a validator votes again', async () => {
   const steps: string[] = []
   const field = {
+    holds: new Holds(),
     validators: ['v1', 'v2'],
     restart: async (name: string) => void steps.push(`${name} restarts`),
     async untilState(name: string, states: string[]) {

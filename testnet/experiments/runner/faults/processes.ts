@@ -17,6 +17,7 @@ import {
   repeating,
   type SharedContext,
 } from './fault.ts'
+import type { Stop } from './holds.ts'
 import { disturbPackets, endBetweenSteps, needLimits, type PacketFault } from './machine.ts'
 
 const run = promisify(execFile)
@@ -33,12 +34,27 @@ export const boundaries = { most: 50, limitMs: 2_000 }
  */
 export const slowTurnMs = 50
 
-export const kill: Begin<'kill', SharedContext> = async ({ field }, { nodes }) => {
-  await forAll(nodes, name => field.kill(name))
-  return { nodes, text: `kill -9 of ${named(nodes)}`, end: () => forAll(nodes, name => field.start(name)) }
+/** Keeps processes stopped. Returns the end of this fault, which brings back those that no other fault holds. */
+export function hold({ field }: SharedContext, nodes: readonly string[], stop: Stop): Begun['end'] {
+  for (const name of nodes) field.holds.take(name, stop)
+  return () => {
+    const stops = new Map(nodes.map(name => [name, field.holds.release(name)]))
+    return forAll(nodes, async name => {
+      if (stops.get(name)!.has('pause')) await field.resume(name)
+      if (stops.get(name)!.has('kill')) await field.start(name)
+    })
+  }
 }
 
-export const killAtBoundary: Begin<'killAtBoundary'> = async ({ field, random }, { nodes }) => {
+export const kill: Begin<'kill', SharedContext> = async (context, { nodes }) => {
+  const end = hold(context, nodes, 'kill')
+  await forAll(nodes, name => context.field.kill(name))
+  return { nodes, text: `kill -9 of ${named(nodes)}`, end }
+}
+
+export const killAtBoundary: Begin<'killAtBoundary'> = async (context, { nodes }) => {
+  const { field, random } = context
+  const end = hold(context, nodes, 'kill')
   for (const name of nodes) {
     const pid = field.pid(name)
     if (pid !== undefined) endBetweenSteps(pid, random.between(0, boundaries.most))
@@ -49,20 +65,13 @@ export const killAtBoundary: Begin<'killAtBoundary'> = async ({ field, random },
     nodes.filter(name => field.isRunning(name)),
     name => field.kill(name),
   )
-  return {
-    nodes,
-    text: `${named(nodes)} killed between two writes or sends`,
-    end: () => forAll(nodes, name => field.start(name)),
-  }
+  return { nodes, text: `${named(nodes)} killed between two writes or sends`, end }
 }
 
-export const pause: Begin<'pause', SharedContext> = async ({ field }, { nodes }) => {
-  await forAll(nodes, name => field.pause(name))
-  return {
-    nodes,
-    text: `${named(nodes)} stopped where they stand`,
-    end: () => forAll(nodes, name => field.resume(name)),
-  }
+export const pause: Begin<'pause', SharedContext> = async (context, { nodes }) => {
+  const end = hold(context, nodes, 'pause')
+  await forAll(nodes, name => context.field.pause(name))
+  return { nodes, text: `${named(nodes)} stopped where they stand`, end }
 }
 
 /** The states in which a validator does all that it will do without an operator. */
@@ -71,14 +80,20 @@ const settledStates = ['voting', 'standby', 'leaving', 'retired', 'suspended', '
 /** A validator is ready before it votes. If the next one stopped then, two would be out at once. */
 async function restartInTurn(field: SharedContext['field'], names: readonly string[]): Promise<void> {
   for (const name of names) {
+    if (field.holds.has(name)) continue
     const refusal = await field.restart(name)
     if (!refusal && field.validators.includes(name)) await field.untilState(name, settledStates, votingLimitMs)
   }
 }
 
+/** Leaves out a process that another fault keeps killed or paused. */
 export const restart: Begin<'restart', SharedContext> = async ({ field }, { nodes, rolling }) => {
   if (rolling) await restartInTurn(field, nodes)
-  else await forAll(nodes, name => field.restart(name))
+  else
+    await forAll(
+      nodes.filter(name => !field.holds.has(name)),
+      name => field.restart(name),
+    )
   return { nodes, text: `${named(nodes)} restarted${rolling ? ', one after the other' : ''}`, end: nothingToEnd }
 }
 

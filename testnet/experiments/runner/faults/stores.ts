@@ -26,6 +26,7 @@ import {
   Skipped,
   type Snapshot,
 } from './fault.ts'
+import { hold } from './processes.ts'
 
 type Found = Extract<Seen, { type: 'damage' }>['found']
 
@@ -42,16 +43,13 @@ export const powerLoss: Begin<'powerLoss'> = async (context, { nodes }) => {
   needDisks(context, nodes)
   // A service that is starting needs the validators. Without them, its start would keep this fault going until it times out.
   await field.whenIdle(nodes)
+  const release = hold(context, nodes, 'kill')
   await disks.shutDown(nodes)
   await forAll(nodes, name => field.kill(name))
   return {
     nodes,
     text: `power lost by the disks of ${named(nodes)}`,
-    end: () =>
-      forAll(nodes, async name => {
-        await disks.remount(name)
-        await field.start(name)
-      }),
+    end: () => forAll(nodes, name => disks.remount(name)).finally(release),
   }
 }
 

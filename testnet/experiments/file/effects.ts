@@ -1,0 +1,97 @@
+// Refuses faults that would not do what their file says: those without effect, and those that would undo each other.
+import { stretchesOf } from '../runner/schedule.ts'
+import { auditorTricks, bankTricks, floodsBy } from './actions.ts'
+import type { Flaw } from './explain.ts'
+import type { ActionName, Fault, Manifest } from './manifest.ts'
+import { type Path, timeText } from './schema.ts'
+import { nodesOf } from './validators.ts'
+
+/** Refuses faults and options that would have no effect, although the report would list them. */
+export function idleIn(fault: Fault, at: number, manifest: Manifest): Flaw[] {
+  const { network, load } = manifest
+  const path = ['faults', at, fault.action]
+  const replaced = fault.action === 'wipe' || fault.action === 'oldSnapshot' ? fault.nodes : []
+  if (load.channels && replaced.some(name => /^(all$|till$|client-)/.test(name)))
+    return [{ path, message: 'does not reach the stores of channels', hint: 'name other processes' }]
+  if ('without' in fault && fault.without && (network.banks < 2 || !replaced.every(name => /^auditor(-|$)/.test(name))))
+    return [{ path: [...path, 'without'], message: 'is for auditors with two banks', hint: 'leave it out' }]
+  if (fault.action === 'remove' && fault.lastStatement && fault.member !== 'bank-2')
+    return [{ path: [...path, 'lastStatement'], message: 'is for a bank', hint: 'leave it out' }]
+  if (fault.action === 'flood' && fault.what && !floodsBy[fault.by].some(what => what === fault.what))
+    return [
+      {
+        path: [...path, 'what'],
+        message: 'is not what this sender has',
+        hint: `write ${floodsBy[fault.by].join(' or ')}`,
+      },
+    ]
+  if (fault.action === 'flood' && fault.signer && fault.what !== 'claims')
+    return [{ path: [...path, 'signer'], message: 'signs only claims', hint: 'write "what: claims"' }]
+  if (fault.action === 'stealKey' && fault.tricks.length > 0) {
+    const fitting = fault.member.startsWith('bank') ? bankTricks : auditorTricks
+    if (!fitting.some(trick => fault.tricks.includes(trick)))
+      return [{ path: [...path, 'tricks'], message: 'none works with this key', hint: `write ${fitting.join(' or ')}` }]
+  }
+  if (
+    network.validators === 1 &&
+    ('links' in fault || ['cut', 'partition', 'isolate', 'bridge', 'followLeader'].includes(fault.action))
+  )
+    return [{ path, message: 'one validator has no links to others', hint: 'write "validators: 4" under network' }]
+  const together = fault.action === 'partition' ? fault.groups : []
+  if (together.some(group => nodesOf(manifest).every(name => group.includes(name))))
+    return [{ path, message: 'cuts no link', hint: 'put some validators into another group' }]
+  return []
+}
+
+/** Refuses a jitter above its delay. No delay is below 0, so the mean would be longer than the file says. */
+export function clippedJitterIn({ network, faults }: Manifest): Flaw[] {
+  const above = (path: Path, jitter: number, delay: number): Flaw[] =>
+    jitter > delay
+      ? [{ path, message: `is more than the delay of ${timeText(delay)}`, hint: 'write less, or lengthen the delay' }]
+      : []
+  return [
+    // With regions, the jitter varies their delays too.
+    ...(network.regions ? [] : above(['network', 'jitter'], network.jitter, network.delay)),
+    ...faults.flatMap((fault, at) =>
+      fault.action === 'delay' ? above(['faults', at, 'delay', 'jitter'], fault.jitter, fault.by) : [],
+    ),
+  ]
+}
+
+/** Returns whether a name may stand for a process, alone or with others. */
+const covers = (name: string, process: string): boolean =>
+  name === process || name === 'all' || (['validators', 'leader'].includes(name) && /^(v\d+|leader)$/.test(process))
+
+/** What a fault sets wrong, if a process has only one of it. The end of one such fault would end the other. */
+const settings: Partial<Record<ActionName, string>> = {
+  clockSkew: 'clock is still wrong',
+  clockJump: 'clock is still wrong',
+  clockDrift: 'clock is still wrong',
+  diskFull: 'disk is still full',
+  ioError: 'disk is still failing',
+  littleHeap: 'heap is still limited',
+  noDescriptors: 'descriptors are still limited',
+}
+
+/** Refuses the first fault that overlaps an earlier one of the same setting and process. */
+export function overlapsIn({ faults, phases }: Manifest): Flaw[] {
+  const stretches = stretchesOf(faults, phases.faults).flatMap(({ fault: at, from, to }) => {
+    const fault = faults[at]!
+    const setting = settings[fault.action]
+    if (!setting || !('nodes' in fault)) return []
+    return [{ at, from, to: fault.action === 'clockJump' ? phases.faults : to, nodes: fault.nodes, setting }]
+  })
+  const second = stretches.find(({ from, nodes, setting }, nth) =>
+    stretches
+      .slice(0, nth)
+      .some(
+        first =>
+          from < first.to &&
+          first.setting === setting &&
+          first.nodes.some(one => nodes.some(other => covers(one, other) || covers(other, one))),
+      ),
+  )
+  if (!second) return []
+  const hint = `end the earlier fault first${second.setting === settings.clockJump ? '; a jump lasts' : ''}`
+  return [{ path: ['faults', second.at], message: `comes while the same ${second.setting}`, hint }]
+}
