@@ -36,8 +36,8 @@ export const printableLine = (text: string): string => escaped(text, /[\p{Cc}\p{
 export const shortened = (text: string, charsMax: number): string =>
   text.length > charsMax ? `${[...text.slice(0, charsMax)].join('')}…` : text
 
-/** Shortens a digest or a key for tables. */
+/** Shortens a digest or a key for tables. The id of a payment or a channel is shown whole, because commands need all of it. */
 export const short = (hex: string): string => (hex.length > 16 ? `${hex.slice(0, 12)}…` : hex)
 
-/** Returns the digits of a key that was copied from a table, with or without its dots; undefined for any other text. */
+/** Returns the digits of a key or an id that was copied from a table, with or without its dots; undefined for any other text. */
 export const beginningOf = (text: string): string | undefined => /^([0-9a-f]{12,64})(?:…|\.{3})?$/.exec(text)?.[1]

@@ -33,7 +33,7 @@ it('a frozen account is not paid out, and a closed one is paid what comes later'
 })
 
 it("finds accounts by name, key, payment reference, and the payer's or payee's name or IBAN", async () => {
-  const { cli, book, reference, decide, open, inStore } = await bankWithRealAccount()
+  const { cli, book, reference, decide, open, inStore, net } = await bankWithRealAccount()
   const erika = { amount: 1, name: 'MUELLER-WEISS, ERIKA', iban: senderIban, text: reference('alice') }
   await book(...Array(30).fill(erika), { amount: 2, name: 'Max Müller', iban: payeeIban, text: reference('shop') })
   await cli('iban', 'kiosk', payeeIban, '--holder', 'Büdchen GmbH')
@@ -57,6 +57,8 @@ it("finds accounts by name, key, payment reference, and the payer's or payee's n
     { balance: '30', foundBy: [expect.stringContaining(senderIban)] },
   ])
   expect(await cli('statement', short)).toMatchObject({ account: { name: 'shop' } })
+  const issuing = await run('bank', 'issue', short, '--count', '1', '--dir', net.dir, '--quiet')
+  expect(issuing.errors).toContain('this account has the role vendor')
   await decide('assign', (await cli('unmatched', '--all')).at(-1).id, 'kiosk', '--correct')
   expect(await found('Max')).toEqual(['kiosk'])
   await inStore(async context => {

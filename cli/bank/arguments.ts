@@ -66,7 +66,7 @@ function certificateFileOf(dir: string, party: string): string | undefined {
 const isKey = (party: string): boolean => /^[0-9a-fA-F]{64}$/.test(party)
 
 /** Returns a party's key in hex, given directly or as for `certificateOf`. */
-export function keyOf(dir: string, party: string): string {
+function keyOf(dir: string, party: string): string {
   return toHex(isKey(party) ? parsePublicKey(party, 'the account') : certificateOf(dir, party).facts.publicKey)
 }
 
@@ -96,6 +96,12 @@ export async function accountOf(bank: BooksOperations, dir: string, party: strin
   if (!key) throw unknownParty(party)
   return key
 }
+
+/** Returns the key of a party's certificate, or of the account whose key a table has shortened. */
+export const holderOf = async (bank: BooksOperations, dir: string, party: string): Promise<string> =>
+  !isKey(party) && beginningOf(party) && !certificateFileOf(dir, party)
+    ? accountOf(bank, dir, party)
+    : keyOf(dir, party)
 
 /** A number given as text. Throws `usage`. */
 export function numberOf(text: string, what: string): number {

@@ -147,7 +147,7 @@ describe('evidence', () => {
       fs.rmSync(path.join(dir, 'validators'), { recursive: true })
       const write = (content: unknown): void => fs.writeFileSync(file, JSON.stringify(content, undefined, 2))
       for (const { id, kind } of listed) {
-        write(await showEvidence({ dir, http }, id.slice(0, 12)))
+        write(await showEvidence({ dir, http }, `${id.slice(0, 12)}…`))
         if (kind === 'number_reuse')
           expect(() => verifyFile(file, genesisFile)).toThrow(expect.objectContaining({ code: 'bad_proof' }))
         else expect(verifyFile(file, genesisFile).result).toMatchObject({ holds: true, network: 'test-net', kind })

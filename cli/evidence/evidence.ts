@@ -16,6 +16,7 @@ import { MupibError } from '../../proto/errors.ts'
 import { evidenceFormat, evidenceId, evidenceToJson, parseEvidence } from '../../proto/evidence/evidence-file.ts'
 import type { Evidence, VerifiedEvidence } from '../../proto/evidence/kinds.ts'
 import { verifyEvidence } from '../../proto/evidence/verify.ts'
+import { beginningOf } from '../../proto/formatting.ts'
 import { type Genesis, genesisHash } from '../../proto/genesis.ts'
 import { proving } from '../../proto/proof.ts'
 import { epochOfView } from '../../proto/views.ts'
@@ -196,7 +197,8 @@ export async function listEvidence(asked: AskedForEvidence): Promise<EvidenceIte
 }
 
 /** Returns one piece as a file, by its id or the start of it. Throws `usage`, `not_found`. */
-export async function showEvidence(asked: AskedForEvidence, id: string): Promise<Record<string, unknown>> {
+export async function showEvidence(asked: AskedForEvidence, typed: string): Promise<Record<string, unknown>> {
+  const id = beginningOf(typed) ?? typed
   if (!/^[0-9a-f]{4,64}$/.test(id))
     throw new MupibError('usage', `"${id}" names no evidence`, { hint: 'at least the first 4 characters of an id' })
   const found = (await collect(asked)).filter(({ item }) => item.id.startsWith(id))

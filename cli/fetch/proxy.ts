@@ -27,7 +27,7 @@ import { retryHeader } from '../../node/wallet/tabs/tab-fetch.ts'
 import type { WalletCore } from '../../node/wallet/wallet.ts'
 import { sha256 } from '../../proto/crypto/hash.ts'
 import { type ErrorCode, MupibError } from '../../proto/errors.ts'
-import { printableLine, short } from '../../proto/formatting.ts'
+import { printableLine } from '../../proto/formatting.ts'
 import { formatAmount } from '../../proto/money.ts'
 import type { Output } from '../terminal/output.ts'
 import { withWallet } from '../wallet/operations.ts'
@@ -163,7 +163,7 @@ async function closeTabs(output: Output, wallet: WalletCore, { origin }: URL): P
   const tabs = await wallet.tabs()
   for (const { channel, state } of (await tabs.list()).filter(tab => tab.origin === origin)) {
     if (state === 'settled') continue
-    output.progress(`closing the tab ${short(channel)}; another Ctrl-C leaves it open`)
+    output.progress(`closing the tab ${channel}; another Ctrl-C leaves it open`)
     for (const { vendor, paid = 0n } of await tabs.closeAll(channel))
       output.progress(`${vendor} gets ${formatAmount(paid, currencyOf(wallet.home))}`)
   }

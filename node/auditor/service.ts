@@ -13,13 +13,14 @@ import { answerEach, workOfEach } from '../common/http/batcher.ts'
 import { addOpenApiRoute } from '../common/http/openapi.ts'
 import { addOperationRoutes } from '../common/http/operation.ts'
 import { paymentFields } from '../common/http/payment-schemas.ts'
-import { hex, list, object, report, route, wait } from '../common/http/schemas.ts'
+import { flag, hex, list, object, report, route, wait } from '../common/http/schemas.ts'
 import { bodyLimits, callerOf, createServer, type ServerOptions } from '../common/http/server.ts'
 import { addMemberRoutes } from '../common/party/members/member-routes.ts'
 import type { Auditor } from './auditor.ts'
 import { addTokenStateRoute } from './authorization/token-state.ts'
 import { answerJson, presentedOf } from './json.ts'
 import { auditorOperations } from './operations.ts'
+import { verdictFinder } from './reports/payments.ts'
 import { trustJson } from './reports/reports.ts'
 import { answer, presentedFields, shownFields, user, userTrust } from './schemas.ts'
 
@@ -115,13 +116,14 @@ function addPaymentRoutes(server: FastifyInstance, auditor: Auditor): void {
       config: { access: ['vendor'] },
       schema: route(
         "sends a payment of the caller's to the ledger now, as a refund needs it, and waits for the verdict",
-        object({}),
+        object({ isInvalid: flag }),
         { ...ofPayment, body: object({}) },
       ),
     },
     async request => {
-      await intake.verify(request.params.digest, callerOf(request))
-      return {}
+      const { digest } = request.params
+      const decided = await verdictFinder(auditor)(digest, await intake.verify(digest, callerOf(request)))
+      return { isInvalid: decided !== undefined && decided.verdict !== 'valid' }
     },
   )
   server.post(

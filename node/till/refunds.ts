@@ -5,6 +5,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { MupibError } from '../../proto/errors.ts'
 import {
   checkRefundOrder,
+  invalidTokensError,
   type Refund,
   type RefundOrder,
   type RefundResult,
@@ -135,8 +136,11 @@ export class Refunds {
         if (toMupibError(error).code !== 'too_early' || attempt === redemption.attempts) throw error
       }
       if (attempt > 1) await pause(redemption.pauseMs)
-      // A payment on credit may wait in its auditor's queue for weeks. If the auditor does not help, the bank's error stands.
-      else await auditor('POST', `/payments/${digest}/verify`, {}).catch(() => {})
+      else {
+        // A payment on credit may wait in its auditor's queue for weeks. If the auditor does not help, the bank's error stands.
+        const verified = await auditor('POST', `/payments/${digest}/verify`, {}).catch(() => {})
+        if (Object(verified).isInvalid === true) throw invalidTokensError(digest)
+      }
     }
   }
 }

@@ -121,3 +121,14 @@ export const refundsFromJson = (value: unknown): Refund[] =>
   new FieldReader(value, "the bank's refunds", 'malformed')
     .array('refunds', refundsPerPage)
     .map(row => readRefund(new FieldReader(row, 'a refund', 'malformed')))
+
+/** The final answer to a refund of a payment that the bank will not redeem. */
+export const invalidTokensError = (payment: Digest): MupibError =>
+  new MupibError(
+    'not_refundable',
+    `the buyer's tokens have not paid for payment ${payment}, so there is nothing to give back`,
+    {
+      reason: 'invalid_tokens',
+      hint: 'a token was forged, used for something else, or has expired',
+    },
+  )

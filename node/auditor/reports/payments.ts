@@ -27,7 +27,7 @@ interface Decided {
 }
 
 /** Returns a function that finds a payment's verdict. It reads each token block only once. */
-function verdictFinder({ context: { store } }: Auditor) {
+export function verdictFinder({ context: { store } }: Auditor) {
   const [read, verdicts] = [new Set<string>(), new Map<Digest, Decided>()]
   return async (digest: Digest, { holder, tokens }: PresentedPayment): Promise<Decided | undefined> => {
     const { bank, publication } = tokens[0]!.group

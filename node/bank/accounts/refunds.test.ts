@@ -79,7 +79,7 @@ it('BR2: only the payment for which the bank has redeemed all tokens is refunded
   await served.bank.returnTokens(returnWith(served.net.ledger.network, user.key, returned.tokens))
   await redeem(first, again, partly, returned)
   for (const payment of [again, partly, returned])
-    await expect(refund(vendor, { payment })).rejects.toMatchObject({ code: 'too_early' })
+    await expect(refund(vendor, { payment })).rejects.toMatchObject({ code: 'not_refundable' })
   await refund(vendor, { payment: first })
   expect(balances()).toEqual([97n, 5n])
 })

@@ -28,6 +28,7 @@ import { createAmount } from '../../../proto/money.ts'
 import { type PresentedPayment, paymentDigest } from '../../../proto/payment/payment.ts'
 import {
   checkRefundOrder,
+  invalidTokensError,
   type Refund,
   type RefundOrder,
   type RefundResult,
@@ -69,6 +70,23 @@ function isRedeemed({ accounts, refunds, tokens }: Context, digest: Digest, paym
   return payment.tokens.every(({ group, index }) => {
     const use = tokens.tokenUse(group.publication)
     return use?.bank === group.bank && index < use.counts.issued && unusableOf(use, [index]) !== undefined
+  })
+}
+
+/** Says whether the bank may still redeem a payment. It will not if a token is forged, expired, or used for something else. */
+function unredeemedError({ tokens }: Context, digest: Digest, payment: PresentedPayment): MupibError {
+  const isGone = payment.tokens.some(({ group, index }) => {
+    const use = tokens.tokenUse(group.publication)
+    // After a recovery, tokens count as expired until their auditor has redeemed them again.
+    return (
+      use?.bank !== group.bank ||
+      (use.counts.expired > 0 && !tokens.areCreditsHeld()) ||
+      unusableOf(use, [index]) !== undefined
+    )
+  })
+  if (isGone) return invalidTokensError(digest)
+  return new MupibError('too_early', `the bank has not redeemed all tokens of payment ${digest}`, {
+    hint: `try again once ${payment.auditor} has had them verified`,
   })
 }
 
@@ -114,10 +132,7 @@ const refundNoteBytes = 1_024
 async function book(context: Context, digest: Digest, order: RefundOrder, vendor: AccountId): Promise<Entry> {
   const { accounts, refunds, recovery } = context
   const { payment, reference } = order
-  if (!isRedeemed(context, digest, payment))
-    throw new MupibError('too_early', `the bank has not redeemed all tokens of payment ${digest}`, {
-      hint: `try again once ${payment.auditor} has had them verified. If one was invalid, the payment cannot be refunded`,
-    })
+  if (!isRedeemed(context, digest, payment)) throw unredeemedError(context, digest, payment)
   const { sum } = refunds.refunded(digest)
   const left = payment.details.price - sum
   const { amount = left } = order
@@ -150,7 +165,7 @@ async function book(context: Context, digest: Digest, order: RefundOrder, vendor
 
 /**
  * Refunds a payment or a part of it. Idempotent. Throws `bad_input`, `bad_signature`, `wrong_role`, `not_refundable`,
- * `too_early`, `conflict`, `no_account`, `insufficient_funds`, `rate_limited`, `stopped`.
+ * `too_early`, `conflict`, `no_account`, `account_frozen`, `account_closed`, `insufficient_funds`, `rate_limited`, `stopped`.
  */
 export async function refundPayment(context: Context, order: RefundOrder, by: Certificate): Promise<RefundResult> {
   checkRefundOrder(order)
