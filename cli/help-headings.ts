@@ -47,6 +47,7 @@ export const headings: Readonly<Record<string, Readonly<Record<string, string>>>
   auditor: {
     Run: 'serve status books risk',
     'Look up users and payments': 'payments trust queue blocks proof payload',
+    'Forgive a user': 'pardon',
     'Payments by hand': 'submit flush',
     'After trouble at a bank': 'frozen wind-up',
   },

@@ -7,6 +7,7 @@ import { type Output, pairs, table } from '../terminal/output.ts'
 import type { Command } from '../terminal/program.ts'
 import { addBooks, addFrozen, addWindUp } from './books-commands.ts'
 import { digestOf, withAuditor } from './lazy.ts'
+import { addPardon } from './pardon-command.ts'
 import { addPayments } from './payments-command.ts'
 import { addRisk, addTrust, userColumn } from './trust-commands.ts'
 
@@ -37,6 +38,7 @@ export function addAuditorCommands(program: Command): void {
     })
   addSubmit(auditor)
   addTrust(auditor)
+  addPardon(auditor)
   addRisk(auditor)
   addPayments(auditor)
   addLists(auditor)
@@ -60,7 +62,7 @@ function addSubmit(auditor: Command): void {
       await withAuditor(output, async operations => {
         output.result(await submitAll(operations, payments), answers =>
           table(answers, [
-            { head: 'payment', cell: row => short(row.digest) },
+            { head: 'payment', cell: row => row.digest },
             { head: 'answer', cell: row => row.answer },
             { head: 'reason', cell: row => row.reason ?? '' },
             { head: 'block', cell: row => row.block ?? '', right: true },

@@ -22,10 +22,14 @@ const trustPairs = (trust: Json): string =>
     ['replaces', trust.replaces],
     ['replaced by', trust.replacedBy],
     ['γ', trust.gamma],
+    ['of that, pardoned', trust.pardoned],
     ['trust', trust.trust],
     ['W', trust.blocked ? '0: blocked' : trust.blockSize],
     ['terms', `W0 ${trust.w0}, ${trust.model}, rounding ${trust.rounding}`],
     ['blocks', trust.blocks],
+    ...((trust.pardons ?? []) as Json[]).map(
+      ({ time, afterBlock, reason }) => ['pardon', `${time}, after block ${afterBlock}: ${reason}`] as const,
+    ),
   ])
 
 function historyText(trust: Json): string {
@@ -45,7 +49,7 @@ function historyText(trust: Json): string {
 
 /** What the columns of users mean. */
 export const trustLegend = `γ: tokens charged to the user so far, over all auditors
-trust: T(γ), from 1 down to 0
+trust: T of the charges that are not pardoned, from 1 down to 0
 W: tokens that the auditor lets the user spend before it asks the ledger; 0 if the user is blocked`
 
 const riskLegend = `at risk: what is delivered and not verified yet; it stays below the limit, which falls with W

@@ -46,6 +46,9 @@ export interface TrustStep {
   readonly blockSize: number
 }
 
+export const sameTerms = (a: TrustTerms, b: TrustTerms): boolean =>
+  a.w0 === b.w0 && a.model === b.model && a.rounding === b.rounding
+
 /** Returns the trust of a user without a decided block. */
 export function initialTrust({ w0 }: TrustTerms): TrustState {
   assert(Number.isInteger(w0) && w0 >= 1 && w0 <= limits.blockTokens, 'W0 is a number of tokens that a block can hold')
@@ -75,16 +78,22 @@ export function xOf(terms: TrustTerms, { gamma, blockSize }: TrustState, charged
   return rounded(digits, factorOf(terms, blockSize), bits => ratioAt(terms, gamma, charged, bits))
 }
 
-/** Returns a new user's history, block by block; `charges` are the charged tokens of each. */
-export function explain(terms: TrustTerms, charges: readonly number[]): TrustStep[] {
+/**
+ * Returns a new user's history, block by block; `charges` are the charged tokens of each. Trust starts anew after each
+ * number of blocks in `pardons`, but the `gamma` of a row still counts all charges.
+ */
+export function explain(terms: TrustTerms, charges: readonly number[], pardons: readonly number[] = []): TrustStep[] {
   let trustState = initialTrust(terms)
+  let gamma = 0
   return charges.map((beta, at) => {
+    if (pardons.includes(at)) trustState = initialTrust(terms)
+    gamma += beta
     const x = xOf(terms, trustState, beta)
     trustState = applyBlock(terms, trustState, beta)
     return {
       block: at + 1,
       beta,
-      gamma: trustState.gamma,
+      gamma,
       trust: trustOf(terms, trustState.gamma),
       x,
       blockSize: trustState.blockSize,

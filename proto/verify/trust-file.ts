@@ -1,13 +1,17 @@
 // `mupib-trust/1`: shows how an auditor computed a user's block size W, from certified verdicts alone. The file has
 // every token block of the user, whichever auditor's, with the ledger's proof of γ before and after; the auditor's
-// first block shows its terms. Format 2 adds the charters, once for all blocks.
+// first block shows its terms, and its signed pardons show where W starts anew. Format 2 adds the charters, once for all blocks.
 //
 // Limit: An auditor can add 100,000 harmless blocks to a user's history, after which `verify` refuses that user's trust
 // file as too long.
+//
+// Limit: `verify` cannot know of revocations, so it accepts a pardon under a revoked key. It names the signer's certificate.
 import { bytesEqual, bytesOfHex, toHex } from '../bytes.ts'
 import { decodeHeader } from '../chain.ts'
 import { type Epochs, epochsOf } from '../charter/epochs.ts'
+import { signatureBytes } from '../crypto/keys.ts'
 import { MupibError } from '../errors.ts'
+import { createVerifier, partyOf } from '../evidence/verifier.ts'
 import type { Json } from '../formatting.ts'
 import type { Genesis } from '../genesis.ts'
 import { type JsonField, parseStrictJson } from '../json.ts'
@@ -25,7 +29,8 @@ import {
   trustModels,
 } from '../records.ts'
 import { isoTime } from '../time.ts'
-import { explain } from '../trust/trust.ts'
+import { type SignedPardon, verifyPardon } from '../trust/pardon.ts'
+import { explain, initialTrust, sameTerms, trustOf } from '../trust/trust.ts'
 import { readForm, type Verified, type VerifiedFile } from './format.ts'
 
 export const trustFormat = 'mupib-trust/1'
@@ -33,6 +38,7 @@ export const charteredTrustFormat = 'mupib-trust/2'
 
 /** Most blocks in one file, and most characters. */
 const stepsMax = 100_000
+const pardonsMax = 1_000
 export const trustFileChars = 256 * 1024 * 1024
 
 interface TrustFile {
@@ -41,14 +47,18 @@ interface TrustFile {
   readonly terms: TrustTerms
   readonly firstRecord: Uint8Array
   readonly steps: readonly VerdictProof[]
+  readonly pardons: readonly SignedPardon[]
+  /** Those under which the pardons and the first record were signed. Empty without pardons. */
+  readonly certificates: readonly Uint8Array[]
   readonly charters: readonly Uint8Array[]
 }
 
 /** Returns the content of a file. It takes the charters out of the steps, and holds the longest list of them. */
-export function trustFileToJson({ network, user, terms, firstRecord, steps }: Omit<TrustFile, 'charters'>): Json {
+export function trustFileToJson(file: TrustFile): Json {
+  const { network, user, terms, firstRecord, steps, pardons, certificates } = file
   const charters = steps.reduce<readonly Uint8Array[]>(
     (longest, { charters: own = [] }) => (own.length > longest.length ? own : longest),
-    [],
+    file.charters,
   )
   return {
     format: charters.length > 0 ? charteredTrustFormat : trustFormat,
@@ -57,6 +67,17 @@ export function trustFileToJson({ network, user, terms, firstRecord, steps }: Om
     terms,
     firstRecord: toHex(firstRecord),
     steps: steps.map(({ charters: _, ...step }) => JSON.parse(proofToJson(step))),
+    ...(pardons.length > 0 && {
+      pardons: pardons.map(({ signer, user, sequence, terms, time, signature }) => ({
+        signer,
+        user,
+        sequence,
+        terms,
+        time,
+        signature,
+      })),
+      certificates: certificates.map(toHex),
+    }),
     ...(charters.length > 0 && { charters: charters.map(toHex) }),
   }
 }
@@ -67,6 +88,8 @@ export interface VerifiedTrust extends VerifiedFile {
   readonly auditor: string
   readonly terms: TrustTerms
   readonly gamma: number
+  /** How much of γ does not count for W. Absent without a pardon. */
+  readonly pardoned?: number
   readonly trust: string
   readonly blockSize: number
   readonly history: ReturnType<typeof explain>
@@ -81,10 +104,22 @@ function parseTerms(field: JsonField): TrustTerms {
   }
 }
 
+function parsePardon(field: JsonField): SignedPardon {
+  const pardon = field.object(['signer', 'user', 'sequence', 'terms', 'time', 'signature'])
+  return {
+    signer: pardon.signer.digest(),
+    user: pardon.user.digest(),
+    sequence: pardon.sequence.integer(0, stepsMax),
+    terms: parseTerms(pardon.terms),
+    time: pardon.time.integer(0, Number.MAX_SAFE_INTEGER),
+    signature: toHex(pardon.signature.hex(signatureBytes, true)),
+  }
+}
+
 function parseTrust(text: string): TrustFile {
   const file = parseStrictJson(text, trustFileChars, 'bad_proof').object(
     ['format', 'network', 'user', 'terms', 'firstRecord', 'steps'],
-    ['charters'],
+    ['charters', 'pardons', 'certificates'],
   )
   file.format.oneOf([file.charters ? charteredTrustFormat : trustFormat])
   return {
@@ -93,6 +128,8 @@ function parseTrust(text: string): TrustFile {
     terms: parseTerms(file.terms),
     firstRecord: file.firstRecord.hex(limits.recordBytes),
     steps: file.steps.list(1, stepsMax).map(step => parseProof(JSON.stringify(step.value))),
+    pardons: file.pardons?.list(1, pardonsMax).map(parsePardon) ?? [],
+    certificates: file.certificates?.list(1, pardonsMax + 1).map(der => der.hex(limits.certificateBytes)) ?? [],
     charters: file.charters ? readCharters(file.charters) : [],
   }
 }
@@ -135,10 +172,25 @@ function firstBlock({ firstRecord, terms }: TrustFile, records: ReadonlySet<stri
   const signed = proving('the first record', () => decodeRecord(firstRecord))
   if (!isBlock(signed) || !records.has(signed.digest)) return fail('the first record is none of the decided blocks')
   const { record } = signed
-  const fixed = record.terms
-  if (!fixed || fixed.w0 !== terms.w0 || fixed.model !== terms.model || fixed.rounding !== terms.rounding)
-    return fail('the auditor fixed other terms for the user')
+  if (!record.terms || !sameTerms(record.terms, terms)) return fail('the auditor fixed other terms for the user')
   return record
+}
+
+/** Checks that the auditor with this certificate, under any of its keys, has signed each pardon for this history. */
+function checkPardons(
+  { network, user, terms, steps, pardons, certificates }: TrustFile,
+  auditor: string,
+  epochs: Epochs,
+): void {
+  if (pardons.length === 0) return
+  const verifier = createVerifier(network, certificates, epochs)
+  for (const [at, pardon] of pardons.entries()) {
+    const { name, facts } = partyOf(verifier, pardon.signer, 'auditor')
+    if (name !== partyOf(verifier, auditor, 'auditor').name || !verifyPardon(network, pardon, facts.publicKey))
+      fail(`pardon ${at + 1} is not signed by the auditor of the first record`)
+    if (pardon.user !== user || !sameTerms(pardon.terms, terms) || pardon.sequence > steps.length)
+      fail(`pardon ${at + 1} is for another user, other terms, or more blocks than the file has`)
+  }
 }
 
 /** Checks a trust history. */
@@ -147,21 +199,31 @@ export function verifyTrustFile(text: string, file: string, known: Genesis | Epo
   const { genesis } = epochs
   const trusted = readForm(parseTrust, text, file)
   if (trusted.network !== epochs.network) return fail('the file is of another network, or this is another genesis')
-  const { charges, records, epoch } = chargesOf(trusted, epochs.extendedBy(trusted.charters))
+  const extended = epochs.extendedBy(trusted.charters)
+  const { charges, records, epoch } = chargesOf(trusted, extended)
   const { signer } = firstBlock(trusted, records)
   const auditor =
     genesis.members.find(({ certificate }) => certificate.fingerprint === signer)?.name ?? signer.slice(0, 16)
-  const history = explain(trusted.terms, charges)
-  const { gamma, trust, blockSize } = history.at(-1)!
-  const { user, terms } = trusted
+  checkPardons(trusted, signer, extended)
+  const { user, terms, pardons } = trusted
+  const sequences = pardons.map(({ sequence }) => sequence)
+  const history = explain(terms, charges, sequences)
+  const { gamma } = history.at(-1)!
+  const pardoned = history[Math.max(0, ...sequences) - 1]?.gamma ?? 0
+  const { blockSize } = sequences.includes(history.length) ? initialTrust(terms) : history.at(-1)!
+  const trust = trustOf(terms, gamma - pardoned)
   // a file may leave out later blocks
   const asOf = isoTime(decodeHeader(trusted.steps.at(-1)!.header).time)
-  const statement = `after ${history.length} blocks, the last of ${asOf}, γ of user ${user} is ${gamma}, and W of ${auditor} is ${blockSize}`
+  const statement = `after ${history.length} blocks, the last of ${asOf}, γ of user ${user} is ${gamma}${pardons.length > 0 ? ` with ${pardoned} pardoned` : ''}, and W of ${auditor} is ${blockSize}`
   const lines = [
     ['proved', statement],
     ['network', genesis.name],
     ['terms', `W0 ${terms.w0}, ${terms.model}, rounding ${terms.rounding}`],
     ['trust', trust],
+    ...pardons.map(
+      ({ sequence, signer }) =>
+        ['pardon', `after block ${sequence}; void if the key of certificate ${signer} is revoked`] as const,
+    ),
   ] as const
   const result = {
     holds: true,
@@ -172,6 +234,7 @@ export function verifyTrustFile(text: string, file: string, known: Genesis | Epo
     auditor,
     terms,
     gamma,
+    ...(pardons.length > 0 && { pardoned }),
     trust,
     blockSize,
     history,

@@ -17,7 +17,7 @@ import { isLarge, type KnownBanks } from './token-value.ts'
 
 /** What is known about the user who pays. */
 export interface Debtor {
-  /** γ: tokens charged so far, at any auditor and under any key. */
+  /** γ: tokens charged so far, at any auditor and under any key, less those that this auditor has pardoned. */
   readonly gamma: number
   /** The user's limit with W0, in minor units. */
   readonly limit: bigint

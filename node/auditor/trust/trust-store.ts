@@ -4,6 +4,7 @@ import { Reader, Writer } from '../../../proto/bytes.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import { limits } from '../../../proto/limits.ts'
 import { type Rounding, roundings, type TrustModel, type TrustTerms, trustModels } from '../../../proto/records.ts'
+import type { SignedPardon } from '../../../proto/trust/pardon.ts'
 import { decodeRecordAnswer, encodeRecordAnswer, type RecordAnswer } from '../../../proto/wire/client-messages.ts'
 import { type Codec, codec, column, table } from '../../common/party/table.ts'
 import type { Database, WriteOp } from '../../common/storage/database.ts'
@@ -16,6 +17,16 @@ export interface StoredTrust {
   readonly blockSize: number
   /** The terms by which W was computed. */
   readonly terms: TrustTerms
+  /** How many of the blocks are pardoned, and how much of γ. */
+  readonly pardonedUpTo: number
+  readonly pardoned: number
+}
+
+export interface StoredPardon extends SignedPardon {
+  /** Only the operator gets to see it, so it is not signed. */
+  readonly reason: string
+  /** The signer's, in base64. */
+  readonly certificate: string
 }
 
 /** What the certificate for a user's key says. */
@@ -40,13 +51,16 @@ export const readTerms = (reader: Reader): TrustTerms => ({
 })
 
 const trustCodec: Codec<StoredTrust> = {
-  encode: ({ sequence, gamma, blockSize, terms }) =>
-    writeTerms(new Writer(32).u64(sequence).u64(gamma).u32(blockSize), terms).finish(),
+  encode({ sequence, gamma, blockSize, terms, pardonedUpTo, pardoned }) {
+    const writer = writeTerms(new Writer(48).u64(sequence).u64(gamma).u32(blockSize), terms)
+    return (pardonedUpTo > 0 ? writer.u64(pardonedUpTo).u64(pardoned) : writer).finish()
+  },
   decode(row) {
     const reader = new Reader(row)
     const trust = { sequence: reader.u64(), gamma: reader.u64(), blockSize: reader.u32(), terms: readTerms(reader) }
+    const [pardonedUpTo, pardoned] = reader.remaining > 0 ? [reader.u64(), reader.u64()] : [0, 0]
     reader.end()
-    return trust
+    return { ...trust, pardonedUpTo, pardoned }
   },
 }
 
@@ -75,6 +89,8 @@ const steps = table(0x28, [column.hex(32), column.number], answerCodec)
 const knownHeight = table(0x40, [], codec.number)
 /** user → the name in the user's certificate, and the keys that this key replaces. */
 const people = table(0x41, [column.hex(32)], personCodec)
+/** user → this auditor's pardons, oldest first. */
+const pardons = table(0x63, [column.hex(32)], codec.json<readonly StoredPardon[]>())
 
 export class TrustStore {
   readonly #database: Database
@@ -119,6 +135,15 @@ export class TrustStore {
 
   putPerson(user: string, person: Person): WriteOp {
     return people.put([user], person)
+  }
+
+  /** Returns all pardons, by the user's key. */
+  async pardons(): Promise<Map<string, readonly StoredPardon[]>> {
+    return new Map((await pardons.list(this.#database)).map(({ key: [user], value }) => [user, value]))
+  }
+
+  putPardons(user: string, all: readonly StoredPardon[]): WriteOp {
+    return pardons.put([user], all)
   }
 
   height(): number {

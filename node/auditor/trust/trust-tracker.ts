@@ -4,24 +4,37 @@
 // Limit: At its start, an auditor checks the last block of every user, at about 1 ms each. `testnet restart` waits only
 // 30 s for that.
 
-import { toHex } from '../../../proto/bytes.ts'
+import { toBase64, toHex } from '../../../proto/bytes.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import { createProof, type VerdictProof } from '../../../proto/proof.ts'
 import type { TrustTerms } from '../../../proto/records.ts'
-import { applyBlock, initialTrust } from '../../../proto/trust/trust.ts'
+import { signPardon } from '../../../proto/trust/pardon.ts'
+import { applyBlock, initialTrust, sameTerms } from '../../../proto/trust/trust.ts'
 import { decodeRecordVerdict, type TrustStep } from '../../../proto/verdict.ts'
 import type { FollowedBatch, LedgerClient, VerifiedAnswer } from '../../common/ledger-client/types.ts'
 import type { WriteOp } from '../../common/storage/database.ts'
 import type { Change, Context } from '../context.ts'
 import { People } from './people.ts'
-import type { StoredTrust } from './trust-store.ts'
+import type { StoredPardon, StoredTrust } from './trust-store.ts'
 
 /** Bounds the cache of trust states: any auditor can put blocks for invented keys on the ledger, millions a day. */
 const usersInMemory = 100_000
 
-export const sameTerms = (a: TrustTerms, b: TrustTerms): boolean =>
-  a.w0 === b.w0 && a.model === b.model && a.rounding === b.rounding
+/** Returns the trust after more charges. Those that were pardoned do not count for W. */
+function charge(trust: StoredTrust, charged: number): StoredTrust {
+  const { terms, gamma, pardoned } = trust
+  const { blockSize } = applyBlock(terms, { ...trust, gamma: gamma - pardoned }, charged)
+  return { ...trust, gamma: gamma + charged, blockSize }
+}
+
+/** Returns the trust after a pardon of all blocks so far (AP1). */
+const startAnew = (trust: StoredTrust): StoredTrust => ({
+  ...trust,
+  blockSize: trust.terms.w0,
+  pardonedUpTo: trust.sequence,
+  pardoned: trust.gamma,
+})
 
 /** A block in a user's history, with its proof. */
 export interface TrustStepProof {
@@ -39,6 +52,8 @@ export class TrustTracker {
   readonly people: People
   /** A cache of trust states. Some may not be on disk yet. */
   readonly #trustStates = new Map<string, StoredTrust>()
+  /** All pardons, void ones too, by user. Some may not be on disk yet. */
+  #pardons = new Map<string, readonly StoredPardon[]>()
   /** Certified answers that arrived before earlier ones, by user and number. */
   readonly #ahead = new Map<string, Map<number, VerifiedAnswer>>()
   readonly #closing = new AbortController()
@@ -56,13 +71,15 @@ export class TrustTracker {
   }
 
   static async open(context: Context, client: LedgerClient): Promise<TrustTracker> {
-    return new TrustTracker(context, client, await People.open(context.trust))
+    const tracker = new TrustTracker(context, client, await People.open(context.trust))
+    tracker.#pardons = await context.trust.pardons()
+    return tracker
   }
 
-  /** Returns the auditor's terms for a user, as they were at the user's first payment. */
+  /** Returns the auditor's terms for a user, as they were at the user's first payment, or at a pardon before it. */
   #termsOf(user: string): TrustTerms {
     const { store, home } = this.#context
-    const { terms = home.own.terms } = store.user(user) ?? {}
+    const { terms = home.own.terms } = store.user(user) ?? this.#unrevoked(user).at(-1) ?? {}
     if (terms.w0 <= home.own.terms.w0 || home.members.revokedCount(home.name) === 0) return terms
     // A thief's first block can name any terms, and may have been restored as a lost block before the key was revoked.
     // So a higher W0 does not count if that block is under a revoked key.
@@ -70,25 +87,53 @@ export class TrustTracker {
     return signer !== undefined && home.members.isRevoked(signer) ? home.own.terms : terms
   }
 
+  /** AP3. */
+  #unrevoked(user: string): StoredPardon[] {
+    return this.#pardons.get(user)?.filter(({ signer }) => !this.#context.home.members.isRevoked(signer)) ?? []
+  }
+
+  /** Returns the pardons of a key that hold, oldest first. */
+  pardonsOf(user: string): StoredPardon[] {
+    return this.#unrevoked(user).filter(({ terms }) => sameTerms(terms, this.#termsOf(user)))
+  }
+
+  /** Pardons all known blocks of one key. The caller must write the change without an await in between. */
+  pardon(user: string, reason: string): Change {
+    const { home, trust } = this.#context
+    const anew = startAnew(this.#folded(user))
+    const pardon = { signer: home.fingerprint, user, sequence: anew.sequence, terms: anew.terms, time: Date.now() }
+    const stored = {
+      ...signPardon(home.network, pardon, home.key),
+      reason,
+      certificate: toBase64(home.certificate.der),
+    }
+    const all = [...(this.#pardons.get(user) ?? []), stored]
+    this.#pardons.set(user, all)
+    if (anew.sequence === 0) return { operations: [trust.putPardons(user, all)] }
+    this.#trustStates.set(user, anew)
+    return { operations: [trust.putPardons(user, all), trust.putTrustState(user, anew)] }
+  }
+
   /** Computes a user's trust again from the first `blocks` stored steps. */
-  #foldAgain(user: string, blocks: number): StoredTrust {
+  #foldAgain(user: string, blocks: number, pardonedUpTo: number): StoredTrust {
     let trustState = this.#newTrustState(user)
     for (let sequence = 1; sequence <= blocks; sequence++) {
       const { recordLeaf } = this.#context.trust.step(user, sequence)
       trustState = this.#next(trustState, decodeRecordVerdict(recordLeaf).user!)
+      if (sequence === pardonedUpTo) trustState = startAnew(trustState)
     }
     return trustState
   }
 
   #newTrustState(user: string): StoredTrust {
     const terms = this.#termsOf(user)
-    return { sequence: 0, ...initialTrust(terms), terms }
+    return { sequence: 0, ...initialTrust(terms), terms, pardonedUpTo: 0, pardoned: 0 }
   }
 
   #next(trustState: StoredTrust, { sequence, gammaBefore, gammaAfter }: TrustStep): StoredTrust {
     if (sequence !== trustState.sequence + 1 || gammaBefore !== trustState.gamma)
       throw new MupibError('store_corrupt', 'the ledger certifies a history that does not follow from the one before')
-    return { ...trustState, ...applyBlock(trustState.terms, trustState, gammaAfter - gammaBefore), sequence }
+    return { ...charge(trustState, gammaAfter - gammaBefore), sequence }
   }
 
   /** Returns the trust that follows from the blocks of this key alone. */
@@ -96,12 +141,15 @@ export class TrustTracker {
     const known = this.#trustStates.get(user)
     // The terms change with the config for users without an own block, and when a recovery finds the first one.
     const terms = this.#termsOf(user)
-    if (known && sameTerms(known.terms, terms)) return known
+    const pardonedUpTo = this.pardonsOf(user).at(-1)?.sequence ?? 0
+    const isCurrent = (trust: StoredTrust): boolean =>
+      sameTerms(trust.terms, terms) && trust.pardonedUpTo === pardonedUpTo
+    if (known && isCurrent(known)) return known
     const stored = this.#context.trust.trustState(user)
     // Trust can be computed again only from steps that are on disk, so the cached state stands until they are.
     if (known && known.sequence !== stored?.sequence) return known
     if (!stored) return this.#newTrustState(user)
-    const trustState = sameTerms(stored.terms, terms) ? stored : this.#foldAgain(user, stored.sequence)
+    const trustState = isCurrent(stored) ? stored : this.#foldAgain(user, stored.sequence, pardonedUpTo)
     this.#trustStates.set(user, trustState)
     return trustState
   }
@@ -124,9 +172,14 @@ export class TrustTracker {
     if (this.people.successorOf(user) !== undefined) return { ...own, blockSize: 0 }
     const replaced = this.people.replacedBy(user).map(key => this.#folded(key))
     if (replaced.length === 0) return own
-    const charged = replaced.reduce((sum, { gamma }) => sum + gamma, 0)
-    const { gamma, blockSize } = applyBlock(own.terms, own, charged)
-    return { ...own, gamma, blockSize: Math.min(blockSize, ...replaced.map(before => before.blockSize)) }
+    const total = (field: 'gamma' | 'pardoned'): number => replaced.reduce((sum, before) => sum + before[field], 0)
+    const { blockSize } = charge(own, total('gamma') - total('pardoned'))
+    return {
+      ...own,
+      gamma: own.gamma + total('gamma'),
+      pardoned: own.pardoned + total('pardoned'),
+      blockSize: Math.min(blockSize, ...replaced.map(before => before.blockSize)),
+    }
   }
 
   /** Returns users with a decided block: all of them, unless there are more than memory holds. */

@@ -12,7 +12,7 @@
 // sale as a difference.
 //
 // Limit: A thief of an auditor's key can tell a till that a sale was declined, although the auditor approved it. The
-// user then spends the tokens again, is charged, and can be blocked for good. After the revocation the till marks the
+// user then spends the tokens again, is charged, and can be blocked until an auditor pardons it. After the revocation the till marks the
 // sale as `owed`, but only the vendor can make it good. The till finds nothing if the auditor has lost the payment, or
 // knows it only from a thief's block.
 //
