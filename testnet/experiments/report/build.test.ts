@@ -183,9 +183,8 @@ describe('a report', () => {
       buildReport(expecting(expected), having([event, ...split.history]), command).reasons
     expect(reasonsOf({ broken: ['I1'] }, { ...bug, shows: 'I1' })).toEqual([])
     expect(reasonsOf({ broken: ['I1'] }, bug)).toEqual(['v2 had a bug: it stops'])
-    expect(reasonsOf({}, { ...bug, shows: 'I1' })).toContainEqual(
-      expect.stringMatching(/^I1 is broken.*at v2: it stops/),
-    )
+    const { reasons } = buildReport(plausibleManifest, having([{ ...bug, shows: 'I1' }, ...run.history]), command)
+    expect(reasons).toEqual([expect.stringMatching(/^I1 is broken.*at v2: it stops/)])
   })
 
   test('is unknown if the run shows nothing', () => {
