@@ -35,6 +35,10 @@ describe.each(releases)('the members, statements and tabs of %s', release => {
     expect(await run('bank applications --out applications.json')).toMatchObject({ unpaid: 1 })
   })
 
+  it('finds the account of a payer whose credit the release has booked', async () => {
+    expect(await run('bank accounts sender')).toContainEqual(expect.objectContaining({ role: 'user' }))
+  })
+
   it('takes the kept statements, batches and decisions for repeats', async () => {
     const before = await balances()
     const kept = fs.readdirSync(path.join(mupib.folder, 'kept')).filter(file => file !== 'certificates.json')
