@@ -2,7 +2,13 @@
 // entries at a time, and fails unless they lead from the opening balances to the closing ones.
 import { once } from 'node:events'
 import { currencyIn } from '../../node/common/party/currency-note.ts'
-import type { AskedEntries, EntryRange, JournalEntry, JournalPeriod, Span } from '../../node/common/party/journal.ts'
+import type {
+  AskedEntries,
+  EntryRange,
+  JournalEntry,
+  JournalPeriod,
+  Span,
+} from '../../node/common/party/journal/entries.ts'
 import { csv } from '../../node/common/runtime/csv.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Plain } from '../../proto/formatting.ts'

@@ -1,6 +1,6 @@
 // The period of a statement: `--from` and `--to`, and the rows and balances in it.
 import { nextPageAfter, type StatementOfJson, type StatementRowJson } from '../../node/bank/api/json.ts'
-import type { AskedEntries, Span } from '../../node/common/party/journal.ts'
+import type { AskedEntries, Span } from '../../node/common/party/journal/entries.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { isoTime } from '../../proto/time.ts'
 import type { Output } from '../terminal/output.ts'

@@ -8,7 +8,7 @@ import { randomBytes } from 'node:crypto'
 import { Reader, toHex, Writer } from '../../proto/bytes.ts'
 import type { Digest } from '../../proto/crypto/hash.ts'
 import { MupibError } from '../../proto/errors.ts'
-import { lastWhere } from '../common/party/journal.ts'
+import { lastWhere } from '../common/party/journal/entries.ts'
 import { type Codec, column, table } from '../common/party/table.ts'
 import type { Database, WriteOp } from '../common/storage/database.ts'
 

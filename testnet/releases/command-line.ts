@@ -23,13 +23,18 @@ export class CommandLine {
 
   /** Returns what a command prints. Throws `refused` if it fails. */
   async run<T = unknown>(command: string): Promise<T> {
+    const answer = { command, output: JSON.parse(await this.text(command)) as T }
+    this.answers.push(answer)
+    return answer.output
+  }
+
+  /** Does the same for a command that prints no single JSON value, and keeps no answer. */
+  async text(command: string): Promise<string> {
     const { exitCode, output, errors } = await this.#spawn(command)
     const isWaiting = command === 'bank unmatched' && exitCode === 1 && errors === ''
     if (exitCode !== 0 && !isWaiting)
       throw new MupibError('refused', `"mupib ${command}" ended with exit code ${exitCode}: ${errors}${output}`)
-    const answer = { command, output: JSON.parse(output) as T }
-    this.answers.push(answer)
-    return answer.output
+    return output
   }
 
   /** Returns the result or the error that a failing command prints. Throws `refused` if it succeeds. */

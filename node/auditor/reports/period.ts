@@ -11,7 +11,7 @@ import {
   type Posting,
   rangeOf,
   type Span,
-} from '../../common/party/journal.ts'
+} from '../../common/party/journal/entries.ts'
 import type { Auditor } from '../auditor.ts'
 import { figuresOf, reversed, type Total, type Totals } from '../settlement/journal.ts'
 

@@ -6,7 +6,7 @@
 // entries, so the totals up to any entry take few reads.
 
 import { bytesOfHex, Reader, toHex, Writer } from '../../../proto/bytes.ts'
-import { type EntryRange, lastWhere } from '../../common/party/journal.ts'
+import { type EntryRange, lastWhere } from '../../common/party/journal/entries.ts'
 import { type Codec, codec, column, table } from '../../common/party/table.ts'
 import type { Database, WriteOp } from '../../common/storage/database.ts'
 import type { Settlement, StoredBlockBooks } from './money-tables.ts'

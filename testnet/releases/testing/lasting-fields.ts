@@ -8,6 +8,9 @@ const dropped = ['ruling', 'session', 'standing', 'openSessions', 'transfers', '
 export function lastingFields(output: unknown): object {
   return JSON.parse(JSON.stringify(output), (key, value) => {
     if (prose.includes(key) || (dropped.includes(key) && typeof value !== 'number')) return undefined
+    // Earlier releases list the vendors in the auditor's books in no order.
+    if (key === 'vendors' && value?.[0]?.due)
+      return (value as { name: string }[]).sort((a, b) => a.name.localeCompare(b.name))
     if (key !== 'transaction' || value?.holder !== 'unchecked') return value
     const { holder: _constant, record: _repeated, ...transaction } = value
     return transaction

@@ -1,7 +1,7 @@
 // The two operations with which a command exports the journal of a bank or an auditor.
-import { operationOn } from '../http/operation.ts'
-import { count, list, report } from '../http/schemas.ts'
-import type { AskedEntries, EntryRange, JournalEntry, JournalPeriod } from './journal.ts'
+import { operationOn } from '../../http/operation.ts'
+import { count, list, report } from '../../http/schemas.ts'
+import type { AskedEntries, EntryRange, JournalEntry, JournalPeriod } from './entries.ts'
 
 const milliseconds = { ...count, description: 'milliseconds since 1970' } as const
 
