@@ -51,6 +51,11 @@ export const headings: Readonly<Record<string, Readonly<Record<string, string>>>
     'Payments by hand': 'submit flush',
     'After trouble at a bank': 'frozen wind-up',
   },
+  experiment: {
+    'Find and write': 'list show schema',
+    Run: 'run endurance',
+    'Judge a run again': 'replay check',
+  },
 }
 
 /** Gives the commands below `command` their headings, and puts them in the table's order. */

@@ -1,19 +1,22 @@
 // Looks things up for the page: at validators, and at the auditors whose keys lie in the directory. What validators certify, the page verifies itself.
 //
 // Limit: The console's page of a vendor gives up once the auditor has some 300,000 settlements.
+import { join } from 'node:path'
 import type { FastifyInstance } from 'fastify'
 import { ownService } from '../../node/common/http/client.ts'
 import { identityOf, type PartyHome } from '../../node/common/party/party-home.ts'
 import { serviceNamed } from '../../node/common/party/services.ts'
 import { toMupibError } from '../../node/common/runtime/errors.ts'
-import { fromHex } from '../../proto/bytes.ts'
+import { statOf } from '../../node/common/runtime/files.ts'
+import { openWalletHome } from '../../node/wallet/home.ts'
+import { fromHex, toHex } from '../../proto/bytes.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Json } from '../../proto/formatting.ts'
 import { decodeRecordVerdict } from '../../proto/verdict.ts'
 import { listEvidence, showEvidence } from '../evidence/evidence.ts'
 import type { Asked } from '../node/status.ts'
 import { showToken } from '../token/show.ts'
-import type { Gathered } from './api.ts'
+import type { Gathered, Purchase } from './api.ts'
 
 const isUnknown = (error: unknown): boolean => error instanceof MupibError && error.code === 'not_found'
 
@@ -25,13 +28,14 @@ async function askAuditor<T>(home: PartyHome, path: string): Promise<T> {
   return ownService(identityOf(home), base, { limitMs: auditorMs })<T>('GET', path)
 }
 
-/** Returns the first answer, with its auditor. Throws `not_found` only if all of them say so, or there is none. */
+/** Returns the first answer of the auditors. Throws `not_found` only if all of them say so, or there is none. */
+const firstOf = <T>(answers: readonly Promise<T>[]): Promise<T> =>
+  Promise.any(answers).catch(({ errors }: AggregateError) => {
+    throw errors.find(error => !isUnknown(error)) ?? errors[0] ?? noKeyError()
+  })
+
 const askAny = <T>(auditors: readonly PartyHome[], path: string): Promise<readonly [T, PartyHome]> =>
-  Promise.any(auditors.map(async home => [await askAuditor<T>(home, path), home] as const)).catch(
-    ({ errors }: AggregateError) => {
-      throw errors.find(error => !isUnknown(error)) ?? errors[0] ?? noKeyError()
-    },
-  )
+  firstOf(auditors.map(async home => [await askAuditor<T>(home, path), home] as const))
 
 /** Returns the rows that all auditors list in a field, and why some did not. Throws `not_found` if there is none. */
 async function askAll(auditors: readonly PartyHome[], path: string, field: string): Promise<Gathered<Json>> {
@@ -66,6 +70,45 @@ async function recordOf(auditor: PartyHome, digest: string, serial: string): Pro
   }
 }
 
+/** A token's page shows so many of its payments. */
+const usesMax = 20
+
+/** Returns the payments in which a token came to the auditors, the oldest first. */
+async function usesOf(auditors: readonly PartyHome[], serial: string): Promise<Gathered<Purchase>> {
+  if (auditors.length === 0) return { rows: [], gaps: [] }
+  const { rows, gaps } = await askAll(auditors, `/uses/${encodeURIComponent(serial)}`, 'payments')
+  const found = await Promise.all(
+    rows.slice(0, usesMax).map(row => askAny<Purchase>(auditors, `/purchases/${row.digest}`)),
+  )
+  const more = rows.length > usesMax ? [`${rows.length - usesMax} more payments have this token`] : []
+  return { rows: found.map(([one]) => one).sort((a, b) => a.takenAt - b.takenAt), gaps: [...gaps, ...more] }
+}
+
+/** Returns the key of a user whose wallet is in the folder. No auditor knows a user whose payments vendors have refused. */
+function localKeyOf(dir: string, name: string): string | undefined {
+  if (!/^\w[\w.-]*$/.test(name) || !statOf(join(dir, 'users', name, 'config.json'))) return undefined
+  return toHex(openWalletHome(dir, name).key.publicKey)
+}
+
+/** Throws `not_found` unless an auditor has seen the user, or its wallet is in the folder. */
+async function userOf(auditors: readonly PartyHome[], dir: string, name: string): Promise<Json> {
+  const trustAt = (home: PartyHome, user: string) =>
+    askAuditor<{ user: string; name?: string; history: Json[] }>(home, `/trust/${encodeURIComponent(user)}/history`)
+  const seenAt = async (home: PartyHome) => {
+    const trust = await trustAt(home, name)
+    // An auditor gives any key the trust of a newcomer, also 64 digits that are nobody's.
+    if (trust.name !== undefined || trust.history.length > 0) return trust
+    throw new MupibError('not_found', `no user "${name}" has paid here`)
+  }
+  const { history, ...trust } = await firstOf(auditors.map(seenAt)).catch(async error => {
+    const key = isUnknown(error) ? localKeyOf(dir, name) : undefined
+    if (key === undefined) throw error
+    return { ...(await firstOf(auditors.map(home => trustAt(home, key)))), name }
+  })
+  const [risk] = await askAny<Json>(auditors, `/risk/${trust.user}`).catch(() => [])
+  return { ...trust, history: history.map(({ proof: _, ...step }) => step), risk }
+}
+
 interface Named {
   Params: { name: string }
 }
@@ -79,18 +122,14 @@ export function addLookups(
 ): void {
   const evidence = { ...asked, ...(genesis === undefined ? {} : { genesis }) }
   api.get<Named>('/tokens/:name', ({ params: { name } }) => showToken(asked, name))
+  api.get<Named>('/uses/:name', ({ params: { name } }) => usesOf(auditors, name))
   api.get<Named>('/purchases/:name', async ({ params: { name } }) => {
     const path = `/purchases/${encodeURIComponent(name)}`
     const [purchase, auditor] = await askAny<Json & { serials: string[] }>(auditors, path)
     return { ...purchase, record: await recordOf(auditor, name, purchase.serials[0]!) }
   })
   api.get('/users', () => askAll(auditors, '/risk', 'users'))
-  api.get<Named>('/users/:name', async ({ params: { name } }) => {
-    const user = encodeURIComponent(name)
-    const [{ history, ...trust }] = await askAny<{ history: Json[] }>(auditors, `/trust/${user}/history`)
-    const [risk] = await askAny<Json>(auditors, `/risk/${user}`).catch(() => [])
-    return { ...trust, history: history.map(({ proof: _, ...step }) => step), risk }
-  })
+  api.get<Named>('/users/:name', ({ params: { name } }) => userOf(auditors, asked.dir, name))
   api.get<Named>('/vendors/:name', async ({ params }) => {
     const { rows: all, gaps } = await askAll(auditors, '/books', 'vendors')
     const rows = all.filter(({ name }) => name === params.name)

@@ -105,6 +105,33 @@ test.skipIf(!chromium)(`a list of 10,000 blocks has only the rows that are seen$
   }
 })
 
+test.skipIf(!chromium)(`the blocks appear once a validator answers${chromiumNote}`, async () => {
+  const { url, stop } = await startHttp(longReader(7), { host: '127.0.0.1', port: 0 })
+  closing.push(stop)
+  let address: string | undefined
+  const server = await openConsole({
+    validators: [{ name: 'v1', http: () => address }],
+    genesisFile: undefined,
+    dir: undefined,
+  })
+  closing.push(server.close)
+  const browser = await Browser.open()
+  closing.push(() => browser.close())
+  await browser.goto(server.url.replace('#', 'blocks#'))
+  await browser.until(`document.body.innerText.includes('No validator answers')`)
+  address = url
+  await browser.until(`/^7\\s+empty/.test(document.querySelector('.blocks a')?.innerText)`)
+})
+
+test.skipIf(!chromium)(`Space chooses a validator, and a hint has a line of its own${chromiumNote}`, async () => {
+  const { browser, origin } = await openPage('v1', longReader(7), '/')
+  await browser.until(`document.querySelector('.validator')`)
+  await browser.read(`document.querySelector('.validator').dispatchEvent(new KeyboardEvent('keydown', { key: ' ' }))`)
+  await browser.until(`document.querySelector('.validator.chosen')`)
+  await browser.goto(`${origin}/users`)
+  await browser.until(`/at hand\\nstart the console/.test(document.body.innerText)`)
+})
+
 test.skipIf(!chromium)(`no text of a validator acts in the page${chromiumNote}`, async () => {
   const { browser, origin } = await openPage(attack, hostileReader(), '/')
   await browser.until(`document.querySelector('.happenings li')?.innerText.includes('signed two')`)

@@ -89,6 +89,11 @@ describe.skipIf(!chromium)(`the console in Chromium${chromiumNote}`, () => {
   const validatorsOf = (http: (name: string) => string) =>
     network.files.validators.map(({ name }) => ({ name, http: () => http(name) }))
 
+  const shows = (text: string): string => `document.body.innerText.includes(${JSON.stringify(text)})`
+  const search = (text: string): Promise<unknown> =>
+    browser.read(
+      `(form => { form.what.value = '${text}'; form.requestSubmit() })(document.querySelector('search form'))`,
+    )
   const voting = `document.querySelectorAll('.validator[aria-label*="voting"]').length`
 
   test('shows four validators within a second of opening', async () => {
@@ -237,6 +242,28 @@ describe.skipIf(!chromium)(`the console in Chromium${chromiumNote}`, () => {
     }
   })
 
+  test('shows both payments of a token that was spent twice, and one that waits for the ledger', async () => {
+    const { origin } = new URL(server.url)
+    const { purchases } = await ask<Now>(server, '/now')
+    const again = purchases.find(({ item }) => item === 'newspaper')!.digest
+    const { serials } = await ask<{ serials: string[] }>(server, `/purchases/${again}`)
+    await browser.goto(`${origin}/tokens/${serials[0]}`)
+    await browser.until(`${shows('spent twice')} && document.querySelector('.steps a[href="/payments/${again}"]')`)
+
+    const lines = ['bank deposit bo 1', 'user withdraw --user bo --count 1']
+    for (const line of [...lines, 'user pay --user bo --vendor vendor-1 --item match --price 1'])
+      expect(await runProgram([...line.split(' '), '--dir', network.files.dir]), line).toMatchObject({ exitCode: 0 })
+    const waiting = (await firstSerials()).at(-1)
+    // The page may ask a validator that lags behind the token's publication.
+    for (const { name } of network.files.validators)
+      await eventually(async () => expect((await fetch(`${httpOf(name)}/tokens/${waiting}`)).ok).toBe(true), 30_000)
+    await browser.goto(`${origin}/tokens/${waiting}`)
+    await browser.until(shows('paid, not decided yet'))
+    expect(await browser.read(shows('unspent'))).toBe(false)
+    await browser.goto(`${origin}/users`)
+    await browser.until(`/anna.* (earned|lost) \\d/s.test(document.body.innerText.replaceAll('\\t', ' '))`)
+  })
+
   test('verifies evidence, and says of a piece with one changed byte that it proves nothing', async () => {
     await browser.goto(server.url)
     await browser.until(`document.querySelector('a[href="/evidence"]')`)
@@ -277,11 +304,20 @@ describe.skipIf(!chromium)(`the console in Chromium${chromiumNote}`, () => {
   test('shows the epoch and its standbys, and verifies an earlier token after a change of validators', async () => {
     await browser.goto(server.url)
     await browser.until(`document.body.innerText.includes('Epoch 0, rules 3, standbys: none')`)
+    await browser.read(`document.querySelector('.validator[aria-label^="v4,"]').dispatchEvent(new Event('click'))`)
+    await browser.until(shows('With v4'))
     for (const line of ['add-validator v5 --standby', 'remove-validator v4'])
       expect(await runProgram(['testnet', ...line.split(' '), '--dir', network.files.dir])).toMatchObject({
         exitCode: 0,
       })
     await browser.until(`document.body.innerText.includes('Epoch 2, rules 3, standbys: v5')`)
+    await browser.until(shows('Choose validators in the ring'))
+    const saved = async () =>
+      parseManifest((await ask<{ experiment: string }>(server, '/steps')).experiment, 'by-hand.yaml')
+    expect(await saved()).toMatchObject({ network: { validators: 3 }, about: expect.stringContaining('left out') })
+    await browser.read(`[...document.querySelectorAll('button')].find(one => one.innerText === 'Clear steps').click()`)
+    await browser.until(`!document.querySelector('.happenings .broken')`)
+    expect((await saved()).faults).toEqual([])
     await browser.goto(`${new URL(server.url).origin}/tokens/${(await firstSerials())[0]}`)
     await browser.until(`document.body.innerText.includes('verified in this browser')`)
   }, 120_000)
@@ -299,11 +335,33 @@ describe.skipIf(!chromium)(`the console in Chromium${chromiumNote}`, () => {
     fs.writeFileSync(trace, `time,user,vendor,item,price,behaviour\n${purchases.join('')}`)
     expect(await runProgram(['testnet', 'run', trace, '--dir', network.files.dir])).toMatchObject({ exitCode: 0 })
     for (const view of [...users.map(user => `/users/${user}`), '/blocks/1']) {
-      await browser.read(
-        `(form => { form.what.value = '${path.basename(view)}'; form.requestSubmit() })(document.querySelector('search form'))`,
-      )
+      await search(path.basename(view))
       await browser.until(`location.pathname === '${view}'`)
     }
+  })
+
+  test('finds blocks, evidence and users who were only refused, and invents no user', async () => {
+    const trace = path.join(scratch.folder, 'refused.csv')
+    const purchases = [1, 2].map(at => `2026-03-02T08:00:00Z,forger-${at},vendor-${at},tea,1,forged\n`)
+    fs.writeFileSync(trace, `time,user,vendor,item,price,behaviour\n${purchases.join('')}`)
+    expect(await runProgram(['testnet', 'run', trace, '--dir', network.files.dir])).toMatchObject({ exitCode: 0 })
+    const { digest } = await (await fetch(`${httpOf('v1')}/blocks/2`)).json()
+    const [{ id }] = (await ask(server, '/evidence')).rows
+    for (const [text, view] of [
+      [id, `/evidence/${id}`],
+      [digest, '/blocks/2'],
+      [`${id.slice(0, 10)}…${id.slice(-4)}`, `/evidence/${id}`],
+      ['forger-1', '/users/forger-1'],
+      ['forger-2', '/users/forger-2'],
+    ]) {
+      await search(text)
+      await browser.until(`location.pathname === '${view}'`)
+    }
+    await search('ab'.repeat(32))
+    await browser.until(shows('Nothing here is called that'))
+    await browser.goto(`${new URL(server.url).origin}/users/nobody`)
+    await browser.until(shows('has paid here'))
+    await browser.goto(server.url)
   })
 
   test('shows regions with their round trips, and saves them with the steps', async () => {

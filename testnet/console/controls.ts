@@ -23,6 +23,8 @@ const control = z.discriminatedUnion('action', [
   /** Cuts these off from all others. */
   z.strictObject({ action: z.literal('partition'), nodes }),
   z.strictObject({ action: z.literal('heal') }),
+  /** Forgets the steps that have ended. */
+  z.strictObject({ action: z.literal('clear') }),
   /** On all links, or on those of some validators. */
   z.strictObject({ action: z.literal('delay'), nodes: z.array(z.string()), ms: z.number().int().min(1).max(hourMs) }),
   z.strictObject({ action: z.literal('clock'), nodes, ms: z.number().int().min(-hourMs).max(hourMs) }),
@@ -46,6 +48,8 @@ export class Controls {
   /** Serializes controls, because two browser tabs may send them at once. */
   readonly #turn = new Mutex()
   #isChecking = false
+  /** The nodes that did not validate when the page last asked. */
+  #standbys: readonly string[] = []
   #delays = 0
 
   constructor(network: NetworkFiles) {
@@ -65,7 +69,11 @@ export class Controls {
       await this.#turn.run(() => this.#perform(parsed.data))
       return {}
     })
-    api.get('/steps', () => ({ experiment: this.#steps.experiment(this.#network) }))
+    api.get('/steps', () => {
+      const { names } = this.#network
+      const validators = names.validators.filter(name => !this.#standbys.includes(name))
+      return { experiment: this.#steps.experiment(names, validators) }
+    })
   }
 
   /**
@@ -73,6 +81,7 @@ export class Controls {
    * which faults the user has injected.
    */
   amend(now: Now): Now {
+    this.#standbys = now.epoch?.standbys ?? []
     if (!this.#isChecking && this.#steps.open().length > 0) void this.#noticeMended()
     const isUnclear = now.validators.some(({ state }) => state === 'silent')
     const processes = isUnclear ? listProcesses() : []
@@ -114,6 +123,8 @@ export class Controls {
     switch (asked.action) {
       case 'partition':
         return this.#partition(asked.nodes)
+      case 'clear':
+        return steps.clear()
       case 'heal':
         await RelayClient.byHand(this.#network).heal()
         this.#endAll('partition')

@@ -73,6 +73,8 @@ const markColour = '#a33c00'
 const dottedMax = 32
 /** The axis for values that are all 0, which have no range of their own. */
 const onlyZero = { domain: [0, 1] }
+/** Enough for a digit or an average letter, in pixels. */
+const letterWidth = 7.3
 const panelTitleY = 14
 const fontFamily = 'Helvetica, Arial, sans-serif'
 const panelFont = 'font-size="13" text-anchor="middle" fill="currentColor"'
@@ -126,9 +128,7 @@ function drawPanel(
   const bands = rows.filter(({ y, low }) => Number.isNaN(y) || (low !== null && (!isLogarithmic || low > 0)))
   const dots = series.flatMap(one => (one.dots ?? []).map(dot => ({ ...dot, label: one.label })))
   const unknown = dots.filter(dot => dot.isUnknown)
-  const ticks = xTicks
-    ? { ticks: xTicks.map(({ x }) => x), tickFormat: (x: number) => xTicks.find(tick => tick.x === x)?.name ?? '' }
-    : { ticks: 8 }
+  const ticks = xTicks ? namedTicks(xTicks, width - sideMargins - 2 * namedInset) : { ticks: 8 }
   const xs = [...rows, ...dots].map(({ x }) => x)
   const end = Math.max(...xs)
   const named = placed(events, (width - sideMargins) / end)
@@ -183,6 +183,24 @@ function drawPanel(
   return head + marks
 }
 
+/** Moves a tick's name to a second row if it would run into its neighbour, and leaves it out if that row is full too. */
+function namedTicks(ticks: NonNullable<Chart['xTicks']>, width: number): Plot.ScaleOptions {
+  const sorted = ticks.toSorted((a, b) => a.x - b.x)
+  const scale = width / (sorted.at(-1)!.x - sorted[0]!.x || 1)
+  const freeFrom = [Number.NEGATIVE_INFINITY, Number.NEGATIVE_INFINITY]
+  const names = new Map<number, string>()
+  for (const { x, name } of sorted) {
+    const half = (name.length * letterWidth) / 2 + 2
+    const row = freeFrom.findIndex(from => from <= x * scale - half)
+    if (row < 0) continue
+    freeFrom[row] = x * scale + half
+    names.set(x, '\n'.repeat(row) + name)
+  }
+  const xs = sorted.map(({ x }) => x)
+  // The axis spans all ticks, also those at which nothing was measured.
+  return { ticks: xs, domain: [xs[0], xs.at(-1)], tickFormat: (x: number) => names.get(x) ?? '' }
+}
+
 /** Points of a line that are drawn as dots too. */
 function dotted({ label, points }: ChartSeries): (ChartPoint & { readonly label: string })[] {
   const isGap = (at: number): boolean => Number.isNaN(points[at]?.y ?? Number.NaN)
@@ -202,7 +220,7 @@ function placed(events: readonly ChartMark[], scale: number): (ChartMark & { rea
     .map(event => {
       const free = freeFrom.findIndex(x => x <= event.from * scale)
       const row = free < 0 ? freeFrom.length : free
-      freeFrom[row] = event.from * scale + event.text.length * 6.6 + 12
+      freeFrom[row] = event.from * scale + event.text.length * letterWidth + 12
       return { ...event, row }
     })
 }

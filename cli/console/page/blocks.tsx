@@ -3,7 +3,7 @@ import { useEffect, useRef, useState } from 'preact/hooks'
 import type { ListedBlock } from '../../../node/validator/monitoring/http.ts'
 import type { Now } from '../api.ts'
 import { api } from './client.ts'
-import { Card, count, Hex, recordsText, time } from './parts.tsx'
+import { againMs, Card, count, Hex, recordsText, time } from './parts.tsx'
 import { bestInformed } from './ring.tsx'
 
 const rowHeight = 32
@@ -20,8 +20,18 @@ const rowOf = (block: ListedBlock) => ({
 })
 
 export function BlocksView({ now }: { now: Now }) {
-  const best = bestInformed(now.validators)
-  const height = best?.height ?? 0
+  // The list starts anew when the validators are back, from the height that they have then.
+  if (bestInformed(now.validators)) return <BlockList now={now} />
+  return (
+    <Card title="Blocks">
+      <p class="note">No validator answers. The blocks appear as soon as one does.</p>
+    </Card>
+  )
+}
+
+function BlockList({ now }: { now: Now }) {
+  const best = bestInformed(now.validators)!
+  const height = best.height ?? 0
   const [top, setTop] = useState(height)
   const [first, setFirst] = useState(0)
   const [pages, setPages] = useState<ReadonlyMap<number, readonly ReturnType<typeof rowOf>[]>>(new Map())
@@ -36,7 +46,6 @@ export function BlocksView({ now }: { now: Now }) {
   const heights = Array.from({ length: Math.min(rows, top + 1 - first) }, (_, at) => top - first - at)
   const wanted = [...new Set(heights.map(at => Math.floor(at / pageSize)))].filter(page => !pages.has(page))
   useEffect(() => {
-    if (best === undefined) return
     for (const page of wanted)
       api<readonly ListedBlock[]>(
         `/validators/${encodeURIComponent(best.name)}/blocks?from=${page * pageSize}&limit=${pageSize}`,
@@ -46,7 +55,7 @@ export function BlocksView({ now }: { now: Now }) {
           setPages(before => new Map([...before, [page, rows] as const].slice(-pagesKept)))
         })
         .catch(() => {})
-  }, [wanted.join()])
+  }, [wanted.join(), Math.floor(now.at / againMs)])
   const show = (): void => {
     setPages(new Map())
     setTop(height)

@@ -90,10 +90,13 @@ export function Chart(props: Props) {
             <g key={`${text} ${began}`}>
               <title>{text}</title>
               <rect class="shade" x={x} y={top} width={Math.max(2, xOf(ended) - x)} height={height - top - bottom} />
-              {room > text.length * 6.2 && (
-                <text class="fault" x={x + 3} y={top + 11}>
-                  {text}
-                </text>
+              {/* The value under the pointer is written in the same row. The inner frame clips a wider font. */}
+              {room > text.length * 7 && !near && (
+                <svg x={x} width={room} aria-hidden="true">
+                  <text class="fault" x={3} y={top + 11}>
+                    {text}
+                  </text>
+                </svg>
               )}
             </g>
           )

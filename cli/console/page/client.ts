@@ -21,6 +21,9 @@ export class Refusal extends Error {
   }
 }
 
+/** Returns whether somebody was not there to answer, who may be later. */
+export const isUnanswered = ({ code }: Refusal): boolean => code === 'unreachable' || code === 'timeout'
+
 /** Calls a path under /api. Throws `Refusal`. */
 export async function api<T>(path: string, body?: unknown): Promise<T> {
   const headers = {

@@ -8,10 +8,10 @@ import type { ProvedAnswer } from '../../../proto/proof.ts'
 import { parseSerial } from '../../../proto/serial.ts'
 import type { TokenVerdict } from '../../../proto/verdict.ts'
 import type { TokenHistory } from '../../token/show.ts'
-import type { Now, Purchase } from '../api.ts'
+import type { Gathered, Now, Purchase } from '../api.ts'
 import { api } from './client.ts'
 import { PurchaseTable } from './network.tsx'
-import { Answered, Card, count, Facts, Hex, Table, time, useAnswer } from './parts.tsx'
+import { Answered, Card, count, Facts, Gaps, Hex, Table, time, useAnswer } from './parts.tsx'
 import { Proof } from './proof.tsx'
 import { type Trusted, trusted, type Verified, verifiedBlock, verifiedRecord } from './verify.ts'
 
@@ -148,11 +148,12 @@ async function consumptionOf(now: Now, serial: string, digest: string) {
 export function TokenView({ now, serial }: { now: Now; serial: string }) {
   const answer = useAnswer(async () => {
     const token = await api<TokenHistory>(`/tokens/${encodeURIComponent(serial)}`)
-    return { token, use: token.consumed && (await consumptionOf(now, serial, token.consumed.record)) }
+    const uses = await api<Gathered<Purchase>>(`/uses/${encodeURIComponent(serial)}`)
+    return { token, uses, use: token.consumed && (await consumptionOf(now, serial, token.consumed.record)) }
   }, [serial])
   return (
     <Answered answer={answer}>
-      {({ token, use }) => {
+      {({ token, uses, use }) => {
         const { redemption } = token
         const { consumed, decided } = use ?? {}
         const height = decided?.record.value.height
@@ -194,16 +195,31 @@ export function TokenView({ now, serial }: { now: Now; serial: string }) {
               {time(redemption.time)}: the bank paid the auditor with key <Hex of={redemption.auditor} />
             </>,
           ])
-        if (!consumed)
+        const others = uses.rows.filter(({ digest }) => digest !== consumed?.payload)
+        for (const { digest, user, answer: said } of others)
+          steps.push([
+            said === 'approved' ? (consumed ? 'spent twice' : 'paid') : 'offered',
+            <>
+              with payment{' '}
+              <a href={`/payments/${digest}`}>
+                <Hex of={digest} />
+              </a>{' '}
+              of <a href={`/users/${user}`}>{user}</a>, by the auditor's word: {said}
+            </>,
+          ])
+        const isPaid = token.state === 'unspent' && others.some(one => one.answer === 'approved')
+        if (isPaid) steps.push(['not decided yet', 'one validator knows of no use on the ledger; that has no proof'])
+        else if (!consumed)
           steps.push([
             token.state,
             token.state === 'expired' ? time(token.expiry) : 'one validator knows of no use; that has no proof',
           ])
         return (
-          <Card title={`Token ${serial}`} note={token.state}>
+          <Card title={`Token ${serial}`} note={isPaid ? 'paid, not decided yet' : token.state}>
+            <Gaps of={uses.gaps} />
             <ol class="steps">
-              {steps.map(([what, words]) => (
-                <li key={what}>
+              {steps.map(([what, words], at) => (
+                <li key={at}>
                   <strong>{what}</strong> {words}
                 </li>
               ))}

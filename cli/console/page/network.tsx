@@ -170,11 +170,11 @@ function toldOf({ happenings, faults = [] }: Now) {
 }
 
 export function Network({ now, Controls }: { now: Now; Controls: ControlsView | undefined }) {
-  const [chosen, setChosen] = useState<ReadonlySet<string>>(new Set())
+  const [clicked, setClicked] = useState<readonly string[]>([])
+  // A validator that has left the ring cannot be clicked again, so it is chosen no more.
+  const chosen = new Set(clicked.filter(name => now.validators.some(validator => validator.name === name)))
   const choose = (name: string): void =>
-    setChosen(before =>
-      before.has(name) ? new Set([...before].filter(other => other !== name)) : new Set([...before, name]),
-    )
+    setClicked(before => (before.includes(name) ? before.filter(other => other !== name) : [...before, name]))
   const best = bestInformed(now.validators)
   // charts are drawn anew once in a second, not with every answer
   const to = Math.floor(now.at / 1_000) * 1_000

@@ -33,7 +33,7 @@ export function UsersView({ now }: { now: Now }) {
         >
           <Gaps of={gaps} />
           <Table
-            head={['user', 'auditor', 'γ', 'W', 'not verified yet', 'cost so far']}
+            head={['user', 'auditor', 'γ', 'W', 'not verified yet', "the auditor's result"]}
             rows={users
               .toSorted((a, b) => b.gamma - a.gamma || (a.name ?? '').localeCompare(b.name ?? ''))
               .map(({ user, name, auditor, gamma, blockSize, exposure, risk }) => [
@@ -44,9 +44,12 @@ export function UsersView({ now }: { now: Now }) {
                 gamma,
                 blockSize === 0 ? 'blocked' : blockSize,
                 `${exposure.tokens} of ${exposure.below.tokens} tokens`,
-                formatAmount(risk, now.currency),
+                `${Number(risk) > 0 ? 'lost' : 'earned'} ${formatAmount(risk.replace('-', ''), now.currency)}`,
               ])}
           />
+          <p class="note">
+            The result is the auditor's fees less what it has paid for invalid tokens, in decided blocks.
+          </p>
         </Card>
       )}
     </Answered>

@@ -2,7 +2,7 @@
 import type { ComponentChildren } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import type { Tokens } from '../api.ts'
-import type { Refusal } from './client.ts'
+import { isUnanswered, type Refusal } from './client.ts'
 
 const moved = 'mupib-moved'
 
@@ -38,21 +38,29 @@ export function usePath(): string {
   return path
 }
 
+/** How soon a question is repeated that nobody has answered, in milliseconds. */
+export const againMs = 2_000
+
 export interface Answer<T> {
   readonly value?: T
   readonly error?: Refusal
 }
 
-/** What a promise gives, asked for again whenever one of `inputs` changes. */
+/** What a promise gives, asked for again whenever one of `inputs` changes, and until somebody answers. */
 export function useAnswer<T>(ask: () => Promise<T>, inputs: readonly unknown[]): Answer<T> {
   const [answer, setAnswer] = useState<Answer<T>>({})
   useEffect(() => {
     let isWanted = true
     setAnswer({})
-    ask().then(
-      value => isWanted && setAnswer({ value }),
-      error => isWanted && setAnswer({ error }),
-    )
+    const attempt = (): void =>
+      void ask().then(
+        value => isWanted && setAnswer({ value }),
+        error => {
+          if (isWanted) setAnswer({ error })
+          if (isUnanswered(error)) setTimeout(() => isWanted && attempt(), againMs)
+        },
+      )
+    attempt()
     return () => {
       isWanted = false
     }
@@ -87,7 +95,8 @@ export const Hex = ({ of }: { of: string }) => (
 
 export const Problem = ({ of }: { of: Refusal }) => (
   <p class="problem">
-    {of.message} {of.hint}
+    {of.message}
+    {of.hint && <span class="hint">{of.hint}</span>}
   </p>
 )
 

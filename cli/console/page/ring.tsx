@@ -81,7 +81,12 @@ export function Ring({ validators, regions, chosen, onChoose }: Props) {
             aria-pressed={chosen.has(name)}
             aria-label={words.join(', ')}
             onClick={() => onChoose(name)}
-            onKeyDown={event => event.key === 'Enter' && onChoose(name)}
+            onKeyDown={event => {
+              if (event.key !== 'Enter' && event.key !== ' ') return
+              // Space would also scroll the page.
+              event.preventDefault()
+              onChoose(name)
+            }}
           >
             <title>{words.join(', ')}</title>
             {best?.leader === name && <circle class="leads" cx={x} cy={y} r={radius + (isDense ? 3.5 : 6)} />}

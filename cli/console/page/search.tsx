@@ -1,24 +1,53 @@
 // The search field: finds out what somebody means by a number, a serial, a digest or a name.
 import { useState } from 'preact/hooks'
-import type { Now } from '../api.ts'
-import { api, type Refusal } from './client.ts'
+import type { EvidenceItem } from '../../evidence/evidence.ts'
+import type { Gathered, Now } from '../api.ts'
+import { api, isUnanswered, type Refusal } from './client.ts'
 import { go } from './parts.tsx'
+import { verifiedBlock } from './verify.ts'
 
-/** Addresses that the text may mean, each with what to ask to find out whether it is there. */
-function meanings(text: string, { validators }: Now): (readonly [view: string, question: string])[] {
-  const name = encodeURIComponent(text)
-  const people = [[`/users/${name}`, `/users/${name}`] as const, [`/vendors/${name}`, `/vendors/${name}`] as const]
-  if (/^[\d,]+$/.test(text)) {
-    const height = Number(text.replaceAll(',', ''))
-    const block = [`/blocks/${height}`, '/genesis'] as const
-    return validators.some(validator => height <= (validator.height ?? 0)) ? [block] : [...people, block]
+/** Returns the address of a view, if the text means something there. Throws `Refusal`. */
+type Meaning = () => Promise<string | undefined>
+
+const viewIf =
+  (view: string, question = view): Meaning =>
+  async () => {
+    const { rows } = await api<{ rows?: readonly unknown[] }>(question)
+    // A list without rows has nothing but auditors that did not answer.
+    return rows?.length === 0 ? undefined : view
   }
-  if (/-\d+-\d+$/.test(text)) return [[`/tokens/${name}`, `/tokens/${name}`], ...people]
-  if (!/^[0-9a-f]{64}$/.test(text)) return people
-  const records = validators.map(
-    validator => [`/records/${text}`, `/validators/${encodeURIComponent(validator.name)}/records/${text}`] as const,
-  )
-  return [[`/payments/${text}`, `/purchases/${text}`], ...records, ...people]
+
+/** Finds evidence by the start of its id, or by the short form that pages print, such as `0123456789…abcd`. */
+const evidenceAs =
+  (text: string): Meaning =>
+  async () => {
+    const [, start, end = ''] = /^([0-9a-f]{4,64})(?:(?:…|\.\.\.)([0-9a-f]*))?$/.exec(text) ?? []
+    if (start === undefined) return undefined
+    const { rows } = await api<Gathered<EvidenceItem>>('/evidence')
+    const [one, other] = rows.filter(({ id }) => id.startsWith(start) && id.endsWith(end))
+    return other ? '/evidence' : one && `/evidence/${one.id}`
+  }
+
+/** Returns what the text may mean, the likeliest first. */
+function meanings(text: string, { validators }: Now): Meaning[] {
+  const name = encodeURIComponent(text)
+  const others = [viewIf(`/users/${name}`), viewIf(`/vendors/${name}`), evidenceAs(text)]
+  if (/^[\d,]{1,20}$/.test(text)) {
+    const height = Number(text.replaceAll(',', ''))
+    const block = viewIf(`/blocks/${height}`, '/genesis')
+    return validators.some(validator => height <= (validator.height ?? 0)) ? [block] : [...others, block]
+  }
+  if (/-\d+-\d+$/.test(text)) return [viewIf(`/tokens/${name}`), ...others]
+  if (!/^[0-9a-f]{64}$/.test(text)) return others
+  const names = validators.map(validator => validator.name)
+  const onLedger = names.flatMap((validator): Meaning[] => [
+    viewIf(`/records/${text}`, `/validators/${encodeURIComponent(validator)}/records/${text}`),
+    async () => {
+      const { height } = await api<{ height: number }>(`/validators/${encodeURIComponent(validator)}/heights/${text}`)
+      return (await verifiedBlock(names, Number(height))).value.block === text ? `/blocks/${height}` : undefined
+    },
+  ])
+  return [viewIf(`/payments/${text}`, `/purchases/${text}`), ...onLedger, ...others]
 }
 
 export function Search({ now }: { now: Now }) {
@@ -27,16 +56,15 @@ export function Search({ now }: { now: Now }) {
     event.preventDefault()
     const field = (event.target as HTMLFormElement).elements.namedItem('what') as HTMLInputElement
     let unasked: Refusal | undefined
-    for (const [view, question] of meanings(field.value.trim(), now))
+    for (const meaning of meanings(field.value.trim(), now))
       try {
-        const { rows } = await api<{ rows?: readonly unknown[] }>(question)
-        // nothing but auditors that did not answer
-        if (rows?.length === 0) continue
+        const view = await meaning()
+        if (view === undefined) continue
         field.value = ''
         setProblem('')
         return go(view)
       } catch (error) {
-        if (['unreachable', 'timeout'].includes((error as Refusal).code)) unasked ??= error as Refusal
+        if (isUnanswered(error as Refusal)) unasked ??= error as Refusal
       }
     setProblem(unasked ? `Not found, but not all could be asked: ${unasked.message}` : 'Nothing here is called that.')
   }
@@ -46,7 +74,7 @@ export function Search({ now }: { now: Now }) {
         <input
           name="what"
           aria-label="Look up"
-          placeholder="token, payment, user, vendor, block…"
+          placeholder="token, payment, user, block, evidence…"
           autocomplete="off"
           spellcheck={false}
           onInput={() => setProblem('')}

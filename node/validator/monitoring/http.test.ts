@@ -140,8 +140,8 @@ it.for([
   const outer = `http://127.0.0.1:${address.port}`
   const statuses = (pages: string[]) => Promise.all(pages.map(async page => (await fetch(outer + page)).status))
   expect(await statuses(['/alive', '/status', '/metrics', '/charters'])).toEqual(Array(4).fill(200))
-  const closed = ['/blocks', '/blocks/1', '/tokens/bank-1-0', '/records/ab', '/evidence', '/events']
-  expect(await statuses(closed)).toEqual(Array(6).fill(403))
+  const closed = ['/blocks', '/blocks/1', '/heights/ab', '/tokens/bank-1-0', '/records/ab', '/evidence', '/events']
+  expect(await statuses(closed)).toEqual(Array(7).fill(403))
   expect(await readPage(url, '/evidence')).toEqual([])
   await expect(readPage(outer, '/evidence')).rejects.toThrow('MUPIB_METRICS_TOKEN')
   vi.stubEnv('MUPIB_METRICS_TOKEN', 'secret\n')

@@ -74,6 +74,12 @@ function showToken(executor: Executor, chain: ChainStore, text: string): Record<
 }
 
 /** Shows a record's certified answer, decoded and with its proof. Throws `not_found`, `undecided`. */
+function showHeight(chain: ChainStore, digest: string): { readonly height: number } {
+  const height = /^[0-9a-f]{64}$/.test(digest) ? chain.heightOf(digest) : undefined
+  if (height === undefined) throw new MupibError('not_found', 'no final block has this digest')
+  return { height }
+}
+
 function showRecord(executor: Executor, chain: ChainStore, digest: string): Record<string, unknown> {
   if (!/^[0-9a-f]{64}$/.test(digest)) throw new MupibError('usage', 'a record is named by 64 hex characters')
   const answer = answerTo(chain, digest)
@@ -158,6 +164,7 @@ export function createReader(sources: ReaderSources): NodeReader {
         return blocks
       }),
     block: height => careful(() => showProvedBlock(chain, height)),
+    height: digest => careful(() => showHeight(chain, digest)),
     token: serial => careful(() => showToken(executor, chain, serial)),
     record: digest => careful(() => showRecord(executor, chain, digest)),
     charters: () => sources.epochs.charters.map(toHex),

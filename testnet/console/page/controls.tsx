@@ -56,6 +56,7 @@ export function Controls({ now, chosen }: { readonly now: Now; readonly chosen: 
         <button type="button" disabled={isBusy || !now.faults?.length} onClick={() => act(steps)}>
           Save steps as experiment
         </button>
+        {button('Clear steps', { action: 'clear' }, now.faults?.some(({ to }) => to !== undefined) ?? false)}
       </p>
       {problem && <Problem of={problem} />}
     </div>

@@ -12,15 +12,17 @@ import { figureText, keptFolder, meanText, pointText, type SweepReport, sweptCol
 
 type Run = RunsReport['runs'][number]
 
-/** A list on top of the page shows this many entries. */
+/** A list on top of the page shows this many entries, and folds the others. */
 const listedMax = 10
 
 const nameOf = (report: RunsReport, run: Run): string => [...pointText(report, run), `seed ${run.seed}`].join(', ')
 
 function listOf(kind: 'fail' | 'unknown', items: readonly string[]): string {
-  const more = items.length > listedMax ? [`and ${items.length - listedMax} more`] : []
-  const shown = [...items.slice(0, listedMax), ...more].map(item => `<li>${item}</li>`)
-  return items.length === 0 ? '' : `<ul class="reasons ${kind}">${shown.join('\n')}</ul>`
+  const list = (some: readonly string[]): string =>
+    `<ul class="reasons ${kind}"><li>${some.join('</li>\n<li>')}</li></ul>`
+  const rest = items.slice(listedMax)
+  const more = rest.length === 0 ? '' : `<details><summary>${rest.length} more</summary>${list(rest)}</details>`
+  return items.length === 0 ? '' : list(items.slice(0, listedMax)) + more
 }
 
 /** Lists the runs that failed with links to their reports, then those that prove nothing, then each warning once. */

@@ -184,6 +184,14 @@ describe('a sweep', () => {
     ])
   })
 
+  it('writes no name of a tick over another', () => {
+    const chart = sweepCharts(swept('rate=100,101,102,2000', () => ({}))).get('sweep-throughput')!
+    expect(chart).toMatch(/>100<\/text>.*<tspan[^>]*>101<\/tspan>.*>2000</s)
+    expect(chart).not.toContain('>102<')
+    const once = sweepCharts(swept('validators=4,5,7', value => (value === '7' ? {} : { finalityMs: null })))
+    expect(once.get('sweep-finality')).toMatch(/translate\(108,312\)"[^>]*>4<.*translate\(664,312\)"[^>]*>7</s)
+  })
+
   it('says in short what did not pass, and how to repeat it', () => {
     expect(sweepText(report, 'out')).toContain(`fail: I1 <broken>: ${report.runs[7]!.command}`)
   })
