@@ -136,24 +136,34 @@ async function runRound(ledger: Contender, seconds: number, progress: Progress):
   return { warmUpRate, loads }
 }
 
-const ratioRow = (quantity: string, when: string, ours: number, peers: number): BenchRow => ({
-  operation: `${quantity}, of CometBFT's, ${when}`,
-  value: rounded(ours / peers, 2),
-  unit: 'ratio',
-  detail: `${rounded(ours)} and ${rounded(peers)}, medians of ${rounds} runs in turns`,
-})
+const rangeOf = (values: readonly number[], digits?: number): string =>
+  `${rounded(Math.min(...values), digits)} to ${rounded(Math.max(...values), digits)}`
+
+/** `ours` and `peers` have one figure for each round. */
+function ratioRow(quantity: string, when: string, ours: readonly number[], peers: readonly number[]): BenchRow {
+  const [own, theirs] = [percentile(ours, 0.5)!, percentile(peers, 0.5)!]
+  const ratios = ours.map((figure, round) => figure / peers[round]!)
+  const medians = `${rounded(own)} (${rangeOf(ours)}) and ${rounded(theirs)} (${rangeOf(peers)})`
+  return {
+    operation: `${quantity}, of CometBFT's, ${when}`,
+    value: rounded(own / theirs, 2),
+    unit: 'ratio',
+    detail: `${medians}, medians of ${rounds} runs in turns; ratios from ${rangeOf(ratios, 2)}`,
+  }
+}
 
 function compare(own: readonly Round[], theirs: readonly Round[]): BenchRow[] {
   const loadRows = inFlight.flatMap((count, at) => {
-    const figuresIn = (all: readonly Round[]): Figures => figuresOf(all.map(({ loads }) => loads[at]!))
-    const [ours, peers] = [figuresIn(own), figuresIn(theirs)]
-    const ratios = (Object.keys(compared) as (keyof Figures)[]).map(figure =>
-      ratioRow(compared[figure], `${count} in flight`, ours[figure], peers[figure]),
-    )
-    return [...rowsOf('mupib', count, ours), ...rowsOf('CometBFT', count, peers), ...ratios]
+    const runsIn = (all: readonly Round[]): Throughput[] => all.map(({ loads }) => loads[at]!)
+    const [ours, peers] = [runsIn(own), runsIn(theirs)]
+    const ratios = (Object.keys(compared) as (keyof Figures)[]).map(figure => {
+      const figureOf = (run: Throughput): number => figuresOf([run])[figure]
+      return ratioRow(compared[figure], `${count} in flight`, ours.map(figureOf), peers.map(figureOf))
+    })
+    return [...rowsOf('mupib', count, figuresOf(ours)), ...rowsOf('CometBFT', count, figuresOf(peers)), ...ratios]
   })
   const [ours, peers] = [own, theirs].map(all => all.map(({ warmUpRate }) => warmUpRate))
-  const warmUpRow = ratioRow('throughput', 'during the warm-up', percentile(ours!, 0.5)!, percentile(peers!, 0.5)!)
+  const warmUpRow = ratioRow('throughput', 'during the warm-up', ours!, peers!)
   return [...loadRows, warmUpRow, ...validatorRows('mupib', own), ...validatorRows('CometBFT', theirs)]
 }
 
