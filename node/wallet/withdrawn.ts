@@ -42,25 +42,22 @@ export function checkWithdrawn(
 ): Withdrawn {
   const { tokens: rows, proof } = reply
   if (!Array.isArray(rows) || rows.length !== count) return fail(`not ${count} of them`)
-  const read = rows.map((row, i) => {
-    const fields = new FieldReader(row, `tokens[${i}]`, 'malformed')
-    return {
-      group: groupFromJson(fields.raw('group'), `tokens[${i}]`, 'malformed'),
-      index: fields.integer('index', 0, 0xffff_ffff),
-      signature: bytesOfHex(fields.hex('signature', 64)),
-    }
+  const fieldsOf = (i: number): FieldReader => new FieldReader(rows[i], `tokens[${i}]`, 'malformed')
+  const shared = fieldsOf(0).raw('group')
+  const group = groupFromJson(shared, 'tokens[0]', 'malformed')
+  const sharedText = JSON.stringify(shared)
+  const read = rows.map((_, i) => {
+    const fields = fieldsOf(i)
+    if (JSON.stringify(fields.raw('group')) !== sharedText) fail('they do not share publication, value and times')
+    return { index: fields.integer('index', 0, 0xffff_ffff), signature: bytesOfHex(fields.hex('signature', 64)) }
   })
-  const { group } = read[0]!
   const { published, publishedAt } = checkPublication(group, reply, home)
   const { publicKey } = home.members.certificateOf('bank', name, group.bank)
   if (group.value !== value) fail(`each is worth ${group.value}, not ${value}`)
   if (!bytesEqual(group.holder, home.key.publicKey)) fail('they are of another holder')
-  const network = bytesOfHex(home.network)
-  const digest = groupDigest(network, group)
-  for (const token of read) {
-    if (!bytesEqual(groupDigest(network, token.group), digest)) fail('they do not share publication, value and times')
+  const digest = groupDigest(bytesOfHex(home.network), group)
+  for (const token of read)
     if (!verifyToken(digest, { ...token, group: 0 }, publicKey)) fail('one is not signed by the bank')
-  }
   if (new Set(read.map(({ index }) => index)).size < count) fail('one comes twice')
   // The store records only the first and the last index of a withdrawal, so there must be no gaps.
   if (read.some(({ index }, at) => index !== read[0]!.index + at)) fail('they are not in a row')
