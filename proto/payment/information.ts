@@ -1,6 +1,6 @@
 // INF (eq. 2 of the first paper): what a payment is for. The holder signs its digest together with time, tokens and
 // auditor, so a payment to one vendor is worthless to another. The ledger sees only the digest.
-import { bytesOfHex, Writer } from '../bytes.ts'
+import { bytesOfHex, utf8Of, Writer } from '../bytes.ts'
 import { type Digest, digestOf } from '../crypto/hash.ts'
 import { MupibError } from '../errors.ts'
 import { limits } from '../limits.ts'
@@ -16,15 +16,13 @@ export interface PaymentInformation {
   readonly deadline: number
 }
 
-const utf8 = new TextEncoder()
-
 export const informationLimits = { textBytes: 128, nonceBytes: 16 } as const
 
 /** Returns the digest that the holder signs. Throws `too_large`, `malformed`. */
 export function informationDigest(network: Digest, information: PaymentInformation): Digest {
   const { vendor, item, price, nonce, deadline } = information
   for (const text of [vendor, item])
-    if (utf8.encode(text).length > informationLimits.textBytes)
+    if (utf8Of(text).length > informationLimits.textBytes)
       throw new MupibError('too_large', `a text of more than ${informationLimits.textBytes} bytes in a payment`)
   if (!/^[0-9a-f]{32}$/.test(nonce)) throw new MupibError('malformed', 'a nonce is 16 bytes in lower-case hex')
   if (price < 0n || price > limits.amount) throw new MupibError('malformed', 'a price out of range')
