@@ -64,12 +64,15 @@ export async function statementIn(
   return { account, opening, closing: rows.at(-1)?.balance ?? opening, rows }
 }
 
-/** Returns the statements of the bank's own accounts, such as `cash`. As in any statement, a credit is positive. */
+/**
+ * Returns the statements of the bank's own accounts, such as `cash`, and the number of the period's last entry. As in any
+ * statement, a credit is positive.
+ */
 export async function ownStatements(
   output: Output,
   bank: JournalSource,
   asked: AskedEntries,
-): Promise<StatementOfJson[]> {
+): Promise<{ readonly last: number; readonly statements: StatementOfJson[] }> {
   const [period, balances] = [await bank.period(asked), new Map<string, bigint>()]
   const own = new Map<string, StatementRowJson[]>()
   post(balances, period.opening)
@@ -84,8 +87,9 @@ export async function ownStatements(
           .get(name)!
           .push(row as StatementRowJson)
       }
-  return [...own].map(([name, rows]) => ({
+  const statements = [...own].map(([name, rows]) => ({
     account: { key: '', role: 'bank', name, balance: rows.at(-1)!.balance },
     rows,
   }))
+  return { last: period.last, statements }
 }

@@ -8,6 +8,7 @@ import { publicTill } from '../paywall/open-till.ts'
 import { openAccount } from '../testing/parties/bank.ts'
 import { PartyWorld } from '../testing/parties/party-world.ts'
 import { until } from '../testing/waiting.ts'
+import { eventsOfRunning } from './follow.ts'
 import { saleToJson } from './json.ts'
 import { VendorStore } from './store.ts'
 
@@ -72,7 +73,20 @@ it('numbers sales and refunds, and gives them from any number or cursor, also to
   expect(await shop.events('--from', '3')).toEqual(events.slice(2))
   expect([await shop.events('--after', events[2].cursor), await shop.events('--from', '4')]).toEqual([[], []])
   expect([await shop.events('--after', '2'), await shop.events('--from', '5')]).toEqual(['bad_input', 'unknown_cursor'])
+  const { runFile, dir } = shop.served.till.home
+  const page = eventsOfRunning(dir, undefined, () => {})
+  writeRunFile(runFile, {
+    pid: process.pid,
+    startedAt: new Date().toISOString(),
+    peerId: '',
+    multiaddrs: [],
+    http: shop.served.url,
+  })
+  expect(await page({ after: events[1].cursor })).toEqual(events.slice(2))
+  await expect(page({ from: 9 })).rejects.toMatchObject({ code: 'unknown_cursor' })
   await shop.served.stop()
+  expect(await page({ from: 1 })).toEqual([])
+  fs.rmSync(runFile)
   const stopped = await run('vendor', 'events', '--from', '3', '--dir', shop.served.till.home.dir)
   expect(JSON.parse(stopped.output)).toEqual(events[2])
 })
