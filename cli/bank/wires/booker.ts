@@ -11,6 +11,7 @@ import {
   type Gap,
   type ImportOrder,
   isNextPage,
+  sumOf,
   type Wire,
   wireLimits,
 } from '../../../node/bank/wires/wire.ts'
@@ -44,7 +45,9 @@ export interface Leniency {
 
 /** Drops copies, joins pages, and sorts the statements by age. */
 export function pagesOf(statements: readonly Statement[]): Pages[] {
-  const different = [...new Map(statements.map(of => [copyName(of.head), of])).values()]
+  const different = [
+    ...new Map(statements.map(of => [`${copyName(of.head)} ${of.isLastPage} ${of.head.made}`, of])).values(),
+  ]
   const joined: Statement[][] = []
   for (const page of different.sort((a, b) => a.head.page - b.head.page)) {
     // A longer copy of a statement has more pages, and one of them may begin with the shorter copy's closing balance.
@@ -53,12 +56,26 @@ export function pagesOf(statements: readonly Statement[]): Pages[] {
     const timeApart = (pages: Pages): number => Math.abs((pages.at(-1)!.head.made ?? 0) - (page.head.made ?? 0))
     before.sort((a, b) => timeApart(a) - timeApart(b))
     const same = before.find(([first]) => first!.head.id === page.head.id) ?? before[0]
-    if (!same?.push(page)) joined.push([page])
+    // Two copies may also share their first pages.
+    const shared = (): Pages =>
+      joined.find(pages => pages.some(follows))?.filter(of => of.head.page < page.head.page) ?? []
+    if (!same?.push(page)) joined.push(page.head.page > 1 ? [...shared(), page] : [page])
   }
   return joined.sort((a, b) =>
     byAge({ ...a.at(-1)!.head, page: a[0]!.head.page }, { ...b.at(-1)!.head, page: b[0]!.head.page }),
   )
 }
+
+/** Returns the details of each entry. */
+const entriesIn = (files: readonly Statement[]): Details[] =>
+  files.flatMap(({ wires }) => {
+    const all = groupBy(
+      wires.filter(({ isSum }) => !isSum),
+      ({ position }) => position.split('.')[0]!,
+    ).values()
+    const alike = groupBy(all, entry => `${entry[0]!.bankReference} ${detailsContentOf(entry)}`).values()
+    return [...alike].flatMap(equal => equal.map((entry, twins) => ({ wires: entry, twins })))
+  })
 
 export class Booker {
   readonly results: Booked[] = []
@@ -75,11 +92,10 @@ export class Booker {
   /** Books as many statements as fit, since one may fill the gap before another. Returns the others, with their errors. */
   async bookAll(all: readonly Pages[], { ignoresNumbers, acceptsGap }: Leniency): Promise<Map<Pages, MupibError>> {
     const misfits = new Map<Pages, MupibError>()
-    const reports = new Set(all.filter(([first]) => first!.isEarly))
     const books = async (pages: Pages, order: Partial<ImportOrder> = {}): Promise<boolean> => {
       const error = await this.#book(pages, { ignoresNumbers, ...order })
-      if (!error) for (const set of [misfits, reports]) set.delete(pages)
-      else if (!reports.has(pages)) misfits.set(pages, error)
+      if (error) misfits.set(pages, error)
+      else misfits.delete(pages)
       return !error
     }
     const booksAny = async (candidates: readonly Pages[]): Promise<boolean> => {
@@ -87,43 +103,26 @@ export class Booker {
       for (const pages of candidates) hasBooked = (await books(pages)) || hasBooked
       return hasBooked
     }
-    const gapOf = (pages: Pages): Gap | undefined => misfits.get(pages)!.fields.gap as Gap | undefined
-    // The rules for statements are safe for a report too, so one may stand in for a statement that is missing. If that
-    // import is interrupted, the report has to stand in again.
-    const standIns = (): Pages[] =>
-      [...reports].filter(([report]) =>
-        [...misfits].some(
-          ([pages, { fields }]) =>
-            report!.head.closingDate < (gapOf(pages)?.to ?? '') || report!.head.id === fields.unfinished,
-        ),
-      )
     const acceptsOne = async (): Promise<boolean> => {
       for (const pages of earliestGapFirst(misfits)) {
         const { fields } = misfits.get(pages)!
         if (fields.gap && (await acceptsGap?.(fields as unknown as Misfit)))
-          return books(pages, { acceptsGap: gapOf(pages)!.id })
+          return books(pages, { acceptsGap: (fields.gap as Gap).id })
       }
       return false
     }
-    await booksAny(all.filter(pages => !reports.has(pages)))
-    while ((await booksAny([...misfits.keys()])) || (await booksAny(standIns())) || (await acceptsOne()));
-    for (const pages of [...reports]) {
-      reports.delete(pages)
+    await booksAny(all.filter(([first]) => !first!.isEarly))
+    while ((await booksAny([...misfits.keys()])) || (await acceptsOne()));
+    for (const pages of all.filter(([first]) => first!.isEarly)) {
+      // The statement may have only the sum of the credits that the report shows one by one.
+      await this.#addDetails(entriesIn(pages).filter(({ wires }) => wires.length > 1 && sumOf(wires) > 0n))
       await books(pages, { isEarly: true })
     }
     return misfits
   }
 
   async addNotifications(notifications: readonly Statement[]): Promise<void> {
-    const entries = notifications.flatMap(({ wires }) => {
-      const all = groupBy(
-        wires.filter(({ isSum }) => !isSum),
-        ({ position }) => position.split('.')[0]!,
-      ).values()
-      const alike = groupBy(all, entry => `${entry[0]!.bankReference} ${detailsContentOf(entry)}`).values()
-      return [...alike].flatMap(equal => equal.map((entry, twins) => ({ wires: entry, twins })))
-    })
-    await this.#addDetails(entries)
+    await this.#addDetails(entriesIn(notifications))
     // Details book nothing twice, so the notes may follow in writes of their own.
     const finished = notifications.map(({ file, head }) => ({
       mark: copyName(head),

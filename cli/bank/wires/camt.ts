@@ -214,7 +214,8 @@ class StatementReader {
       codes.flatMap(code => all(this.#element, 'Bal').filter(of => textAt(of, 'Tp/CdOrPrtry/Cd') === code))
     const read = (found: Element | undefined, what: string): Balance => {
       const date = dayOf(first(found, 'Dt'))
-      if (!/^\d{4}-\d\d-\d\d$/.test(date)) this.#fault ??= `it has no ${what} with a date`
+      if (!/^\d{4}-\d\d-\d\d$/.test(date) || Number.isNaN(Date.parse(date)))
+        this.#fault ??= `it has no ${what} with a date`
       return { amount: found ? this.#requiredAmount(found, `its ${what}`) : 0n, date }
     }
     const [openings, closings] = [coded('OPBD', 'PRCD', 'ITBD'), coded('CLBD', 'ITBD')]

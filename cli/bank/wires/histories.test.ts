@@ -2,26 +2,15 @@
 import * as fs from 'node:fs'
 import { expect, it } from 'vitest'
 import { Books } from '../../../node/bank/accounts/books.ts'
-import { Context } from '../../../node/bank/context.ts'
-import { openBankHome } from '../../../node/bank/home.ts'
-import { createRecoveryHooks } from '../../../node/bank/recovery/hooks.ts'
 import { wireOperations } from '../../../node/bank/wires/operations.ts'
 import { localCalls } from '../../../node/common/http/operation.ts'
-import { MemberRegistry } from '../../../node/common/party/members/member-registry.ts'
-import { openPartyStore } from '../../../node/common/party/party-store.ts'
-import { createMemoryDatabase } from '../../../node/common/storage/memory-database.ts'
 import { Booker, pagesOf } from './booker.ts'
 import { readStatements } from './camt.ts'
-import { History } from './testing/histories.ts'
+import { History, seedsIn } from './testing/histories.ts'
+import { inMemory } from './testing/in-memory.ts'
 import { bankWithRealAccount, payeeIban } from './testing/world.ts'
 
-/** The single seeds are rare histories, of which each has once broken a rule. */
-const usual =
-  '1-300,728,1647,2002,2447,3031,3845,5645,7751,9814,10266,11711,12061,12460,14096,105614,106697,108116,113189,113243,113384,115787,118923,201680,204665,206919,207677,213470,217192'
-const seeds = (process.env.HISTORY_SEEDS ?? usual).split(',').flatMap(range => {
-  const [first, last = first] = range.split('-').map(Number)
-  return Array.from({ length: last - first + 1 }, (_, at) => first + at)
-})
+const seeds = seedsIn(process.env.HISTORY_SEEDS ?? '1-400,3569,4167,5493,6370')
 const sum = rows => rows.reduce((total, { amount }) => total + Number(amount), 0)
 
 /** A bank with two customers and two pending payouts, of which each history gets a copy in memory. */
@@ -33,17 +22,11 @@ async function template() {
     await world.cli('iban', name, payeeIban, '--holder', name)
   }
   const cast = { payouts: (await world.payOut('a')).payouts, customers: ['alice', 'bob'].map(world.reference) }
-  const home = openBankHome(world.net.dir)
-  const [store, rows] = [await openPartyStore(home, { createIfMissing: false }), []]
-  await (await MemberRegistry.open(home, store)).close()
-  for await (const [key, value] of store.iterate({ gte: Uint8Array.of(0), lt: Uint8Array.of(0xff) }))
-    rows.push({ type: 'put', key, value })
-  await store.close()
+  const { context, backUp } = await inMemory(world.net.dir)
+  const putBack = await backUp()
   async function copy() {
-    const database = createMemoryDatabase()
-    await database.write(rows, { sync: true })
-    const options = { allowsSpending: true, isForCommand: true, createRecoveryHooks }
-    const books = new Books(new Context(home, database, () => {}, options))
+    await putBack()
+    const books = new Books(context())
     return { books, bank: localCalls(wireOperations, books) }
   }
   function read(text) {
@@ -102,31 +85,31 @@ async function play(seed, { cast, copy, read, parties }, log) {
     // If the bank refuses a page that comes alone, the operator names all pages.
     refused.push(...(misfits.length > 0 && pages.length === 1 ? await load(misfits) : misfits))
   }
-  // The operator names the refused files again, and then fetches the export that an error asks for.
-  const needsExport = (await load(refused)).some(({ isRegular }) => isRegular)
-  // If a day's statements lack numbers of their own or share references, only an export surely shows all of that day.
-  const sharesReferences = ['repeated', 'anew in each file'].includes(habits.references)
-  const splitsBlindly = habits.splitsDays && (habits.numbers !== 'statements' || sharesReferences)
-  // The same holds if shuffled files lack the time at which they were made, which ISO 20022 requires.
-  const isUndated = !habits.hasTimes && habits.arrival === 'shuffled'
-  if (needsExport || splitsBlindly || isUndated)
+  // The operator names the refused files again, now that the statements before them are there.
+  const left = await load(refused)
+  // ISO 20022 requires the time at which a file was made. Without it, only an export tells which file of a day is the newest.
+  if (habits.hasTimes) expect(left, 'what stays refused').toEqual([])
+  // Two pairs of histories have the very same files, so no import can be right in both. In the first pair, a statement has
+  // the references of the one before it, and passes for a copy. Only an export then shows that it is none.
+  const looksLikeCopy = !['none', 'unique'].includes(habits.references) && history.hasLookalike(true)
+  if (looksLikeCopy || !habits.hasTimes)
     expect(await load([history.wholeExport()]), 'the export is refused').toEqual([])
 
   const { wires } = await bank.list({})
   const stated = wires.filter(({ isEarly }) => !isEarly)
   for (const [name, id] of Object.entries(parties))
     expect(creditsOf(id, stated), `${name} lacks a credit`).toBeGreaterThanOrEqual(sent(id, movements))
-  expect(Number(store.position().balance), 'the balance').toBe(history.balance)
+  expect([Number(store.position().balance), store.position().gaps], 'the balance').toEqual([history.balance, []])
   expect((await books.books()).check.faults).toEqual([])
 
+  // In the second pair, a statement looks like an export that repeats a file under other references, and has to wait.
+  const isOrderly = habits.references === 'unique' && !habits.moves && habits.arrival === 'in order' && habits.hasTimes
+  const looksLikeExport = isOrderly && history.hasLookalike(false)
   const waiting = wires.filter(({ reason }) => reason)
-  const isOrderly = habits.references === 'unique' && !habits.moves && habits.arrival === 'in order'
-  const isClear = isOrderly && !splitsBlindly && !history.looksLikeExport
-  // A page that comes alone may have a reversal whose credit is on the next one.
-  const open = waiting.filter(({ reason }) => reason !== 'returned' || habits.pageEntries > 2)
-  if (isClear) expect([open, needsExport, await store.allEarly()], 'what waits').toEqual([[], false, []])
+  if (isOrderly && !looksLikeExport) expect([waiting, await store.allEarly()], 'what waits').toEqual([[], []])
+  if (seed % 4 === 0) expect(await load([history.wholeExport()]), 'the export is refused').toEqual([])
   const inDoubt = waiting.some(({ reason }) => reason === 'maybe_repeat')
-  return { refused: refused.length > 0, needsExport, inDoubt, isOrderly, orderlyInDoubt: isOrderly && inDoubt }
+  return { refused: refused.length > 0, hasTimes: habits.hasTimes, inDoubt, looksLikeCopy, isOrderly, looksLikeExport }
 }
 
 it('BW6, BW11, BW12, BW18, BW19: no credit is booked twice or lost', { timeout: 3_600_000 }, async () => {
@@ -137,6 +120,6 @@ it('BW6, BW11, BW12, BW18, BW19: no credit is booked twice or lost', { timeout: 
     const outcome = await play(seed, world, log).catch(({ message }) => void failures.push({ seed, message, log }))
     for (const [key, holds] of Object.entries(outcome ?? {})) counts[key] = (counts[key] ?? 0) + Number(holds)
   }
-  if (process.env.HISTORY_SEEDS) console.log(JSON.stringify({ counts, failures }))
+  if (process.env.HISTORY_SEEDS) console.log(`RESULT ${JSON.stringify({ counts, failures })}`)
   expect(failures.slice(0, 1)).toEqual([])
 })

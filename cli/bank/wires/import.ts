@@ -2,7 +2,7 @@
 // Of a file with several accounts, only the statements of the bank's IBAN and currency count. An error has a `reason`:
 // - `bad_input`: `other_account`; `other_currency`; `faulty_statement` for a bad amount, or entries that do not lead to
 //   the closing balance; `other_document` for other XML; `unreadable` for anything else, a damaged ZIP, or a DOCTYPE.
-// - `conflict`: `gap` if the new entries do not lead from the booked balance to the closing one; `older` if the file
+// - `conflict`: `gap` if the statement opens with no balance that the bank knows, or lacks pages; `older` if the file
 //   contradicts booked days; `interrupted` if it does not fit after an unfinished import; `gap_in_numbers`.
 import { type BankHome, openBankHome } from '../../../node/bank/home.ts'
 import type { WireOperations } from '../../../node/bank/wires/operations.ts'
@@ -16,11 +16,11 @@ import { type Currency, formatAmount, parseCurrency } from '../../../proto/money
 import { type Output, pairs, table } from '../../terminal/output.ts'
 import { withBooks } from '../lazy.ts'
 import { unconfirmedText } from '../money.ts'
-import { Booker, type Misfit, pagesOf } from './booker.ts'
+import { type Booked, Booker, type Misfit, pagesOf } from './booker.ts'
 import { checkFaultless, readStatements, type Statement } from './camt.ts'
 import { type KeptDecisions, keepDecisions, readDecisions, record } from './decisions.ts'
 import { painKind, readPain } from './pain.ts'
-import { restore, stoppedAt } from './restore.ts'
+import { type Restored, restore, stoppedAt } from './restore.ts'
 import { partsText } from './unmatched.ts'
 import { startOf } from './xml.ts'
 
@@ -191,7 +191,16 @@ async function pendingAgainOf(bank: WireOperations, gaps: readonly StoredGap[]):
 const pendingAgainText = ({ length }: readonly string[]): string =>
   `${length} payouts that you had set against a gap are pending again. Do not cancel them: "mupib bank assign ID --against BATCH" with their debit, or with the gap if that is still missing`
 
-async function bookFiles(output: Output, bank: WireOperations, files: Files, options: ImportOptions) {
+interface Outcome extends Pick<Statement, 'credits' | 'debits'> {
+  readonly statements: readonly Booked[]
+  readonly details?: { readonly notifications: number; readonly split: number }
+  readonly gaps?: readonly Gap[]
+  readonly pendingAgain?: readonly string[]
+  readonly unconfirmed?: readonly Record<'id' | 'date' | 'amount', string>[]
+  readonly restored?: Restored & Pick<Files, 'leftOut'>
+}
+
+async function bookFiles(output: Output, bank: WireOperations, files: Files, options: ImportOptions): Promise<Outcome> {
   const { read, isRestore, leftOut } = files
   const statements = pagesOf(read.filter(({ isNotification }) => !isNotification))
   const notifications = read.filter(({ isNotification }) => isNotification)

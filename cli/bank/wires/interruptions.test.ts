@@ -56,7 +56,7 @@ it('BW7: an import that 0.4.0 has left within a page ends with the last page', a
   expect([await balances(), (await books()).realAccount.closingBalance]).toEqual([{ alice: 501, kiosk: 3 }, '504'])
 })
 
-it('BW7: a report that was interrupted while it stood in for a statement is finished as one', async () => {
+it('BW7: a report whose import 0.4.0 has begun is finished as a statement', async () => {
   const { cli, day, keep, text, to, interrupt, balances, books } = await withFiles()
   await cli('import', day(10, 0, []))
   const many = Array.from({ length: 501 }, () => to('alice', 1))
@@ -65,13 +65,4 @@ it('BW7: a report that was interrupted while it stood in for a statement is fini
   await cli('import', report)
   await cli('import', day(11, 0, many))
   expect([await balances(), (await books()).realAccount.closingBalance]).toEqual([{ alice: 501 }, '501'])
-})
-
-it('BW7: the same command finishes a report that stood in for a statement after it had credited early', async () => {
-  const { cli, day, keep, text, to, interrupt, balances } = await withFiles()
-  const report = keep(asReport(text(11, 0, [...Array.from({ length: 500 }, () => ({ amount: 1 })), to('alice', 1)])))
-  await cli('import', day(10, 0, []), report)
-  await interrupt(report)
-  await cli('import', report, day(12, 501, [to('kiosk', 3)]))
-  expect(await balances()).toEqual({ alice: 1, kiosk: 3 })
 })

@@ -2,12 +2,13 @@
 import * as fs from 'node:fs'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { Random } from '../../../consensus/random.ts'
+import { seedsIn } from './testing/histories.ts'
+import { inMemory } from './testing/in-memory.ts'
 import { Operator } from './testing/operator.ts'
 import { RealBank } from './testing/real-bank.ts'
 import { bankWithRealAccount } from './testing/world.ts'
 
-const [firstSeed, lastSeed = firstSeed] = (process.env.MONTH_SEEDS ?? '1-8').split('-').map(Number)
-const seeds = Array.from({ length: lastSeed - firstSeed + 1 }, (_, at) => firstSeed + at)
+const seeds = seedsIn(process.env.MONTH_SEEDS ?? '1-5,17,29,48,1026')
 
 const ibans = {
   alice: 'DE02120300000000202051',
@@ -48,7 +49,8 @@ it.for(seeds)(
       for (const name of payees) await world.cli('iban', name, ibans[name], '--holder', name)
     }
     await setIbans()
-    const copies = [world.backUp()]
+    const { backUp } = await inMemory(world.net.dir)
+    const copies = [await backUp()]
     vi.useFakeTimers({ toFake: ['Date'] })
     onTestFinished(() => void vi.useRealTimers())
     const dice = diceOf(seed)
@@ -128,7 +130,7 @@ it.for(seeds)(
       await operator.tidyUp()
       vi.setSystemTime(new Date(`${day}T${pick(['18:00', '23:30'])}:00Z`))
       file = at < days.length - 2 && (isCalm || chance(0.6)) ? await operator.payOut() : undefined
-      if (chance(0.1)) copies.push(world.backUp())
+      if (chance(0.1)) copies.push(await backUp())
     }
 
     async function expectBooksAsModel() {
@@ -154,7 +156,7 @@ it.for(seeds)(
     await expectBooksAsModel()
 
     const booked = await world.cli('unmatched', '--all')
-    pick(copies)()
+    await pick(copies)()
     await operator.repeatDeposits()
     const decisions = [world.file('decisions.json')].filter(fs.existsSync)
     await world.cli('import', ...shuffled([...operator.kept, ...decisions]))

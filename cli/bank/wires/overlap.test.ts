@@ -62,7 +62,11 @@ it('BW11: a past day that comes as a report and as a statement is booked once, a
   await cli(
     'import',
     keep(
-      zipOf({ 'a.pdf': '%PDF', 'a.xml': text(11, 0, whole, { sequence: 1 }), 'b.xml': asReport(text(11, 0, whole)) }),
+      zipOf({
+        'a.pdf': '%PDF',
+        'a.xml': text(11, 0, whole, { sequence: 1, made: '2027-01-12T09:00' }),
+        'b.xml': asReport(text(11, 0, whole)),
+      }),
     ),
   )
   await cli('import', day(12, 18, [], { sequence: 2 }))
@@ -81,15 +85,14 @@ it('BW12: a credit waits if one that the operator has assigned may be the same',
 })
 
 it("BW11: the real bank's reference tells equal amounts apart, but never pairs the credits of two customers", async () => {
-  const { cli, day, to, balances, decide, refusal, reasons } = await withFiles()
+  const { cli, day, to, balances, decide, reasons } = await withFiles()
   await cli('import', day(11, 0, [{ amount: 5, details: [], bankReference: 'R1' }]))
   await decide('assign', (await cli('unmatched'))[0].id, 'alice')
   await cli('import', day(11, 0, [to('kiosk', 5, { bankReference: 'R2' }), to('alice', 5, { bankReference: 'R1' })]))
   await cli('import', day(12, 10, [to('kiosk', 1, { bankReference: 'R1' })]))
-  expect(await refusal('import', day(12, 10, [to('shop', 1, { bankReference: 'R1' }), to('shop', 2)]))).toMatchObject({
-    reason: 'gap',
-  })
-  expect([await balances(), await reasons()]).toEqual([{ alice: 5, kiosk: 6 }, []])
+  const { unconfirmed } = await cli('import', day(12, 10, [to('shop', 1, { bankReference: 'R1' }), to('shop', 2)]))
+  expect(unconfirmed).toMatchObject([{ date: '2027-01-12', amount: '1' }])
+  expect([await balances(), await reasons()]).toEqual([{ alice: 5, kiosk: 6, shop: 3 }, []])
 })
 
 it.for([
@@ -371,14 +374,14 @@ it('BW6: a statement that may begin anywhere within a booked day is refused, and
   expect([await balances(), await reasons()]).toEqual([{ kiosk: 1, alice: 6 }, []])
 })
 
-it('BW13: a statement may fill one gap, and open another because it lacks a booked entry', async () => {
+it('BW13: a statement may fill a gap, and the operator is told of a booked credit that it lacks', async () => {
   const { cli, day, to, books, reasons, acceptGap } = await withFiles()
   await cli('import', day(10, 0, []))
   await acceptGap(day(12, 5, [to('alice', 1)]))
-  await acceptGap(day(13, 0, [to('alice', 5, { date: '2027-01-11' }), to('alice', 2)], { from: '2027-01-11' }))
-  expect([await reasons(), (await books()).realAccount.gaps]).toMatchObject([
-    [expect.stringMatching(/^5 /)],
-    [{ amount: '-1' }],
+  await cli('import', day(13, 0, [to('alice', 5, { date: '2027-01-11' }), to('alice', 2)], { from: '2027-01-11' }))
+  expect([await reasons(), (await books()).realAccount]).toMatchObject([
+    ['5 late'],
+    { gaps: [], unconfirmed: [{ amount: '1' }] },
   ])
 })
 
@@ -397,7 +400,7 @@ it('a restore stops at a decision if the store has another one under its number'
 it('BW6: a longer copy follows an export whose closing day has not come yet', async () => {
   const { cli, day, to, balances, books } = await withFiles()
   const first = to('alice', 1, { date: '2027-01-11' })
-  await cli('import', day(31, 0, [first], { from: '2027-01-01' }))
+  await cli('import', day(31, 0, [first], { from: '2027-01-01', made: '2027-01-11T12:00Z' }))
   await cli('import', day(11, 0, [first, to('alice', 2)]))
   expect([await balances(), (await books()).realAccount.closingBalance]).toEqual([{ alice: 3 }, '3'])
 })
@@ -550,7 +553,7 @@ it('BW13: missing days that add up to zero become a gap once one of them comes',
   const { cli, day, to, reasons, books } = await withFiles()
   await cli('import', day(10, 100, []), day(14, 100, [{ amount: -5 }]))
   await cli('import', day(13, 95, [to('alice', 5)]))
-  expect((await books()).realAccount.gaps).toMatchObject([{ from: '2027-01-10', to: '2027-01-14', amount: '-5' }])
+  expect((await books()).realAccount.gaps).toMatchObject([{ from: '2027-01-10', to: '2027-01-13', amount: '-5' }])
   await cli('import', day(12, 100, [to('alice', 10, { date: '2027-01-11' }), { amount: -15 }], { from: '2027-01-11' }))
   expect([await reasons(), (await books()).realAccount.gaps]).toEqual([['5 late', '10 late', '-15 late'], []])
 })

@@ -3,6 +3,7 @@ import * as fs from 'node:fs'
 import { expect, it } from 'vitest'
 import { withFiles } from './testing/files.ts'
 import { asNotification, asReport } from './testing/statements.ts'
+import { payeeIban } from './testing/world.ts'
 
 async function withReports() {
   const world = await withFiles()
@@ -76,12 +77,11 @@ it('BW19: a detail of a sum confirms an early credit, and so does a credit that 
   }
 })
 
-it('a report stands in for a statement that a later one needs', async () => {
-  const { cli, day, report, to, state, books } = await withReports()
-  const monday = report(11, 0, [to('alice', 5), { amount: -1 }])
-  await cli('import', day(10, 0, []), monday)
-  await cli('import', monday, day(12, 4, [to('alice', 5)]))
-  expect([await state(), (await books()).realAccount.closingBalance]).toEqual([[{ alice: 10 }, []], '9'])
+it('BW19: a report of a day that had not ended does not stand in for its statement', async () => {
+  const { cli, day, report, to, state, refusal } = await withReports()
+  await cli('import', day(10, 0, []))
+  const error = await refusal('import', report(11, 0, [to('alice', 5)]), day(12, 5, [to('alice', 5)]))
+  expect([error.reason, await state()]).toEqual(['gap', [{ alice: 5 }, []]])
 })
 
 it('BW17: a decision of 0.4.0 about an entry of a report replays', async () => {
@@ -103,8 +103,63 @@ it('BW19: a wire that may be a repeat does not use up the early credit of anothe
   await cli('import', day(11, 0, [moved]))
   // The real bank has moved the first credit to the next day, and the report begins after it.
   await cli('import', report(12, 5, [other]))
-  await cli('import', day(12, 0, [moved, other]))
+  await cli('import', day(11, 0, [], { made: '2027-01-12T08:00Z' }), day(12, 0, [moved, other]))
   expect(await state()).toEqual([{ alice: 10 }, ['5 maybe_repeat']])
   await decide('assign', (await cli('unmatched'))[0].id, '--own')
   expect((await books()).realAccount).toMatchObject({ closingBalance: '10', surplus: '0', unconfirmed: [] })
 })
+
+it("BW19: a report's details split the sum that its statement has instead", async () => {
+  const { cli, day, report, to, state, books } = await withReports()
+  const sum = { amount: 3, batch: { id: 'b', count: 2 }, bankReference: 'R1' }
+  await cli('import', day(10, 0, []), report(11, 0, [{ ...sum, details: [to('alice', 1), to('kiosk', 2)] }]))
+  await cli('import', day(11, 0, [{ ...sum, details: [] }]))
+  expect([await state(), (await books()).realAccount.steps.early]).toEqual([[{ alice: 1, kiosk: 2 }, []], '0'])
+})
+
+it('BW19: a credit that may be an early one is neither sent back nor given to others, until it is confirmed', async () => {
+  const { cli, day, report, to, state, decide, refusal, decisions } = await withReports()
+  await cli('import', day(10, 0, []), report(11, 0, [to('alice', 5)]))
+  await cli('import', day(11, 0, [{ amount: 5, text: 'another text' }]))
+  const [{ id, mayRepeat, advice }] = await cli('unmatched')
+  expect(advice).toContain('early')
+  for (const args of [
+    ['send-back', id],
+    ['assign', id, '--own'],
+    ['assign', id, 'kiosk'],
+  ])
+    expect(await refusal(...args, '--decisions', decisions)).toMatchObject({ reason: 'maybe_early', early: mayRepeat })
+  await decide('assign', id, 'alice')
+  expect(await state()).toEqual([{ alice: 5 }, []])
+})
+
+it('BW19: a sum without details is booked by hand only once its early part is taken back', async () => {
+  const { cli, day, report, to, state, decide, refusal, decisions, books } = await withReports()
+  await cli('import', day(10, 0, []), report(11, 0, [to('alice', 1)]))
+  await cli('import', day(11, 0, [{ amount: 3, details: [], batch: { id: 'b', count: 2 } }]))
+  const [{ id }] = await cli('unmatched')
+  const { early } = await refusal('assign', id, '--own', '--decisions', decisions)
+  await decide('assign', early, '--own', '--correct')
+  await decide('assign', id, '--own')
+  await cli('deposit', 'alice', '1')
+  await cli('import', day(12, 3, [to('alice', 1)]))
+  expect([await state(), (await books()).realAccount]).toMatchObject([
+    [{ alice: 2 }, []],
+    { surplus: '2', unconfirmed: [] },
+  ])
+})
+
+it.for(['with', 'without'])(
+  'BW16: a payout that a report shows %s its id is not cancelled before the statement',
+  async kind => {
+    const { cli, day, report, to, payOut, refusal, decide, decisions, balances } = await withReports()
+    await cli('import', day(10, 0, [to('kiosk', 500)]))
+    await cli('iban', 'kiosk', payeeIban, '--holder', 'kiosk')
+    const [{ id }] = (await payOut('a')).payouts
+    await cli('import', report(11, 500, [{ amount: -500, ...(kind === 'with' && { endToEndId: id }) }]))
+    expect(await refusal('cancel-payout', id, '--decisions', decisions)).toMatchObject({ reason: 'reported' })
+    await cli('import', day(11, 500, []))
+    await decide('cancel-payout', id)
+    expect(await balances()).toEqual({ kiosk: 500 })
+  },
+)

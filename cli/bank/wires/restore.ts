@@ -84,7 +84,7 @@ export async function restore(
   files: Kept,
   leniency: Leniency,
   skipsMissing: boolean,
-) {
+): Promise<{ restored: Restored; misfits: Map<Pages, MupibError> }> {
   const kept = withStandIns(files)
   await checkCopies(bank, kept)
   const restored: Restored = { batches: 0, decisions: 0, skipped: [] }

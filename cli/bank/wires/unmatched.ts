@@ -25,7 +25,7 @@ const advice: Readonly<Record<WaitReason, string>> = {
   payout_differs: askBank,
   maybe_payout: askBank,
   maybe_repeat:
-    'ask your real bank whether it is a second payment. If so, or if only a report has credited it early, assign it. If not, or if you have deposited it by hand, "assign ID --own"',
+    'ask your real bank whether it is a second payment. If so, assign it. If not, or if you have deposited it by hand, "assign ID --own"',
   late: 'if you have deposited this credit by hand, "assign ID --own". If not, assign it',
 }
 /** A late statement makes the payouts of its gap pending again. After `--own` they would stay pending. */
@@ -38,7 +38,13 @@ const noSender =
 const doubtfulSum =
   'this is several credits. If they are booked or deposited already, "assign ID --own". If not, import its details (camt.054)'
 
-function adviceOn({ reason, amount, iban, isSum }: Explained): string | undefined {
+const mayBeEarly =
+  'a report may have credited it early. If it is that credit, assign it to the same account, which pays nothing again. If not, wait for the statement that confirms that credit'
+const mayHoldEarly =
+  'a report may have credited a part of it early. Import its details (camt.054). Without them, first take that credit back with "assign EARLY --own --correct"'
+
+function adviceOn({ reason, amount, iban, isSum, early }: Explained): string | undefined {
+  if (early) return isSum ? mayHoldEarly : mayBeEarly
   const isDebit = amount.startsWith('-')
   if (reason === 'late' && isDebit) return lateDebit
   if ((reason === 'late' || reason === 'maybe_repeat') && isSum && !isDebit) return doubtfulSum
@@ -66,13 +72,13 @@ export function partsText(title: string, { parts }: Pick<Wire, 'parts'>, money: 
 
 function rowOf(wire: Explained) {
   const { id, date, amount, reason, name, iban, reference, text, note, endToEndId, bankReference } = wire
-  const { bookedAs, to, why, candidates, rivals, parts } = wire
+  const { bookedAs, to, why, candidates, rivals, early, parts } = wire
   const booking = {
     bookedAs,
     to,
     why,
     candidates,
-    mayRepeat: reason && rivals,
+    mayRepeat: reason && (early ?? rivals),
     advice: adviceOn(wire),
     ...(parts && { parts }),
   }

@@ -17,6 +17,7 @@ import {
   ownDebitsLike,
 } from './corrections.ts'
 import { collectArrears, WireDraft } from './draft.ts'
+import { earlyIn } from './early.ts'
 import { gapAcross, gapOf, noteMissed, payInGap, unpayInGap } from './gaps.ts'
 import { checkImportFinished } from './imports.ts'
 import {
@@ -188,6 +189,15 @@ async function checkUnpaid(draft: WireDraft, payouts: readonly StoredPayout[], k
         debit: debit.id,
       },
     )
+  const { closingDate = '', made = 0 } = draft.position.last?.head ?? {}
+  const report = payouts
+    .map(({ reported }) => reported)
+    .find(of => of && (of.closingDate > closingDate || (of.closingDate === closingDate && (of.made ?? 0) > made)))
+  if (report)
+    throw new MupibError('conflict', `report ${report.id} shows a debit that may have paid this`, {
+      hint: `import the statement of ${report.closingDate} first`,
+      reason: 'reported',
+    })
   const gap = gapAcross(draft, payouts)
   if (gap && !knowsGap)
     throw new MupibError(
@@ -246,16 +256,35 @@ async function decideWire(draft: WireDraft, { decision, isRestored }: DecisionRe
     draft.addOwn(amount)
     if (amount > 0n) draft.move('chargeback', occasionOf(wire), amount, 'unmatched', 'cash')
     endWait(draft, wire, { as: 'own' })
+    const rival = draft.store.wire(wire.rivals ?? '')
+    if (rival && rival.date !== wire.date) draft.putWire({ ...rival, hasMoved: true })
   }
+  if (!isRestored && !booking && amount > 0n) await checkNotEarly(draft, wire)
   // Another debit may have waited because this one had taken its payout.
   if (booking?.as === 'paid') await retryPayoutWires(draft)
   return true
+}
+
+/** BW19. Refuses a decision that would pay a credit again which a report may have brought early. */
+async function checkNotEarly({ store }: WireDraft, wire: StoredWire): Promise<void> {
+  const early = store.wire(wire.id)!.booking?.as !== 'confirms' && earlyIn(store, wire, await store.allEarly())
+  if (early)
+    throw new MupibError(
+      'conflict',
+      `${wire.id} may be, or may include, the early credit ${early.id} of ${early.date}`,
+      {
+        hint: `if it is that credit, "mupib bank assign ${wire.id} ${early.paymentReference}" confirms it and pays nothing again. Otherwise take that back first: "mupib bank assign ${early.id} --own --correct"`,
+        reason: 'maybe_early',
+        early: early.id,
+      },
+    )
 }
 
 function assign(draft: WireDraft, wire: StoredWire, target: string, isRestored: boolean): void {
   const { accounts, applications } = draft.context
   const amount = BigInt(wire.amount)
   const addressee = target.startsWith('RF') ? applications.addressee(target) : undefined
+  if (amount > 0n && target.startsWith('RF') && confirms(draft, { ...wire, paymentReference: target }, target)) return
   // The credit counts as if it had had this reference, so it pays for an application. An applicant may apply again after a restore.
   if (amount > 0n && target.startsWith('RF') && (addressee || isRestored)) {
     const referenced = { ...wire, paymentReference: target }

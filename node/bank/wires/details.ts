@@ -88,7 +88,10 @@ function detailsFor(
     const all = store.details(key)
     const unused = all.filter(({ isUsed }) => !isUsed)
     const found =
-      unused.find(({ wires }) => reference !== '' && bankReferenceOf(wires[0]!) === reference) ??
+      unused.find(
+        ({ wires }) =>
+          !/^(NOTPROVIDED|NONREF|0*)$/.test(wire.bankReference) && wires[0]!.bankReference === wire.bankReference,
+      ) ??
       unused.find(
         ({ wires }) => wire.isSum && wires.length > 1 && (reference === '' || bankReferenceOf(wires[0]!) === ''),
       )

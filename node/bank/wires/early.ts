@@ -17,16 +17,13 @@ export function noteEarly(draft: WireDraft, id: string, customer: string, amount
   putEarly(draft, key, [...draft.store.early(key), id], amount)
 }
 
-/** Returns whether the statements have passed the day of an early credit. */
-const isOverdue = ({ date }: StoredWire, day = ''): boolean => date < day
-
 /** Returns the early credit that a wire confirms, if there is one, and takes it off the list. */
 export function confirmedBy(draft: WireDraft, wire: StoredWire, reference: string, day?: string): string | undefined {
   if (wire.isEarly || (draft.position.early ?? '0') === '0') return undefined
   const key = keyOf(reference, wire.amount)
   const all = draft.store.early(key).map(id => draft.store.wire(id)!)
-  // Once the operator has taken an overdue credit back, the customer's next payment is a new one.
-  const open = all.filter(early => early.booking?.as !== 'own' || !isOverdue(early, draft.position.day))
+  // Once the operator has taken a credit back that the statement of its day lacks, the customer's next payment is a new one.
+  const open = all.filter(early => early.booking?.as !== 'own' || early.date > (draft.position.day ?? ''))
   const found = open.find(({ date }) => date === (day ?? wire.date)) ?? (day === undefined ? open[0] : undefined)
   if (!found) return undefined
   const others = all.flatMap(({ id }) => (id === found.id ? [] : [id]))
@@ -34,10 +31,26 @@ export function confirmedBy(draft: WireDraft, wire: StoredWire, reference: strin
   return found.id
 }
 
-/** Returns the early credits that the statements have passed without confirming them. */
+const isInGap = (store: WireStore, { date }: StoredWire): boolean =>
+  store.position().gaps?.some(({ from, to }) => from <= date && date <= to) === true
+
+/** Returns one of the unconfirmed early credits that a waiting credit may be, or may have among its parts. */
+export const earlyIn = (store: WireStore, wire: StoredWire, all: readonly StoredWire[]): StoredWire | undefined =>
+  all.find(early => {
+    const isBare = wire.isSum || !(wire.reference || wire.text)
+    const fits = early.amount === wire.amount || (isBare && BigInt(early.amount) < BigInt(wire.amount))
+    if (!fits || wire.isEarly || early.booking?.as === 'own') return false
+    if (wire.paymentReference !== '' && wire.paymentReference !== early.paymentReference) return false
+    // If the statement of its own day lacks it, the real bank may have moved it.
+    return early.date === wire.date || (early.date < wire.date && !early.booking && !isInGap(store, early))
+  })
+
+/** Returns the credits that the newest statements of their day do not show: early ones, and those of an older export. */
 export async function unconfirmedOf(store: WireStore): Promise<Pick<StoredWire, 'id' | 'date' | 'amount'>[]> {
-  const { day } = store.position()
-  return (await store.allEarly())
-    .filter(wire => isOverdue(wire, day) && wire.booking?.as !== 'own')
-    .map(({ id, date, amount }) => ({ id, date, amount }))
+  const { day = '', lacking = [] } = store.position()
+  const gone = lacking
+    .map(id => store.wire(id)!)
+    .filter(wire => wire.account && !wire.hasMoved && !isInGap(store, wire))
+  const early = (await store.allEarly()).filter(wire => wire.date < day && wire.booking?.as !== 'own')
+  return [...early, ...gone].map(({ id, date, amount }) => ({ id, date, amount }))
 }

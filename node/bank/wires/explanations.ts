@@ -2,6 +2,7 @@
 import { groupBy } from '../../common/runtime/lists.ts'
 import type { Context } from '../context.ts'
 import { bookingOf } from './corrections.ts'
+import { earlyIn } from './early.ts'
 import { mayPay, namedIn } from './matching.ts'
 import { endsOf, resembled } from './mistyped.ts'
 import { type DebitMatcher, debitMatcher } from './recent-batches.ts'
@@ -15,6 +16,8 @@ export interface Explained extends StoredWire {
   readonly why: string
   /** For a waiting wire: the payment references that its text resembles, or the payouts and batches that it may have paid. */
   readonly candidates?: readonly string[]
+  /** For a waiting credit: an early credit that it may be, or may include. */
+  readonly early?: string | undefined
 }
 
 const grounds: Readonly<Record<Booking['as'], string>> = {
@@ -82,8 +85,10 @@ export async function explainWaiting(context: Context, wires: readonly StoredWir
   const ends = wires.some(isStray) ? await referencesByEnd(context) : new Map<string, string>()
   const batches = groupBy(wires.some(isDebit) ? await context.wires.pendingPayouts() : [], ({ batch }) => batch)
   const recentLike = wires.some(isDebit) ? debitMatcher(context.wires, context.wires.position()) : () => []
+  const early = await context.wires.allEarly()
   return explain(context, wires).map(wire => ({
     ...wire,
+    early: earlyIn(context.wires, wire, early)?.id,
     candidates: isDebit(wire)
       ? payable(context, wire, batches, recentLike)
       : isStray(wire)

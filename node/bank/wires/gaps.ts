@@ -2,8 +2,9 @@
 // BW13 The chain passes a gap only with a decision. A payout that was pending across it is cancelled only with a confirmation.
 import { makeWait, undoDebit } from './corrections.ts'
 import type { WireDraft } from './draft.ts'
+import type { Ending } from './placing/chain.ts'
 import type { StoredGap, StoredPayout } from './store.ts'
-import { beforeFirst, type Decision, type Gap, sumOf } from './wire.ts'
+import { type Decision, sumOf } from './wire.ts'
 
 export const gapOf = ({ position }: WireDraft, id: string): StoredGap | undefined =>
   position.gaps?.find(gap => gap.id === id)
@@ -13,17 +14,27 @@ function putGap(draft: WireDraft, gap: StoredGap, change: bigint): void {
   draft.update({ gaps: draft.position.gaps!.map(other => (other.id === gap.id ? changed : other)) })
 }
 
-/** Takes a late wire out of its gap. If no balance has shown that gap, this records it. */
-export function fillGap(draft: WireDraft, gap: Gap, amount: bigint): void {
-  const [{ id }, { first, gaps = [], batches }] = [gap, draft.position]
-  if (id === beforeFirst) {
-    draft.update({ first: { ...first!, opening: String(BigInt(first!.opening) - amount) } })
-    return
-  }
-  if (!gapOf(draft, id)) draft.update({ gaps: [...gaps, { ...gap, batches }] })
-  // The statement may show the debits of the payouts that were declared paid, which must not count as paid twice.
-  unpayInGap(draft, id)
-  putGap(draft, gapOf(draft, id)!, -amount)
+/**
+ * Ends an import at the closing balance of the newest statement. What the wires, the gaps and the first opening balance do
+ * not explain counts as the operator's own: it has moved the money to another IBAN, or will settle the wires in doubt.
+ */
+export function settle(draft: WireDraft, { head, day, lacking, opening, gaps: around }: Ending): void {
+  const { first, balance, batches, gaps: before = [] } = draft.position
+  const gaps = [...new Map([...before, ...around].map(({ id }) => [id, gapOf(draft, id)]))].map(([id, stored]) => {
+    const gap = around.find(of => of.id === id)
+    const paid = sumOf((stored?.paid ?? []).map(payout => draft.store.payout(payout)!))
+    return gap ? { batches, ...stored, ...gap, amount: String(BigInt(gap.amount) + paid) } : stored!
+  })
+  const opened = !first!.isOfOtherAccount && opening !== undefined ? opening : BigInt(first!.opening)
+  draft.addOwn(BigInt(head.closing) - BigInt(balance) - sumOf(gaps) + sumOf(before) - opened + BigInt(first!.opening))
+  draft.update({
+    first: { ...first!, opening: String(opened) },
+    last: { head, booked: head.wires },
+    balance: head.closing,
+    gaps: gaps.filter(({ amount, paid }) => amount !== '0' || paid),
+    day,
+    lacking,
+  })
 }
 
 /** Marks pending payouts as paid by debits that no statement shows. */
@@ -56,6 +67,6 @@ export async function noteMissed(draft: WireDraft, { target }: Decision, isResto
   draft.update({ missed: [...(draft.position.missed ?? []), { from, to }] })
   if (!isRestored) return
   for await (const wire of draft.store.wiresAround(from, to))
-    if (wire.date > from && wire.date < to && wire.account && wire.decision === undefined && !wire.doubt)
+    if (wire.date > from && wire.date < to && wire.account && !(wire.decision || wire.doubt || wire.isEarly))
       draft.putWire({ ...(await makeWait(draft, wire)), doubt: 'late', reason: 'late' })
 }

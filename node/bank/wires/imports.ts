@@ -1,24 +1,26 @@
 // Books the statements of the real account, and hands waiting credits to accounts that open.
 // BW7 The bank places a statement once it has received all of it, and then books it in parts. A part is one write, together
-//    with the count of booked wires. A repeat places it against the chain from before, and books only the rest.
+//    with the count of booked wires. A repeat places it as if none of it were booked, and books only the rest.
 import { MupibError } from '../../../proto/errors.ts'
 import type { AccountId } from '../accounts/accounts.ts'
 import type { Context } from '../context.ts'
 import { lendDetails, splitWaiting } from './details.ts'
 import { collectArrears, WireDraft } from './draft.ts'
 import { noteEarly } from './early.ts'
-import { fillGap, wasMissed } from './gaps.ts'
+import { settle, unpayInGap, wasMissed } from './gaps.ts'
 import { bookWire, deliver } from './matching.ts'
-import { type History, historyOf, type Incoming, incomingOf, type Page } from './placing/history.ts'
+import { historyOf, type Incoming, incomingOf, type Page } from './placing/history.ts'
+import type { Booked } from './placing/pairing.ts'
 import { type Placement, place } from './placing/placement.ts'
 import { type References, rememberOldReferences } from './placing/references.ts'
 import { interruptedError, misfitError, numbersError } from './placing/refusals.ts'
-import { placeEarly } from './placing/reports.ts'
-import type { Chain, Position, StoredWire, WireStore } from './store.ts'
+import { noteReported, placeEarly } from './placing/reports.ts'
+import type { Position, StoredWire, WireStore } from './store.ts'
 import {
   copyName,
   daysOf,
   type ImportOrder,
+  laterOf,
   realAccountOf,
   type StatementHead,
   type StatementPart,
@@ -68,22 +70,6 @@ export function checkImportFinished(context: Context): void {
   if (unfinished) throw interruptedError(unfinished)
 }
 
-function chainOf({ last, balance, day, gaps = [] }: Position): Chain {
-  return { head: last?.head, balance, day: day ?? last?.head.closingDate ?? '', gaps }
-}
-
-/** Moves the chain by all that is not a wire: a gap before the statement, or an excess of its wires. */
-function moveChain(draft: WireDraft, { gap, excess }: Placement, { head }: History): void {
-  const { first, balance, batches, gaps = [] } = draft.position
-  const change = BigInt(gap?.amount ?? 0) - (excess?.amount ?? 0n)
-  draft.update({ balance: String(BigInt(balance) + change) })
-  if (!first) draft.update({ first: { opening: String(change), entry: draft.context.accounts.lastEntry() } })
-  else if (excess?.gap) fillGap(draft, excess.gap, excess.amount)
-  else if (gap && head) draft.update({ gaps: [...gaps, { ...gap, batches }] })
-  // The operator has moved the money to another IBAN itself, or will mark the wires in doubt as its own.
-  else draft.addOwn(change)
-}
-
 /**
  * Returns the interrupted import if the statement repeats it. Otherwise the statement takes its place, which only another
  * export of its days may do, since a later one would hide the missing wires if they add up to zero. Throws `conflict`.
@@ -104,43 +90,57 @@ function resumedBy(store: WireStore, { pages, from, to }: Incoming): Position['o
 /** Places a statement, and stores that its import has begun. Throws `conflict` if it does not fit. */
 async function begin(draft: WireDraft, asked: ImportOrder, incoming: Incoming): Promise<Placed> {
   const { context, store } = draft
-  const { open, version = 0, decisions } = draft.position
+  const { open, version = 0, decisions, first, last } = draft.position
   const pages = incoming.pages.filter(({ isBooked }) => !isBooked)
   const resumed = resumedBy(store, incoming)
-  // A report that has begun to stand in for a statement has moved the chain already, so it has to finish as one.
+  // A report that has begun to be booked as a statement, as 0.4.0 booked them all, has to finish as one.
   const order = resumed ? { ...asked, isEarly: store.statement(resumed.name)!.isEarly } : asked
-  const before = resumed?.before ?? chainOf(draft.position)
-  const history = await historyOf(context, incoming, before)
-  const placement: Placement = order.isEarly
-    ? { marks: placeEarly(store, incoming, history) }
-    : place(incoming, history)
-  const isRefused = placement.misfit && placement.gap!.id !== order.acceptsGap
+  const history = await historyOf(context, incoming)
+  const placement = order.isEarly ? { marks: placeEarly(store, incoming, history) } : place(incoming, history)
+  const { misfit, skips, ending, marks, details, coversOpening }: Placement = placement
   if (!resumed) {
+    const isRefused = misfit && misfit.gap.id !== order.acceptsGap
     if (isRefused || order.isEarly) checkImportFinished(context)
-    if (isRefused) throw misfitError(incoming, history, placement, realAccountOf(context.home).currency)
-    if (placement.skips && !order.ignoresNumbers) throw numbersError(placement.skips, incoming.first)
-    for (const name of open ? (open.names ?? [open.name]) : [])
+    if (isRefused) throw misfitError(incoming, history, misfit, realAccountOf(context.home).currency)
+    if (skips && !order.ignoresNumbers) throw numbersError(skips, incoming.first)
+    const misdated = misfit?.reason === 'older' ? await store.statements() : []
+    const abandoned = misdated.flatMap(({ name, to }) => (to > incoming.last.closingDate ? [name] : []))
+    for (const name of [...abandoned, ...(open ? (open.names ?? [open.name]) : [])])
       draft.add(store.putStatement(name, { ...store.statement(name)!, isAbandoned: true }))
-    if (!order.isEarly) moveChain(draft, placement, history)
+    // The statement may show the debits of the payouts that were declared paid in a gap, which must not count as paid twice.
+    const late = new Set([...marks].flatMap(([{ day }, { doubt }]) => (doubt ? [day] : [])))
+    for (const { id, from, to } of history.gaps)
+      if ([...late].some(day => from <= day && day <= to)) unpayInGap(draft, id)
   }
-  if (placement.day !== undefined) draft.update({ last: { head: incoming.last, booked: incoming.last.wires } })
-  for (const { name, head, lines } of pages)
-    draft.add(store.putStatement(name, { ...head, ...daysOf(lines, head), version, decisions, isEarly: order.isEarly }))
+  for (const page of pages) {
+    const joined = page === pages.at(-1) ? { pages: history.pages } : { pages: [] }
+    const hasMore = page.head !== incoming.last || incoming.hasMore
+    const stored = { ...page.head, ...daysOf(page.lines, page.head), ...joined, hasMore, version, decisions }
+    draft.add(store.putStatement(page.name, { ...stored, coversOpening, isEarly: order.isEarly }))
+  }
   const { references, latest } = history
   draft.update({
-    open: { name: pages[0]!.name, names: pages.map(({ name }) => name), booked: resumed?.booked ?? 0, before },
-    day: before.day,
-    latest: !order.isEarly && incoming.lines.length > 0 && incoming.to > latest ? incoming.to : latest,
+    open: { name: pages[0]!.name, names: pages.map(({ name }) => name), booked: resumed?.booked ?? 0 },
+    latest: ending && incoming.lines.length > 0 ? laterOf(incoming.to, latest) : latest,
     references: references.areReused ? 'reused' : 'unique',
   })
-  for (const [{ id }, lines] of placement.details ?? [])
+  if (!ending) await noteReported(draft, incoming)
+  else if (!first)
+    draft.update({
+      first: { opening: '0', entry: context.accounts.lastEntry() },
+      last: { head: ending.head, booked: ending.head.wires },
+      day: '',
+    })
+  else if (last?.head.account !== ending.head.account) draft.update({ first: { ...first, isOfOtherAccount: true } })
+  for (const [{ id }, lines] of details ?? [])
     await lendDetails(
       draft,
       id,
       lines.map(({ wire }) => wire),
     )
   const counts = new Map(pages.map(page => [page, { booked: 0, waiting: 0, left: 0 }]))
-  return { order, incoming, placement, references, counts, reversals: [] }
+  const reversals = history.own.lines.flatMap(({ id, wire }) => (isOpenReversal(wire) ? [id] : []))
+  return { order, incoming, placement, references, counts, reversals }
 }
 
 /** Books lines by their marks. Returns the ids of the new wires. */
@@ -149,18 +149,21 @@ async function bookLines(draft: WireDraft, lines: Page['lines'], { placement, re
   if (lines.some(({ amount }) => amount < 0n)) await draft.loadPending()
   for (const line of lines) {
     const { id, wire, amount, customer } = line
-    const { twin, isGuess, gap, isLeft, ...marks } = placement.marks.get(line) ?? {}
-    if (twin?.amount === amount) draft.add(draft.store.putAlias(id, twin.id, isGuess))
+    const { twin, isGuess, isLeft, ...marks } = placement.marks.get(line) ?? {}
+    if (twin) {
+      const how = twin.amount !== amount ? 'entry' : isGuess ? 'guess' : undefined
+      const bankReference = wire.bankReference === twin.wire.bankReference ? undefined : wire.bankReference
+      draft.add(draft.store.putAlias(id, { id: twin.id, how, bankReference }))
+    }
     if (twin || isLeft) continue
     if (draft.store.wire(id)) throw new MupibError('bad_input', `the statement has entry ${wire.position} twice`)
     const number = draft.position.wires + 1
-    const balance = gap || marks.isEarly ? draft.position.balance : String(BigInt(draft.position.balance) + amount)
+    const balance = marks.isEarly ? draft.position.balance : String(BigInt(draft.position.balance) + amount)
     draft.update({ wires: number, balance })
     const referenced = references.unknown.get(line)
     if (marks.isEarly) noteEarly(draft, id, customer, amount)
     else if (referenced) draft.add(draft.store.putReferenced(...referenced))
-    if (gap) fillGap(draft, gap, amount)
-    if (wasMissed(draft, wire.date)) marks.doubt ??= 'late'
+    if (!marks.isEarly && wasMissed(draft, wire.date)) marks.doubt ??= 'late'
     bookWire(draft, { ...wire, id, number, paymentReference: customer, ...marks })
     ids.push(id)
   }
@@ -169,6 +172,16 @@ async function bookLines(draft: WireDraft, lines: Page['lines'], { placement, re
   if (unsure.length > 0) await draft.loadPending()
   for (const id of unsure) bookWire(draft, draft.store.wire(id)!)
   return ids
+}
+
+/** BW12. Books a line of an earlier statement that has passed for a repeat, as a wire that waits. */
+function revive(draft: WireDraft, { id: rivals, alias, wire, amount, customer }: Booked): void {
+  const [id, number] = [alias!, draft.position.wires + 1]
+  const { date, name, iban, reference, text, note, endToEndId, batchId, bankReference, isReturn, isSum, isFee } = wire
+  const texts = { date, name, iban, reference, text, note, endToEndId, batchId, bankReference, isReturn, isSum, isFee }
+  const place = { id, number, position: id.split('-')[1]!, amount: wire.amount }
+  draft.update({ wires: number, balance: String(BigInt(draft.position.balance) + amount) })
+  bookWire(draft, { ...texts, ...place, paymentReference: customer, doubt: 'maybe_repeat', rivals })
 }
 
 const isOpenReversal = ({ reason, isReturn, amount }: StoredWire): boolean =>
@@ -189,8 +202,8 @@ async function bookPart(draft: WireDraft, placed: Placed): Promise<Imported> {
   if (isDone) {
     for (const wire of placed.reversals.map(id => draft.store.wire(id)!))
       if (isOpenReversal(wire)) bookWire(draft, wire)
-    const gaps = draft.position.gaps?.filter(({ amount, paid }) => amount !== '0' || paid) ?? []
-    draft.update({ gaps, day: placement.day ?? open!.before.day })
+    for (const line of placement.revived ?? []) revive(draft, line)
+    if (placement.ending) settle(draft, placement.ending)
     for (const [at, head] of order.pages.entries()) {
       const title = `statement ${head.id} of ${head.closingDate}`
       draft.add(...draft.context.notes.putImport({ mark: copyName(head), title, file: order.files?.[at] }))
@@ -210,7 +223,8 @@ async function bookPart(draft: WireDraft, placed: Placed): Promise<Imported> {
   await collectArrears(draft.context)
   const pages = incoming.pages.map(of => {
     const { booked, waiting, left } = counts.get(of) ?? { booked: 0, waiting: 0, left: 0 }
-    const isNews = booked + left > 0 || (!of.isBooked && of.head.wires === 0 && placement.day !== undefined)
+    const isNews =
+      booked + left > 0 || (!of.isBooked && of.head.wires === 0 && placement.ending?.head === incoming.last)
     return { booked, waiting, left, repeated: !isNews }
   })
   return { upTo, pages }

@@ -8,6 +8,7 @@ import type { AccountId } from '../accounts/accounts.ts'
 import { payerRows } from '../accounts/payer-index.ts'
 import {
   type Batch,
+  byAge,
   copyName,
   type Decision,
   type Gap,
@@ -79,6 +80,8 @@ export interface StoredWire extends Wire {
   /** Why the import has made it wait, and for `maybe_repeat` the booked wire that it may repeat. */
   readonly doubt?: 'late' | 'maybe_repeat'
   readonly rivals?: string
+  /** The operator has said that another wire repeats it. */
+  readonly hasMoved?: boolean
   /** A report has brought it (BW19). */
   readonly isEarly?: boolean
   /** Set while it waits. A waiting credit's money is in the own account `unmatched`. */
@@ -105,7 +108,13 @@ export interface StoredStatement extends StatementHead {
   /** The first and the last day of its wires. */
   readonly from?: string
   readonly to?: string
-  /** Its import was interrupted, and another statement has followed. */
+  /** For the last page that an import has brought, the names of all pages of its statement. Empty for its other pages. */
+  readonly pages?: readonly string[]
+  /** Its statement has a further page, which that import has not brought. */
+  readonly hasMore?: boolean
+  /** Its entries have shown that it covers the day of its opening balance. */
+  readonly coversOpening?: boolean | undefined
+  /** Its import was interrupted, or its date was wrong, and another statement has taken its place. */
   readonly isAbandoned?: boolean
   /** It is a report that has only credited early. */
   readonly isEarly?: boolean | undefined
@@ -123,13 +132,13 @@ export interface StoredGap extends Gap {
   readonly paid?: readonly string[] | undefined
 }
 
-/** The end of the booked statements. */
-export interface Chain {
-  readonly head?: StatementHead | undefined
-  readonly balance: string
-  /** Wires before this day are late. */
-  readonly day: string
-  readonly gaps: readonly StoredGap[]
+/** How a statement has repeated a booked wire. */
+export interface Alias {
+  readonly id: string
+  /** `guess` if only the amount has fitted, and `entry` if only the sum of the wire's whole entry has. */
+  readonly how?: 'guess' | 'entry' | undefined
+  /** The statement's reference for it, if that is not the wire's. */
+  readonly bankReference?: string | undefined
 }
 
 /** The details of one entry of a notification. */
@@ -153,6 +162,8 @@ export interface StoredPayout extends PayoutOrder {
   readonly credit?: string | undefined
   readonly isCancelled?: boolean
   readonly isReturned?: boolean
+  /** A report has shown a debit that may have paid it: the report's id, its day, and when it was made. */
+  readonly reported?: Pick<StatementHead, 'id' | 'closingDate' | 'made'>
 }
 
 export const isPending = ({ isDebited, isCancelled }: StoredPayout): boolean => !isDebited && !isCancelled
@@ -183,17 +194,18 @@ export interface Payee extends Pick<Account, 'role' | 'name'>, Pick<PayoutOrder,
 
 /** The sums and counters of all tables. */
 export interface Position {
-  /** The first opening balance, and the journal's last entry before it was imported. */
-  readonly first?: { readonly opening: string; readonly entry: number }
+  /** The first opening balance, the journal's last entry before it was imported, and whether the IBAN has changed since. */
+  readonly first?: { readonly opening: string; readonly entry: number; readonly isOfOtherAccount?: boolean }
   /** The newest statement. Only 0.3.0 has counted in `booked` how far an import has come. */
   readonly last?: { readonly head: StatementHead; readonly booked: number }
-  /** The import that has not finished: its first page and all of them, how many wires are done, and the chain before it. */
-  readonly open?:
-    | { readonly name: string; readonly names?: readonly string[]; readonly booked: number; readonly before: Chain }
-    | undefined
+  /** The import that has not finished: its first page and all of them, and how many wires are done. */
+  readonly open?: { readonly name: string; readonly names?: readonly string[]; readonly booked: number } | undefined
   /** Counts the writes of statements. */
   readonly version?: number
+  /** New wires before this day are late. */
   readonly day?: string
+  /** The ids of the wires that the newest statements of their day lack (BW12). */
+  readonly lacking?: readonly string[]
   /** The last day that has a wire of a statement. */
   readonly latest?: string
   /** Whether the real bank has used a reference for two entries (BW18). Absent until the references are remembered. */
@@ -242,8 +254,9 @@ const payees = table(0xdb, [column.terminatedText, column.text], codec.json<Paye
 /** Account → what it could not cover when the bank took money back. */
 const arrears = table(0xdc, [column.hex(32)], text)
 const decisions = table(0xdd, [column.number], codec.json<Decision>())
-/** The id that a wire would have got from a statement → the id that it has from an earlier one, after `?` if that is a guess. */
-const aliases = table(0xde, [column.text], text)
+/** The id that a wire would have got from a statement → the wire that it repeats, or only the id of that. */
+const aliases = table(0xde, [column.text], codec.json<Alias | string>())
+const aliasOf = (stored: Alias | string): Alias => (typeof stored === 'string' ? { id: stored } : stored)
 /** Day, amount and, for a single payment, the real bank's reference → what notifications say about such entries. */
 const details = table(0xdf, [column.text], codec.json<readonly StoredDetails[]>())
 
@@ -269,8 +282,7 @@ export class WireStore {
     const stored = position.get(this.#source, []) ?? { balance: '0', own: '0', wires: 0, decisions: 0, batches: 0 }
     if (!stored.last || stored.last.booked === stored.last.head.wires) return stored
     const { head, booked } = stored.last
-    const open = { name: statementName(head), booked, before: { head, balance: head.opening, day: '', gaps: [] } }
-    return { ...stored, last: { head, booked: head.wires }, open }
+    return { ...stored, last: { head, booked: head.wires }, open: { name: statementName(head), booked } }
   }
 
   putPosition(now: Position): WriteOp {
@@ -297,14 +309,14 @@ export class WireStore {
     return this.statement(name) !== undefined && name !== open?.name && !open?.names?.includes(name)
   }
 
-  /** Returns the statements that may have wires of these days. */
+  /** Returns the statements that may have wires of these days, in the order of their import. */
   async statements(from = '', to = '9'): Promise<NamedStatement[]> {
     const named: NamedStatement[] = []
     for (const { key, value } of await statements.list(this.#source)) {
       const days = { from: value.from || value.openingDate, to: value.to ?? value.closingDate }
       if (days.to >= from && (value.from ?? '') <= to) named.push({ ...value, ...days, name: key[0] })
     }
-    return named
+    return named.sort((a, b) => (a.version ?? -1) - (b.version ?? -1) || byAge(a, b))
   }
 
   /** Yields the wires of the statement with a name, or all. They are in the order of their ids, from after an id on. */
@@ -319,16 +331,18 @@ export class WireStore {
 
   /** Returns the booked wire that a later statement has repeated under this id. */
   repeatedAs(id: string): StoredWire | undefined {
-    return this.wire(aliases.get(this.#source, [id])?.replace('?', '') ?? '')
+    const alias = aliasOf(aliases.get(this.#source, [id]) ?? '')
+    return alias.how === 'entry' ? undefined : this.wire(alias.id)
   }
 
-  /** Returns the ids of the booked wires that a statement has repeated. Those that are guesses name no wire. */
-  async repeatedBy(name: string): Promise<string[]> {
-    return (await aliases.list(this.#source, { after: [name], before: [`${name}~`] })).map(({ value }) => value)
+  /** Returns what a statement has repeated, each with the id that it would have got. */
+  async repeatedBy(name: string): Promise<[string, Alias][]> {
+    const rows = await aliases.list(this.#source, { after: [name], before: [`${name}~`] })
+    return rows.map(({ key: [id], value }) => [id, aliasOf(value)])
   }
 
-  putAlias(id: string, booked: string, isGuess = false): WriteOp {
-    return aliases.put([id], isGuess ? `?${booked}` : booked)
+  putAlias(id: string, alias: Alias): WriteOp {
+    return aliases.put([id], alias)
   }
 
   details(key: string): readonly StoredDetails[] {

@@ -91,9 +91,6 @@ export interface StatementHead {
   readonly made?: number
 }
 
-/** The id of the gap before an account's first statement. */
-export const beforeFirst = 'first'
-
 /** Days of which the bank lacks statements. */
 export interface Gap {
   readonly id: string
@@ -231,6 +228,10 @@ export const bankReferenceOf = ({ bankReference }: Wire): string => (/[1-9]/.tes
 
 export const laterOf = (day: string, other: string): string => [day, other].sort()[1]!
 
+/** Returns the first day that a statement surely covers. Many real banks date the opening balance on the day before. */
+export const firstDayOf = (openingDate: string, closingDate: string): string =>
+  openingDate < closingDate ? new Date(Date.parse(openingDate) + 86_400_000).toISOString().slice(0, 10) : closingDate
+
 /** Returns the first and the last booking day of a statement's lines. */
 export function daysOf(lines: readonly { readonly day: string }[], head: StatementHead): { from: string; to: string } {
   const days = [...new Set(lines.map(({ day }) => day))].sort()
@@ -276,7 +277,12 @@ export class PayoutIds {
 
 /** Sorts statements, the oldest first, and of two copies the shorter. */
 export const byAge = (a: StatementHead, b: StatementHead): number =>
-  a.closingDate.localeCompare(b.closingDate) || a.sequence - b.sequence || a.page - b.page || a.wires - b.wires
+  a.closingDate.localeCompare(b.closingDate) ||
+  (a.sequence && b.sequence && a.sequence - b.sequence) ||
+  (a.id === b.id && a.page - b.page) ||
+  (a.made && b.made && a.made - b.made) ||
+  a.page - b.page ||
+  (a.id === b.id ? a.wires - b.wires : 0)
 
 /** Two copies of a statement may have the same balance between their pages, and only their times tell them apart. */
 const pagesApartMs = 10 * 60_000

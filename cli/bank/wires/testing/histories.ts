@@ -25,10 +25,19 @@ export interface Download {
   readonly shows: readonly Movement[]
   /** It is one of the statements that together have every day. */
   readonly isRegular: boolean
+  readonly opening: number
+  readonly entries: readonly TestEntry[]
 }
 
 const total = (movements: readonly Movement[]): number => movements.reduce((sum, { entry }) => sum + entry.amount, 0)
 const dateOf = (day: number): string => `2027-01-${11 + day}`
+
+/** Returns the seeds of a list such as `1-300,728`. */
+export const seedsIn = (list: string): number[] =>
+  list.split(',').flatMap(range => {
+    const [first = 0, last = first] = range.split('-').map(Number)
+    return Array.from({ length: last - first + 1 }, (_, at) => first + at)
+  })
 
 function habitsOf(pick: <T>(...choices: T[]) => T) {
   return {
@@ -47,7 +56,7 @@ function habitsOf(pick: <T>(...choices: T[]) => T) {
     splitsDays: pick(false, false, true),
     exportsAtNoon: pick(false, true),
     pageEntries: pick(2, 100, 100),
-    hasTimes: pick(true, true, false),
+    hasTimes: pick(true, true, true, true, true, true, true, false),
     opensOnDayBefore: pick(false, false, true),
     moves: pick(false, false, false, true),
     arrival: pick('in order', 'in order', 'shuffled'),
@@ -62,11 +71,6 @@ export class History {
   readonly downloads: Download[] = []
   readonly #random: Random
   readonly #days: number
-  /**
-   * Set if a statement begins after entries of its day that add up to zero, and has equal ones. An export of the day with
-   * other references would look the same.
-   */
-  looksLikeExport = false
   #sequence = 0
 
   constructor(seed: number, cast: Cast) {
@@ -82,6 +86,31 @@ export class History {
 
   get balance(): number {
     return this.opening + total(this.movements)
+  }
+
+  /**
+   * Returns whether one of a day's statements could also be an export that overlaps an earlier file of that day: it opens
+   * with that file's closing balance, and the entries from its beginning to that file's end could add up to zero. With
+   * `byReference`, the real bank's references agree with that too.
+   */
+  hasLookalike(byReference: boolean): boolean {
+    const isEqual = (a: TestEntry, b: TestEntry): boolean =>
+      a.amount === b.amount &&
+      (!a.text?.startsWith('RF') || !b.text?.startsWith('RF') || a.text === b.text) &&
+      (!byReference || a.bankReference === b.bankReference)
+    const sumOf = (entries: readonly TestEntry[]): number => entries.reduce((sum, { amount }) => sum + amount, 0)
+    const subsetsOf = ([first, ...rest]: readonly TestEntry[]): TestEntry[][] =>
+      first ? subsetsOf(rest).flatMap(some => [some, [first, ...some]]) : [[]]
+    const includes = (all: readonly TestEntry[], [first, ...rest]: readonly TestEntry[]): boolean =>
+      !first || all.some((entry, at) => isEqual(entry, first) && includes(all.toSpliced(at, 1), rest))
+    return this.downloads.some(({ isRegular, entries, opening }, at) =>
+      this.downloads.slice(0, isRegular ? at : 0).some(earlier => {
+        const theirs = earlier.entries.filter(({ date }) => date === entries[0]?.date)
+        if (earlier.id.startsWith('report') || earlier.opening + sumOf(earlier.entries) !== opening) return false
+        const even = subsetsOf(entries).filter(some => some.length > 0 && sumOf(some) === 0)
+        return theirs.length > 0 && even.some(some => includes(theirs, some) || includes(some, theirs))
+      }),
+    )
   }
 
   /** Returns the files of each command of the operator. */
@@ -123,11 +152,12 @@ export class History {
 
   /** Moves the last entries of a day to the beginning of a later one. */
   #move({ customers }: Cast): void {
-    const { references, exportsAtNoon } = this.habits
+    const { references, exportsAtNoon, arrival } = this.habits
     const day = this.#random.below(this.#days - 1)
     let moved = this.movements.filter(of => of.day === day).slice(-this.#pick([1, 2]))
-    // The inherent limit: if a statement has shown them and they have no references, they must not add up to zero.
-    if (exportsAtNoon && references !== 'unique') {
+    // The inherent limit: if a statement has shown them without lasting references, and the day's own statement may not be
+    // there to lack them, no balance may fit by chance.
+    if (exportsAtNoon && references !== 'unique' && !(references === 'none' && arrival === 'in order')) {
       moved = [{ number: 99, day, entry: { amount: 700, text: this.#pick(customers) } }]
       this.movements.splice(this.movements.filter(of => of.day <= day).length, 0, ...moved)
     }
@@ -154,17 +184,7 @@ export class History {
       const opening = this.#openingOf(from) + total(ofDay.slice(0, before))
       this.downloads.push(this.#download(kind, from, day, opening, entries, day * 24 + hour))
     }
-    const state = (before: number, upTo: number, hour: number): void => {
-      const count = (all: Movement[], { entry }: Movement): number =>
-        all.filter(
-          of =>
-            of.entry.amount === entry.amount &&
-            (entry.amount < 0 || !of.entry.text || !entry.text || of.entry.text === entry.text),
-        ).length
-      const [theirs, own] = [final.slice(0, before), final.slice(before, upTo)]
-      this.looksLikeExport ||= before > 0 && total(theirs) === 0 && theirs.every(of => count(own, of) > 0)
-      add('statement', day, before, upTo, hour, final)
-    }
+    const state = (before: number, upTo: number, hour: number): void => add('statement', day, before, upTo, hour, final)
     const earlier = (): number => Math.max(0, day - this.#random.below(3))
     let [reported, stated] = [0, 0]
     for (let upTo = 1; upTo <= shown.length; upTo++) {
@@ -212,6 +232,6 @@ export class History {
       const text = camtOf([{ ...head, ...page, opening: before, entries: entries.slice(start, start + pageEntries) }])
       return kind === 'report' ? asReport(text) : text
     })
-    return { id, pages, shows, isRegular: kind === 'statement' }
+    return { id, pages, shows, isRegular: kind === 'statement', opening, entries }
   }
 }

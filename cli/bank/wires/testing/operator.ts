@@ -21,6 +21,8 @@ export class Operator {
   readonly #deposited = new Map<Movement, string>()
   readonly #settled = new Set<Movement>()
   readonly #doubtedDays = new Set<string>()
+  /** The wires that have to wait until an early credit is confirmed. */
+  readonly #blocked: string[] = []
 
   constructor(world: World, bank: RealBank) {
     this.#world = world
@@ -103,7 +105,7 @@ export class Operator {
       if (!row) break
       passed.add(row.id)
       if (row.reason === 'sum') await this.import(this.#bank.notification(row.date))
-      else await this.#decide(row)
+      else if (await this.#decide(row)) for (const id of this.#blocked.splice(0)) passed.delete(id)
     }
     for (const payout of [...this.#bank.rejected]) {
       const cancel = ['cancel-payout', payout.id, ...this.#decisions]
@@ -113,6 +115,8 @@ export class Operator {
         if (!(await this.#decide(debit, error.hint.includes('--correct') ? ['--correct'] : []))) return
         error = (await this.#run(...cancel)).error
       }
+      // The statement of the report's day has to come first.
+      if (error?.reason === 'reported') continue
       if (error?.reason === 'paid') {
         await this.#must(.../"mupib bank (.*)"/.exec(error.hint)![1]!.split(' '), ...this.#decisions)
         error = (await this.#run(...cancel)).error
@@ -156,6 +160,7 @@ export class Operator {
   #ranked(row, answers) {
     const isSum = row.advice?.includes('camt.054') || row.bookedAs === 'split'
     const score = ({ bankReference, isPart, movements: [{ detail }], movements }): number =>
+      32 * Number(movements.length === 1 || !row.id.includes('.')) +
       16 * Number(!isPart || row.id.includes('.')) +
       8 * Number(bankReference === row.bankReference) +
       4 * Number(isSum && movements.length > 1) +
@@ -169,12 +174,19 @@ export class Operator {
     const all = await this.#must('unmatched', '--all')
     const movements = this.#ask(row, all)
     if (row.reason === 'maybe_repeat') this.#doubtedDays.add(row.date)
-    const assign = (...how: string[]) => this.#must('assign', row.id, ...how, ...flags, ...this.#decisions)
+    let isDecided = true
+    const decide = async (...args: string[]): Promise<void> => {
+      const { error } = await this.#run(...args, ...this.#decisions)
+      if (error?.reason === 'maybe_early') this.#blocked.push(row.id)
+      else expect(error).toBeUndefined()
+      isDecided = !error
+    }
+    const assign = (...how: string[]) => decide('assign', row.id, ...how, ...flags)
     if (!movements) {
       // Of two wires that may be the same, the operator decides first about the one with a text.
       if (!this.#doubtedDays.has(row.date)) expect(row.reason).toBe('maybe_repeat')
       await assign('--own')
-      return true
+      return isDecided
     }
     const [first] = movements
     const { kind, owner, undoes } = first
@@ -203,9 +215,9 @@ export class Operator {
       await assign('--against', credit.id)
     } else if (owner !== 'stranger') await assign(owner!)
     // Without the sender's IBAN, it has to wait for the day's statement.
-    else if (row.iban && row.name === 'stranger') await this.#must('send-back', row.id, ...this.#decisions)
+    else if (row.iban && row.name === 'stranger') await decide('send-back', row.id)
     else return false
-    return true
+    return isDecided
   }
 
   /** Returns the file of the next batch, if anything is to be paid. */

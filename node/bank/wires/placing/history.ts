@@ -1,10 +1,11 @@
 // Gathers what placement.ts needs: the lines of a statement, and what the bank has booked around its days.
 import { MupibError } from '../../../../proto/errors.ts'
+import { groupBy } from '../../../common/runtime/lists.ts'
 import type { Context } from '../../context.ts'
-import type { Chain, NamedStatement, WireStore } from '../store.ts'
+import type { Alias, NamedStatement, StoredGap, StoredWire } from '../store.ts'
 import {
-  byAge,
   daysOf,
+  firstDayOf,
   type ImportOrder,
   isNextPage,
   laterOf,
@@ -13,8 +14,9 @@ import {
   sumOf,
   type Wire,
 } from '../wire.ts'
-import { type Booked, type Line, lineOf } from './pairing.ts'
+import { type Booked, entryOf, type Line, lineOf } from './pairing.ts'
 import { type References, referencesOf } from './references.ts'
+import type { Statement } from './spans.ts'
 
 export interface Page {
   readonly head: StatementHead
@@ -28,7 +30,6 @@ export interface Incoming {
   readonly pages: readonly Page[]
   readonly first: StatementHead
   readonly last: StatementHead
-  readonly opening: bigint
   /** Its last page is missing. */
   readonly hasMore: boolean
   /** The lines of the pages that are not booked, and the first and the last booking day of all pages. */
@@ -37,21 +38,29 @@ export interface Incoming {
   readonly to: string
 }
 
-/** A booked statement that the numbers put before or after the incoming one, with the booked lines that it has shown. */
-export interface Neighbour {
-  readonly head: NamedStatement
-  readonly isPage: boolean
-  readonly booked: readonly Booked[]
-}
-
-export interface History extends Chain {
+export interface History {
+  /** The newest statement of the account, and the day before which a new wire is late. */
+  readonly head: StatementHead | undefined
+  readonly day: string
   /** The last day that has a booked wire. */
   readonly latest: string
-  /** The account's statements in the order of their import, and their lines of the days in question. */
-  readonly statements: readonly NamedStatement[]
+  /** The incoming statement together with its booked pages, and the names of all its pages. */
+  readonly own: Statement
+  readonly pages: readonly string[]
+  /** One of its later pages is booked already. */
+  readonly fillsIn: boolean
+  /** It begins with a later page, which the real bank has made long after the booked one before it. */
+  readonly isLatePage: boolean
+  /** The other statements and the wires of the days from `since` to `until`, which take in a booked day on either side. */
+  readonly statements: readonly Statement[]
   readonly booked: readonly Booked[]
-  readonly before: readonly Neighbour[]
-  readonly after: readonly Neighbour[]
+  /** Empty if no booked day comes before, or after. */
+  readonly since: string
+  readonly until: string
+  /** The gaps of those days. */
+  readonly gaps: readonly StoredGap[]
+  /** The wires of any day that its newest statements lack. */
+  readonly lacking: readonly Booked[]
   readonly references: References
 }
 
@@ -76,92 +85,129 @@ export function incomingOf({ wires: store, home }: Context, order: ImportOrder, 
     first,
   )
   const lines = pages.flatMap(page => (page.isBooked ? [] : page.lines))
-  return { pages, first, last, opening: BigInt(first.opening), lines, ...days, hasMore: order.hasMore === true }
+  return { pages, first, last, lines, ...days, hasMore: order.hasMore === true }
 }
 
-type Dated = StatementHead & Pick<NamedStatement, 'from' | 'to'>
+type Paged = readonly NamedStatement[]
 
-/** Returns whether the real bank's numbers and balances say that `next` comes right after `last`. */
-const follows = (last: Dated, next: Dated): boolean =>
-  (isNextPage(last, next) && (next.id === last.id || next.sequence > 0)) ||
-  (last.sequence > 0 &&
-    !last.isReport &&
-    !next.isReport &&
-    next.sequence === last.sequence + 1 &&
-    next.page === 1 &&
-    next.opening === last.closing &&
-    last.to <= next.from)
-
-/** Returns the booked statements that lead to one without a break, or lead on from it, as far as they share its days. */
-function runOf(statements: readonly NamedStatement[], start: Dated, isBefore: boolean): NamedStatement[] {
-  const run: NamedStatement[] = []
-  for (let end = start; ; ) {
-    const next = statements.findLast(
-      of => !of.isAbandoned && !run.includes(of) && (isBefore ? follows(of, end) : follows(end, of)),
-    )
-    if (!next) return run
-    run.push(next)
-    if (next.sequence !== start.sequence && (isBefore ? next.to < start.from : next.from > start.to)) return run
-    end = next
+/** Joins the booked pages to statements, in the order of their import. 0.4.0 and 0.3.0 have not noted which belong together. */
+function joinPages(all: Paged): Paged[] {
+  const byName = new Map(all.map(page => [page.name, page]))
+  let joined: Paged[] = []
+  for (const page of all.filter(({ pages }) => pages?.length !== 0)) {
+    const before = page.page > 1 ? joined.findLast(pages => isNextPage(pages.at(-1)!, page)) : undefined
+    const pages = page.pages?.map(name => (name === page.name ? page : byName.get(name)!)) ?? [...(before ?? []), page]
+    if (pages.length > 1) joined = joined.filter(others => !others.every(other => pages.includes(other)))
+    joined.push(pages)
   }
+  return joined
 }
 
-/** Returns the booked lines that a statement has shown, whether it has brought or repeated them. */
-async function shownBy(store: WireStore, name: string, booked: readonly Booked[]): Promise<Booked[]> {
-  const repeated = new Set(booked.length > 0 ? await store.repeatedBy(name) : [])
-  return booked.filter(({ id }) => id.startsWith(name) || repeated.has(id))
+/** Returns the days around those of a statement, and of the gaps that it touches. */
+function windowOf(all: Paged, gaps: readonly StoredGap[], from: string, to: string): [since: string, until: string] {
+  const days = all.map(of => (of.wires > 0 ? of.to : firstDayOf(of.openingDate, of.closingDate))).sort()
+  const [since, until] = [days.findLast(day => day < from) ?? '', days.find(day => day > to) ?? '']
+  const gap = gaps.find(of => of.to > since && of.from <= (until || '9') && (of.from < from || of.to > (until || '9')))
+  return gap ? windowOf(all, gaps, [from, gap.from].sort()[0]!, laterOf(to, gap.to)) : [since, until]
 }
 
-async function bookedOn(context: Context, statements: readonly NamedStatement[], from: string, to: string) {
-  const booked: Booked[] = []
-  for (const head of statements.filter(of => of.to >= from && of.from <= to))
-    for await (const wire of context.wires.wiresOf(head.name)) {
-      const day = wire.date || head.closingDate
-      if (wire.isDetail || day < from || day > to) continue
-      const owner = wire.decision && wire.account ? context.applications.referenceOf(wire.account) : undefined
-      booked.push({ ...lineOf(wire.id, wire, head), owner })
-    }
-  // A wire that may itself be a repeat pairs last.
-  const rankOf = ({ wire }: Booked): number => (wire.doubt !== 'maybe_repeat' ? 0 : wire.booking?.as === 'own' ? 2 : 1)
-  return booked.sort((a, b) => rankOf(a) - rankOf(b) || a.wire.number - b.wire.number)
+function bookedOf({ applications }: Context, wire: StoredWire, head: Pick<StatementHead, 'closingDate'>): Booked {
+  const owner = wire.decision && wire.account ? applications.referenceOf(wire.account) : undefined
+  return { ...lineOf(wire.id, wire, head), owner }
 }
 
-/** Returns the history as it was before the statement's import began, which is `chain`. */
-export async function historyOf(context: Context, incoming: Incoming, chain: Chain): Promise<History> {
+/** Returns the wires that each of these pages has brought or repeated. */
+async function shownBy(context: Context, pages: readonly string[]): Promise<Map<string, Booked[]>> {
   const { wires: store } = context
-  const { pages, first, last, from, to, opening } = incoming
-  const continues = opening === BigInt(chain.balance)
-  const since = [from, first.openingDate, ...(continues ? [] : [chain.day])].sort()[0]!
-  const own = new Set(pages.flatMap(({ name, isBooked }) => (isBooked ? [] : [name])))
-  // A day's statement usually lies after all others, and the bank then need not read any of them. A further page needs
-  // the one before it.
-  const { latest } = store.position()
-  const isAfterAll = first.page === 1 && latest !== undefined && since > latest && since > chain.day
-  const all = isAfterAll ? [] : await store.statements()
-  const statements = all
-    .filter(of => of.account === first.account && !of.isEarly && !own.has(of.name))
-    .sort((a, b) => (a.version ?? -1) - (b.version ?? -1) || byAge(a, b))
-  const booked = await bookedOn(context, statements, since, laterOf(to, last.closingDate))
-  const neighbours = async (heads: readonly NamedStatement[], end: StatementHead): Promise<Neighbour[]> =>
-    Promise.all(
-      heads.map(async head => ({
-        head,
-        isPage: head.sequence === end.sequence,
-        booked: await shownBy(store, head.name, booked),
-      })),
-    )
-  const after = runOf(statements, { ...last, from, to }, false)
-  // A page that seems to follow the last one belongs to another copy.
-  const isOtherCopy = !incoming.hasMore && after[0]?.page !== 1
-  const knownPages = statements.filter(({ name }) => pages.some(page => page.name === name))
+  const repeats = new Map<string, [string, Alias][]>()
+  for (const name of new Set(pages)) repeats.set(name, await store.repeatedBy(name))
+  const sources = [...repeats.values()].flatMap(aliases => aliases.map(([, { id }]) => id.split('-')[0]!))
+  const shown = new Map([...pages, ...sources].map((name): [string, Booked[]] => [name, []]))
+  for (const [name, lines] of shown) {
+    const head = store.statement(name)!
+    for await (const wire of store.wiresOf(name)) if (!wire.isDetail) lines.push(bookedOf(context, wire, head))
+  }
+  const entries = groupBy([...shown.values()].flat(), entryOf)
+  const byId = new Map([...entries.values()].flat().map(line => [line.id, line]))
+  for (const [name, lines] of shown) {
+    const wholes = new Set<Booked>()
+    for (const [alias, { id, how, bankReference }] of repeats.get(name) ?? []) {
+      const twin = byId.has(alias) ? undefined : byId.get(id)
+      if (!twin) continue
+      const wire = bankReference === undefined ? twin.wire : { ...twin.wire, bankReference }
+      if (how === 'entry') for (const part of entries.get(entryOf(twin))!) wholes.add(part)
+      else lines.push({ ...twin, wire, alias, isGuess: how === 'guess' })
+    }
+    for (const part of wholes) lines.push({ ...part, isGuess: true })
+  }
+  return shown
+}
+
+/** A wire that may itself be a repeat pairs last. */
+const rankOf = ({ wire }: Booked): number => (wire.doubt !== 'maybe_repeat' ? 0 : wire.booking?.as === 'own' ? 2 : 1)
+
+const endOf = (pages: Paged): Omit<Statement, 'lines'> => ({
+  coversOpening: pages.at(-1)!.coversOpening,
+  first: pages[0]!,
+  last: pages.at(-1)!,
+  hasMore: pages.at(-1)!.hasMore === true,
+})
+
+/** Returns the history without what an interrupted import of this very statement has booked. */
+export async function historyOf(context: Context, incoming: Incoming): Promise<History> {
+  const { wires: store } = context
+  const { first, last, hasMore } = incoming
+  const { last: newest, open, balance, gaps = [], lacking = [], ...position } = store.position()
+  const day = position.day ?? newest?.head.closingDate ?? ''
+  const head = newest?.head.account === first.account ? newest.head : undefined
+  const from = [incoming.from, first.openingDate].sort()[0]!
+  // A day's statement usually continues all others, and the bank then need not read any of them.
+  const isNext = head && !open && first.page === 1 && first.opening === balance
+  const isAfterAll = isNext && from > laterOf(head.closingDate, position.latest ?? '9')
+  const unbooked = new Set(incoming.pages.flatMap(({ name, isBooked }) => (isBooked ? [] : [name])))
+  const all = isAfterAll
+    ? []
+    : (await store.statements()).filter(of => of.account === first.account && !of.isEarly && !unbooked.has(of.name))
+  const joined = joinPages(all.filter(({ isAbandoned }) => !isAbandoned))
+  const before = joined.findLast(pages => pages.at(-1)!.hasMore !== false && isNextPage(pages.at(-1)!, first)) ?? []
+  const after = joined.findLast(([page]) => hasMore && isNextPage(last, page!)) ?? []
+  const pages = [...before, ...incoming.pages, ...after].map(({ name }) => name)
+  const others = joined.filter(of => !of.every(({ name }) => pages.includes(name)))
+  const [begins, ends] = [
+    [from, ...before.map(of => of.from)].sort()[0]!,
+    [incoming.to, last.closingDate, ...after.map(of => of.to)].sort().at(-1)!,
+  ]
+  const [since, until] = isAfterAll ? [head.closingDate, ''] : windowOf(others.flat(), gaps, begins, ends)
+  const isNear = (of: NamedStatement): boolean =>
+    laterOf(of.to, of.closingDate) >= since && [of.from, of.openingDate].sort()[0]! <= (until || '9')
+  const near = others.filter(of => of.some(isNear))
+  const shown = await shownBy(
+    context,
+    [...all.filter(isNear), ...near.flat(), ...before, ...after].map(({ name }) => name),
+  )
+  const linesOf = (names: readonly string[]): Booked[] => names.flatMap(name => shown.get(name) ?? [])
+  const isBrought = (name: string, { id }: Booked): boolean => id.startsWith(name)
+  const booked = [...shown].flatMap(([name, lines]) => lines.filter(line => isBrought(name, line)))
   return {
-    ...chain,
-    head: chain.head?.account === first.account ? chain.head : undefined,
-    latest: statements.reduce((day, of) => (of.wires > 0 && of.to > day ? of.to : day), latest ?? ''),
-    statements,
-    booked,
-    before: await neighbours([...runOf(statements, { ...first, from, to }, true), ...knownPages], first),
-    after: await neighbours(isOtherCopy ? [] : after, last),
+    head: isAfterAll || all.length > 0 ? head : undefined,
+    day: head ? day : '',
+    latest: all.reduce((latest, of) => (of.wires > 0 ? laterOf(latest, of.to) : latest), position.latest ?? ''),
+    own: {
+      first: before[0] ?? first,
+      ...(after.length > 0 ? { last: after.at(-1)!, hasMore: endOf(after).hasMore } : { last, hasMore }),
+      lines: linesOf(pages),
+    },
+    pages,
+    isLatePage: before.length === 0 && joined.some(of => isNextPage({ ...of.at(-1)!, made: 0 }, first)),
+    fillsIn: joined.some(of => of !== before && of[0]!.page > 1 && pages.includes(of[0]!.name)),
+    statements: isAfterAll
+      ? [{ first: { ...head, opening: balance, openingDate: since }, last: head, lines: [] }]
+      : near.map(of => ({ ...endOf(of), lines: linesOf(of.map(({ name }) => name)) })),
+    booked: booked.sort((a, b) => rankOf(a) - rankOf(b) || a.wire.number - b.wire.number),
+    since,
+    until,
+    gaps: head ? gaps.filter(gap => gap.to > since && gap.from <= (until || '9')) : [],
+    lacking: lacking.map(id => bookedOf(context, store.wire(id)!, { closingDate: day })),
     references: referencesOf(store, incoming.lines),
   }
 }

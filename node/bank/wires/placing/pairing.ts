@@ -21,6 +21,9 @@ export interface Line<T extends Wire = Wire> {
 export interface Booked extends Line<StoredWire> {
   /** The payment reference of the account to which the operator has assigned it. */
   readonly owner?: string | undefined
+  /** In a statement that has repeated it: the id that it would have got there, and whether only its amount has fitted. */
+  readonly alias?: string
+  readonly isGuess?: boolean
 }
 
 export interface Pairing {
@@ -36,7 +39,11 @@ export interface Pairing {
   readonly details: Map<Booked, readonly Line[]>
 }
 
-export const lineOf = <T extends Wire>(id: string, wire: T, { closingDate }: StatementHead): Line<T> => ({
+export const lineOf = <T extends Wire>(
+  id: string,
+  wire: T,
+  { closingDate }: Pick<StatementHead, 'closingDate'>,
+): Line<T> => ({
   id,
   wire,
   day: wire.date || closingDate,
@@ -44,10 +51,16 @@ export const lineOf = <T extends Wire>(id: string, wire: T, { closingDate }: Sta
   customer: paymentReferenceOf(wire),
 })
 
+export const entryOf = ({ id }: Line): string => id.split('.')[0]!
+
 /** Groups the details of each entry. */
-export const entriesOf = <T extends Line>(lines: Iterable<T>): [T, ...T[]][] => [
-  ...groupBy(lines, ({ id }) => id.split('.')[0]).values(),
-]
+export const entriesOf = <T extends Line>(lines: Iterable<T>): [T, ...T[]][] => [...groupBy(lines, entryOf).values()]
+
+/** Returns whether two lines name different things, such as a customer and a payout. */
+export function contradicts(...lines: [Line, Line]): boolean {
+  const [one, other] = lines.map(({ customer, wire }) => customer || wire.endToEndId.replace('NOTPROVIDED', ''))
+  return one !== '' && other !== '' && one !== other && lines[0].wire.endToEndId !== lines[1].wire.endToEndId
+}
 
 export const areOfTwoCustomers = (a: Pick<Line, 'customer'>, b: Pick<Line, 'customer'>): boolean =>
   a.customer !== '' && b.customer !== '' && a.customer !== b.customer

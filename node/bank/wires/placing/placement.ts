@@ -1,173 +1,188 @@
-// Decides which wires of a statement are new, and where the chain of balances ends afterwards. No I/O.
-// The wires pair with the booked ones of their day and amount (BW11). One that pairs is a repeat, and the surplus is new.
-// BW12 A wire that pairs is new only if its twin lies apart from the statement: on another of its pages, in a statement
-//    that the numbers put before or after it, or before an opening balance that can only be the chain's end. If the files
-//    leave that open, the wire waits. A new wire also waits if it may be a booked one that has moved from another day, and
-//    so does a late credit, which the operator may have deposited by hand.
-// BW6 The new wires lead from the booked balance to the closing one, or lie in a gap. Only the wires in doubt may make up a
-//    difference. Any other statement is refused and changes nothing, until the operator accepts a gap before it.
+// Decides which lines of a statement are repeats, which are new, and which wait. No I/O.
+// BW12 A line is a repeat only if it pairs with a wire (BW11) that no span before or after its own may have shown. It is new
+//    only if every equal wire of its day pairs with another of its lines, or lies in spans that are proved apart from it.
+//    Every other line waits. So does a new one that may have moved from another day, or that comes late.
 //
-// Why no entry is booked twice. A true statement that shows n entries of a day and an amount proves that the real bank has
-// at least n. The bank books only as many as it lacks to have n, so it never has more than the real bank, wherever the
-// statement begins, and however it orders, words or references its entries. BW12 adds up the counts of two statements only
-// if they cannot share an entry. A balance that fits by chance can therefore hold a credit back, but cannot repeat one.
-// What remains is an entry that changes its day. If a statement covers the former day, it lacks the entry there. If not,
-// the entry has a known reference (BW18), or overshoots the closing balance (BW6). Reports only credit early (BW19).
+// Why no entry is booked twice. Take one day, one amount and one customer. True spans that cannot overlap, and together show
+// n such entries, prove that the real bank has at least n. A line is new only if such spans show more than the bank has wires,
+// so the bank never books more than the real bank has. This holds wherever a statement begins, however it orders, words or
+// references its entries, and in whichever order the files come. Balances take no part in it, except to prove spans apart.
+// What remains is an entry that changes its day. The statement of its new day fits only once the bank has the true end of the
+// former day (BW6), whose spans lack the wire. From then on, every equal new line waits, until the operator has settled the
+// wire. If the files come the other way round, the entry is late on its former day. Reports only credit early (BW19).
 //
-// Limit: Entries are booked again if the real bank moves them to another day, gives them no lasting references, and shows
-// them in a file that omits their former day and still fits the balances. It fits if they add up to zero, or to the sum of
-// other entries of their former day that the bank has not seen.
+// Why none is lost. The day's own statements follow each other, so they are among the spans that may. Two such spans never
+// share a wire: if a later file links two that do, the line that passed for a repeat becomes a wire that waits.
+//
+// Limit: Entries are booked again if the real bank moves them to another day, gives them no lasting references, and the
+// balances hide the move. They do so if the moved entries add up to zero, alone or with other entries of their former day.
 import { groupBy } from '../../../common/runtime/lists.ts'
-import { type Gap, hashOf, isNextPage, laterOf, type StatementHead, skipsNumber, sumOf } from '../wire.ts'
+import type { StoredWire } from '../store.ts'
+import { type Gap, hashOf, type StatementHead, skipsNumber, sumOf } from '../wire.ts'
+import { Chain, type Ending } from './chain.ts'
 import type { History, Incoming } from './history.ts'
-import { ageOf, isFurtherPage, isPartial, opensLastDay } from './overlap.ts'
-import { type Booked, haveOtherReferences, type Line, type Pairing } from './pairing.ts'
-import { gapBefore, type Mark, Sorting } from './sorting.ts'
+import {
+  type Booked,
+  contradicts,
+  haveOtherReferences,
+  haveSameReference,
+  type Line,
+  type Pairing,
+  pair,
+} from './pairing.ts'
+import { isWhole, type Span } from './spans.ts'
+
+/** How to book a line. A line without a mark is plainly new. */
+export interface Mark extends Pick<StoredWire, 'doubt' | 'rivals' | 'isEarly'> {
+  /** The booked line that it repeats. */
+  readonly twin?: Booked
+  readonly isGuess?: boolean
+  /** It is a line of a report, and is left for the statement. */
+  readonly isLeft?: boolean
+}
 
 export interface Placement {
   readonly marks: ReadonlyMap<Line, Mark>
   readonly details?: Pairing['details']
-  /** Set if the statement ends the chain. Wires before this day are late afterwards. */
-  readonly day?: string | undefined
-  /** By how much the new wires overshoot the closing balance, and the gap that has this sum. Without one, it is in doubt. */
-  readonly excess?: { readonly amount: bigint; readonly gap: Gap | undefined }
-  /** Set if the statement can only be booked after this gap. For an account's first statement, nothing is missing. */
-  readonly gap?: Gap
-  readonly misfit?: 'gap' | 'older' | undefined
+  /** Lines of booked statements that have passed for repeats, and have to wait after all. */
+  readonly revived?: readonly Booked[]
+  readonly ending?: Ending
+  readonly coversOpening?: boolean
+  /** Set if the statement can only be booked after this gap. `since` is the first day of the export that settles it. */
+  readonly misfit?: { readonly reason: 'gap' | 'older' | 'pages'; readonly gap: Gap; readonly since: string }
   /** A booked statement whose number suggests that a statement is missing between the two. */
   readonly skips?: StatementHead | undefined
 }
 
-/** Returns whether some of these lines may add up to an amount. */
-const mayAddUpTo = (lines: readonly Line[], amount: bigint): boolean =>
-  amount <= sumOf(lines.filter(line => line.amount > 0n)) && amount >= sumOf(lines.filter(line => line.amount < 0n))
+const idsOf = (lines: readonly Line[]): Set<string> => new Set(lines.map(({ id }) => id))
+const bookedIn = (spans: readonly Span[]): Booked[] => spans.flatMap(({ booked }) => booked)
 
-/**
- * BW12. A statement that lacks a booked wire of a day that it covers may have that wire on another day. Returns false if a
- * missing statement may just as well be why the balances differ.
- */
-function doubtLacking(sorting: Sorting, { first, from, opening }: Incoming, history: History): boolean {
-  const isCovered = ({ day }: Line): boolean => day >= first.openingDate || day >= from
-  const lacking = sorting.lacking.filter(isCovered)
-  // It may begin after the wires of its first days. If the balances fit, it does so unless those add up to zero.
-  const fits = sorting.excess() === 0n
-  const beginsAfter = fits && sumOf(lacking.filter(({ day }) => day <= from)) !== 0n
-  // Some real banks date the opening balance on the day before, which the statement then only seems to cover.
-  const isDayBefore = (line: Line, twin: Booked): boolean =>
-    fits && twin.wire.date < from && (history.before.length > 0 || haveOtherReferences(line, twin))
-  const moved = sorting.doubtMoved(
-    lacking.filter(({ day }) => !beginsAfter || day > from),
-    (line, twin) => !isDayBefore(line, twin),
+/** Pairs the lines with the wires that they may repeat, and leaves in `twins` only those that they do repeat. */
+function pairRepeats(
+  { lines }: Incoming,
+  { booked, references }: History,
+  chain: Chain,
+): Pairing & { paired: Booked[] } {
+  const proved = chain.own.flatMap(span => bookedIn(chain.day(span).apartFrom(span)).filter(of => !of.isGuess))
+  const apart = idsOf([...bookedIn(chain.own), ...proved])
+  const unsure = idsOf(
+    chain.own.flatMap(span => bookedIn([true, false].flatMap(is => chain.day(span).mayLie(span, is)))),
   )
-  const isSure = ([line, twin]: [Line, Booked]): boolean =>
-    twin.wire.date >= from || twin.wire.doubt !== undefined || history.references.known.has(line)
-  if (fits || moved.every(isSure)) return true
-  const covered = history.booked.filter(line => isCovered(line) && line.wire.doubt !== 'maybe_repeat')
-  return opening + sumOf(covered) === BigInt(history.balance)
-}
-
-/** Returns a numbered statement of the same day that has a twin, if a number between the two is not booked. */
-function skippedBy(
-  sorting: Sorting,
-  { first, from, to }: Incoming,
-  { statements }: History,
-): StatementHead | undefined {
-  const names = new Set(sorting.unproved.map(([, twin]) => twin.id.split('-')[0]))
-  const numbered = statements.filter(of => of.sequence > 0 && !of.isReport && of.from === from && of.to === to)
-  const isSkipped = ({ sequence }: StatementHead): boolean => {
-    const between = numbered.filter(of => (of.sequence - sequence) * (of.sequence - first.sequence) < 0)
-    return groupBy(between, of => of.sequence).size < Math.abs(sequence - first.sequence) - 1
+  const days = new Set(chain.own.map(({ day }) => day))
+  const pool = booked.filter(({ id, day }) => days.has(day) && !apart.has(id))
+  const pairing = pair(lines, [...pool.filter(of => !unsure.has(of.id)), ...pool.filter(of => unsure.has(of.id))])
+  const { twins, guesses, rivals } = pairing
+  const shown = idsOf([...twins.values()])
+  // A statement that fits nowhere may begin anywhere within its day.
+  const looseDay = chain.misfit() && !chain.isCovered() && chain.own[0]!.day
+  for (const [line, twin] of twins) {
+    const { wire } = twin
+    // The operator took this wire for a repeat, and the statement shows it beside the wire that it seemed to repeat.
+    const isDisowned = twin.amount > 0n && wire.booking?.as === 'own' && shown.has(wire.rivals ?? '')
+    const mayBeOther = guesses.has(line) && (wire.doubt === 'maybe_repeat' || contradicts(line, twin))
+    const isNamed = !references.areReused && haveSameReference(line, twin)
+    if (!unsure.has(twin.id) && !mayBeOther && (isNamed || !(isDisowned || line.day === looseDay))) continue
+    twins.delete(line)
+    rivals.set(line, twin.id)
   }
-  return first.sequence > 0 && !first.isReport ? numbered.find(of => names.has(of.name) && isSkipped(of)) : undefined
+  for (const [line, { id }] of references.known) if (!twins.has(line)) rivals.set(line, id)
+  return { ...pairing, paired: pool.filter(line => !pairing.left.has(line)) }
 }
 
-/** Returns the day that a statement reaches. An export may name a closing day that has not come yet. */
-const endOf = ({ pages, first, last, to }: Incoming): string =>
-  pages.some(({ lines }) => lines.length > 0) ? [to, last.closingDate].sort()[0]! : first.openingDate
+/** Returns for each new line that may be one of these wires on another day the id of that wire. */
+function movedFrom(
+  fresh: readonly Line[],
+  wires: readonly Booked[],
+  fits = (_: Line, _twin: Booked): boolean => true,
+): Map<Line, string> {
+  if (wires.length === 0) return new Map()
+  const undated = <T extends Line>(line: T): T => ({ ...line, day: '' })
+  const lines = new Map(fresh.map(line => [undated(line), line]))
+  const { twins, rivals } = pair([...lines.keys()], wires.map(undated))
+  const moved = new Map([...twins].flatMap(([line, twin]) => (fits(line, twin) ? [[line, twin.id] as const] : [])))
+  const ids = new Set(moved.values())
+  return new Map([...moved, ...[...rivals].filter(([, id]) => ids.has(id))].map(([line, id]) => [lines.get(line)!, id]))
+}
 
-/** BW6. Returns the placement of a statement that reaches the chain's end, or undefined. */
-function asNewest(sorting: Sorting, incoming: Incoming, history: History): Placement | undefined {
-  const { last, from } = incoming
-  const [late, amount, end, age] = [sorting.late(), sorting.excess(), endOf(incoming), ageOf(incoming, history)]
-  const day = laterOf(end, history.day)
-  const onLastDay = sorting.fresh.filter(line => line.day === history.day)
-  const isOlder = age < 0 && end <= history.day
-  // An older statement that shows all of the last day and more has a wrong time.
-  const showsAll =
-    sorting.paired.size >= history.booked.filter(line => line.day >= from).length && sorting.paired.size > 0
-  if (last.closingDate < history.day || (isOlder && last.closing !== history.balance && !showsAll)) return undefined
-  const goesFurther = end > history.day || age > 0 || onLastDay.some(line => !sorting.paired.has(line))
-  if (amount === 0n && (goesFurther || isFurtherPage(incoming, history) || last.closing === history.balance)) {
-    const isNewer = late.length < sorting.fresh.length || last.closingDate >= history.head!.closingDate
-    return { ...sorting.placement(late), day: isNewer ? day : undefined }
+/** Returns the lines of booked statements that share their wire with a span before or after theirs. */
+function revivedOn(chain: Chain): Booked[] {
+  const revived = new Map<string, Booked>()
+  for (const day of chain.own.map(span => chain.day(span)))
+    for (const span of day.spans) {
+      const earlier = groupBy(bookedIn(day.mayLie(span, true)), ({ id }) => id)
+      for (const line of span.booked)
+        for (const other of earlier.get(line.id) ?? []) {
+          const repeat = line.alias ? line : other
+          if (line.alias !== other.alias) revived.set(repeat.alias!, repeat)
+        }
+    }
+  return [...revived.values()]
+}
+
+function gapBefore(
+  { first, last, from }: Incoming,
+  { head, day }: History,
+  fresh: readonly Line[],
+  isOlder: boolean,
+): Gap {
+  const amount = String(BigInt(last.closing) - BigInt(head!.closing) - sumOf(fresh))
+  const id = `gap-${hashOf(first.account, day, head!.closing, amount).slice(0, 12)}`
+  return { id, from: isOlder || from < day ? from : day, to: isOlder || from > day ? from : day, amount }
+}
+
+function placeAsDated(incoming: Incoming, history: History): Placement {
+  const { head, booked, own } = history
+  const chain = new Chain(incoming, history)
+  const { twins, guesses, rivals, details, paired } = pairRepeats(incoming, history, chain)
+  const fresh = incoming.lines.filter(line => !twins.has(line))
+  const { openingDate } = own.first
+  const lacking = chain.lacking(paired)
+  const moved = movedFrom(fresh, lacking)
+  // The statement may also lack the wires before a gap, and those of the day on which it dates its opening balance.
+  const isAfterGap = chain.misfit() !== undefined
+  const isNextNumber = head && head.sequence > 0 && incoming.first.sequence === head.sequence + 1
+  const mayCover = chain.mayCover(openingDate) && !isNextNumber
+  const unseen = booked.filter(({ day }) => (isAfterGap && day === history.day) || (mayCover && day === openingDate))
+  const mayBeMoved = (line: Line, twin: Booked): boolean =>
+    line.day !== twin.wire.date && (!haveOtherReferences(line, twin) || (isAfterGap && line.customer === twin.customer))
+  for (const [line, id] of [...movedFrom(fresh, unseen, mayBeMoved), ...moved])
+    if (!rivals.has(line)) rivals.set(line, id)
+
+  const marks = new Map<Line, Mark>([...twins].map(([line, twin]) => [line, { twin, isGuess: guesses.has(line) }]))
+  const doubts = new Map(chain.own.map(span => [span.day, chain.doubtOn(span)]))
+  for (const line of fresh) {
+    const doubt = doubts.get(line.day)
+    if (rivals.has(line)) marks.set(line, { doubt: 'maybe_repeat', rivals: rivals.get(line)! })
+    else if (doubt) marks.set(line, { doubt })
   }
-  // A difference needs a whole statement that shows all booked wires of its days.
-  if (incoming.hasMore || isOlder || sorting.lacking.some(line => line.day >= from && !line.wire.doubt))
-    return undefined
-  if (!goesFurther && from >= day && !sorting.showsWaited) return undefined
-  const waited = history.booked.filter(line => line.day >= from && line.wire.doubt === 'maybe_repeat')
-  const doubts = [...sorting.inDoubt, ...waited, ...waited.map(line => ({ ...line, amount: -line.amount }))]
-  if (mayAddUpTo(doubts, amount)) return { ...sorting.placement(late), day, excess: { amount, gap: undefined } }
-  // If it reaches into a gap, the difference lies there, and so may the new wires of the gap's last day.
-  const gap = [gapBefore(history.statements[0]!), ...history.gaps].findLast(({ to }) => to >= from)
-  if (!gap || !(from < day || mayAddUpTo(onLastDay, amount) || (age > 0 && sorting.paired.size > 0))) return undefined
-  const marks = sorting.placement(gap.to < history.day ? late : [...late, ...onLastDay], late)
-  return { ...marks, day, excess: { amount, gap } }
-}
-
-/** BW6. Returns the placement of a statement that lies before the chain's end, or undefined. */
-function asPast(sorting: Sorting, incoming: Incoming, history: History): Placement | undefined {
-  const { lines, last, from } = incoming
-  const { fresh } = sorting
-  const { day, balance, before, after, statements } = history
-  if (lines.length > 0 ? fresh.some(line => line.day > day) : last.closingDate > day) return undefined
-  if (sumOf(fresh.filter(line => !sorting.gapOn(line.day))) !== 0n) return undefined
-  // On the chain's last day it could also lie beyond the end, after a missing statement.
-  const age = ageOf(incoming, history)
-  const precedes = !isPartial(incoming) && statements.some(of => of.from === day && of.opening === last.closing)
-  const isEarlier = age < 0 || after.length > 0 || (age === 0 && precedes)
-  const isPrefix = age === 0 && (from < day || before[0]?.isPage || opensLastDay(incoming, history))
-  // A statement that the real bank has made later cannot end earlier, whatever its references say.
-  const unproved = age > 0 && last.closing !== balance ? lines : isPrefix ? [] : sorting.unproved.map(([line]) => line)
-  const needsProof = [...fresh, ...unproved].some(line => line.day === day)
-  return needsProof && !isEarlier ? undefined : sorting.placement(fresh)
-}
-
-/** Makes a statement the newest, whatever lies before it. */
-function afterGap(sorting: Sorting, incoming: Incoming, history: History): Placement {
-  const { head, day, balance } = history
-  const misfit = head && (incoming.last.closingDate < day ? 'older' : 'gap')
-  if (!opensLastDay(incoming, history)) sorting.doubtPairs(line => line.day === incoming.from && line.day >= day)
-  sorting.doubtMoved(
-    sorting.lacking,
-    (line, twin) => line.customer === twin.customer || !haveOtherReferences(line, twin),
-  )
-  const late = head ? sorting.late() : []
-  const amount = String(-sorting.excess())
-  const id = `gap-${hashOf(incoming.first.account, day, balance, amount).slice(0, 12)}`
-  const [from, to] = [misfit === 'older' ? incoming.from : day, incoming.from].sort() as [string, string]
-  return { ...sorting.placement(late), day: endOf(incoming), gap: { id, from, to, amount }, misfit }
+  const revived = revivedOn(chain)
+  // Its other pages may have the true twins, or the entries that it seems to lack.
+  const needsPages =
+    !isWhole(own) &&
+    !history.isLatePage &&
+    (own.first.page > 1 || rivals.size + guesses.size > 0 || !chain.mayTakePage())
+  const fits = fresh.length === 0 && chain.isCovered()
+  const reason = head && (needsPages ? 'pages' : fits ? undefined : chain.misfit())
+  const gap = reason && gapBefore(incoming, history, fresh, reason === 'older')
+  const isNamed = [...twins].some(both => haveSameReference(...both))
+  const continues = head && !reason && chain.isNewest() && incoming.from >= history.day && !isNamed
+  return {
+    marks,
+    details: new Map([...details].filter(([, [line]]) => twins.has(line!))),
+    revived,
+    ending: chain.ending([...fresh, ...revived], lacking, gap, reason === 'older'),
+    ...(gap && { misfit: { reason, gap, since: chain.settlingDay() } }),
+    skips: continues && skipsNumber(head, incoming.first) ? head : undefined,
+  }
 }
 
 export function place(incoming: Incoming, history: History): Placement {
-  const { head } = history
-  const sorting = new Sorting(incoming, head ? history : { ...history, booked: [], statements: [] })
-  if (!head) return afterGap(sorting, incoming, history)
-  const isExplained = doubtLacking(sorting, incoming, history)
-  const { first } = incoming
-  const lacksPage = first.page > 1 && !history.statements.some(of => isNextPage({ ...of, made: 0 }, first))
-  // Its other pages may have what it seems to lack, or the true twins.
-  const isUnsure =
-    sorting.inDoubt.length + sorting.guesses.size > 0 || [...sorting.twins].some(both => haveOtherReferences(...both))
-  const needsPages = lacksPage || (isPartial(incoming) && isUnsure)
-  const placement =
-    needsPages || !isExplained
-      ? undefined
-      : (asNewest(sorting, incoming, history) ?? asPast(sorting, incoming, history))
-  if (!placement) return afterGap(sorting, incoming, history)
-  const isPlain = placement.day !== undefined && placement.marks.size === 0
-  return {
-    ...placement,
-    skips: isPlain && skipsNumber(head, incoming.first) ? head : skippedBy(sorting, incoming, history),
-  }
+  const placement = placeAsDated(incoming, history)
+  const { own, booked } = history
+  if (!placement.misfit || !new Chain(incoming, history).mayCover(own.first.openingDate)) return placement
+  // It covers the day of its opening balance after all if the real bank has moved all entries of that day into its others.
+  const covering = placeAsDated(incoming, { ...history, own: { ...own, coversOpening: true } })
+  const cited = new Set([...covering.marks.values()].map(({ rivals }) => rivals))
+  const isExplained = booked.every(({ id, day }) => day !== own.first.openingDate || cited.has(id))
+  return isExplained && !covering.misfit ? { ...covering, coversOpening: true } : placement
 }

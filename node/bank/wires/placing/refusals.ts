@@ -14,30 +14,35 @@ export const interruptedError = ({ id }: StatementHead): MupibError =>
 
 /** The error has the gap that the operator would have to accept. */
 export function misfitError(
-  { first, hasMore }: Incoming,
+  { first, last: { closingDate } }: Incoming,
   history: History,
-  { misfit, gap }: Placement,
+  { reason, gap, since }: NonNullable<Placement['misfit']>,
   currency: Currency,
 ): MupibError {
   const last = history.head!
-  const [opening, balance] = [first.opening, history.balance].map(amount => formatAmount(amount, currency))
+  const [opening, balance] = [first.opening, last.closing].map(amount => formatAmount(amount, currency))
   const accept = 'add --accept-gap --decisions FILE'
   const [cause, hint] =
-    misfit === 'older'
+    reason === 'older'
       ? [
           `it is from ${first.openingDate} to ${first.closingDate}, which is older, and differs from what is booked for those days`,
           `name all its pages, add an export of the whole month, or else leave it out. Only if your real bank says that it ends with today's balance, ${accept}`,
         ]
       : [
-          first.page > 1 || hasMore
+          reason === 'pages'
             ? 'it does not fit without its other pages'
             : opening === balance
               ? 'it may continue the booked entries of its day, or repeat some of them'
               : `there is a gap, since its opening balance is ${opening} and the last closing balance ${balance}`,
-          `fetch the whole days from ${history.day} to ${first.closingDate}, with all pages; they may overlap booked ones. If that is not enough, fetch the whole month. If your real bank cannot give them, ${accept}`,
+          `fetch the whole days from ${since} to ${closingDate}, with all pages; they may overlap booked ones. If that is not enough, fetch the statement of each day, or the whole month. If your real bank cannot give them, ${accept}`,
         ]
   const message = `statement ${first.id} does not follow statement ${last.id}: ${cause}`
-  return new MupibError('conflict', message, { hint, reason: misfit, statement: first.id, gap })
+  return new MupibError('conflict', message, {
+    hint,
+    reason: reason === 'pages' ? 'gap' : reason,
+    statement: first.id,
+    gap,
+  })
 }
 
 export const numbersError = (last: StatementHead, next: StatementHead): MupibError =>

@@ -1,0 +1,48 @@
+// Keeps a stopped bank's store in memory, for tests that run thousands of commands. Opening the store on disk, and checking
+// the keys in the bank's folder, would take most of their time.
+import { onTestFinished, vi } from 'vitest'
+import * as books from '../../../../node/bank/accounts/books.ts'
+import { Context } from '../../../../node/bank/context.ts'
+import * as homes from '../../../../node/bank/home.ts'
+import { createRecoveryHooks } from '../../../../node/bank/recovery/hooks.ts'
+import * as currencies from '../../../../node/common/party/currency-note.ts'
+import { MemberRegistry } from '../../../../node/common/party/members/member-registry.ts'
+import { openPartyStore } from '../../../../node/common/party/party-store.ts'
+import type { Database, WriteOp } from '../../../../node/common/storage/database.ts'
+import { createMemoryDatabase } from '../../../../node/common/storage/memory-database.ts'
+
+async function rowsOf(database: Database): Promise<WriteOp[]> {
+  const rows: WriteOp[] = []
+  for await (const [key, value] of database.iterate({ gte: Uint8Array.of(0), lt: Uint8Array.of(0xff) }))
+    rows.push({ type: 'put', key, value })
+  return rows
+}
+
+/** For the rest of the test, commands use a copy of the store. `backUp` returns a function that puts its present state back. */
+export async function inMemory(dir: string) {
+  const home = homes.openBankHome(dir)
+  const stored = await openPartyStore(home, { createIfMissing: false })
+  await (await MemberRegistry.open(home, stored)).close()
+  let database = stored
+  async function backUp(): Promise<() => Promise<void>> {
+    const rows = await rowsOf(database)
+    return async () => {
+      database = createMemoryDatabase()
+      await database.write(rows, { sync: true })
+    }
+  }
+  await (await backUp())()
+  await stored.close()
+  const context = (): Context =>
+    new Context(home, database, () => {}, { allowsSpending: true, isForCommand: true, createRecoveryHooks })
+  const currency = currencies.currencyIn(dir)
+  const spies = [
+    vi.spyOn(books, 'withStore').mockImplementation((_home, work) => work(context())),
+    vi.spyOn(homes, 'openBankHome').mockReturnValue(home),
+    vi.spyOn(currencies, 'currencyIn').mockReturnValue(currency),
+  ]
+  onTestFinished(() => {
+    for (const spy of spies) spy.mockRestore()
+  })
+  return { context, backUp }
+}
