@@ -9,7 +9,7 @@ import { runSimulated } from './experiment.ts'
 import { currentScheduler, Life, Party } from './scheduler.ts'
 
 /** `of` is a validator, or a direction such as `v1 v2`. */
-export interface Truth {
+interface Truth {
   readonly at: number
   readonly of: string
   readonly state: 'running' | 'paused' | 'down' | 'cut' | 'whole'
