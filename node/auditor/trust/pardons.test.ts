@@ -115,6 +115,15 @@ it('AP2: forgives what replaced keys have passed on, and leaves those keys block
   await eventually(() => expect(trustOf(second)).toMatchObject({ gamma: 15, pardoned: 10, blockSize: 5 }))
 })
 
+it('AP4: a repeat forgives nothing under a later key either', async () => {
+  const first = await world.user(20)
+  await cheat(first, 2)
+  await pardon(first)
+  const second = await withNewKey(first)
+  await cheat(second, 3)
+  expect(await pardon(second)).toMatchObject({ outcome: 'earlier', gamma: 5, pardoned: 2 })
+})
+
 it('a pardon that a restore has lost can be repeated, and one under a revoked key is void (AP3)', async () => {
   const user = await world.user(20)
   await cheat(user, 10)
