@@ -21,6 +21,10 @@ it('a frozen account is not paid out, and a closed one is paid what comes later'
   expect([plan.batch.payouts, plan.notices.at(-1)]).toEqual([[], 'vendor kiosk is left out, because it is frozen'])
   await cli('unfreeze', 'kiosk', ...reason)
   const [{ id }] = (await payOut('first')).payouts
+  await cli('freeze', 'kiosk', ...reason)
+  const repeat = await inStore(context => planBatch(context, { name: 'first' }))
+  expect(repeat.notices).toContainEqual(expect.stringMatching(`^vendor kiosk is frozen, .* ${id}`))
+  await cli('unfreeze', 'kiosk', ...reason)
   expect(await refusal('close', 'kiosk', ...reason)).toMatchObject({ code: 'not_empty', left: { payouts: '500' } })
   await book({ amount: -500, endToEndId: id })
   await cli('close', 'kiosk', ...reason)
@@ -29,7 +33,10 @@ it('a frozen account is not paid out, and a closed one is paid what comes later'
   expect((await payOut('second')).payouts).toMatchObject([{ name: 'kiosk', amount: '30' }])
   await run('bank', 'open', 'kiosk', ...reason, '--dir', net.dir, '--quiet')
   const [{ closed, acts }] = await cli('accounts', 'kiosk')
-  expect([closed, acts.map(({ action }) => action)]).toEqual([undefined, ['freeze', 'unfreeze', 'close', 'reopen']])
+  expect([closed, acts.map(({ action }) => action).slice(2)]).toEqual([
+    undefined,
+    ['freeze', 'unfreeze', 'close', 'reopen'],
+  ])
 })
 
 it("finds accounts by name, key, payment reference, and the payer's or payee's name or IBAN", async () => {

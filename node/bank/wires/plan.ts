@@ -9,7 +9,7 @@ import type { AccountId } from '../accounts/accounts.ts'
 import type { Context } from '../context.ts'
 import { checkMayPay, payableOf } from './payouts.ts'
 import { surplusOf } from './reconciliation.ts'
-import type { StoredBatch } from './store.ts'
+import { isPending, type StoredBatch } from './store.ts'
 import { payeeWarnings, payerWarnings } from './warnings.ts'
 import { type Batch, batchDigest, PayoutIds, type PayoutOrder, realAccountOf, wireLimits } from './wire.ts'
 
@@ -116,12 +116,18 @@ async function creditsByHand(context: Context, since: StoredBatch['reviewed']): 
 }
 
 /** A thief of the bank's key can book a batch under the name that the operator will use, so a repeat is reviewed too. */
-async function noticesOfBooked(context: Context, { toNewIbans, since }: StoredBatch): Promise<string[]> {
+async function noticesOfBooked(context: Context, { payouts, toNewIbans, since }: StoredBatch): Promise<string[]> {
   const ibans = toNewIbans.map(id => {
     const { account, iban, holder } = context.wires.payout(id)!
     return `${context.accounts.account(account!)!.name} is paid to a new IBAN, ${iban} (${holder})`
   })
-  return ibans.concat(await creditsByHand(context, since))
+  const frozen = payouts.flatMap(({ id }) => {
+    const payout = context.wires.payout(id)!
+    const party = payout.account && isPending(payout) ? context.accounts.account(payout.account) : undefined
+    if (!party || !context.acts.stateOf(party).frozen) return []
+    return `${party.role} ${party.name} is frozen, but this batch was booked before, and its file has the payout ${id}`
+  })
+  return [...frozen, ...ibans, ...(await creditsByHand(context, since))]
 }
 
 /** Real banks refuse a day that has passed. This one is still to come everywhere in SEPA, which ends at UTC+4. */
