@@ -14,13 +14,14 @@ import type { Reconciled } from './reconcile.ts'
 const lossLegend = `covered losses: the full price of invalid tokens in delivered payments
 gross loss: the part of that which vendors were paid; the rest is margin that the auditor never got
 risk: covered losses less margin, in decided blocks; below 0 it is a gain
-profit: the fees of all sales, less covered losses and what was lost under revoked keys`
+profit: the fees of all sales, less covered losses, what was lost under revoked keys, and what is open at removed banks`
 
 function profitText(period: Awaited<ReturnType<AuditorOperations['profit']>>, money: Money): string {
   const head = pairs([
     ['fees', money(period.fees)],
     ['less covered losses (invalid tokens)', money(period.invalidTokens)],
     ['less lost under revoked keys', money(period.thefts)],
+    ['less unpaid by removed banks', money(period.removedBanks)],
     ['profit', money(period.profit)],
   ])
   const amounts = (['sales', 'fees', 'pay'] as const).map(name => ({

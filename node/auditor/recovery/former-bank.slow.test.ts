@@ -21,6 +21,7 @@ import { Auditors, readAuditorReply } from '../../till/auditors.ts'
 import { LostSales } from '../../till/recovery/lost-sales.ts'
 import type { Auditor } from '../auditor.ts'
 import { answerJson } from '../json.ts'
+import { journalPeriod, profitOf, totalsIn } from '../reports/period.ts'
 import { booksJson } from '../reports/reports.ts'
 import { DoubtedApprovals } from './doubted-approvals.ts'
 import { unaskedAbout } from './unasked-banks.ts'
@@ -354,13 +355,19 @@ it('lets its operator pay elsewhere what was open when its bank ended, and flush
   endMember(world.net, 'bank')
   auditor = await world.restartAuditor(() => {})
   await expect(auditor.frozen.rule(digest, 'pay', true)).rejects.toMatchObject({ code: 'certificate_dead' })
+  const afterRemoval = Date.now() + 1
   auditor = await world.restartAuditor(move)
   expect(await auditor.frozen.list()).toMatchObject([{ payment: digest, perhapsPaidAt: ['bank'] }])
   await expect(auditor.frozen.rule(digest, 'pay')).rejects.toMatchObject({ code: 'conflict' })
   await auditor.frozen.rule(digest, 'pay', true)
   await expectSettled([8n, 4n])
   expect(auditor.outbox.status()).toMatchObject({ redemptions: { open: 2, stranded: 2 } })
-  expect(await booksJson(auditor)).toMatchObject({ stranded: 15n })
+  expect(await booksJson(auditor)).toMatchObject({ stranded: 15n, profit: -12n })
+  // The loss belongs to the time of the removal, and not to that of the first report.
+  expect(profitOf(await totalsIn(auditor, { end: afterRemoval }))).toMatchObject({ removedBanks: 15n })
+  const { closing } = await journalPeriod(auditor, {})
+  expect(closing).toContainEqual(['expenses:removed-banks', 15n])
+  expect(closing.reduce((sum, [, amount]) => sum + amount, 0n)).toBe(0n)
 })
 
 it('suspects a bank only of payments from before its end, and before the recovery', async () => {
@@ -451,9 +458,10 @@ describe('with the last statement of the removed bank', () => {
 
   it('ends the open orders that it shows', async () => {
     await endInMidRepeat()
-    expect(await booksJson(auditor)).toMatchObject({ stranded: 10n })
+    expect(await booksJson(auditor)).toMatchObject({ stranded: 10n, profit: -8n })
     await handOver()
     expect(await windUp(true)).toEqual({ confirmed: 8 })
+    expect(await booksJson(auditor)).toMatchObject({ stranded: 0n, profit: 2n })
     await expectSettled([8n, 0n])
   })
 

@@ -49,7 +49,7 @@ it("shows each period's profit and each vendor's sales, fees and pay", async () 
   const { middle } = await twoPeriods()
   expect(await ask().profit({ end: middle })).toMatchObject({ fees: '2', invalidTokens: '0', profit: '2' })
   expect(await ask().profit({ start: middle })).toEqual({
-    ...{ fees: '5', invalidTokens: '5', thefts: '0', profit: '0' },
+    ...{ fees: '5', invalidTokens: '5', thefts: '0', removedBanks: '0', profit: '0' },
     vendors: [
       { name: 'shop', payments: 1, sales: '20', fees: '4', pay: '16' },
       { name: 'vendor-1', payments: 1, sales: '5', fees: '1', pay: '4' },
@@ -107,6 +107,25 @@ it('books a later change in the later period, and once although two reports ask 
   expect(await ask().period({ end: middle })).toEqual(closed)
   expect(await ask().books()).toMatchObject({ decided: { blocks: 2, paid: '20' } })
 })
+
+it.for(['flush', 'unfreeze', 'windUp'])(
+  'books corrections at `%s`, and not in the period of the next report',
+  async call => {
+    const { user } = await twoPeriods()
+    const { money } = auditor.context
+    const [{ payment }] = (await ask().payments({ user: user.key })).payments
+    const correct = async () => {
+      const [before, cancelled] = [money.settlement(payment), { ...money.settlement(payment), transfer: undefined }]
+      const row = booking(money.putSettlement(cancelled), saleBooking(cancelled), saleBooking(before))
+      await auditor.context.write([{ operations: [row, money.putStaleBooks(user.key, 1, true)] }])
+    }
+    vi.spyOn(auditor.frozen, 'rule').mockImplementation(correct)
+    vi.spyOn(auditor.bankWindUp, 'run').mockImplementation(() => correct().then(() => ({})))
+    if (call === 'flush') await correct()
+    await ask()[call]({ flush: {}, unfreeze: { digest: payment, ruling: 'cancel' }, windUp: { bank: 'bank' } }[call])
+    expect(await ask().entries(await ask().period({ start: await boundary() }))).toEqual([])
+  },
+)
 
 it('reads no more rows for its books after many sales than after few', async () => {
   const { money } = auditor.context

@@ -36,6 +36,13 @@ function postingsOf(total: Total): Posting[] {
       ['assets:tokens', -(paid + margin)],
     ]
   }
+  if (total.kind === 'removed_bank') {
+    const { unpaid } = figuresOf('removed_bank', total)
+    return [
+      ['expenses:removed-banks', unpaid],
+      ['assets:banks', -unpaid],
+    ]
+  }
   const { paid } = figuresOf('theft', total)
   return [
     ['expenses:thefts', paid],
@@ -87,6 +94,8 @@ export function profitOf(totals: Totals) {
   const fees = [...vendors.values()].reduce((sum, vendor) => sum + vendor.fees, 0n)
   const invalidTokens = figuresOf('verdict', totals.of('verdict')[0]).covered
   const thefts = figuresOf('theft', totals.of('theft')[0]).paid
+  const removedBanks = figuresOf('removed_bank', totals.of('removed_bank')[0]).unpaid
+  const profit = fees - invalidTokens - thefts - removedBanks
   const byName = [...vendors.keys()].sort().map(name => vendors.get(name)!)
-  return { fees, invalidTokens, thefts, profit: fees - invalidTokens - thefts, vendors: byName }
+  return { fees, invalidTokens, thefts, removedBanks, profit, vendors: byName }
 }

@@ -17,6 +17,7 @@ const figureNames = {
   sale: ['payments', 'worth', 'paid'],
   verdict: ['blocks', 'payments', 'settled', 'tokens', 'invalid', 'paid', 'margin', 'received', 'covered', 'risk', 'grossLoss'],
   theft: ['transfers', 'paid'],
+  removed_bank: ['redemptions', 'unpaid'],
 } as const
 export type Kind = keyof typeof figureNames
 const kinds = Object.keys(figureNames) as Kind[]
@@ -31,7 +32,7 @@ export interface Total {
 }
 
 export interface Booking extends Total {
-  /** The digest of the payment or of the token block; empty for a theft. */
+  /** The digest of the payment or of the token block; empty for the other kinds. */
   readonly reference: string
 }
 
@@ -140,12 +141,12 @@ export class Journal {
     return [row, checkpoints.put([number], [...this.#totals.values()])]
   }
 
-  /** Returns the rows that bring the booked thefts to these figures. The caller writes them at once. */
-  rowsForThefts(figures: readonly bigint[]): WriteOp[] {
-    const booked = this.#totals.of('theft')[0]?.figures
+  /** Returns the rows that bring the total of a kind to these figures. The caller writes them at once. */
+  rowsToReach(kind: 'theft' | 'removed_bank', figures: readonly bigint[]): WriteOp[] {
+    const booked = this.#totals.of(kind)[0]?.figures
     const more = figures.map((figure, at) => figure - (booked?.[at] ?? 0n))
     if (more.every(figure => figure === 0n)) return []
-    return this.append({ kind: 'theft', reference: '', vendor: '', name: '', figures: more, time: Date.now() })
+    return this.append({ kind, reference: '', vendor: '', name: '', figures: more, time: Date.now() })
   }
 
   /** Returns the number of the last stored entry before a time (milliseconds since 1970), or 0. */

@@ -196,7 +196,7 @@ export class Settlements {
         await this.#context.write(part.map(stale => this.#recomputeBooks(stale.user, stale.number)))
       let [transfers, paid] = [0n, 0n]
       for await (const { amount } of money.strays()) [transfers, paid] = [transfers + 1n, paid + amount]
-      const operations = journal.rowsForThefts([transfers, paid])
+      const operations = journal.rowsToReach('theft', [transfers, paid])
       if (operations.length > 0) await this.#context.write([{ operations }])
     })
   }
