@@ -24,10 +24,12 @@ it.for([
   expect((await books()).realAccount).toMatchObject({ surplus: '0', gaps: [], unconfirmed: [] })
 })
 
-it('BW12: an export that has no entry left on its first day holds back the one that has moved', async () => {
-  const { cli, day, to, balances, reasons, books } = await withFiles()
+it("BW6: an export without entries on its first day may begin after it, which that day's statement settles", async () => {
+  const { cli, day, to, balances, reasons, books, refusal } = await withFiles()
   await cli('import', day(10, 0, []), day(11, 0, [to('alice', 5)], atNoon))
-  await cli('import', day(12, 0, [to('alice', 5)], { from: '2027-01-11' }))
+  const both = day(12, 0, [to('alice', 5)], { from: '2027-01-11' })
+  expect((await refusal('import', both)).hint).toContain('the statement of each day')
+  await cli('import', both, day(11, 0, []))
   await cli('import', day(13, 5, [to('kiosk', 1)], { from: '2027-01-12' }))
   expect([await balances(), await reasons()]).toEqual([{ alice: 5, kiosk: 1 }, ['5 maybe_repeat']])
   expect((await books()).realAccount).toMatchObject({ closingBalance: '6', gaps: [] })

@@ -97,7 +97,7 @@ async function begin(draft: WireDraft, asked: ImportOrder, incoming: Incoming): 
   const order = resumed ? { ...asked, isEarly: store.statement(resumed.name)!.isEarly } : asked
   const history = await historyOf(context, incoming)
   const placement = order.isEarly ? { marks: placeEarly(store, incoming, history) } : place(incoming, history)
-  const { misfit, skips, ending, marks, details, coversOpening }: Placement = placement
+  const { misfit, skips, ending, marks, details }: Placement = placement
   if (!resumed) {
     const isRefused = misfit && misfit.gap.id !== order.acceptsGap
     if (isRefused || order.isEarly) checkImportFinished(context)
@@ -116,7 +116,7 @@ async function begin(draft: WireDraft, asked: ImportOrder, incoming: Incoming): 
     const joined = page === pages.at(-1) ? { pages: history.pages } : { pages: [] }
     const hasMore = page.head !== incoming.last || incoming.hasMore
     const stored = { ...page.head, ...daysOf(page.lines, page.head), ...joined, hasMore, version, decisions }
-    draft.add(store.putStatement(page.name, { ...stored, coversOpening, isEarly: order.isEarly }))
+    draft.add(store.putStatement(page.name, { ...stored, isEarly: order.isEarly }))
   }
   const { references, latest } = history
   draft.update({

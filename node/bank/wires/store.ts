@@ -112,8 +112,6 @@ export interface StoredStatement extends StatementHead {
   readonly pages?: readonly string[]
   /** Its statement has a further page, which that import has not brought. */
   readonly hasMore?: boolean
-  /** Its entries have shown that it covers the day of its opening balance. */
-  readonly coversOpening?: boolean | undefined
   /** Its import was interrupted, or its date was wrong, and another statement has taken its place. */
   readonly isAbandoned?: boolean
   /** It is a report that has only credited early. */

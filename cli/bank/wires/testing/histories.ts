@@ -130,7 +130,7 @@ export class History {
 
   /** Returns the export of all days, which the real bank makes afterwards. */
   wholeExport(): Download {
-    return this.#download('whole', 0, this.#days - 1, this.opening, this.#finalOf(0, this.#days - 1), this.#days * 24)
+    return this.#download('whole', -1, this.#days - 1, this.opening, this.#finalOf(0, this.#days - 1), this.#days * 24)
   }
 
   #pick<T>(choices: readonly T[]): T {

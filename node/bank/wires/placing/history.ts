@@ -147,7 +147,6 @@ async function shownBy(context: Context, pages: readonly string[]): Promise<Map<
 const rankOf = ({ wire }: Booked): number => (wire.doubt !== 'maybe_repeat' ? 0 : wire.booking?.as === 'own' ? 2 : 1)
 
 const endOf = (pages: Paged): Omit<Statement, 'lines'> => ({
-  coversOpening: pages.at(-1)!.coversOpening,
   first: pages[0]!,
   last: pages.at(-1)!,
   hasMore: pages.at(-1)!.hasMore === true,

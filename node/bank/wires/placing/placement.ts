@@ -47,7 +47,6 @@ export interface Placement {
   /** Lines of booked statements that have passed for repeats, and have to wait after all. */
   readonly revived?: readonly Booked[]
   readonly ending?: Ending
-  readonly coversOpening?: boolean
   /** Set if the statement can only be booked after this gap. `since` is the first day of the export that settles it. */
   readonly misfit?: { readonly reason: 'gap' | 'older' | 'pages'; readonly gap: Gap; readonly since: string }
   /** A booked statement whose number suggests that a statement is missing between the two. */
@@ -130,7 +129,7 @@ function gapBefore(
   return { id, from: isOlder || from < day ? from : day, to: isOlder || from > day ? from : day, amount }
 }
 
-function placeAsDated(incoming: Incoming, history: History): Placement {
+export function place(incoming: Incoming, history: History): Placement {
   const { head, booked, own } = history
   const chain = new Chain(incoming, history)
   const { twins, guesses, rivals, details, paired } = pairRepeats(incoming, history, chain)
@@ -157,10 +156,8 @@ function placeAsDated(incoming: Incoming, history: History): Placement {
   }
   const revived = revivedOn(chain)
   // Its other pages may have the true twins, or the entries that it seems to lack.
-  const needsPages =
-    !isWhole(own) &&
-    !history.isLatePage &&
-    (own.first.page > 1 || rivals.size + guesses.size > 0 || !chain.mayTakePage())
+  const isUnsure = rivals.size + guesses.size > 0 || [...twins].some(both => haveOtherReferences(...both))
+  const needsPages = !isWhole(own) && !history.isLatePage && (own.first.page > 1 || isUnsure || !chain.mayTakePage())
   const fits = fresh.length === 0 && chain.isCovered()
   const reason = head && (needsPages ? 'pages' : fits ? undefined : chain.misfit())
   const gap = reason && gapBefore(incoming, history, fresh, reason === 'older')
@@ -174,15 +171,4 @@ function placeAsDated(incoming: Incoming, history: History): Placement {
     ...(gap && { misfit: { reason, gap, since: chain.settlingDay() } }),
     skips: continues && skipsNumber(head, incoming.first) ? head : undefined,
   }
-}
-
-export function place(incoming: Incoming, history: History): Placement {
-  const placement = placeAsDated(incoming, history)
-  const { own, booked } = history
-  if (!placement.misfit || !new Chain(incoming, history).mayCover(own.first.openingDate)) return placement
-  // It covers the day of its opening balance after all if the real bank has moved all entries of that day into its others.
-  const covering = placeAsDated(incoming, { ...history, own: { ...own, coversOpening: true } })
-  const cited = new Set([...covering.marks.values()].map(({ rivals }) => rivals))
-  const isExplained = booked.every(({ id, day }) => day !== own.first.openingDate || cited.has(id))
-  return isExplained && !covering.misfit ? { ...covering, coversOpening: true } : placement
 }
