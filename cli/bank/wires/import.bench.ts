@@ -7,7 +7,9 @@ import * as fs from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { openBankHome } from '../../../node/bank/home.ts'
-import { runningService } from '../../../node/common/party/party-home.ts'
+import { partyConfigFile } from '../../../node/common/party/party-home.ts'
+import { besideFile } from '../../../node/common/runtime/files.ts'
+import { readRunFile } from '../../../node/common/runtime/run-file.ts'
 import { paymentReference } from '../../../proto/joining/payment-reference.ts'
 import { bankIban, camtOf, closingOf, zipOf } from './testing/statements.ts'
 import { program as ownProgram, reportUsage, usageOf } from './testing/usage.ts'
@@ -45,7 +47,7 @@ function measure(size: string, folder: string) {
     })
     const file = join(folder, 'download')
     fs.writeFileSync(file, days > 1 ? zipOf(Object.fromEntries(texts)) : texts[0]![1])
-    const { pid } = runningService(dir, 'bank')!
+    const { pid } = readRunFile(besideFile(partyConfigFile(dir, 'bank'), 'run.json'))!
     const [before, start] = [usageOf(pid), performance.now()]
     const { stdout, stderr } = spawnSync(process.execPath, [
       '--import',
