@@ -16,6 +16,7 @@
 //
 // Limit: Entries are booked again if the real bank moves them to another day, gives them no lasting references, and the
 // balances hide the move. They do so if the moved entries add up to zero, alone or with other entries of their former day.
+// A gap that the operator has accepted hides it too, except from the statement right after the gap.
 import { groupBy } from '../../../common/runtime/lists.ts'
 import type { StoredWire } from '../store.ts'
 import { type Gap, hashOf, type StatementHead, skipsNumber, sumOf } from '../wire.ts'
