@@ -206,7 +206,7 @@ describe('the groups of commands', () => {
 
 describe('the labels of rules', () => {
   // A rule is defined at the head of a source file, in a list of the protocol or in the table of invariants.
-  const definition = /^(?:\/\/ (?![ILF]\d)|- \*\*|\| (?=[ILF]\d))([A-Z]{1,2}\d{1,2})(?:\*\*)? /gm
+  const definition = /^(?:\/\/ (?![ILF]\d)|- \*\*|\| (?=[ILF]\d+ +\|))([A-Z]{1,2}\d{1,2})(?:\*\*)? /gm
   const texts = [...sources, ...pages].map(file => ({ file, text: fs.readFileSync(file, 'utf8') }))
   const defining = texts.filter(({ file }) => !file.endsWith('.test.ts'))
   const defined = defining.flatMap(({ text }) => [...text.matchAll(definition)].map(([, label]) => label!))
