@@ -43,11 +43,16 @@ function profitText(period: Awaited<ReturnType<AuditorOperations['profit']>>, mo
 
 /** Shows the profit of a period, or writes its journal. */
 async function showPeriod(output: Output, options: JournalOptions, money: Money): Promise<void> {
-  const [{ spanOf }, { writeJournal }] = await Promise.all([import('../bank/period.ts'), import('../bank/journal.ts')])
+  const [{ spanOf }, { shiftedNote, writeJournal }] = await Promise.all([
+    import('../bank/period.ts'),
+    import('../bank/journal.ts'),
+  ])
   const span = spanOf(options)
   await withAuditor(output, async operations => {
-    if (options.journal) await writeJournal(output, operations, span, options.journal)
-    else output.result(await operations.profit(span), period => profitText(period, money))
+    if (options.journal) return writeJournal(output, operations, span, options.journal)
+    const period = await operations.profit(span)
+    output.result(period, () => profitText(period, money))
+    if (period.isShifted) output.progress(shiftedNote)
   })
 }
 

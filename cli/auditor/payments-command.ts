@@ -48,7 +48,9 @@ export function addPayments(auditor: Command): void {
       if ((user ?? vendor) === undefined) throw new MupibError('usage', 'give --user, --vendor or both')
       if (day !== undefined && (from !== day || to !== day || !/^\d{4}-\d\d-\d\d$/.test(day)))
         throw new MupibError('usage', '--day is a day such as 2027-01-31, and takes no --from or --to')
-      const span = (await import('../bank/period.ts')).spanOf({ from, to })
+      const { spanOf, timeOf } = await import('../bank/period.ts')
+      if (day !== undefined) timeOf(day, '--day')
+      const span = spanOf({ from, to })
       const money = await moneyIn(output.dir)
       await withAuditor(output, async operations => {
         const pages: Page[] = []

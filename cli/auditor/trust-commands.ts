@@ -44,7 +44,10 @@ function historyText(trust: Json): string {
     { head: 'W', cell: row => String(row.blockSize), right: true },
     { head: 'proved by record', cell: row => short(String(row.record)) },
   ])
-  return `${trustPairs(trust)}\n\n${rows}`
+  const note = (trust.pardons as Json[] | undefined)?.length
+    ? '\n\nthe rows of pardoned blocks show T and W before the pardon'
+    : ''
+  return `${trustPairs(trust)}\n\n${rows}${note}`
 }
 
 /** What the columns of users mean. */

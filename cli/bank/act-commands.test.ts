@@ -39,6 +39,22 @@ it('a frozen account is not paid out, and a closed one is paid what comes later'
   ])
 })
 
+it('says that an account is frozen when its IBAN changes', async () => {
+  const { cli } = await bankWithRealAccount()
+  await cli('freeze', 'kiosk', '--reason', 'a court order')
+  const { warnings } = await cli('iban', 'kiosk', payeeIban, '--holder', 'Kiosk')
+  expect(warnings).toEqual([expect.stringContaining('frozen')])
+})
+
+it('finds names with letters such as ø, ł and ı, or with an apostrophe, in either spelling', async () => {
+  const { cli, book, reference } = await bankWithRealAccount()
+  const payers = { alice: 'Łukasz Đorđević Østergård', shop: "Soren Yilmaz O'Brien", kiosk: 'Ελένη 李' }
+  await book(...Object.entries(payers).map(([account, name]) => ({ amount: 1, name, text: reference(account) })))
+  const asked = { alice: 'lukasz DORDEVIC oestergard', shop: 'Søren Yılmaz obrien O’Brien brien', kiosk: 'ΕΛΕΝΗ 李' }
+  for (const [name, words] of Object.entries(asked))
+    for (const word of words.split(' ')) expect(await cli('accounts', word), word).toMatchObject([{ name }])
+})
+
 it("finds accounts by name, key, payment reference, and the payer's or payee's name or IBAN", async () => {
   const { cli, book, reference, decide, open, inStore, net } = await bankWithRealAccount()
   const erika = { amount: 1, name: 'MUELLER-WEISS, ERIKA', iban: senderIban, text: reference('alice') }

@@ -50,6 +50,11 @@ const unknownParty = (party: string): MupibError =>
     hint: "give the party's certificate.pem; a name will do for a founding auditor, and for a folder in users/ or vendors/",
   })
 
+const unknownAccount = (party: string): MupibError =>
+  new MupibError('bad_input', `no account has the name "${party}"`, {
+    hint: 'find it with "mupib bank accounts TEXT", or give its key or its certificate.pem',
+  })
+
 function certificateFileOf(dir: string, party: string): string | undefined {
   const network = networkDir(dir)
   const folders = isName(party)
@@ -79,7 +84,7 @@ export async function accountOf(bank: BooksOperations, dir: string, party: strin
   const file = certificateFileOf(dir, party)
   // A name may look like a shortened key, and comes first.
   const isShort = file === undefined && beginningOf(party) !== undefined
-  if (file === undefined && !isName(party) && !isShort) throw unknownParty(party)
+  if (file === undefined && !isName(party) && !isShort) throw unknownAccount(party)
   const certificate = file === undefined ? undefined : readCertificateFile(file)
   const { name = party, role } = certificate ?? {}
   const own = certificate && toHex(certificate.facts.publicKey)
@@ -93,7 +98,7 @@ export async function accountOf(bank: BooksOperations, dir: string, party: strin
       hint: `give the key: ${found.map(({ role, key }) => `${key} (${role})`).join(' or ')}`,
     })
   const key = found[0]?.key ?? own
-  if (!key) throw unknownParty(party)
+  if (!key) throw unknownAccount(party)
   return key
 }
 

@@ -72,8 +72,8 @@ it('an operator opens accounts, takes deposits, issues, redeems and reads the bo
     for (const twin of ['users/twin', 'vendors/twin']) fs.rmSync(path.join(net.dir, twin), { recursive: true })
     for (const [why, ...args] of [
       ['is the name of 2 parties', 'statement', 'twin'],
-      ['is neither a party', 'statement', 'nobody'],
-      ['is neither a party', 'statement', 'No Name'],
+      ['no account has the name', 'statement', 'nobody'],
+      ['no account has the name', 'statement', 'No Name'],
       ['is no number of a publication', 'proof', '0'],
       ['holds no answers of the ledger', 'redeem', path.join(net.dir, 'auditor', 'certificate.pem')],
       ['cannot read', 'redeem', net.dir],

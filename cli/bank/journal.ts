@@ -10,6 +10,7 @@ import type {
   Span,
 } from '../../node/common/party/journal/entries.ts'
 import { csv } from '../../node/common/runtime/csv.ts'
+import { sha256Hex } from '../../proto/crypto/hash.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Plain } from '../../proto/formatting.ts'
 import { type Currency, formatAmount } from '../../proto/money.ts'
@@ -21,7 +22,10 @@ export interface JournalSource {
   entries(range: EntryRange): Promise<Plain<JournalEntry>[]>
 }
 
-/** An entry with each account's balance afterwards. The opening and the closing balances are entries without a number. */
+/**
+ * An entry with each account's balance afterwards. The opening and the closing balances are entries without a number,
+ * whose reference is their mark.
+ */
 interface Written extends Omit<JournalEntry, 'number' | 'postings'> {
   readonly number?: number
   readonly lines: readonly { readonly account: string; readonly amount: bigint; readonly balance: bigint }[]
@@ -32,11 +36,11 @@ type Format = (entries: readonly Written[], isFirst: boolean) => string
 const isResult = (account: string): boolean => /^(income|expenses):/.test(account)
 const equity = 'equity:earlier-profit'
 
-const columns = ['entry', 'time', 'kind', 'reference', 'account', 'amount', 'balance']
+const columns = ['entry', 'time', 'kind', 'reference', 'account', 'amount', 'balance', 'bankDate']
 
 const asCsv: Format = (entries, isFirst) => {
-  const rows = entries.flatMap(({ number, time, kind, reference, lines }) =>
-    lines.map(line => ({ entry: number, time: isoTime(time), kind, reference, ...line })),
+  const rows = entries.flatMap(({ number, time, kind, reference, bankDate, lines }) =>
+    lines.map(line => ({ entry: number, time: isoTime(time), kind, reference, bankDate, ...line })),
   )
   return csv(rows, { columns, lineEnd: '\r\n', hasHeader: isFirst })
 }
@@ -49,23 +53,54 @@ const asText = (text: string): string =>
   text.replace(syntax, found => Buffer.from(found).toString('hex').toUpperCase().replace(/../g, '%$&'))
 
 /**
+ * Names the state of the books between two periods, by the last entry and the assets and liabilities. A period's opening
+ * has the mark of the closing before it, unless entries between them are missing, repeated, or were lost in a restore.
+ */
+function markOf(entry: number, lines: Written['lines']): string {
+  const held = lines.filter(({ account, balance }) => balance !== 0n && account !== equity && !isResult(account))
+  const text = JSON.stringify(held.map(({ account, balance }) => [account, String(balance)]))
+  return `${entry}-${sha256Hex(Buffer.from(text)).slice(0, 8)}`
+}
+
+/**
+ * A closing lends one unit to an account that is named after its mark. An opening takes back what the account of its own
+ * mark has, and asserts that nothing is still lent. So hledger accepts a file alone, or after the one that it continues.
+ */
+const markPostings = {
+  closing: (mark: string): string => `    period-end:${mark}  1 MARK\n    period-end  -1 MARK\n`,
+  opening: (mark: string, date: string): string => `
+${date} opening ${mark}
+    period-end:${mark}  = 0 MARK
+    period-end
+
+${date} this file must continue the one before it: if it does not, export both periods again
+    period-end  0 MARK = 0 MARK
+`,
+}
+
+/**
  * The opening entry assigns the balances of assets and liabilities, and leaves the equity to hledger, so that the files
  * of several periods can be joined. The closing entry asserts them. hledger does both in the order of dates, so no date
- * may go back, even if the party's clock did.
+ * may go back, even if the party's clock did. The real bank's date is hledger's secondary date.
  */
 function forHledger(currency: Currency | undefined): Format {
   const money = (amount: bigint): string => formatAmount(amount, currency)
   let latest = 0
-  const entryText = ({ number, time, kind, reference, lines }: Written): string => {
+  const entryText = ({ number, time, kind, reference, bankDate, lines }: Written): string => {
     latest = Math.max(latest, time)
-    const head = [isoTime(latest).slice(0, 10), number && `(${number})`, kind, asText(reference)].filter(Boolean)
+    const date = isoTime(latest).slice(0, 10)
+    const head = [bankDate ? `${date}=${bankDate}` : date, number && `(${number})`, kind, asText(reference)].filter(
+      Boolean,
+    )
     const postings = lines.map(({ account, amount, balance }) => {
       const name = `    ${asText(account)}`
       if (number) return `${name}  ${money(amount)}\n`
       if (kind === 'opening') return account === equity ? `${name}\n` : `${name}  = ${money(balance)}\n`
       return account === equity || isResult(account) ? '' : `${name}  ${money(0n)} = ${money(balance)}\n`
     })
-    return `\n${head.join(' ')}\n${postings.join('')}`
+    const text = `\n${head.join(' ')}\n${postings.join('')}`
+    if (number) return text
+    return kind === 'opening' ? markPostings.opening(reference, date) + text : text + markPostings.closing(reference)
   }
   return (entries, isFirst) => (isFirst ? 'decimal-mark .\n' : '') + entries.map(entryText).join('')
 }
@@ -81,6 +116,9 @@ export function post(balances: Map<string, bigint>, postings: Plain<JournalEntry
 
 const unbalanced = (what: string): MupibError =>
   new MupibError('store_corrupt', `the journal does not balance: ${what}`, { hint: 'do not use this export' })
+
+export const shiftedNote =
+  'a restore has booked lost entries on the day of its recovery, which may be in another period than before: use no figures from before the restore with these, and export the periods since the backup again'
 
 /** Prints on stdout, and waits while its reader is behind. */
 async function print(text: string): Promise<void> {
@@ -106,6 +144,9 @@ export async function* pagesOf(
 export async function writeJournal(output: Output, source: JournalSource, span: Span, as: string): Promise<void> {
   const format = as === 'csv' ? asCsv : forHledger(currencyIn(output.dir))
   const period = await source.period(span)
+  if ((span.end ?? 0) > Date.now())
+    output.progress('the period has not ended, so this journal closes at the present time')
+  if (period.isShifted) output.progress(shiftedNote)
   const [balances, closing] = [new Map<string, bigint>(), new Map<string, bigint>()]
   // Income and expenses start each period at 0.
   for (const [account, amount] of period.opening) {
@@ -122,7 +163,7 @@ export async function writeJournal(output: Output, source: JournalSource, span: 
       const balance = balances.get(account)!
       return { account, amount: kind === 'opening' ? balance : 0n, balance }
     })
-    return { time, kind, reference: '', lines }
+    return { time, kind, reference: markOf(kind === 'opening' ? period.after : period.last, lines), lines }
   }
   const [first] = await source.entries({ after: period.after, last: Math.min(period.last, period.after + 1) })
   const end = Math.min((span.end ?? Infinity) - 1, Date.now())

@@ -24,13 +24,14 @@ export interface PeriodStatement extends StatementOfJson {
 
 const dayMs = 86_400_000
 
-/** Reads a day in UTC, or a time with its zone. `--to` includes its day, and excludes its time. */
-function timeOf(text: string, flag: '--from' | '--to'): number {
+/** Reads a day in UTC, or a time with its zone. `--to` includes its day, and excludes its time. Throws `usage`. */
+export function timeOf(text: string, flag: '--from' | '--to' | '--day'): number {
   const [, day, clock] = /^(\d{4}-\d\d-\d\d)(T[\d:.]+(?:Z|[+-]\d\d:\d\d))?$/.exec(text) ?? []
   const time = Date.parse(text)
   // Date takes 30 February for a day in March.
   if (day && time >= 0 && new Date(day).toJSON()?.startsWith(day)) return time + (flag === '--to' && !clock ? dayMs : 0)
-  throw new MupibError('usage', `${flag} "${text}" is no date`, { hint: 'write 2027-01-31, or 2027-01-31T00:00+01:00' })
+  const hint = flag === '--day' ? 'write 2027-01-31' : 'write 2027-01-31, or 2027-01-31T00:00+01:00'
+  throw new MupibError('usage', `${flag} "${text}" is no date`, { hint })
 }
 
 /** Throws `usage`. */

@@ -73,7 +73,7 @@ export class EventLog {
     const event = events.get(this.#database, [Number(number)])
     if (number === 0 || (event && (mark === undefined || mark === toHex(event.mark)))) return Number(number)
     throw new MupibError('unknown_cursor', `this till's store does not have your event ${number}`, {
-      hint: 'the store was lost or restored, or is of another till: read all events again, and skip those that you know by their payment, type and reference',
+      hint: 'check the number; if it is right, the store was lost or restored, or is of another till: read all events again, and skip those that you know by their payment, type and reference',
     })
   }
 }

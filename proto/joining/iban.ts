@@ -71,15 +71,20 @@ export const isQrIban = (iban: string): boolean => isQRIBAN(iban)
 
 /** For the letters that Unicode does not take apart into a Latin one and an accent. */
 const spellings: Readonly<Record<string, string>> = Object.fromEntries(
-  "&+ ßss ẞSS ŁL łl ØO øo ıi ĐD đd ÐD ðd ÞTh þth ÆAE æae ŒOE œoe ĦH ħh ŦT ŧt ŊN ŋn ƏE əe ’'"
+  "ßss ẞSS ŁL łl ØO øo ıi ĐD đd ÐD ðd ÞTh þth ÆAE æae ŒOE œoe ĦH ħh ŦT ŧt ŊN ŋn ƏE əe ’'"
     .split(' ')
     .map(pair => [pair[0], pair.slice(1)]),
 )
 
+/** Takes the accents off Latin letters, and spells those such as ø and ß in ASCII. Other scripts stay. */
+export const unaccented = (text: string): string =>
+  text.normalize('NFKD').replace(/\P{ASCII}/gu, sign => spellings[sign] ?? sign.replace(/\p{M}/u, ''))
+
 /** Spells a name in at most 70 of the characters that every SEPA bank takes. It is empty if none of it has such a spelling. */
 export function sepaName(name: string): string {
-  const plain = name.normalize('NFKD').replace(/\P{ASCII}|&/gu, sign => spellings[sign] ?? '')
-  return plain
+  return unaccented(name)
+    .replace(/\P{ASCII}/gu, '')
+    .replaceAll('&', '+')
     .replace(/[^A-Za-z0-9/?:().,'+-]+/g, ' ')
     .slice(0, 70)
     .trim()

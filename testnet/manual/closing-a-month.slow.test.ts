@@ -86,6 +86,7 @@ it.skipIf(!hasHledger)(
       printed.get(commands.find(command => command.startsWith(start) && !/>|--rec/.test(command)))
     const profit = JSON.parse(answerTo('mupib auditor books'))
     expect(profit).toMatchObject({ fees: '12', invalidTokens: '5', profit: '7' })
+    expect(await mupib('auditor books --from 2020-01-01')).toMatchObject({ isShifted: false })
     expect(profit.vendors).toEqual([{ name: 'vendor-1', payments: 3, sales: '60', fees: '12', pay: '48' }])
     expect(answerTo('hledger -f auditor')).toMatch(/Net: +\|\| +0\.07 EUR/)
     expect(JSON.parse(answerTo('mupib auditor payments --user')).at(-1)).toMatchObject({
@@ -107,7 +108,9 @@ it.skipIf(!hasHledger)(
       const held = closing.filter(row => row.balance !== '0').map(row => [row.account, Number(row.balance)])
       balances[party] = Object.fromEntries(held)
       for (const journal of [party, `${party}-joined`, 'whole']) {
-        const summed = parse(await type(`hledger -f ${journal}.journal balance --no-total -O csv`), { from: 2 })
+        const summed = parse(await type(`hledger -f ${journal}.journal balance not:period-end --no-total -O csv`), {
+          from: 2,
+        })
         const cents = summed.map(([account, sum]) => [account, Math.round(100 * Number.parseFloat(sum))])
         // The longer journals have the earlier profit as income.
         const compared = pairs =>

@@ -88,7 +88,8 @@ export async function recoverStore(
   // ahead.
   const at = Date.now() + home.genesis.timing.driftMs
   const unasked = banks.filter(isLeftOut).map(bank => store.putUnasked(bank, at))
-  await context.write([{ operations: [...unasked, store.putRecovery({ at, isComplete: false })] }])
+  const begun = [store.putRecovery({ at, isComplete: false }), context.journal.putRecovery()]
+  await context.write([{ operations: [...unasked, ...begun] }])
   for (const block of [...openBlocksBefore(context, lost), ...lost])
     await context.write([await recoverBlock(context, client, parts, paid, block)])
   const elsewhere = [...paid.values()].filter(({ statement }) => !store.payments.authorization(statement.payload))

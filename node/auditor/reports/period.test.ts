@@ -50,12 +50,35 @@ it("shows each period's profit and each vendor's sales, fees and pay", async () 
   expect(await ask().profit({ end: middle })).toMatchObject({ fees: '2', invalidTokens: '0', profit: '2' })
   expect(await ask().profit({ start: middle })).toEqual({
     ...{ fees: '5', invalidTokens: '5', thefts: '0', removedBanks: '0', profit: '0' },
+    isShifted: false,
     vendors: [
       { name: 'shop', payments: 1, sales: '20', fees: '4', pay: '16' },
       { name: 'vendor-1', payments: 1, sales: '5', fees: '1', pay: '4' },
     ],
   })
   expect(await ask().books()).toMatchObject({ profit: '2', decided: { covered: '5', grossLoss: '4', risk: '-2' } })
+})
+
+it('keeps a reported period as it was when the clock steps back into it, also after a restart', async () => {
+  await twoPeriods()
+  const end = await boundary()
+  const reported = await ask().period({ end })
+  await auditor.close()
+  auditor = await world.auditor({ trust: { w0: 50 }, withholding: 2_000 }, database)
+  const sale = { kind: 'sale', reference: '', vendor: '', name: '', figures: [1n, 5n, 4n], time: end - 1 } as const
+  await auditor.context.write([{ operations: auditor.context.journal.append(sale) }])
+  expect(await ask().period({ end })).toEqual(reported)
+  expect(await ask().profit({ start: end })).toMatchObject({ fees: '1' })
+})
+
+it('says of the periods between a backup and its recovery that entries may have moved', async () => {
+  const { middle } = await twoPeriods()
+  const lost = await boundary()
+  await auditor.close()
+  auditor = await world.auditorAt(auditor.home, database, true)
+  const spans = [{ end: middle }, { end: lost }, { start: lost }, { start: middle }, { start: await boundary() }]
+  const shifted = await Promise.all(spans.map(async span => (await ask().profit(span)).isShifted))
+  expect(shifted).toEqual([false, true, true, false, false])
 })
 
 it("lists a user's or a vendor's payments of a period with outcome and verdict", async () => {

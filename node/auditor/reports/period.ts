@@ -6,9 +6,11 @@
 import {
   type EntryRange,
   entriesPerPage,
+  isShiftedBy,
   type JournalEntry,
   type JournalPeriod,
   type Posting,
+  passedBoundOf,
   rangeOf,
   type Span,
 } from '../../common/party/journal/entries.ts'
@@ -53,10 +55,16 @@ function postingsOf(total: Total): Posting[] {
 /** Returns the entries of a period, and the totals before and after them. */
 async function totalsAround(auditor: Auditor, span: Span): Promise<EntryRange & Record<'before' | 'upTo', Totals>> {
   const { journal } = auditor.context
+  const operations = journal.rowsToClose(passedBoundOf(span))
+  if (operations.length > 0) await auditor.context.write([{ operations }])
   await auditor.bookCorrections()
   const { after, last } = rangeOf(span, time => journal.lastBefore(time))
   return { after, last, before: await journal.totalsUpTo(after), upTo: await journal.totalsUpTo(last) }
 }
+
+/** Returns whether a recovery may have moved entries into a period, or out of it. */
+export const isShifted = async ({ context }: Auditor, span: Span): Promise<boolean> =>
+  isShiftedBy(span, await context.journal.recoveries())
 
 /** Returns the sums of a period's entries. */
 export async function totalsIn(auditor: Auditor, span: Span): Promise<Totals> {
@@ -68,7 +76,7 @@ export async function totalsIn(auditor: Auditor, span: Span): Promise<Totals> {
 export async function journalPeriod(auditor: Auditor, span: Span): Promise<JournalPeriod> {
   const { before, upTo, ...range } = await totalsAround(auditor, span)
   const balances = (totals: Totals): Posting[] => [...totals.values()].flatMap(postingsOf)
-  return { ...range, opening: balances(before), closing: balances(upTo) }
+  return { ...range, opening: balances(before), closing: balances(upTo), isShifted: await isShifted(auditor, span) }
 }
 
 /** Returns the first page of these entries. */

@@ -6,7 +6,7 @@
 // entries, so the totals up to any entry take few reads.
 
 import { bytesOfHex, Reader, toHex, Writer } from '../../../proto/bytes.ts'
-import { type EntryRange, lastWhere } from '../../common/party/journal/entries.ts'
+import { type EntryRange, lastEntryBefore, type Recovery } from '../../common/party/journal/entries.ts'
 import { type Codec, codec, column, table } from '../../common/party/table.ts'
 import type { Database, WriteOp } from '../../common/storage/database.ts'
 import type { Settlement, StoredBlockBooks } from './money-tables.ts'
@@ -104,6 +104,11 @@ const checkpoints = table(
   codec.json<Total[]>({ from: rows => rows.map(row => ({ ...row, figures: row.figures.map(BigInt) })) }),
 )
 
+/** The time up to which the auditor has reported on its journal, in milliseconds since 1970. */
+const closedUpTo = table(0x6d, [], codec.number)
+/** The time at which a recovery began → that of the last entry then. */
+const recoveries = table(0x6e, [column.number], codec.number)
+
 /** Entries between two checkpoints: at least `least`, and more with many vendors, whose totals take more room. */
 const checkpointGap = { least: 1_024, perTotal: 16 } as const
 
@@ -113,6 +118,7 @@ export class Journal {
   #last = 0
   #totals = new Totals()
   #checkpoint = 0
+  #closedUpTo = 0
 
   constructor(database: Database) {
     this.#database = database
@@ -120,6 +126,7 @@ export class Journal {
 
   /** Must have resolved before the first entry is added. */
   async load(): Promise<void> {
+    this.#closedUpTo = closedUpTo.get(this.#database, []) ?? 0
     this.#last = this.lastBefore(Infinity)
     this.#totals = await this.totalsUpTo(this.#last)
   }
@@ -134,7 +141,7 @@ export class Journal {
   append(entry: Entry): WriteOp[] {
     const number = ++this.#last
     this.#totals.add(entry)
-    const row = entries.put([number], entry)
+    const row = entries.put([number], { ...entry, time: Math.max(entry.time, this.#closedUpTo) })
     if (number - this.#checkpoint < Math.max(checkpointGap.least, checkpointGap.perTotal * this.#totals.size))
       return [row]
     this.#checkpoint = number
@@ -151,8 +158,23 @@ export class Journal {
 
   /** Returns the number of the last stored entry before a time (milliseconds since 1970), or 0. */
   lastBefore(time: number): number {
-    const last = lastWhere(Number.MAX_SAFE_INTEGER, number => entries.has(this.#database, [number]))
-    return lastWhere(last, number => entries.get(this.#database, [number])!.time < time)
+    return lastEntryBefore(time, number => entries.get(this.#database, [number])?.time)
+  }
+
+  /** Returns the row which notes that a recovery begins. */
+  putRecovery(): WriteOp {
+    return recoveries.put([Date.now()], entries.get(this.#database, [this.lastBefore(Infinity)])?.time ?? 0)
+  }
+
+  async recoveries(): Promise<Recovery[]> {
+    return (await recoveries.list(this.#database)).map(({ key: [at], value }) => ({ at, booksUpTo: value }))
+  }
+
+  /** Dates no further entry before this time. The caller writes the returned rows at once. */
+  rowsToClose(time: number): WriteOp[] {
+    if (time <= this.#closedUpTo) return []
+    this.#closedUpTo = time
+    return [closedUpTo.put([], time)]
   }
 
   async *entries({ after, last }: EntryRange): AsyncGenerator<Entry & { readonly number: number }> {

@@ -1,5 +1,6 @@
 // Which accounts a payer's credits have gone to, by the payer's IBAN and by each word of its name. A search reads one row
 // for each payer that it finds, however often that one has paid.
+import { unaccented } from '../../../proto/joining/iban.ts'
 import { codec, column, table } from '../../common/party/table.ts'
 import type { Database, WriteOp } from '../../common/storage/database.ts'
 import type { Wire } from '../wires/wire.ts'
@@ -15,13 +16,15 @@ const indexedWordsMax = 8
 
 /** Splits a text into words without case and accents. Real banks write Müller also as MUELLER and as MULLER. */
 export const wordsOf = (text: string): string[] =>
-  text
-    .normalize('NFKD')
+  unaccented(text)
     .toLowerCase()
-    .replace(/\p{M}/gu, '')
-    .replaceAll('ß', 'ss')
     .replace(/([aou])e+/g, '$1')
     .match(/[\p{L}\p{N}]+/gu) ?? []
+
+/** Returns the words by which a payer or a payee is found. O'Brien has `o`, `brien` and `obrien`. */
+export const wordsOfHolder = (name: string, iban: string): string[] => [
+  ...new Set([iban, name, name.replace(/['’]/g, '')].flatMap(wordsOf)),
+]
 
 /** Returns the rows of a wire. It has none unless it was credited to an account. */
 export function payerRows({
@@ -31,7 +34,7 @@ export function payerRows({
   account,
 }: Wire & { id: string; account?: AccountId | undefined }): WriteOp[] {
   if (!account) return []
-  const words = [...wordsOf(iban), ...wordsOf(name)]
+  const words = wordsOfHolder(name, iban)
   return words.slice(0, indexedWordsMax).map(word => payers.put([word, account, words.join(' '), id], true))
 }
 

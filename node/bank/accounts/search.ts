@@ -4,7 +4,7 @@ import { paymentReferencesIn } from '../../../proto/joining/payment-reference.ts
 import type { WriteOp } from '../../common/storage/database.ts'
 import type { Context } from '../context.ts'
 import type { AccountId } from './accounts.ts'
-import { payerRows, wordsOf } from './payer-index.ts'
+import { payerRows, wordsOf, wordsOfHolder } from './payer-index.ts'
 
 const rowsPerWrite = 10_000
 
@@ -40,7 +40,7 @@ export async function findAccounts(context: Context, text: string): Promise<Map<
   // People write an IBAN in groups of four.
   const joined = wordsOf(text.replace(/\s/g, '')).join('')
   const fits = (name: string, iban: string): boolean => {
-    const own = [...wordsOf(iban), ...wordsOf(name)]
+    const own = wordsOfHolder(name, iban)
     return [words, [joined]].some(wanted => wanted.every(word => own.some(other => other.startsWith(word))))
   }
   const longest = words.reduce((most, word) => (word.length > most.length ? word : most))

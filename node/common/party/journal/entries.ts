@@ -11,6 +11,8 @@ export interface JournalEntry {
   readonly time: number
   readonly kind: string
   readonly reference: string
+  /** The day on which the real bank has booked the transfer behind it, as YYYY-MM-DD. */
+  readonly bankDate?: string | undefined
   readonly postings: readonly Posting[]
 }
 
@@ -33,6 +35,8 @@ export interface EntryRange {
 export interface JournalPeriod extends EntryRange {
   readonly opening: readonly Posting[]
   readonly closing: readonly Posting[]
+  /** A restore may have moved entries into the period, or out of it. */
+  readonly isShifted: boolean
 }
 
 /** A page of entries takes its service a few milliseconds. */
@@ -48,6 +52,33 @@ export function lastWhere(most: number, holds: (number: number) => boolean): num
   }
   return low
 }
+
+/**
+ * Returns the number of the last entry before a time, or 0. The search reads the same entries however long the journal
+ * is. So its answer stays the same as the journal grows, even if a clock that stepped back has left times out of order.
+ */
+export const lastEntryBefore = (time: number, timeOf: (entry: number) => number | undefined): number =>
+  lastWhere(Number.MAX_SAFE_INTEGER, entry => (timeOf(entry) ?? Infinity) < time)
+
+/**
+ * Returns the latest bound of a period that has passed, or 0. A party that reports on the period stores this time, and
+ * dates no later entry before it. Otherwise a clock that steps back would change the report.
+ */
+export const passedBoundOf = ({ start = 0, end = 0 }: Span): number =>
+  Math.max(0, ...[start, end].filter(bound => bound <= Date.now()))
+
+/** When a party began a recovery, and the time of the last entry in its store then, in milliseconds since 1970. */
+export interface Recovery {
+  readonly at: number
+  readonly booksUpTo: number
+}
+
+/**
+ * Returns whether a period begins or ends between the last entry of a restored copy and its recovery. The recovery books
+ * what was lost at its own time, and so on the other side of that bound.
+ */
+export const isShiftedBy = ({ start, end }: Span, recoveries: readonly Recovery[]): boolean =>
+  recoveries.some(({ at, booksUpTo }) => [start, end].some((bound = 0) => booksUpTo < bound && bound <= at))
 
 /** Cuts a period out of a journal by numbers. So periods that follow each other share no entry, and skip none. */
 export function rangeOf(asked: AskedEntries, lastBefore: (time: number) => number): EntryRange {
