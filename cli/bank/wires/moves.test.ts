@@ -54,6 +54,14 @@ it('BW12: a statement without a number may begin within an export', async () => 
   expect([await balances(), await reasons()]).toEqual([{ alice: 15 }, []])
 })
 
+it('BW12: a statement without a number may end within an export that was fetched before it', async () => {
+  const { cli, day, to, balances, reasons } = await withFiles()
+  const fee = { amount: -5, code: 'CHRG', bankReference: 'X2' }
+  await cli('import', day(10, 0, []), day(11, 0, [to('alice', 5, { bankReference: 'X1' }), fee], atNoon))
+  await cli('import', day(11, 0, [to('alice', 5, { bankReference: 'Y1' })], { made: '2027-01-11T13:00Z' }))
+  expect([await balances(), await reasons()]).toEqual([{ alice: 5 }, ['5 maybe_repeat']])
+})
+
 it("BW15: a notification splits an entry that is not marked as a sum, by the real bank's reference", async () => {
   const { cli, day, keep, text, to, balances, reasons } = await withFiles()
   const entry = { amount: 3, bankReference: 'SUM' }

@@ -108,6 +108,14 @@ export class History {
         const theirs = earlier.entries.filter(({ date }) => date === entries[0]?.date)
         if (earlier.id.startsWith('report') || earlier.opening + sumOf(earlier.entries) !== opening) return false
         const even = subsetsOf(entries).filter(some => some.length > 0 && sumOf(some) === 0)
+        // Without numbers, and under other references, it may also end within that file.
+        const mayEndWithin =
+          !byReference &&
+          (this.habits.numbers === 'none' || (this.habits.numbers === 'statements' && !earlier.isRegular)) &&
+          entries.some(entry => includes(theirs, [entry])) &&
+          ((includes(theirs, entries) && subsetsOf(theirs).some(some => some.length > 0 && sumOf(some) === 0)) ||
+            subsetsOf(entries).some(some => some.length > 0 && sumOf(some) === -sumOf(theirs)))
+        if (mayEndWithin) return true
         return theirs.length > 0 && even.some(some => includes(theirs, some) || includes(some, theirs))
       }),
     )
