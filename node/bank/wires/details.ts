@@ -12,7 +12,8 @@ import type { StoredDetails, StoredWire } from './store.ts'
 import { bankReferenceOf, type Details, detailsContentOf, fingerprintOf, sumOf, type Wire, wireLimits } from './wire.ts'
 
 /** Returns whether a wire has nothing by which the bank could tell whose it is. */
-const isBare = (wire: Wire): boolean => wire.isSum || (!wire.reference && !wire.text && !paymentReferenceOf(wire))
+export const isBare = (wire: Wire): boolean =>
+  wire.isSum || (!wire.reference && !wire.text && !paymentReferenceOf(wire))
 
 /** Returns whether the bank would book a wire anew if it got its details. */
 export const takesDetails = (wire: StoredWire): boolean =>

@@ -1,7 +1,8 @@
 // Decides which lines of a statement are repeats, which are new, and which wait. No I/O.
 // BW12 A line is a repeat only if it pairs with a wire (BW11) that no span before or after its own may have shown. It is new
 //    only if every equal wire of its day pairs with another of its lines, or lies in spans that are proved apart from it.
-//    Every other line waits. So does a new one that may have moved from another day, or that comes late.
+//    Every other line waits. So does a new one that may have moved from another day, that comes late, or that may be a
+//    booked wire in another shape (regrouped.ts).
 //
 // Why no entry is booked twice. Take one day, one amount and one customer. True spans that cannot overlap, and together show
 // n such entries, prove that the real bank has at least n. A line is new only if such spans show more than the bank has wires,
@@ -31,6 +32,7 @@ import {
   type Pairing,
   pair,
 } from './pairing.ts'
+import { regroupedFrom } from './regrouped.ts'
 import { isWhole, type Span } from './spans.ts'
 
 /** How to book a line. A line without a mark is plainly new. */
@@ -145,7 +147,7 @@ export function place(incoming: Incoming, history: History): Placement {
   const unseen = booked.filter(({ day }) => (isAfterGap && day === history.day) || (mayCover && day === openingDate))
   const mayBeMoved = (line: Line, twin: Booked): boolean =>
     line.day !== twin.wire.date && (!haveOtherReferences(line, twin) || (isAfterGap && line.customer === twin.customer))
-  for (const [line, id] of [...movedFrom(fresh, unseen, mayBeMoved), ...moved])
+  for (const [line, id] of [...movedFrom(fresh, unseen, mayBeMoved), ...moved, ...regroupedFrom(fresh, lacking)])
     if (!rivals.has(line)) rivals.set(line, id)
 
   const marks = new Map<Line, Mark>([...twins].map(([line, twin]) => [line, { twin, isGuess: guesses.has(line) }]))
