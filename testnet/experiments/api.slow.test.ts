@@ -49,7 +49,7 @@ describe('runExperiment', () => {
     expect(checked.report.reasons).toEqual([
       'expected: nobody is late: v1 is late',
       'expected: it asserts: not so',
-      'expected: it returns: the check returned neither a boolean nor a list of violations',
+      'expected: it returns: the check returned neither a boolean nor a list of violations in words',
     ])
   })
 

@@ -3,6 +3,7 @@
 import { mkdirSync, rmSync } from 'node:fs'
 import * as path from 'node:path'
 import { removeIfEmpty, writeAtomic } from '../../node/common/runtime/files.ts'
+import { unlessAborted } from '../../node/common/runtime/interrupt.ts'
 import { ownExpectations } from './checkers/own.ts'
 import type { Engine, EngineOptions } from './engine.ts'
 import { withAdversaries } from './file/adversaries.ts'
@@ -37,11 +38,13 @@ interface RunTrialOptions extends Omit<EngineOptions, 'seed'> {
 export async function runTrial(trial: Trial, given: RunTrialOptions): Promise<RunRecord> {
   const { keepsOnlyFailed = false, checks = {}, ...options } = given
   const bundled = await withAdversaries(parseManifest(trial.text, trial.file), trial.folder)
-  const { manifest, code, checks: inFiles } = await withChecks(bundled, trial)
+  const { manifest, code, checks: inFiles } = await withChecks(bundled, trial, options.signal)
   const engine = await engines[trial.engine]()
   const own = { ...options, seed: trial.seed, adversaryCode: bundled.code }
   const run = await engine(manifest, own)
-  const ofChecks = { ownExpectations: await ownExpectations({ ...inFiles, ...checks }, run) }
+  const ofChecks = {
+    ownExpectations: await unlessAborted(options.signal, ownExpectations({ ...inFiles, ...checks }, run)),
+  }
   let report = buildReport(manifest, run, trial.command, ofChecks)
   // Messages take much memory, so only the repeat of a run that needs a diagram keeps them.
   const isDrawn = (!keepsOnlyFailed || report.outcome === 'fail') && consensusViolation(run) !== undefined

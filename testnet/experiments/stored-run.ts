@@ -35,6 +35,6 @@ export async function checkStored(name: string, files: readonly string[]): Promi
     throw new MupibError('bad_input', `${file} is of mupib ${version}, which did not store all that a check gets`, {
       hint: `make the run again with: mupib experiment replay ${name} --out DIR`,
     })
-  const { checks } = await loadChecks(files, '.')
+  const { checks } = await loadChecks(files, '.', new AbortController().signal)
   return ownExpectations(checks, { ...run, history: await readHistory(path.join(trial.folder, runFiles.history)) })
 }

@@ -111,7 +111,8 @@ describe('an experiment in a simulated world', () => {
     process.on('warning', note)
     onTestFinished(() => void process.off('warning', note))
     const stop = new AbortController()
-    const progress = (line: string) => void (line.startsWith('bank: ready') && stop.abort(new Error('started')))
+    const progress = (line: string) =>
+      void (line.startsWith('simulated: bank: ready') && stop.abort(new Error('started')))
     const manifest = manifestOf({ network: { validators: 12 } })
     const starting = simulatedEngine(manifest, { ...options, seed: 3, progress, signal: stop.signal })
     await expect(starting).rejects.toThrow('started')

@@ -33,7 +33,8 @@ export const runSimulated: SimulatedBuild['runSimulated'] = async (manifest, opt
     options.trace?.(`${scheduler.now.toFixed(1).padStart(9)} ms  ${party.padEnd(12)} ${text.trimEnd()}`)
   const progress = (text: string): void => {
     trace('engine', text)
-    options.progress(text)
+    // The addresses, paths and process ids in these lines exist only in the simulated world.
+    options.progress(`simulated: ${text}`)
   }
   scheduler.after(0, undefined, () => {
     processTable().onLog = trace

@@ -17,7 +17,8 @@ async function violationsOf(check: Check, run: Run): Promise<readonly string[]> 
     // The check gets a copy, so that one which sorts the history changes neither the report nor other checks.
     const result = await check(structuredClone({ ...factsOf(run), history: run.history }))
     if (typeof result === 'boolean') return result ? [] : ['the check returned false']
-    return Array.isArray(result) ? result : ['the check returned neither a boolean nor a list of violations']
+    if (Array.isArray(result) && result.every(one => typeof one === 'string')) return result
+    return ['the check returned neither a boolean nor a list of violations in words']
   } catch (error) {
     return [error instanceof Error ? error.message : String(error)]
   }

@@ -2,8 +2,10 @@
 import * as fs from 'node:fs'
 import * as os from 'node:os'
 import * as path from 'node:path'
-import { afterAll, expect, it } from 'vitest'
+import { afterAll, expect, it, onTestFinished, vi } from 'vitest'
 import { run as runHere } from '../../../cli/testing/in-process.ts'
+import { mupib } from '../../../cli/testing/programs.ts'
+import { runExperiment } from '../api.ts'
 
 const home = fs.mkdtempSync(path.join(os.tmpdir(), 'mupib-checks-'))
 afterAll(() => fs.rmSync(home, { recursive: true }))
@@ -84,7 +86,46 @@ it.for([
   ['export default (', 'cannot be built'],
   ['export const few = () => true', 'its default export is no function'],
   ['throw new Error("not today")', 'cannot be loaded: not today'],
+  ['process.exit(0)', 'cannot be loaded: the check called process.exit(0)'],
 ])('refuses the file "%s" before it runs anything', async ([text, said]) => {
   expect(await refusalOf('run', file, '--check', written('bad.ts', text), '--out', at('bad'))).toContain(said)
   expect(fs.existsSync(at('bad'))).toBe(false)
+})
+
+it('fails each check that gives no proper answer by its name, and keeps the report and its JSON whole', async () => {
+  const checks = Object.entries({
+    never: '() => new Promise(() => {})',
+    exits: '() => process.exit(0)',
+    late: '() => new Promise(() => setTimeout(() => { throw new Error("too late") }))',
+    booleans: '() => [false]',
+    chatty: '() => { console.log("one"); console.log("two"); setInterval(() => {}, 1000); return true }',
+  }).map(([name, code]) => written(`${name}.js`, `export default ${code}`))
+  const expectations = [
+    { text: 'never: the check never answered', holds: false },
+    { text: 'exits: the check called process.exit(0) before it answered', holds: false },
+    { text: 'late: too late', holds: false },
+    { text: 'booleans: the check returned neither a boolean nor a list of violations in words', holds: false },
+    { text: 'chatty', holds: true },
+  ]
+  const run = await mupib('experiment', 'run', file, ...checks.flatMap(one => ['--check', one]), '--out', at('odd'))
+  expect(run).toMatchObject({ exitCode: 1, errors: expect.stringContaining('one\ntwo\n') })
+  expect(run.errors).toMatch(/^simulated: /m)
+  expect(JSON.parse(run.output).expectations.slice(1)).toEqual(expectations)
+  expect(await experiment('check', at('odd'), ...checks)).toEqual({ exitCode: 1, outcome: 'fail', expectations })
+})
+
+it('obeys SIGTERM while a check is in an endless loop', async () => {
+  const printed = vi.spyOn(process.stderr, 'write').mockImplementation(text => {
+    if (text === 'looping\n') process.listeners('SIGTERM').at(-1)('SIGTERM')
+    return true
+  })
+  onTestFinished(() => printed.mockRestore())
+  const loop = written('loop.js', 'export default () => { console.log("looping"); for (;;); }')
+  expect(await refusalOf('run', file, '--check', loop, '--out', at('loop'))).toContain('interrupted by SIGTERM')
+})
+
+it("obeys a program's signal while a check of that program waits", async () => {
+  const stop = new AbortController()
+  const waits = () => new Promise<boolean>(() => stop.abort(new Error('enough')))
+  await expect(runExperiment(file, { signal: stop.signal, checks: { waits } })).rejects.toThrow('enough')
 })

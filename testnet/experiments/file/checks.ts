@@ -1,10 +1,10 @@
 // Loads the checks that a user has written as files. A run stores their bundles beside its report, so a replay finds them.
 import * as path from 'node:path'
 import { MupibError } from '../../../proto/errors.ts'
-import { defaultExportOf } from '../../network/byzantine/custom.ts'
 import type { Check } from '../history.ts'
 import type { Trial } from '../trial.ts'
 import { type AdversaryCode, bundle } from './adversaries.ts'
+import { inThread } from './check-thread.ts'
 import type { Manifest } from './manifest.ts'
 
 interface Loaded {
@@ -14,12 +14,12 @@ interface Loaded {
   readonly code: AdversaryCode
 }
 
-function checkIn(code: string, file: string): Check {
+async function checkIn(code: string, file: string, signal: AbortSignal): Promise<Check> {
   try {
-    const check = defaultExportOf(code)
-    if (typeof check === 'function') return check as Check
-    throw new Error('its default export is no function')
+    await inThread(code, signal)
+    return run => inThread(code, signal, run)
   } catch (error) {
+    signal.throwIfAborted()
     throw new MupibError('bad_input', `the check in ${file} cannot be loaded: ${(error as Error).message}`, {
       hint: 'see docs/researching/experiments.md#checks-of-your-own',
     })
@@ -30,6 +30,7 @@ function checkIn(code: string, file: string): Check {
 export async function loadChecks(
   files: readonly string[],
   folder: string,
+  signal: AbortSignal,
   before: AdversaryCode = {},
 ): Promise<Loaded> {
   const [checks, code]: [Record<string, Check>, Record<string, string>] = [{}, { ...before }]
@@ -39,7 +40,7 @@ export async function loadChecks(
     let name = plain
     for (let copy = 2; (code[`${name}.js`] ?? built) !== built; copy++) name = `${plain}-${copy}`
     code[`${name}.js`] = built
-    checks[name] = checkIn(built, file)
+    checks[name] = await checkIn(built, file, signal)
   }
   return { checks, code }
 }
@@ -48,9 +49,10 @@ export async function loadChecks(
 export async function withChecks(
   { manifest, code }: { readonly manifest: Manifest; readonly code: AdversaryCode },
   { checks: added = [], folder }: Trial,
+  signal: AbortSignal,
 ): Promise<Loaded & { readonly manifest: Manifest }> {
   const files = [...(manifest.expect.checks ?? []), ...added.map(file => path.resolve(file))]
-  const loaded = await loadChecks(files, folder, code)
+  const loaded = await loadChecks(files, folder, signal, code)
   const checks = Object.keys(loaded.checks).map(name => `${name}.js`)
   return {
     ...loaded,

@@ -15,7 +15,7 @@ export const exportsName = 'adversary'
 export const urlName = 'mupibUrl'
 
 /** Runs bundled code, and returns its default export. */
-export function defaultExportOf(code: string): unknown {
+function defaultExportOf(code: string): unknown {
   // Compile synchronously instead of importing, because a simulation cannot wait for real I/O.
   const run = compileFunction(`${code}\nreturn ${exportsName}?.default`, ['require', urlName])
   return run(createRequire(import.meta.url), import.meta.url)
