@@ -161,6 +161,35 @@ test('faults that find nothing to act on are marked, and prove nothing', { timeo
   expect(uncut.report).toMatchObject({ outcome: 'unknown', reasons: ['none of its faults had an effect'] })
 })
 
+test('faults of size zero are marked, and their run is a baseline', { timeout: 240_000 }, async () => {
+  const faults = [
+    { delay: { by: '0ms' } },
+    { loss: { rate: 0 } },
+    { flap: { down: '0ms', up: '1s' } },
+    { clockSkew: { nodes: 'v1', by: '+0ms' } },
+    { clockDrift: { nodes: 'v2', rate: 0 } },
+    { slowCpu: { nodes: 'v1', share: 1 } },
+  ]
+  const { report } = await watch({ ...alone, faults }, 1)
+  expect(report.faults.map(({ skipped }) => skipped)).toEqual(faults.map(() => 'its size is zero'))
+  expect(report.outcome).toBe('pass')
+})
+
+test('a fault of links is marked if it lasts just as long as a kill of its processes', {
+  timeout: 240_000,
+}, async () => {
+  const faults = [
+    { at: '1s', for: '1s', kill: { nodes: 'validators' } },
+    { at: '1s', for: '1s', partition: { groups: [['v1', 'v2']] } },
+    { at: '1s', for: '1s', delay: { by: '50ms' } },
+    { at: '1s', for: '2s', cut: { from: 'v1', to: 'v2' } },
+  ]
+  const { report } = await watch({ ...alone, faults }, 1)
+  const marked = report.faults.filter(({ skipped }) => skipped?.includes('v4 was down anyway'))
+  expect(marked.map(({ action }) => action)).toEqual(['partition', 'delay'])
+  expect(report.faults.find(({ action }) => action === 'cut')!.skipped).toBeUndefined()
+})
+
 test('consensus alone verifies its stores, and each final block', { timeout: 240_000 }, async () => {
   const { report: damaged } = await watch(alone, 1, { isDamaged: true })
   expect(damaged.reasons).toEqual([expect.stringMatching(/^I4 is broken.*the store of v1 is damaged/)])

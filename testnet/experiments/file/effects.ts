@@ -2,7 +2,7 @@
 import { stretchesOf } from '../runner/schedule.ts'
 import { auditorTricks, bankTricks, floodsBy } from './actions.ts'
 import type { Flaw } from './explain.ts'
-import type { ActionName, Fault, Manifest } from './manifest.ts'
+import type { Action, ActionName, Fault, Manifest } from './manifest.ts'
 import { type Path, timeText } from './schema.ts'
 import { nodesOf } from './validators.ts'
 
@@ -42,6 +42,13 @@ export function idleIn(fault: Fault, at: number, manifest: Manifest): Flaw[] {
     return [{ path, message: 'cuts no link', hint: 'put some validators into another group' }]
   return []
 }
+
+/** Returns whether a fault asks for no change at all. Such a fault is allowed, because it is the baseline of a sweep. */
+export const hasSizeZero = (fault: Action): boolean =>
+  ('by' in fault && fault.by === 0) ||
+  ('rate' in fault && fault.rate === 0) ||
+  (fault.action === 'slowCpu' && fault.share === 1) ||
+  (fault.action === 'flap' && fault.down === 0)
 
 /** Refuses a jitter above its delay. No delay is below 0, so the mean would be longer than the file says. */
 export function clippedJitterIn({ network, faults }: Manifest): Flaw[] {

@@ -7,6 +7,7 @@ import { type EventOf, endOf, eventsOf, phaseAt, unexcusedIn } from '../checkers
 import { factsOf } from '../checkers/own.ts'
 import { sameTrace } from '../checkers/trace.ts'
 import type { EngineRun } from '../engine.ts'
+import { hasSizeZero } from '../file/effects.ts'
 import type { Manifest } from '../file/manifest.ts'
 import type { Finding, Run } from '../history.ts'
 import {
@@ -95,7 +96,8 @@ function doubts(
   if (findings.every(({ verdict }) => verdict === 'idle')) reasons.push('no rule was put to the test')
   const skipped = new Set(faults.filter(fault => fault.skipped !== undefined).map(({ fault }) => fault))
   const given = new Set(faults.filter(fault => fault.skipped === undefined).map(({ fault }) => fault))
-  if (manifest.faults.length > 0 && given.size === 0 && run.adversaries.length === 0)
+  // A file whose faults all have size zero asks for a baseline, which is judged like a run without faults.
+  if (!manifest.faults.every(hasSizeZero) && given.size === 0 && run.adversaries.length === 0)
     reasons.push(
       skipped.size === manifest.faults.length
         ? 'none of its faults had an effect'

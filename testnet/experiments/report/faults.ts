@@ -12,6 +12,20 @@ type Life = EventOf<'life'>
 const needLive = ['kill', 'killAtBoundary', 'isolate', 'delay', 'throttle', 'loss', 'halfOpen', 'flap']
 const needRunning = ['pause', 'restart', 'slowCpu', 'slowDisk', 'clockSkew', 'clockDrift']
 
+/** The faults that act on links, and so do nothing while all of their processes are down. */
+const ofLinks = [
+  'partition',
+  'cut',
+  'bridge',
+  'followLeader',
+  'isolate',
+  'delay',
+  'throttle',
+  'loss',
+  'halfOpen',
+  'flap',
+]
+
 function misses(action: string, state: Life['state'] | undefined): boolean {
   const isDown = state === 'ends' || state === 'refuses'
   return needRunning.includes(action) ? isDown || state === 'paused' : isDown && needLive.includes(action)
@@ -26,6 +40,12 @@ function asObserved(fault: ReportedFault, lives: ReadonlyMap<string, readonly Li
   const during = (node: string): Life[] => (lives.get(node) ?? []).filter(({ at }) => at >= fromMs && at <= toMs)
   const stateBefore = (node: string): Life['state'] | undefined =>
     lives.get(node)?.findLast(({ at }) => at < fromMs)?.state
+  // A kill may begin and end at the same moments as this fault, so only the time between them counts.
+  const staysDown = (node: string): boolean =>
+    misses('kill', lives.get(node)?.findLast(({ at }) => at <= fromMs)?.state) &&
+    !during(node).some(({ at, state }) => state === 'ready' && at < toMs)
+  if (ofLinks.includes(action) && nodes.length > 0 && nodes.every(staysDown))
+    return { ...fault, toMs: fromMs, skipped: nodes.map(node => `${node} was down anyway`).join(', ') }
   const missed = nodes.filter(node => misses(action, stateBefore(node)) && during(node).length === 0)
   const hit = nodes.filter(node => !missed.includes(node))
   const why = missed.map(node => `${node} was ${stateBefore(node) === 'paused' ? 'paused' : 'down'} anyway`).join(', ')

@@ -1,6 +1,7 @@
 // All faults of real runs by name, and the clock by which they begin and end.
 import { MupibError } from '../../../../proto/errors.ts'
 import { whenPassed } from '../../../shared/waiting.ts'
+import { hasSizeZero } from '../../file/effects.ts'
 import type { Action, ActionName, Fault } from '../../file/manifest.ts'
 import { type Stretch, stretchesOf } from '../schedule.ts'
 import { bookByHand } from './bookings.ts'
@@ -100,6 +101,7 @@ async function runStretch(
   }
   let begun: Begun
   try {
+    if (hasSizeZero(fault)) throw new Skipped('its size is zero')
     if (isTooLate) throw new Skipped('the phase was over before it could begin again')
     begun = await begin(fault)
   } catch (error) {
