@@ -13,6 +13,7 @@ const limitMs = 60_000
  * stops the second, so that the run's checks find the store where it was.
  */
 export async function beginTakeover(field: Field, name: string, by: 'kill' | 'pause'): Promise<() => Promise<void>> {
+  field.holds.take(name, by)
   const second = await addSecondMachine(field.files, field.actor(name))
   await startProcess(second, limitMs, undefined, asStandby)
   await field[by](name)
@@ -20,7 +21,8 @@ export async function beginTakeover(field: Field, name: string, by: 'kill' | 'pa
   return async () => {
     try {
       field.launchAs(name, asStandby)
-      // a paused owner is continued, and finds that it is fenced
+      field.holds.release(name)
+      // A paused owner is continued, and finds that it is fenced. If another fault holds it, the restart waits for that.
       await field.resume(name)
       await field.restart(name)
     } finally {
