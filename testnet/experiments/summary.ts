@@ -12,8 +12,8 @@ import type { ReplayReport } from './replay.ts'
 import { countText, loadText, probesNote, shortRunNote, slowestRecovery, warningsOf } from './report/text.ts'
 import type { Expectation, ExperimentReport, LeaderFigures, Percentiles } from './report.ts'
 import type { SeedsReport } from './seeds.ts'
-import { type Quantities, quantities, trustQuantities } from './series/quantities.ts'
-import { figureText, meanText, type SweepReport, sweptColumns } from './series/sweep.ts'
+import { quantities, trustQuantities } from './series/quantities.ts'
+import { figureText, type Means, meanText, type SweepReport, sweptColumns } from './series/sweep.ts'
 import { canRun, type EngineName, engineNames, enginesFor, leftOutBy } from './support.ts'
 
 /** An experiment that ships, as `experiment list` shows it. */
@@ -190,25 +190,31 @@ export function allText({ engine, outcome, experiments }: AllReport): string {
   ].join('\n')
 }
 
-/** A sweep's medians, and what did not pass. */
+/** A sweep's means, as in its charts and in means.csv, and what did not pass. */
 export function sweepText(report: SweepReport, folder: string): string {
-  const { experiment, title, engine, medians, runs, seeds, outcome, command } = report
+  const { experiment, title, engine, means, runs, seeds, outcome, command } = report
   const measured = quantities
-    .filter(({ of }) => medians.some(row => row[of] !== null))
+    .filter(({ of }) => means.some(row => row[of] !== null))
     .map(
-      ({ of, shortHead }): Column<Quantities> => ({ head: shortHead, cell: row => figureText(row[of]), right: true }),
+      ({ of, shortHead }): Column<Means> => ({
+        head: shortHead,
+        cell: row => figureText(row[of]?.mean ?? null),
+        right: true,
+      }),
     )
+  const passedAt = ({ value, secondValue }: Means): string =>
+    `${runs.filter(run => run.value === value && run.secondValue === secondValue && run.outcome === 'pass').length} of ${seeds.length}`
   const ofTrust = trustQuantities.map(
-    ({ of, head }): Column<SweepReport['means'][number]> => ({ head, cell: row => meanText(row[of]), right: true }),
+    ({ of, head }): Column<Means> => ({ head, cell: row => meanText(row[of]), right: true }),
   )
   const trust = runs.some(run => run.meanBlockSize !== null)
-    ? ['means, with 95 % intervals', table(report.means, [...sweptColumns(report), ...ofTrust]), '']
+    ? ['means, with 95 % intervals', table(means, [...sweptColumns(report), ...ofTrust]), '']
     : []
   const failures = runs.filter(run => run.outcome !== 'pass')
   return [
-    `${experiment}: ${title} (${engine}, seeds ${seeds[0]} to ${seeds.at(-1)}; medians)`,
+    `${experiment}: ${title} (${engine}, seeds ${seeds[0]} to ${seeds.at(-1)}; means)`,
     '',
-    table(medians, [...sweptColumns(report), ...measured]),
+    table(means, [...sweptColumns(report), ...measured, { head: 'passed', cell: passedAt, right: true }]),
     '',
     ...trust,
     ...(report.hasProbes ? [probesNote] : []),

@@ -31,8 +31,7 @@ function lineOf(report: SweepReport, label: string, of: Quantity, secondValue?: 
   const points = report.means.flatMap(point => {
     const seen = point[of]
     if (seen === null || point.secondValue !== secondValue) return []
-    // No quantity can be negative, although Student's interval can.
-    return { x: places.get(point.value)!, y: seen.mean, low: seen.low && Math.max(0, seen.low), high: seen.high }
+    return { x: places.get(point.value)!, y: seen.mean, low: seen.low, high: seen.high }
   })
   return { label, points: points.toSorted((a, b) => a.x - b.x), dots }
 }

@@ -76,6 +76,21 @@ describe('a sweep', () => {
     expect(swept('validators=4,7', () => ({})).outcome).toBe('pass')
   })
 
+  it('shows the means of means.csv on the terminal, and how many runs of each row passed', () => {
+    const unsure = swept('validators=4,7', (value, seed) =>
+      value === '7' ? { outcome: 'unknown' } : { finalityMeanMs: seed ** 3 },
+    )
+    expect(sweepText(unsure, 'out')).toMatch(/^4 .* 12 .* 3 of 3\n7 +0 of 3$/m)
+    expect(meansCsv(unsure)).toMatch(/^4,finalityMeanMs,12,0,45\.\d+,3$/m)
+  })
+
+  it('refuses a key that is also set', () => {
+    const set = [{ path: ['network', 'validators'], value: '5' }]
+    expect(() => sweepTrials(experiment, set, addSweep('validators=4,7', undefined), 'simulated', [1])).toThrow(
+      'network.validators is both set and swept',
+    )
+  })
+
   it('draws an unknown run as a cross, and no line through it', () => {
     const stuck = { outcome: 'unknown', tokensPerSecond: 0 } as const
     const unsure = swept('rate=10,20,40', value => (value === '40' ? stuck : { tokensPerSecond: Number(value) }))

@@ -91,18 +91,22 @@ export function addSweep(text: string, before: Sweeps | undefined): Sweeps {
 const pointsOf = ([first, second]: Sweeps): SweepPoint[] =>
   first.values.flatMap(value => second?.values.map(secondValue => ({ value, secondValue })) ?? [{ value }])
 
-/** All runs of a sweep, point by point. Throws as withSettings does. */
-export const sweepTrials = (
+/** All runs of a sweep, point by point. Throws as withSettings does, and `usage` for a key that is set and swept. */
+export function sweepTrials(
   experiment: Experiment,
   fixed: readonly Setting[],
   sweeps: Sweeps,
   engine: EngineName,
   seeds: readonly number[],
-): Trial[] =>
-  pointsOf(sweeps).flatMap(point => {
+): Trial[] {
+  const both = fixed.find(set => sweeps.some(({ path }) => pathText(path) === pathText(set.path)))
+  if (both)
+    throw new MupibError('usage', `${pathText(both.path)} is both set and swept`, { hint: 'leave its --set out' })
+  return pointsOf(sweeps).flatMap(point => {
     const swept = sweeps.map(({ path }, at) => ({ path, value: at === 0 ? point.value : point.secondValue! }))
     return seeds.map(seed => ({ ...trialOf(experiment, [...fixed, ...swept], engine, seed), ...point }))
   })
+}
 
 /** The report of a sweep whose trials came to these results; `command` repeats the first seed without the sweep. */
 export function sweepReport(
@@ -155,7 +159,11 @@ export const mediansOf = (points: readonly SweepPoint[], runs: RunsReport['runs'
 
 function meanWithInterval(values: readonly number[]): Mean | null {
   const [low = null, high = null] = intervalOf(values) ?? []
-  return values.length === 0 ? null : { mean: meanOf(values), low, high, seeds: values.length }
+  // Student's interval can reach below zero, although times and counts cannot.
+  const floor = values.some(value => value < 0) ? Number.NEGATIVE_INFINITY : 0
+  return values.length === 0
+    ? null
+    : { mean: meanOf(values), low: low && Math.max(floor, low), high, seeds: values.length }
 }
 
 /** Rounds a figure for a table. Shares need more digits than the rest. */
