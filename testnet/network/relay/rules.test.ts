@@ -13,3 +13,13 @@ test('broken links are told by what is broken, each pair once', () => {
   expect(linksText(validators, lossy)).toEqual(['v1 → v2: 10 % of the packets lost, at most 5 kB/s'])
   expect(linksText(validators, [])).toEqual([])
 })
+
+test('a partition reads as its sides, however many it has', () => {
+  const four = [...validators, 'v4']
+  expect(linksText(four, partitionRules(four, [['v1', 'v2']]))).toEqual(['v1 v2 – v3 v4, v3 – v4: cut'])
+  const crossed = partitionRules(four, [
+    ['v1', 'v3'],
+    ['v2', 'v4'],
+  ])
+  expect(linksText(four, crossed)).toEqual(['v1 v3 – v2 v4: cut'])
+})

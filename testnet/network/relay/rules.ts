@@ -106,18 +106,20 @@ export function linksText(validators: readonly string[], broken: readonly LinkRu
   })
 }
 
-/** Names validators with the same peers together, so that a partition reads as its two sides. */
+/** Names validators with the same peers together, and each link once, so that a partition reads as its sides. */
 function directionsText(links: readonly Direction[]): string {
-  const peersOf = new Map<string, string[]>()
-  for (const { from, to } of links) peersOf.set(from, [...(peersOf.get(from) ?? []), to])
-  const sourcesOf = new Map<string, string[]>()
-  const list = (names: readonly string[]): string =>
-    names.toSorted((a, b) => a.length - b.length || (a < b ? -1 : 1)).join(' ')
-  for (const [from, peers] of peersOf) sourcesOf.set(list(peers), [...(sourcesOf.get(list(peers)) ?? []), from])
-  const parts = [...sourcesOf].flatMap(([to, sources]) => {
-    const from = list(sources)
-    if (list(sourcesOf.get(from) ?? []) !== to) return [`${from} → ${to}`]
-    return from < to ? [`${from} – ${to}`] : []
+  const names = [...new Set(links.flatMap(({ from, to }) => [from, to]))].sort(
+    (a, b) => a.length - b.length || (a < b ? -1 : 1),
+  )
+  const untold = new Set(links.map(({ from, to }) => `${from} ${to}`))
+  const parts = names.flatMap(first => {
+    const peers = names.filter(to => untold.has(`${first} ${to}`))
+    if (peers.length === 0) return []
+    const sources = names.filter(from => peers.every(to => untold.has(`${from} ${to}`)))
+    const isMutual = sources.every(from => peers.every(to => untold.has(`${to} ${from}`)))
+    for (const { from, to } of directionsBetween(sources, peers))
+      if (isMutual || sources.includes(from)) untold.delete(`${from} ${to}`)
+    return `${sources.join(' ')} ${isMutual ? '–' : '→'} ${peers.join(' ')}`
   })
   return parts.join(', ')
 }
