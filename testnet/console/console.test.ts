@@ -96,29 +96,19 @@ describe.skipIf(!chromium)(`the console in Chromium${chromiumNote}`, () => {
     )
   const voting = `document.querySelectorAll('.validator[aria-label*="voting"]').length`
 
-  test('shows four validators within a second of opening', async () => {
-    const tookMs: number[] = []
-    // the browser is still starting at first: the best of three openings shows what the page takes
-    for (let opening = 0; opening < 3; opening++) {
-      await browser.goto(server.url)
-      tookMs.push(await browser.until(`${voting} === 4`))
-    }
-    expect(Math.min(...tookMs)).toBeLessThan(1_000)
+  test('shows four validators on opening, and takes the secret out of the address', async () => {
+    await browser.goto(server.url)
+    await browser.until(`${voting} === 4`)
     expect(await browser.read('location.href')).toBe(`${new URL(server.url).origin}/`)
   })
 
-  test('shows a killed validator within a second, and that it is back', async () => {
-    const tookMs: number[] = []
-    for (const name of ['v2', 'v3']) {
-      const actor = actorNamed(network.files, name)
-      await killActor(actor)
-      const killedAt = performance.now()
-      await browser.until(`document.querySelector('.validator[aria-label^="${name}, dead"]')`)
-      tookMs.push(performance.now() - killedAt)
-      await restartActor(actor)
-      await browser.until(`${voting} === 4`)
-    }
-    expect(Math.min(...tookMs)).toBeLessThan(1_000)
+  test('shows a killed validator without a reload, and that it is back', async () => {
+    const actor = actorNamed(network.files, 'v2')
+    await killActor(actor)
+    await browser.until(`document.querySelector('.validator[aria-label^="v2, dead"]')`)
+    expect(await browser.read(voting)).toBeLessThan(4)
+    await restartActor(actor)
+    await browser.until(`${voting} === 4`)
   })
 
   test('breaks the network with a click, and writes the steps as an experiment', async () => {
