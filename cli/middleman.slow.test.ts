@@ -52,7 +52,7 @@ const showing = (response: http.ServerResponse, certificate: string): void =>
 
 it('a till does not refuse a sale because of a revoked certificate in a reply', async () => {
   await world.auditor(100)
-  const [root] = (await openAccount(world.bank, world.net, 'vendor', 'kiosk')).roots
+  const [root] = (await openAccount(world.bank, world.net, 'vendor', 'kiosk')).roots.all
   const { notBefore, notAfter } = root!.facts
   const whose = { name: 'auditor', role: 'auditor', publicKey: keyOf('former').publicKey, replacedKeys: [] } as const
   const former = await issueCertificate({ issuer: root!, issuerKey: keyOf('authority'), ...whose, notBefore, notAfter })

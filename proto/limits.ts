@@ -13,6 +13,8 @@ export const limits = {
   governors: 32,
   /** Signatures on a charter: at most the present validators, the next ones and the authority. */
   charterSignatures: 257,
+  /** Bytes of a charter's annex. */
+  annexBytes: 8 * KiB,
   /** Bytes of a charter with its signatures and its certified answer. */
   certifiedCharterBytes: 64 * KiB,
   /** Epochs of a network. Their views are whole numbers below 2⁵³. */

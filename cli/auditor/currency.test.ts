@@ -22,7 +22,7 @@ it("the auditor's checks and a refund's errors show the currency, and JSON field
   await auditor.queues.flush()
   await auditor.outbox.settled()
   const { certificate, roots } = await identify(net, 'bank', 'bank', bank.home.key)
-  const renewal = { ...certificate.facts, issuer: roots[0], issuerKey: keyOf('authority') }
+  const renewal = { ...certificate.facts, issuer: roots.all[0], issuerKey: keyOf('authority') }
   admit(net, await renewCertificate(certificate, { ...renewal, currency: { code: 'EUR', decimals: 2 } }), 1n)
   await until(() => currencyOf(bank.home) && currencyOf(auditor.home))
   const running = { pid: process.pid, startedAt: new Date().toISOString(), peerId: 'x', multiaddrs: [] }

@@ -2,10 +2,13 @@
 // nothing in it is believed: each row needs its applicant's signature or this authority's own. A row gets a new name, or
 // its own name for its own key again. Replacing a key stays with `authority issue`.
 //
+// After a cut-off, the old root's signature proves nothing. Such a certificate is renewed only if the bank has it in its
+// batch and the register has it too, so a thief has to write to both.
+//
 // Limit: An old copy of the authority's folder may not know that a key was revoked or replaced, and then renews that key's
 // certificate. The bank refuses this certificate, but other parties accept it from whoever gets the file.
 import { bytesOfHex, toHex } from '../../proto/bytes.ts'
-import { type Certificate, checkIssuer, parseCertificate } from '../../proto/certificates.ts'
+import { type Certificate, parseCertificate } from '../../proto/certificates.ts'
 import type { Digest } from '../../proto/crypto/hash.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { FieldReader } from '../../proto/field-reader.ts'
@@ -25,6 +28,8 @@ export interface CertifyOptions {
   readonly days: number
   /** Payment references of the vendors that the operator approves. A name would not do: anybody can apply for it. */
   readonly vendor?: readonly string[]
+  /** Renews certificates of a root that has ended although the register lacks them. */
+  readonly trustBatch?: boolean
 }
 
 export interface Certified {
@@ -58,7 +63,7 @@ const rowsPerProgress = 1_000
 export async function certify(
   place: AuthorityPlace,
   file: string,
-  { out, days, vendor: approved = [] }: CertifyOptions,
+  { out, days, vendor: approved = [], trustBatch = false }: CertifyOptions,
   progress: (line: string) => void,
 ): Promise<Certified> {
   const home = openAuthorityHome(place)
@@ -80,7 +85,7 @@ export async function certify(
     if (subject) subjects.set(row, subject)
   }
   for (const [at, row] of applications.entries()) await read(`applications[${at}]`, () => applicantIn(home, bank, row))
-  for (const [at, row] of renewals.entries()) await read(`renewals[${at}]`, () => holderOf(home, row))
+  for (const [at, row] of renewals.entries()) await read(`renewals[${at}]`, () => holderOf(home, row, trustBatch))
   const unapproved = dropUnapproved(home, subjects, approved)
 
   const revoked = revokedOrAboutToBe(home)
@@ -114,12 +119,18 @@ function applicantIn({ network }: AuthorityHome, bank: string, row: unknown): Su
   return { role, name, key: bytesOfHex(key) }
 }
 
-function holderOf(home: AuthorityHome, row: unknown): Subject {
+function holderOf(home: AuthorityHome, row: unknown, trustBatch: boolean): Subject {
+  const { roots } = home.epochs
   const earlier = parseCertificate(certificateBytes(typeof row === 'string' ? row : ''))
-  checkIssuer(earlier, home.roots)
+  roots.checkIssued(earlier)
   const role = customerRoles.find(each => each === earlier.role)
   if (!role) throw new MupibError('wrong_role', `no batch renews the ${earlier.role} ${earlier.name}`)
-  return { role, name: earlier.name, key: earlier.facts.publicKey, earlier }
+  const { name, facts } = earlier
+  const isRegistered = (): boolean =>
+    issuedFor(home, role, name, facts.publicKey).some(known => known.facts.fingerprint === facts.fingerprint)
+  if (roots.hasEnded(earlier, Date.now()) && !trustBatch && !isRegistered())
+    throw new MupibError('refused', `the register lacks this certificate of ${role} ${name}, and its root has ended`)
+  return { role, name, key: facts.publicKey, earlier }
 }
 
 /** Removes the new vendors that the operator has not named, and counts them. Throws `not_found` for a name too many. */
@@ -142,7 +153,7 @@ function revokedOrAboutToBe(home: AuthorityHome): Set<Digest> {
   return new Set([...revokedCertificates(home), ...(pending?.kind === 'revocation' ? [pending.certificate] : [])])
 }
 
-/** Returns the certificates of a subject's key, the one that lasts longest first. Throws `certificate_dead`. */
+/** Returns the certificates of a subject's key that can be believed, the newest first (AU4). Throws `certificate_dead`. */
 function unrevoked(
   home: AuthorityHome,
   { role, name, key, earlier }: Subject,
@@ -151,7 +162,10 @@ function unrevoked(
   const ofKey = [...issuedFor(home, role, name, key), ...(earlier ? [earlier] : [])]
   if (ofKey.some(({ facts }) => revoked.has(facts.fingerprint)))
     throw new MupibError('certificate_dead', `the key of ${name} was revoked`)
-  return ofKey.sort((a, b) => b.facts.notAfter - a.facts.notAfter)
+  const { roots } = home.epochs
+  return ofKey
+    .filter(each => each === earlier || !roots.hasEnded(each, Date.now()))
+    .sort((a, b) => Number(roots.replaces(b, a)) - Number(roots.replaces(a, b)))
 }
 
 async function certificateFor(
@@ -169,7 +183,7 @@ async function certificateFor(
   // An old copy of the register may lack it, and a revocation has to find all certificates of a key.
   if (earlier) remember(home, earlier)
   const now = Date.now()
-  if (newest && !isRenewalDue(newest, now)) return newest
+  if (newest && !isRenewalDue(newest, home.epochs.roots, now)) return newest
   const checkName = (): void => {
     if (role === 'vendor' && !newest) checkServiceName(home, role, name)
   }

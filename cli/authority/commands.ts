@@ -54,12 +54,30 @@ const asking = async (output: Output, options: PlaceOptions): Promise<Asking> =>
 export function addAuthorityCommands(program: Command): void {
   const authority = program
     .command('authority')
-    .description('certificates and membership: issue, admit, renew, end, revoke')
+    .description('certificates and membership: issue, admit, renew, end, revoke, take over')
   authority.examples('mupib authority revoke auditor --reason "key lost"', 'mupib authority renew bank')
   addRevoke(authority)
   addMembership(authority)
   addCertificates(authority)
   addCertify(authority)
+  addTakeOver(authority)
+}
+
+function addTakeOver(authority: Command): void {
+  placed(authority.command('take-over [earlier]'))
+    .description("begin as the new authority that a charter has named, with the earlier one's folder or a backup of it")
+    .examples('mupib authority take-over ./old-authority --dir ./new-authority')
+    .does(async (output, earlier: string | undefined, options: PlaceOptions) => {
+      const { takeOver } = await import('./take-over.ts')
+      const taken = await takeOver(await asking(output, options), earlier)
+      output.result(taken, ({ unknownRecords, unfinished, renew, ...rest }) =>
+        [
+          shown({ ...rest, renew: renew.join(', ') || 'nobody' }),
+          ...unknownRecords.map(record => `not in the earlier folder: ${record}`),
+          ...unfinished.map(file => `repeat what the earlier folder has left in ${file}`),
+        ].join('\n'),
+      )
+    })
 }
 
 function addRevoke(authority: Command): void {
@@ -135,6 +153,7 @@ function addCertify(authority: Command): void {
     )
     .requiredOption('--out <file>', 'where the certificates go, for "bank admit"', outputFile)
     .option('--vendor <reference>', 'approve the vendor with this payment reference; repeat it for more', references)
+    .option('--trust-batch', 'after a cut-off, also renew certificates that the register lacks')
     .option('--days <n>', 'how long they are valid', timeIn('d', 1, 36_500), 730)
     .examples('mupib authority certify applications.json --out certificates.json')
     .does(async (output, file: string, options: PlaceOptions & CertifyOptions) => {

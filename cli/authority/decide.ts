@@ -7,13 +7,14 @@ import { lostRecord } from '../../node/common/party/decided-records.ts'
 import { authorityKinds } from '../../node/common/party/members/member-registry.ts'
 import { connectedValidators, reachLedger } from '../../node/common/party/reach-ledger.ts'
 import { atMost } from '../../node/common/runtime/timers.ts'
+import { bytesEqual } from '../../proto/bytes.ts'
 import { type Certificate, parseCertificate } from '../../proto/certificates.ts'
 import type { Epochs } from '../../proto/charter/epochs.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { createProof, proofToJson } from '../../proto/proof.ts'
 import { type LedgerRecord, type Membership, type Revocation, signRecord } from '../../proto/records.ts'
 import type { Refusal } from '../../proto/verdict.ts'
-import type { AuthorityHome } from './home.ts'
+import { type AuthorityFolder, keepCharters } from './home.ts'
 import {
   type AuthorityRecord,
   decidedNumbers,
@@ -76,15 +77,17 @@ export interface Waiting {
  * command or an old copy of the folder has left, a name could stand for a key that was replaced. Throws `unreachable`, `timeout`.
  */
 export async function withLedger<T>(
-  home: AuthorityHome,
+  home: AuthorityFolder,
   { limitMs, progress }: Waiting,
   kind: AuthorityRecord['kind'],
   work: (decide: Decide, epochs: Epochs) => Promise<T>,
 ): Promise<T> {
-  const { genesis, seed, peersFile } = home
-  const client = await connectLedger({ genesis, seed, peersFile })
+  const { genesis, epochs, seed, peersFile } = home
+  const client = await connectLedger({ genesis, epochs, seed, peersFile })
   try {
     return await within(client, limitMs, async () => {
+      // The answer to this question brings the charters, and with them the signer that a new authority's records name.
+      if (!bytesEqual(home.publicKey, genesis.authority.publicKey)) await client.height()
       const revocation = await finishLeft(home, client, 'revocation', progress)
       // a revocation leaves an admission waiting, which may be that of the very key
       const finished = kind === 'revocation' ? revocation : await finishLeft(home, client, kind, progress)
@@ -99,12 +102,13 @@ export async function withLedger<T>(
     })
   } finally {
     await client.close()
+    keepCharters(home)
   }
 }
 
 /** Fetches decided records that the register lacks, by following the sequence backwards from its head. */
 async function fetchMissing(
-  home: AuthorityHome,
+  home: AuthorityFolder,
   client: LedgerClient,
   kind: AuthorityRecord['kind'],
   progress: (line: string) => void,
@@ -129,7 +133,7 @@ async function fetchMissing(
 }
 
 /** Validators do not parse certificates, so a thief of the key can admit any bytes. */
-function readable(der: Uint8Array): Certificate | undefined {
+export function readable(der: Uint8Array | string): Certificate | undefined {
   try {
     return parseCertificate(der)
   } catch {
@@ -139,7 +143,7 @@ function readable(der: Uint8Array): Certificate | undefined {
 
 /** Throws `already_running` if the ledger has a record after the one with the number `follows`. */
 async function submitNew(
-  home: AuthorityHome,
+  home: AuthorityFolder,
   client: LedgerClient,
   { record, certificate }: Request,
   follows: number,
@@ -154,7 +158,8 @@ async function submitNew(
     throw new MupibError('already_running', `another command has just decided ${record.kind} ${head.number}`, {
       hint: 'repeat this one',
     })
-  const place = { network: home.network, signer: home.root.facts.fingerprint, number: head.number + 1 }
+  const { signer } = home.epochs.roots.authorities.find(({ publicKey }) => bytesEqual(publicKey, home.publicKey))!
+  const place = { network: home.network, signer, number: head.number + 1 }
   const whole: AuthorityRecord = { ...record, ...place, previous: head.digest }
   const kept: StoredRecord = { signed: signRecord(whole, home.key), certificate }
   keepPending(home, kept)
@@ -164,7 +169,7 @@ async function submitNew(
 
 /** Finishes the record of a kind that waits. Returns undefined if there is none, if it was refused, or can only be refused. */
 async function finishLeft(
-  home: AuthorityHome,
+  home: AuthorityFolder,
   client: LedgerClient,
   kind: AuthorityRecord['kind'],
   progress: (line: string) => void,
@@ -202,7 +207,12 @@ function reasonFor(record: AuthorityRecord, refusal: Refusal): string {
   return refusal.replaceAll('_', ' ')
 }
 
-function keepDecision(home: AuthorityHome, client: LedgerClient, kept: StoredRecord, answer: VerifiedAnswer): Decision {
+function keepDecision(
+  home: AuthorityFolder,
+  client: LedgerClient,
+  kept: StoredRecord,
+  answer: VerifiedAnswer,
+): Decision {
   const { record, digest } = kept.signed
   const { refusal } = answer.verdict
   if (refusal !== undefined) {

@@ -14,7 +14,7 @@ import { toJson } from '../../proto/formatting.ts'
 import { limits } from '../../proto/limits.ts'
 import { Members } from '../../proto/payment/members.ts'
 import { decodeRecord, type Membership, type Revocation, type SignedRecord, verifyRecord } from '../../proto/records.ts'
-import type { AuthorityHome } from './home.ts'
+import type { AuthorityFolder } from './home.ts'
 
 export type AuthorityRecord = Membership | Revocation
 
@@ -24,9 +24,9 @@ export interface StoredRecord {
   readonly certificate: Certificate | undefined
 }
 
-const pendingFile = (home: AuthorityHome, kind: AuthorityRecord['kind']): string =>
+const pendingFile = (home: AuthorityFolder, kind: AuthorityRecord['kind']): string =>
   join(home.folder, `pending-${kind}.json`)
-const decidedFolder = (home: AuthorityHome): string => join(home.folder, 'records')
+const decidedFolder = (home: AuthorityFolder): string => join(home.folder, 'records')
 
 function content({ signed, certificate }: StoredRecord): string {
   const { kind, number } = signed.record
@@ -34,7 +34,7 @@ function content({ signed, certificate }: StoredRecord): string {
   return `${toJson({ kind, number, digest: signed.digest, bytes: signed.bytes, certificate: pem }, 2)}\n`
 }
 
-function readStored(home: AuthorityHome, file: string): StoredRecord {
+function readStored(home: AuthorityFolder, file: string): StoredRecord {
   const fields = new FieldReader(readJson(file, 'bad_input'), file, 'bad_input')
   const text = fields.text('bytes')
   const foreign = (cause?: unknown): MupibError =>
@@ -52,7 +52,7 @@ function readStored(home: AuthorityHome, file: string): StoredRecord {
   if (!isHex(text) || text.length > 2 * limits.recordBytes) fields.fail('bytes', 'a record in hex')
   const signed = decoded(() => decodeRecord(bytesOfHex(text)))
   const { record } = signed
-  const isOurs = record.network === home.network && verifyRecord(signed, home.genesis.authority.publicKey)
+  const isOurs = record.network === home.network && verifyRecord(signed, home.publicKey)
   if (!isOurs || (record.kind !== 'membership' && record.kind !== 'revocation')) throw foreign()
   const certificate = fields.has('certificate')
     ? decoded(() => parseCertificate(fields.text('certificate')))
@@ -61,12 +61,12 @@ function readStored(home: AuthorityHome, file: string): StoredRecord {
 }
 
 /** Returns the record of a kind that was signed but whose answer is unknown here. */
-export function readPending(home: AuthorityHome, kind: AuthorityRecord['kind']): StoredRecord | undefined {
+export function readPending(home: AuthorityFolder, kind: AuthorityRecord['kind']): StoredRecord | undefined {
   return unlessMissing(() => readStored(home, pendingFile(home, kind)))
 }
 
 /** Stores a record before it is submitted. Throws `already_running` if another command has signed one meanwhile. */
-export function keepPending(home: AuthorityHome, record: StoredRecord): void {
+export function keepPending(home: AuthorityFolder, record: StoredRecord): void {
   const { kind, number } = record.signed.record
   if (!writeOnce(pendingFile(home, kind), content(record), 0o600))
     throw new MupibError('already_running', 'another command of the authority is at work', { hint: 'repeat it then' })
@@ -79,12 +79,12 @@ export function keepPending(home: AuthorityHome, record: StoredRecord): void {
 }
 
 /** Drops a record that waits no longer. Another command may have finished it and stored its own, which stays. */
-export function dropPending(home: AuthorityHome, { signed: { record, digest } }: StoredRecord): void {
+export function dropPending(home: AuthorityFolder, { signed: { record, digest } }: StoredRecord): void {
   if (readPending(home, record.kind)?.signed.digest === digest) removeFile(pendingFile(home, record.kind))
 }
 
 /** Moves a decided record to the register, with its proof. Returns the proof's file. */
-export function keepDecided(home: AuthorityHome, record: StoredRecord, proof: string): string {
+export function keepDecided(home: AuthorityFolder, record: StoredRecord, proof: string): string {
   const { kind, number } = record.signed.record
   const base = join(decidedFolder(home), `${kind}-${number}`)
   makeFolder(decidedFolder(home))
@@ -94,8 +94,12 @@ export function keepDecided(home: AuthorityHome, record: StoredRecord, proof: st
   return `${base}.proof.json`
 }
 
+/** Stores the certificate beside a decided admission that does not carry it. */
+export const addCertificate = (home: AuthorityFolder, record: StoredRecord): void =>
+  writeAtomic(join(decidedFolder(home), `membership-${record.signed.record.number}.json`), content(record))
+
 /** Returns the numbers of the records of a kind in the register, in ascending order. */
-export function decidedNumbers(home: AuthorityHome, kind: AuthorityRecord['kind']): number[] {
+export function decidedNumbers(home: AuthorityFolder, kind: AuthorityRecord['kind']): number[] {
   const folder = decidedFolder(home)
   if (statOf(folder) === undefined) return []
   const numbers = readdirSync(folder).flatMap(name => {
@@ -106,7 +110,7 @@ export function decidedNumbers(home: AuthorityHome, kind: AuthorityRecord['kind'
 }
 
 /** Reads a record of the register. Throws `bad_input` if it is damaged. */
-export function decidedRecord(home: AuthorityHome, kind: AuthorityRecord['kind'], number: number): StoredRecord {
+export function decidedRecord(home: AuthorityFolder, kind: AuthorityRecord['kind'], number: number): StoredRecord {
   try {
     return readStored(home, join(decidedFolder(home), `${kind}-${number}.json`))
   } catch (cause) {
@@ -116,19 +120,19 @@ export function decidedRecord(home: AuthorityHome, kind: AuthorityRecord['kind']
   }
 }
 
-const decidedRecords = (home: AuthorityHome, kind: AuthorityRecord['kind']): StoredRecord[] =>
+const decidedRecords = (home: AuthorityFolder, kind: AuthorityRecord['kind']): StoredRecord[] =>
   decidedNumbers(home, kind).map(number => decidedRecord(home, kind, number))
 
 /** Returns the memberships that this authority decided, oldest first. */
 export const decidedMemberships = (
-  home: AuthorityHome,
+  home: AuthorityFolder,
 ): { record: Membership; certificate: Certificate | undefined }[] =>
   decidedRecords(home, 'membership').flatMap(({ signed: { record }, certificate }) =>
     record.kind === 'membership' ? [{ record, certificate }] : [],
   )
 
 /** Returns the members and revocations as the register has them. */
-export function registeredMembers(home: AuthorityHome): Members {
+export function registeredMembers(home: AuthorityFolder): Members {
   const members = new Members(home.genesis)
   for (const kind of ['membership', 'revocation'] as const)
     for (const { signed } of decidedRecords(home, kind)) members.apply(signed.record)
@@ -136,7 +140,7 @@ export function registeredMembers(home: AuthorityHome): Members {
 }
 
 /** Returns the certificates that this authority revoked. */
-export const revokedCertificates = (home: AuthorityHome): Digest[] =>
+export const revokedCertificates = (home: AuthorityFolder): Digest[] =>
   decidedRecords(home, 'revocation').flatMap(({ signed: { record } }) =>
     record.kind === 'revocation' ? [record.certificate] : [],
   )

@@ -58,10 +58,7 @@ export function givenByFile(home: AuthorityHome, named: string): Certificate | u
   checkIssued(home, certificate, named)
   if (certificate.role === 'validator') throw charteredError(certificate.name, 'is a validator')
   if (certificate.role === 'authority')
-    throw new MupibError(
-      'wrong_role',
-      `${named} is the authority's own: nobody could be admitted or revoked afterwards`,
-    )
+    throw new MupibError('wrong_role', `${named} is an authority's own: only a charter can replace it`)
   return certificate
 }
 

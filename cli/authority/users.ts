@@ -75,7 +75,7 @@ function ownerOf(home: AuthorityHome, key: Uint8Array): string | undefined {
   const file = ownerFile(home, key)
   if (statOf(file)) return readFileSync(file, 'utf8').trim()
   const isKey = ({ publicKey }: { readonly publicKey: Uint8Array }): boolean => bytesEqual(publicKey, key)
-  const [owner] = [...admittedFor(home, key), ...home.roots.filter(({ facts }) => isKey(facts))]
+  const [owner] = [...admittedFor(home, key), ...home.epochs.roots.all.filter(({ facts }) => isKey(facts))]
   if (owner) return `${owner.role} ${owner.name}`
   const validator = home.genesis.validators.find(isKey)
   return validator && `validator ${validator.name}`

@@ -11,6 +11,7 @@ import type { Genesis } from '../../proto/genesis.ts'
 import { type JsonField, parseStrictJson } from '../../proto/json.ts'
 import { limits } from '../../proto/limits.ts'
 import { isoTime } from '../../proto/time.ts'
+import { annexFault, annexToJson, readAnnexJson } from './annex.ts'
 
 const charterFormat = 'mupib-charter/1'
 
@@ -30,6 +31,7 @@ export function draftToJson({ charter, signatures, epochs }: Draft): string {
     validators: namedKeysToJson(charter.validators),
     standbys: namedKeysToJson(charter.standbys),
     governors: namedKeysToJson(charter.governors),
+    annex: charter.annex && annexToJson(charter.annex),
     signatures: signatures.map(each => ({ publicKey: toHex(each.publicKey), signature: toHex(each.signature) })),
     history: epochs.charters.map(toHex),
   }
@@ -45,20 +47,23 @@ const readNamedKeys = (field: JsonField, most: number): NamedKey[] =>
   })
 
 function parseDraft(text: string): SignedCharter & { readonly history: Uint8Array[] } {
-  const fields = parseStrictJson(text, limits.genesisChars, 'bad_charter').object([
-    'format',
-    'network',
-    'epoch',
-    'previous',
-    'deadline',
-    'rules',
-    'validators',
-    'standbys',
-    'governors',
-    'threshold',
-    'signatures',
-    'history',
-  ])
+  const fields = parseStrictJson(text, limits.genesisChars, 'bad_charter').object(
+    [
+      'format',
+      'network',
+      'epoch',
+      'previous',
+      'deadline',
+      'rules',
+      'validators',
+      'standbys',
+      'governors',
+      'threshold',
+      'signatures',
+      'history',
+    ],
+    ['annex'],
+  )
   fields.format.oneOf([charterFormat])
   const charter = {
     network: fields.network.digest(),
@@ -70,6 +75,7 @@ function parseDraft(text: string): SignedCharter & { readonly history: Uint8Arra
     standbys: readNamedKeys(fields.standbys, limits.standbys),
     governors: readNamedKeys(fields.governors, limits.governors),
     threshold: fields.threshold.integer(1, limits.governors),
+    ...(fields.annex && { annex: readAnnexJson(fields.annex) }),
   }
   const signatures = fields.signatures.list(0, limits.charterSignatures).map(entry => {
     const { publicKey, signature } = entry.object(['publicKey', 'signature'])
@@ -94,6 +100,7 @@ export function readDraft(file: string, genesis: Genesis): Draft {
   const fault =
     charterFormFault(signed.charter) ??
     successionFault(signed.charter, epochs.present, 0) ??
+    annexFault(signed.charter, epochs) ??
     signatureFault(signed, epochs.present)
   if (fault)
     throw new MupibError('bad_charter', `${file} is no valid charter: ${fault}`, {

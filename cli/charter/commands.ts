@@ -1,4 +1,4 @@
-// The commands `charter …` and `node ready`: they change the validators, the governors and the rules of a running network.
+// The commands `charter …` and `node ready`: they change the validators, the governors, the authority and the rules of a running network.
 import { timeIn } from '../terminal/durations.ts'
 import { followLinks, newFile, outputFile } from '../terminal/output-paths.ts'
 import { type Command, wholeNumber } from '../terminal/program.ts'
@@ -22,11 +22,19 @@ function addDraft(charter: Command): void {
     .option('--rekey <files...>', 'the member.json with the new key of a validator, a standby or a governor')
     .option('--threshold <k>', 'how many governors must sign later charters (default: as now)', wholeNumber(1))
     .option('--rules <version>', 'the version of the rules (default: as now)', wholeNumber(1, 0xffff))
+    .option('--authority <file>', "the new authority's certificate.pem; earlier certificates count for 730 more days")
+    .option('--cut-off', 'with --authority: certificates of earlier authorities stop counting at once')
+    .option(
+      '--client-gb <n>',
+      "GB by which each member can make the validators' disks grow in a day (default: as now)",
+      wholeNumber(1, 1_000_000),
+    )
     .option('--days <n>', 'how long the ledger accepts the charter', timeIn('d', 1, 365), 7)
     .examples(
       'mupib charter draft --add v5/member.json --out standby.json',
       'mupib charter draft --promote v5 --remove v1 --out replace.json',
-      'mupib charter draft --rules 3 --out rules.json',
+      'mupib charter draft --rules 4 --out rules.json',
+      'mupib charter draft --authority new-authority/certificate.pem --out authority.json',
     )
     .does(async (output, options: DraftOptions) => (await operations()).draft(output, options))
 }
@@ -35,7 +43,7 @@ function addDraft(charter: Command): void {
 export function addCharterCommands(program: Command): void {
   const charter = program
     .command('charter')
-    .description('change the validators, the governors or the rules of a running network')
+    .description('change the validators, the governors, the authority or the rules of a running network')
   charter.examples(
     'mupib charter draft --promote v5 --out charter.json',
     'mupib charter sign charter.json --key .mupib/governors/governor-1/key.json',

@@ -10,6 +10,7 @@ import { limits } from '../../proto/limits.ts'
 import { type Governor, type Member, readMember } from '../key/member-file.ts'
 import { type Asked, addressesOf } from '../node/status.ts'
 import { epochsAt } from '../verify/charters.ts'
+import { annexFault } from './annex.ts'
 import type { Draft } from './charter-file.ts'
 
 /** Asks the validators for their charters, and returns the longest chain that holds. Throws `unreachable`. */
@@ -39,7 +40,8 @@ export function createDraft(epochs: Epochs, changes: CharterChanges, deadline: n
   const fault =
     (tooMany && `it has more than ${limits[tooMany]} ${tooMany}`) ??
     (charter.rules < present.rules ? `rules never go back, and the network has rules ${present.rules}` : undefined) ??
-    charterFormFault(charter)
+    charterFormFault(charter) ??
+    annexFault(charter, epochs)
   if (fault) throw new MupibError('bad_charter', `this would be no valid charter: ${fault}`)
   return { charter, signatures: [], epochs }
 }

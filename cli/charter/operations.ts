@@ -14,9 +14,10 @@ import { type PassphraseOptions, passphraseOf } from '../key/ask-passphrase.ts'
 import { openKey } from '../key/encrypted-key.ts'
 import type { Output } from '../terminal/output.ts'
 import { writeOutput } from '../terminal/output-paths.ts'
+import { type AnnexEdits, annexOf } from './annex.ts'
 import { type Draft, draftToJson, readDraft, writeDraft } from './charter-file.ts'
 import { changesOf, createDraft, type Edits, fetchEpochs } from './draft.ts'
-import { draftText, epochText, shownDraft, shownEpoch } from './show.ts'
+import { draftText, epochText, shownAnnexes, shownDraft, shownEpoch } from './show.ts'
 import { approve, signReady } from './sign.ts'
 import { isPartyFolder, merged, openSubmitter, submitCharter } from './submit.ts'
 
@@ -32,14 +33,15 @@ const genesisOf = ({ dir }: Output, { genesis }: NetworkOptions): Genesis => rea
 const epochsOf = (output: Output, options: NetworkOptions): Promise<Epochs> =>
   fetchEpochs(genesisOf(output, options), { dir: output.dir, ...(options.http && { http: options.http }) })
 
-export interface DraftOptions extends NetworkOptions, Edits {
+export interface DraftOptions extends NetworkOptions, Edits, AnnexEdits {
   readonly out: string
   readonly days: number
 }
 
 export async function draft(output: Output, options: DraftOptions): Promise<void> {
   const epochs = await epochsOf(output, options)
-  const made = createDraft(epochs, changesOf(epochs.present, options), Date.now() + options.days * dayMs)
+  const changes = { ...changesOf(epochs.present, options), ...annexOf(epochs, options) }
+  const made = createDraft(epochs, changes, Date.now() + options.days * dayMs)
   writeOutput(options.out, draftToJson(made))
   output.result(shownDraft(made), draftText)
 }
@@ -94,5 +96,11 @@ export async function show(output: Output, file: string | undefined, options: Sh
   const epochs = read?.epochs ?? (await epochsOf(output, options))
   if (options.out !== undefined) writeOutput(options.out, `${toJson({ charters: epochs.charters.map(toHex) }, 2)}\n`)
   if (read) output.result(shownDraft(read), draftText)
-  else output.result(shownEpoch(epochs.present), epochText)
+  else
+    output.result({ ...shownEpoch(epochs.present), ...shownAnnexes(epochs) }, shown =>
+      epochText(shown, [
+        ["authority's key", shown.authority],
+        ['daily budget', `${shown.clientBytesPerDay / 1e9} GB`],
+      ]),
+    )
 }

@@ -1,10 +1,12 @@
 // What the commands of `charter` print: an epoch, or what a charter would change and who has signed it.
-import { bytesEqual } from '../../proto/bytes.ts'
+import { bytesEqual, toHex } from '../../proto/bytes.ts'
 import { faultsTolerated } from '../../proto/chain.ts'
 import { type Epoch, epochOfCharter, requirementsOf, signersOf } from '../../proto/charter/approval.ts'
 import type { NamedKey } from '../../proto/charter/charter.ts'
+import type { Epochs } from '../../proto/charter/epochs.ts'
 import { isoTime } from '../../proto/time.ts'
 import { pairs, table } from '../terminal/output.ts'
+import { annexChanges } from './annex.ts'
 import { type Draft, namedKeysToJson } from './charter-file.ts'
 
 const lists = { validators: 'validator', standbys: 'standby', governors: 'governor' } as const
@@ -80,11 +82,20 @@ export function shownDraft(draft: Draft): ShownDraft {
   return {
     ...shownEpoch(next),
     deadline: isoTime(draft.charter.deadline),
-    changes: changesBetween(present, next),
+    changes: [...changesBetween(present, next), ...annexChanges(draft.charter.annex ?? {}, draft.epochs)],
     signatures,
     complete: signatures.every(({ signed, needed }) => signed.length >= needed),
   }
 }
+
+/** Returns what the annexes so far have put in force. */
+export const shownAnnexes = ({
+  roots,
+  clientBytesPerDay,
+}: Epochs): { authority: string; clientBytesPerDay: number } => ({
+  authority: toHex(roots.present.publicKey),
+  clientBytesPerDay,
+})
 
 export function epochText(shown: ShownEpoch, more: readonly (readonly [string, string])[] = []): string {
   const { epoch, digest, rules, threshold, governors } = shown

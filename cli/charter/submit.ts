@@ -4,6 +4,7 @@ import { connectLedger } from '../../node/common/ledger-client/client.ts'
 import { readCertificateFile } from '../../node/common/party/party-home.ts'
 import { besideFile, readConfig, statOf } from '../../node/common/runtime/files.ts'
 import { type Identity, readGenesis, readIdentity } from '../../node/common/runtime/network-files.ts'
+import { bytesEqual } from '../../proto/bytes.ts'
 import { missingSignatures } from '../../proto/charter/approval.ts'
 import { charterDigest, withSignatures } from '../../proto/charter/charter.ts'
 import { charterRecord } from '../../proto/charter/draft.ts'
@@ -27,8 +28,8 @@ export const isPartyFolder = (dir: string): boolean => statOf(join(dir, 'config.
 /** Opens the folder of a bank or an auditor, or else that of the authority or of a local network. Throws `wrong_role`. */
 export function openSubmitter(place: AuthorityPlace): Submitter {
   if (!isPartyFolder(place.dir)) {
-    const { genesis, seed, key, root, peersFile } = openAuthorityHome(place)
-    return { genesis, seed, key, certificate: root.facts.fingerprint, peersFile }
+    const { genesis, seed, key, epochs, peersFile } = openAuthorityHome(place)
+    return { genesis, seed, key, certificate: epochs.roots.present.signer, peersFile }
   }
   const file = join(place.dir, 'config.json')
   const config = readConfig(file)
@@ -61,7 +62,7 @@ export function merged(copies: readonly Draft[]): Draft {
 
 /**
  * Resolves with the height of the seal once the ledger has accepted the charter, whoever submitted it. Throws
- * `bad_charter`, `too_late`, `unreachable`, `timeout`.
+ * `bad_charter`, `wrong_role`, `too_late`, `unreachable`, `timeout`.
  */
 export async function submitCharter(draft: Draft, submitter: Submitter, limitMs: number): Promise<number> {
   const { charter } = draft
@@ -72,6 +73,11 @@ export async function submitCharter(draft: Draft, submitter: Submitter, limitMs:
       hint: '"mupib charter show FILE" says who has signed',
     })
   checkDeadline(charter)
+  const { publicKey: authority } = draft.epochs.roots.present
+  if (bytesEqual(key.publicKey, authority) && !bytesEqual(charter.annex?.authority?.publicKey ?? authority, authority))
+    throw new MupibError('wrong_role', 'validators would hang up on this authority before they answer', {
+      hint: 'a bank or an auditor submits a charter that replaces the authority: name its folder with --dir',
+    })
   const epochs = draft.epochs.extendedBy([])
   const client = await connectLedger({ genesis, seed, peersFile, epochs })
   try {

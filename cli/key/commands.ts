@@ -101,6 +101,15 @@ async function createKey(name: string, options: KeyOptions): Promise<Record<stri
   }
 }
 
+/** Writes key.json and a root certificate into a folder. Throws like `createKey`. */
+async function createRoot(name: string, options: Omit<KeyOptions, 'role'>): Promise<Record<string, string>> {
+  if (options.host !== undefined) throw new MupibError('usage', 'an authority runs no service, and has no --host')
+  // Its name and its other options are checked like a governor's.
+  describe(name, { ...options, role: 'governor' })
+  const { createAuthority } = await import('../authority/create.ts')
+  return createAuthority(name, options.out, await passphraseForNewKey(options))
+}
+
 /** Replaces a plain key file by an encrypted one. Throws `usage`, `no_change`, `bad_key`, `bad_passphrase`. */
 async function encryptKey(file: string, options: PassphraseOptions): Promise<void> {
   if (isEncryptedKey(file))
@@ -145,19 +154,36 @@ export function addKeyCommands(program: Command): void {
     .command('create <name>')
     .description('make a key, and a file with its public part for whoever makes the genesis or a charter')
     .addOption(
-      new Option('--role <role>', 'what it will be').choices([...memberRoles, 'governor']).makeOptionMandatory(),
+      new Option('--role <role>', 'what it will be')
+        .choices([...memberRoles, 'governor', 'authority'])
+        .makeOptionMandatory(),
     )
     .option('--host <host>', 'where others reach it: a name or an address, with :PORT if it is not the usual one')
-    .requiredOption('--out <dir>', 'folder for key.json and member.json', outputFolder)
+    .requiredOption(
+      '--out <dir>',
+      "folder for key.json and member.json, or an authority's certificate.pem",
+      outputFolder,
+    )
     .option('--token-value <amount>', 'what a token of a bank is worth, in minor units (default: 1)')
-    .option('--encrypt', "ask for a passphrase that protects a governor's key (the default)")
+    .option('--encrypt', 'ask for a passphrase that protects the key of a governor or an authority (the default)')
     .option('--passphrase-file <file>', 'take that passphrase from this file')
-    .option('--no-encrypt', "leave a governor's key unprotected")
+    .option('--no-encrypt', 'leave such a key unprotected')
     .examples(
       'mupib key create v1 --role validator --host a.example.org --out ./v1',
       'mupib key create governor-1 --role governor --out ./governor-1',
+      'mupib key create authority --role authority --out ./new-authority',
       'mupib testnet generate --members v1/member.json v2/member.json bank/member.json auditor/member.json --fee 1.5% --out ./net',
     )
-    .does(async (output, name: string, options: KeyOptions) => output.result(await createKey(name, options), shown))
+    .does(
+      async (
+        output,
+        name: string,
+        { role, ...options }: Omit<KeyOptions, 'role'> & { role: KeyOptions['role'] | 'authority' },
+      ) =>
+        output.result(
+          await (role === 'authority' ? createRoot(name, options) : createKey(name, { ...options, role })),
+          shown,
+        ),
+    )
   addPassphrases(key)
 }

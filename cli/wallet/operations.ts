@@ -24,7 +24,7 @@ import { backupText, decryptBackup, fillStore, readBackup } from '../../node/wal
 import { WalletStore } from '../../node/wallet/store.ts'
 import { WalletCore } from '../../node/wallet/wallet.ts'
 import { bytesOfHex, toHex } from '../../proto/bytes.ts'
-import { checkIssuer, parseCertificate } from '../../proto/certificates.ts'
+import { Roots } from '../../proto/charter/roots.ts'
 import { randomSeed } from '../../proto/crypto/keys.ts'
 import { MupibError } from '../../proto/errors.ts'
 import type { Json } from '../../proto/formatting.ts'
@@ -198,10 +198,7 @@ export async function restoreWallet(
   if (backup.network !== genesisHash(genesis))
     throw new MupibError('wrong_network', `${file} is a wallet of another network than ${genesisFile}`)
   const { certificate, seed, settings, name, tokens, entries } = backup
-  checkIssuer(
-    certificate,
-    genesis.roots.map(({ der }) => parseCertificate(der)),
-  )
+  new Roots(genesis).checkOwn(certificate)
   checkVacant(folder)
   // A genesis.json alone does not make a folder a network's: a wallet on its own machine may keep one in its folder.
   if (statOf(join(folder, 'genesis.json')) && ['users', 'validators'].some(part => statOf(join(folder, part))))

@@ -1,17 +1,21 @@
-// Cases for charters in the ledger (CH6 to CH9), and for what the versions of the rules switch on.
-import { beforeEach, expect, it } from 'vitest'
+// Cases for charters in the ledger (CH6 to CH10), and for what the versions of the rules switch on.
+import { beforeEach, describe, expect, it } from 'vitest'
+import { concatBytes } from '../../proto/bytes.ts'
 import { type Epoch, foundingEpoch } from '../../proto/charter/approval.ts'
-import { newestRules, type SignedCharter } from '../../proto/charter/charter.ts'
+import { charterDigest, encodeCharter, newestRules, type SignedCharter } from '../../proto/charter/charter.ts'
 import { type CharterChanges, charterRecord, nextCharter } from '../../proto/charter/draft.ts'
+import { domainPrefix, sha256Hex, zeroDigest } from '../../proto/crypto/hash.ts'
 import { decodeRecord, type SignedRecord } from '../../proto/records.ts'
-import { named, signedBy, signedByAll } from '../../proto/testing/charters.ts'
-import { testGenesis } from '../../proto/testing/fixtures.ts'
+import { authorityNamed, named, signedBy, signedByAll } from '../../proto/testing/charters.ts'
+import { digestOfName, testGenesis } from '../../proto/testing/fixtures.ts'
 import { firstViewOf } from '../../proto/views.ts'
 import { certificateOf, keyOf, network, startTime, tokenValue, World } from '../testing/ledger-state.ts'
 import { MapDraft } from '../testing/map-draft.ts'
 import { admission } from './admission.ts'
 import { epochIn, presentEpoch } from './charters.ts'
 import { blockLimits, executeBlock } from './execute.ts'
+import { signerKey } from './members.ts'
+import { budgetRow, getRow } from './rows.ts'
 
 let founding: Epoch
 let world: World
@@ -102,4 +106,56 @@ it('lets a bank publish multiples of its base value from the block after a chart
   expect(world.run(published(2n), charter({ rules: 3 })).records[0]!.refusal).toBe('token_value')
   const refusals = [1n, 2n, 3n, 2n ** 20n, 2n ** 21n].map(times => world.run(published(times)).records[0]!.refusal)
   expect(refusals).toEqual([undefined, undefined, 'token_value', undefined, 'token_value'])
+})
+
+describe('under rules 4', () => {
+  beforeEach(() => void world.run(charter({ rules: 4 })))
+  const refusalOf = (record: SignedRecord) => world.run(record).records[0]!.refusal
+  const naming = async (name: string) => charter({ annex: await authorityNamed(name, 0) })
+  const revocation = (by: string, signer: string, number: number, previous = zeroDigest) =>
+    world.sign(by, { kind: 'revocation', certificate: digestOfName(by), reason: '' }, { signer, number, previous })
+
+  it('CH10: the new authority continues the sequences after the seal, and the old key is refused', async () => {
+    const [seal, last] = [await naming('second'), world.revocation(digestOfName('in the seal'))]
+    const signer = charterDigest(seal.record.charter)
+    const next = revocation('second', signer, 2, last.digest)
+    expect(admission(world.draft, next, { height: world.height + 1, time: world.time })).toBe('ahead')
+    expect(world.run(last, seal).records.map(({ refusal }) => refusal)).toEqual([undefined, undefined])
+    expect(refusalOf(world.revocation(digestOfName('too late')))).toBe('certificate_dead')
+    expect(refusalOf(next)).toBeUndefined()
+    expect(world.attempt(charter({}, 'authority'))).toEqual(invalid('no member'))
+    expect(signerKey(world.draft, signer)).toEqual(keyOf('second').publicKey)
+
+    // A charter that names the same key keeps its signer.
+    world.run(await naming('second'))
+    expect(refusalOf(revocation('third', signer, 3, next.digest))).toBeUndefined()
+  })
+
+  it("CH10: the old key can neither admit the charter's digest nor revoke it in advance", async () => {
+    const seal = await naming('second')
+    const fingerprint = charterDigest(seal.record.charter)
+    const admit = { name: 'thief', role: 'auditor', certificate: { ...certificateOf('thief'), fingerprint } } as const
+    const certificateDer = concatBytes(domainPrefix('charter'), encodeCharter(seal.record.charter))
+    expect(sha256Hex(certificateDer)).toBe(fingerprint)
+    expect(refusalOf(world.membership(admit))).toBe('bad_certificate')
+    expect(refusalOf(world.membership({ ...admit, certificateDer }))).toBe('bad_certificate')
+    const early = world.revocation(fingerprint)
+    world.run(early)
+    world.run(seal)
+    expect(refusalOf(revocation('second', fingerprint, 2, early.digest))).toBeUndefined()
+  })
+
+  it('CH10: an authority has no key that a member, a node or an earlier authority has had', async () => {
+    world.run(await naming('second'))
+    for (const name of ['bank', 'authority']) expect(world.attempt(await naming(name))).toEqual(invalid('is not new'))
+  })
+
+  it('E8: a charter changes the daily budget after its own block, until another one does', () => {
+    const spent = (by: string) => getRow(world.draft, budgetRow, certificateOf(by).fingerprint)!.spentMs
+    world.run(charter({ annex: { clientBytesPerDay: 1_000 } }, 'auditor'))
+    expect(spent('auditor')).toBeLessThan(1_000)
+    world.run(charter({}, 'auditor'))
+    world.run(world.publication(1, 'alice').signed)
+    expect(world.attempt(world.publication(1, 'alice').signed)).toEqual(invalid('spent its budget'))
+  })
 })

@@ -4,6 +4,10 @@
 // CH7 A charter reserves its validators' and standbys' names and keys as genesis does, and takes none of a member.
 // CH8 The block that accepts a charter is the seal. Its descendants in the views of the ended epoch are empty.
 // CH9 A program that lacks the rules in force executes no block of their epoch.
+// CH10 A new authority in the annex has a key that no member or node has ever had. After the seal it continues the
+//     sequences of the earlier one, whose records are refused. Its records name the charter's digest as their signer.
+//     The holder of the old key could take the new root's fingerprint first, but not that digest: from rules 4 on, a
+//     member's fingerprint is the hash of bytes that begin like a certificate, and the hashed charter never does.
 //
 // Rules have versions. A charter names the version of the ledger's rules, which never falls. A validator whose program
 // lacks that version commits the seal, and stops with `upgrade_needed`. Banks and auditors stop too, because they could
@@ -14,12 +18,25 @@
 //
 // Limit: The authority can delay a charter by admitting a member under a name or a key that the charter lists. The
 // governors must then draft it again with other names or keys.
+
+import { bytesEqual } from '../../proto/bytes.ts'
 import { approvalFault, type Epoch, epochOfCharter } from '../../proto/charter/approval.ts'
-import { type Charter, requireRules, ruleVersions } from '../../proto/charter/charter.ts'
+import { type Charter, charterDigest, requireRules, ruleVersions } from '../../proto/charter/charter.ts'
 import type { CharterRecord } from '../../proto/records.ts'
 import { epochOfView } from '../../proto/views.ts'
-import { isAlive, type Moment, reserveNodes, signerOf } from './members.ts'
-import { charterRow, type EpochRow, epochRow, getRow, keyRow, nameRow, putRow, reserved } from './rows.ts'
+import { authorityKey, isAlive, type Moment, replaceAuthority, reserveNodes, signerOf } from './members.ts'
+import {
+  certificateRow,
+  charterRow,
+  dailyBudgetRow,
+  type EpochRow,
+  epochRow,
+  getRow,
+  keyRow,
+  nameRow,
+  putRow,
+  reserved,
+} from './rows.ts'
 import type { StateDraft, StateReader } from './state.ts'
 
 const unchartered: EpochRow = { epoch: 0, rules: ruleVersions.first, sealHeight: 0 }
@@ -60,7 +77,25 @@ export function charterFault(
 ): string | undefined {
   const signer = signerOf(state, record.signer, at.height)
   if (!signer || !isAlive(signer, at)) return 'its submitter is no member'
-  return takenByMember(state, record.charter) ?? approvalFault(record, presentEpoch(state, founding), at.time)
+  return (
+    takenByMember(state, record.charter) ??
+    authorityFault(state, record.charter) ??
+    approvalFault(record, presentEpoch(state, founding), at.time)
+  )
+}
+
+/** Returns the key of the charter's authority, unless that is the present one. */
+function newAuthorityIn(state: StateReader, { annex }: Charter): Uint8Array | undefined {
+  const key = annex?.authority?.publicKey
+  return key && !bytesEqual(key, authorityKey(state)) ? key : undefined
+}
+
+function authorityFault(state: StateReader, charter: Charter): string | undefined {
+  const key = newAuthorityIn(state, charter)
+  if (!key) return undefined
+  if (getRow(state, keyRow, key) !== undefined) return 'the key of its authority is not new'
+  // Only an admission from before rules 4 can have this fingerprint.
+  return getRow(state, certificateRow, charterDigest(charter)) && "its digest is a member's fingerprint"
 }
 
 function takenByMember(state: StateReader, { validators, standbys, governors }: Charter): string | undefined {
@@ -77,4 +112,7 @@ export function applyCharter(draft: StateDraft, charter: Charter, at: Moment): v
   reserveNodes(draft, [...charter.validators, ...charter.standbys])
   putRow(draft, epochRow, { epoch: charter.epoch, rules: charter.rules, sealHeight: at.height })
   putRow(draft, charterRow, charter)
+  const key = newAuthorityIn(draft, charter)
+  if (key) replaceAuthority(draft, charterDigest(charter), key, at)
+  if (charter.annex?.clientBytesPerDay) putRow(draft, dailyBudgetRow, charter.annex.clientBytesPerDay)
 }

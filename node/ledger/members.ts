@@ -3,7 +3,7 @@
 // members.
 //
 // An admission carries the member's whole certificate, because evidence needs it and a guilty member would not show it.
-// Validators check only its fingerprint.
+// Validators check only its fingerprint and its first byte (CH10).
 import { bytesEqual } from '../../proto/bytes.ts'
 import type { NamedKey } from '../../proto/charter/charter.ts'
 import type { Digest } from '../../proto/crypto/hash.ts'
@@ -51,6 +51,9 @@ export interface LedgerFacts {
 /** The authority is the first member, and has no name row. */
 const authorityMember = 0
 
+/** The validity of an authority's key, which only a charter ends. */
+const untilReplaced = { notBefore: 0, notAfter: Number.MAX_SAFE_INTEGER } as const
+
 /** Keeps the names and keys of validators and standbys from ever becoming a member's. */
 export function reserveNodes(draft: StateDraft, nodes: readonly NamedKey[]): void {
   for (const { name, publicKey } of nodes) {
@@ -69,9 +72,7 @@ export function initialState(
   const { fingerprint } = authority
   const authorityRow = { role: 'authority', name: 'authority', tokenValue: 0n, endedFrom: 0 } as const
   putRow(draft, memberRow, { ...authorityRow, certificates: [fingerprint] }, authorityMember)
-  // The authority lasts as long as the network, so genesis gives it no end.
-  const always = { ...authority, notBefore: 0, notAfter: Number.MAX_SAFE_INTEGER }
-  putCertificate(draft, always, authorityMember, 'authority', 0)
+  putCertificate(draft, { ...authority, ...untilReplaced }, authorityMember, 'authority', 0)
   members.forEach((member, index) => {
     putMember(draft, member, index + 1, 0)
   })
@@ -81,6 +82,20 @@ export function initialState(
     outageMs: 0,
     settlementMs: timing.settlementMs,
   })
+}
+
+/** Returns the key of the present authority. */
+export const authorityKey = (state: StateReader): Uint8Array =>
+  signerKey(state, getRow(state, memberRow, authorityMember)!.certificates.at(-1)!)!
+
+/** Gives the authority another key from the next height on, under which its records name `signer` (CH10). */
+export function replaceAuthority(draft: StateDraft, signer: Digest, publicKey: Uint8Array, at: Moment): void {
+  const member = getRow(draft, memberRow, authorityMember)!
+  const [earlier, from] = [member.certificates.at(-1)!, at.height + 1]
+  const row = getRow(draft, certificateRow, earlier)!
+  putRow(draft, certificateRow, { ...row, deadFrom: row.deadFrom || from }, earlier)
+  putRow(draft, memberRow, { ...member, certificates: [...member.certificates, signer] }, authorityMember)
+  putCertificate(draft, { fingerprint: signer, publicKey, ...untilReplaced }, authorityMember, 'authority', from)
 }
 
 function putMember(draft: StateDraft, facts: LedgerFacts['members'][number], member: number, knownFrom: number): void {

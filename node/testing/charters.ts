@@ -1,5 +1,6 @@
 // Changes of validators in a test network. A node is given by its key's name: `v4` is the first key of v4, and `v4#2` another.
 import { fromHex } from '../../proto/bytes.ts'
+import type { Annex } from '../../proto/charter/annex.ts'
 import { requirementsOf } from '../../proto/charter/approval.ts'
 import { type NamedKey, signCharter, withSignatures } from '../../proto/charter/charter.ts'
 import { charterRecord, nextCharter } from '../../proto/charter/draft.ts'
@@ -17,6 +18,7 @@ export interface Change {
   readonly standbys?: readonly string[]
   readonly rules?: number
   readonly deadline?: number
+  readonly annex?: Annex
 }
 
 /** Submits charters. No test may use a client with this member's key at the same time. */
@@ -46,10 +48,11 @@ export async function epochsOfNetwork(net: TestNetwork): Promise<Epochs> {
 
 /** Returns the next charter with every signature that counts. Its one governor has the key `governor`. */
 export function approvedCharter({ genesis, present }: Epochs, change: Change): SignedRecord<CharterRecord> {
-  const { validators, standbys, rules = present.rules, deadline = Date.now() + dayMs } = change
+  const { validators, standbys, annex, rules = present.rules, deadline = Date.now() + dayMs } = change
   const lists = {
     validators: validators?.map(namedKey) ?? present.validators,
     standbys: standbys?.map(namedKey) ?? present.standbys,
+    ...(annex && { annex }),
   }
   const charter = nextCharter(present, { ...lists, rules, governors: [namedKey('governor')], threshold: 1 }, deadline)
   const signers = requirementsOf(charter, present).flatMap(({ of }) => of)

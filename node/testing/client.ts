@@ -5,6 +5,7 @@ import * as os from 'node:os'
 import * as path from 'node:path'
 import { bytesOfHex } from '../../proto/bytes.ts'
 import { type Digest, sha256Hex } from '../../proto/crypto/hash.ts'
+import { peerIdOf } from '../../proto/crypto/peer-id.ts'
 import {
   type Genesis,
   type GenesisLimits,
@@ -91,7 +92,7 @@ class ScriptedValidator implements TestValidator {
   async start(): Promise<void> {
     const { genesis, network } = this.#ledger
     const roleOf = (peerId: string): PeerRole | undefined =>
-      genesis.authority.peerId === peerId
+      peerIdOf(this.#ledger.epochs.roots.present.publicKey) === peerId
         ? 'authority'
         : (memberByPeerId(genesis, peerId)?.role ?? this.#ledger.admittedAs(peerId))
     this.#host = await createHost({

@@ -20,5 +20,5 @@ it('a member may connect while any certificate of its key is valid', async () =>
   applyMembership(state, renewal, at)
   const later = { height: 9, time: short.notAfter + 1 }
   expect(isAlive(signerOf(state, certificate.fingerprint, later.height)!, later)).toBe(true)
-  expect(new MemberTable(genesis, state, () => later.time).roleOf(peerId)).toBe(role)
+  expect(new MemberTable(state, () => later.time).roleOf(peerId)).toBe(role)
 })

@@ -1,9 +1,9 @@
-// Which clients may connect: the authority by genesis, banks and auditors by the final state. Cached in a table,
+// Which clients may connect: the authority, banks and auditors, by the final state. Cached in a table,
 // because every connection asks.
 
 import { peerIdOf } from '../../proto/crypto/peer-id.ts'
-import type { Genesis } from '../../proto/genesis.ts'
 import type { PeerRole } from '../common/p2p/places.ts'
+import { authorityKey } from '../ledger/members.ts'
 import { listMembers } from '../ledger/queries.ts'
 import type { StateReader } from '../ledger/state.ts'
 
@@ -13,22 +13,20 @@ interface Entry {
 }
 
 export class MemberTable {
-  readonly #genesis: Genesis
   readonly #now: () => number
   #entries = new Map<string, Entry>()
 
-  constructor(genesis: Genesis, state: StateReader, now: () => number) {
-    this.#genesis = genesis
+  constructor(state: StateReader, now: () => number) {
     this.#now = now
     this.refresh(state)
   }
 
-  /** Updates the table after a membership or a revocation. Returns peer ids that may no longer connect. */
+  /** Updates the table after a membership, a revocation or a charter. Returns peer ids that may no longer connect. */
   refresh(state: StateReader): string[] {
     const before = this.#entries
     const always = Number.MAX_SAFE_INTEGER
     const entries = new Map<string, Entry>()
-    entries.set(this.#genesis.authority.peerId, { role: 'authority', notAfter: always })
+    entries.set(peerIdOf(authorityKey(state)), { role: 'authority', notAfter: always })
     for (const { role, endedFrom, certificates } of listMembers(state)) {
       if ((role !== 'bank' && role !== 'auditor') || endedFrom !== 0) continue
       // a key keeps the certificate that lasts longest, which need not be its newest

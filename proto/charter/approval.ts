@@ -1,7 +1,9 @@
 // When a charter is valid. The ledger asks before it accepts one, and every verifier asks again, so a quorum of
 // validators alone cannot name its successors.
-// CH1 A charter names no name and no key twice, and at least one validator and one governor.
-// CH2 It follows the present epoch by number and digest, comes by its deadline, and does not lower the rules.
+// CH1 A charter names no name and no key twice, and at least one validator and one governor. The authority in
+//     its annex has a key of its own, and a budget there is one that genesis could have.
+// CH2 It follows the present epoch by number and digest, comes by its deadline, and does not lower the rules. It has an
+//     annex only if rules 4 are in force already.
 // CH3 The threshold of the present epoch's governors has signed it. While a network has no governors, the authority
 //     and a quorum of the present validators sign in their place.
 // CH4 A quorum of its own validators has signed it, including every key that is not a validator's yet.
@@ -72,7 +74,15 @@ export function epochOfCharter(charter: Charter): Epoch {
 const firstRepeat = (texts: readonly string[]): number => texts.findIndex((text, i) => texts.indexOf(text) < i)
 
 /** Returns why no network can accept a charter (CH1), or undefined. */
-export function charterFormFault({ epoch, validators, standbys, governors, threshold }: Charter): string | undefined {
+export function charterFormFault(charter: Charter): string | undefined {
+  const {
+    epoch,
+    validators,
+    standbys,
+    governors,
+    threshold,
+    annex: { authority, clientBytesPerDay = 1 } = {},
+  } = charter
   if (epoch < 1 || epoch >= limits.epochs) return `its epoch is not from 1 to ${limits.epochs - 1}`
   if (validators.length === 0) return 'it names no validator'
   if (governors.length === 0) return 'it names no governor'
@@ -82,6 +92,9 @@ export function charterFormFault({ epoch, validators, standbys, governors, thres
   if (!all.every(({ name }) => isName(name))) return 'a name is not of lower-case letters, digits, dots and dashes'
   const sameName = all[firstRepeat(all.map(({ name }) => name))]
   if (sameName) return `it names ${sameName.name} twice`
+  if (clientBytesPerDay < 1 || clientBytesPerDay > limits.clientBytesPerDay)
+    return `its daily budget is not from 1 to ${limits.clientBytesPerDay} bytes`
+  if (authority) all.push({ name: 'the authority', publicKey: authority.publicKey })
   const sameKey = all[firstRepeat(all.map(({ publicKey }) => toHex(publicKey)))]
   if (sameKey) return `${sameKey.name} has the key of another`
   const weak = all.find(({ publicKey }) => publicKeyFault(publicKey) !== undefined)
@@ -95,6 +108,8 @@ export function successionFault(charter: Charter, present: Epoch, time: number):
     return `it is for epoch ${charter.epoch}, and the next one is ${present.number + 1}`
   if (charter.previous !== present.digest) return 'it follows another charter than the present one'
   if (charter.rules < present.rules) return `it goes back from rules ${present.rules} to ${charter.rules}`
+  if (charter.annex && present.rules < ruleVersions.annexes)
+    return `it changes the authority or the budget, which needs rules ${ruleVersions.annexes} in force already`
   return time > charter.deadline ? `its deadline passed at ${isoTime(charter.deadline)}` : undefined
 }
 

@@ -5,7 +5,7 @@ import { type CharterRecord, type SignedRecord, signRecord, unnumbered } from '.
 import type { Epoch } from './approval.ts'
 import type { Charter, NamedKey, SignedCharter } from './charter.ts'
 
-export type CharterChanges = Partial<Pick<Charter, 'rules' | 'validators' | 'standbys' | 'governors' | 'threshold'>>
+export type CharterChanges = Partial<Omit<Charter, 'network' | 'epoch' | 'previous' | 'deadline'>>
 
 /** Returns the next epoch's charter. It keeps whatever `changes` does not name. */
 export function nextCharter(present: Epoch, changes: CharterChanges, deadline: number): Charter {
@@ -20,6 +20,7 @@ export function nextCharter(present: Epoch, changes: CharterChanges, deadline: n
     standbys: plain(changes.standbys ?? present.standbys),
     governors: plain(changes.governors ?? present.governors),
     threshold: changes.threshold ?? present.threshold,
+    ...(changes.annex && { annex: changes.annex }),
   }
 }
 

@@ -30,6 +30,7 @@ import { epochOfView } from '../views.ts'
 import type { RecordAnswer } from '../wire/client-messages.ts'
 import { approvalFault, type Epoch, epochOfCharter, foundingEpoch } from './approval.ts'
 import { charterDigest } from './charter.ts'
+import { Roots } from './roots.ts'
 
 /** Encodes a charter's record with the answer that the validators of the epoch before it certified. */
 export function encodeCertifiedCharter(record: Uint8Array, answer: RecordAnswer): Uint8Array {
@@ -81,6 +82,8 @@ export class Epochs implements Certifiers {
   #epochs: Epoch[]
   #seals: Seal[] = []
   #charters: Uint8Array[] = []
+  #roots: Roots
+  #clientBytesPerDay: number
 
   /** Takes certified charters from epoch 1 on, as `add` does. */
   constructor(genesis: Genesis, charters: Iterable<Uint8Array> = []) {
@@ -88,6 +91,8 @@ export class Epochs implements Certifiers {
     this.genesis = genesis
     this.network = founding.network
     this.#epochs = [founding]
+    this.#roots = new Roots(genesis)
+    this.#clientBytesPerDay = genesis.limits.clientBytesPerDay
     for (const charter of charters) this.add(charter)
   }
 
@@ -99,6 +104,16 @@ export class Epochs implements Certifiers {
   /** The certified charters in order: the first begins epoch 1. */
   get charters(): readonly Uint8Array[] {
     return this.#charters
+  }
+
+  /** The authorities so far. This object stays the same, and changes with each charter that is added. */
+  get roots(): Roots {
+    return this.#roots
+  }
+
+  /** What one member may add to the ledger in a day, in the present epoch. */
+  get clientBytesPerDay(): number {
+    return this.#clientBytesPerDay
   }
 
   /** Returns an epoch by its number; undefined if it is not known yet. */
@@ -148,6 +163,8 @@ export class Epochs implements Certifiers {
     this.#seals = [...this.#seals, { height, digest, outcome, view, time, finality: decodeFinality(answer.finality) }]
     this.#epochs = [...this.#epochs, epochOfCharter(charter)]
     this.#charters = [...this.#charters, bytes]
+    if (charter.annex?.authority) this.#roots.add(charter.annex.authority, charter.epoch, this.present.digest)
+    this.#clientBytesPerDay = charter.annex?.clientBytesPerDay ?? this.#clientBytesPerDay
     return true
   }
 
@@ -157,6 +174,8 @@ export class Epochs implements Certifiers {
     copy.#epochs = this.#epochs
     copy.#seals = this.#seals
     copy.#charters = this.#charters
+    copy.#roots = new Roots(this.genesis, this.#roots)
+    copy.#clientBytesPerDay = this.#clientBytesPerDay
     for (const charter of charters) copy.add(charter, check)
     return copy
   }

@@ -162,7 +162,7 @@ export interface Evidence {
   /** DER of certificates that the accusation needs and genesis does not contain. */
   readonly certificates: readonly Uint8Array[]
   readonly accusation: Accusation
-  /** The charters that name an accused validator, unless genesis does. A proof in the accusation carries its own. */
+  /** The charters that name an accused validator or the root of a certificate, unless genesis does. A proof in the accusation carries its own. */
   readonly charters?: readonly Uint8Array[]
 }
 
@@ -176,4 +176,6 @@ export interface VerifiedEvidence {
   readonly statement: string
   /** The payment in question, if there is one. */
   readonly payload: Digest | undefined
+  /** It brings a certificate of a root that was cut off, so a thief may have put the guilty name on a key. */
+  readonly doubtful?: true
 }

@@ -1,9 +1,10 @@
-// Checks shared by all accusations: certificates against genesis, statements against certificates, verdicts against the
+// Checks shared by all accusations: certificates against the roots, statements against certificates, verdicts against the
 // validators' signatures, payments against the digest that names them.
 
 import { bytesEqual, bytesOfHex, toHex } from '../bytes.ts'
 import { type Certificate, checkIssuer, parseCertificate } from '../certificates.ts'
 import { type Epochs, epochsOf } from '../charter/epochs.ts'
+import type { Roots } from '../charter/roots.ts'
 import type { Digest } from '../crypto/hash.ts'
 import { short } from '../formatting.ts'
 import type { Genesis } from '../genesis.ts'
@@ -30,29 +31,25 @@ export interface Verifier {
   readonly network: Digest
   /** Certificates from genesis and the evidence, by fingerprint. */
   readonly certificates: ReadonlyMap<Digest, Certificate>
-}
-
-interface Certified {
-  readonly roots: readonly Certificate[]
-  readonly members: ReadonlyMap<Digest, Certificate>
+  /** The evidence brings a certificate of a root that was cut off. */
+  readonly isDoubtful: boolean
 }
 
 // parsing certificates costs more than all other checks, and the pieces of a list share a genesis
-const certifiedByGenesis = new WeakMap<Genesis, Certified>()
+const membersByGenesis = new WeakMap<Genesis, ReadonlyMap<Digest, Certificate>>()
 
-function checked(der: Uint8Array, roots: readonly Certificate[]): [Digest, Certificate] {
+function checked(der: Uint8Array, roots: Roots): [Digest, Certificate] {
   const certificate = parseCertificate(der)
-  checkIssuer(certificate, roots)
+  checkIssuer(certificate, roots.all)
   return [certificate.facts.fingerprint, certificate]
 }
 
-function certifiedBy(genesis: Genesis): Certified {
-  const known = certifiedByGenesis.get(genesis)
+function foundersOf({ genesis, roots }: Epochs): ReadonlyMap<Digest, Certificate> {
+  const known = membersByGenesis.get(genesis)
   if (known) return known
-  const roots = genesis.roots.map(({ der }) => parseCertificate(der))
   const members = new Map(genesis.members.map(({ certificateDer }) => checked(certificateDer, roots)))
-  certifiedByGenesis.set(genesis, { roots, members })
-  return { roots, members }
+  membersByGenesis.set(genesis, members)
+  return members
 }
 
 /**
@@ -67,9 +64,11 @@ export function createVerifier(
   const epochs = epochsOf(known)
   const { genesis } = epochs
   if (network !== epochs.network) fail('the evidence is of another network, or this is another genesis')
-  const { roots, members } = certifiedBy(genesis)
+  const { roots } = epochs
+  const members = foundersOf(epochs)
   const given = proving('certificate', () => certificates.map(der => checked(der, roots)))
-  return { genesis, epochs, network, certificates: new Map([...members, ...given]) }
+  const isDoubtful = given.some(([id, each]) => !members.has(id) && roots.endOf(roots.epochOf(each)) === 0)
+  return { genesis, epochs, network, certificates: new Map([...members, ...given]), isDoubtful }
 }
 
 /** Returns the party whose certificate a message names. */

@@ -1,4 +1,5 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
+import type { Identity } from '../../node/common/http/identity.ts'
 import type { TestNetwork } from '../../node/testing/client.ts'
 import { admit, identify } from '../../node/testing/parties/bank.ts'
 import { forged, Scene } from '../../node/testing/parties/evidence.ts'
@@ -7,6 +8,7 @@ import { createBlock, encodeProposal, type Proposal, signProposal } from '../cha
 import { zeroDigest } from '../crypto/hash.ts'
 import { createRootCertificate, issueCertificate } from '../issuing.ts'
 import { createProof } from '../proof.ts'
+import { authorityNamed } from '../testing/charters.ts'
 import { digestOfName, keyOf, start } from '../testing/fixtures.ts'
 import { evidenceId, evidenceToJson, parseEvidence } from './evidence-file.ts'
 import type { Accusation } from './kinds.ts'
@@ -352,4 +354,34 @@ describe('validators', () => {
     const digests = { signer: scene.bank, first: digestOfName('a'), second: digestOfName('b') }
     refuse({ kind: 'number_reuse', record: 'publication', number: 3, ...digests }, /their word, not a proof/)
   })
+})
+
+it('evidence under a later root carries its charters, and is doubtful once its root is cut off', async () => {
+  const { ledger } = scene
+  const findingAgainst = (vendor: Identity) => {
+    const payment = scene.pay(scene.issue(1))
+    const presentations = [scene.present(vendor, payment), scene.present(vendor, payment, { time: 1 })] as const
+    return parseEvidence(
+      createFinding({ kind: 'double_selling', presentations }, [vendor.certificate], ledger.epochs).json,
+    )
+  }
+  const old = findingAgainst(scene.kiosk)
+  for (const next of [{ rules: 4 }, { annex: await authorityNamed('second', Date.now() + 1_000) }]) {
+    ledger.seal(next)
+    ledger.idle()
+  }
+  const { facts, name, role } = scene.kiosk.certificate
+  const issuer = { issuer: ledger.epochs.roots.all[1]!, issuerKey: keyOf('second') }
+  const later = findingAgainst({
+    ...scene.kiosk,
+    certificate: await issueCertificate({ ...issuer, ...facts, name, role }),
+  })
+  expect([old.charters, later.charters?.length]).toEqual([undefined, 2])
+  const doubts = known => [old, later].map(evidence => verifyEvidence(evidence, known).doubtful)
+  expect(doubts(ledger.epochs)).toEqual([undefined, undefined])
+  ledger.seal({ annex: await authorityNamed('second', 0) })
+  expect([doubts(ledger.epochs), doubts(ledger.genesis)]).toEqual([
+    [true, undefined],
+    [undefined, undefined],
+  ])
 })

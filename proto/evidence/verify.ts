@@ -22,7 +22,7 @@
 import type { Certificate } from '../certificates.ts'
 import { type Epochs, epochsOf } from '../charter/epochs.ts'
 import type { Digest } from '../crypto/hash.ts'
-import { type Genesis, genesisHash } from '../genesis.ts'
+import type { Genesis } from '../genesis.ts'
 import { proving } from '../proof.ts'
 import { channelMisconduct, contestedClose } from './channel-evidence.ts'
 import { evidenceId, evidenceToJson } from './evidence-file.ts'
@@ -55,9 +55,10 @@ const judges: {
 export function verifyEvidence(evidence: Evidence, known: Genesis | Epochs): VerifiedEvidence {
   const { network, certificates, accusation, charters = [] } = evidence
   const judge = judges[accusation.kind] as (verifier: Verifier, accusation: Accusation) => VerifiedEvidence
-  return proving('evidence', () =>
-    judge(createVerifier(network, certificates, epochsOf(known).extendedBy(charters)), accusation),
-  )
+  return proving('evidence', () => {
+    const verifier = createVerifier(network, certificates, epochsOf(known).extendedBy(charters))
+    return { ...judge(verifier, accusation), ...(verifier.isDoubtful && { doubtful: true as const }) }
+  })
 }
 
 /** A valid accusation, as stored and passed on. */
@@ -73,11 +74,18 @@ export interface Finding {
  * Creates evidence from an accusation, with the certificates of those who signed and of an accused user; those in genesis
  * may be omitted. Throws `bad_proof` if the accusation is not valid, because nobody is accused without proof.
  */
-export function createFinding(accusation: Accusation, certificates: readonly Certificate[], genesis: Genesis): Finding {
+export function createFinding(
+  accusation: Accusation,
+  certificates: readonly Certificate[],
+  chain: Genesis | Epochs,
+): Finding {
+  const { genesis, network, roots, charters } = epochsOf(chain)
   const known = new Set(genesis.members.map(member => member.certificate.fingerprint))
   const needed = new Map(
     certificates.filter(({ facts }) => !known.has(facts.fingerprint)).map(({ facts, der }) => [facts.fingerprint, der]),
   )
-  const evidence = { network: genesisHash(genesis), certificates: [...needed.values()], accusation }
+  const rootEpoch = Math.max(0, ...certificates.map(each => roots.epochOf(each)))
+  const chartered = rootEpoch > 0 && charters.length > 0 && { charters: charters.slice(0, rootEpoch) }
+  const evidence = { network, certificates: [...needed.values()], accusation, ...chartered }
   return { id: evidenceId(evidence), json: evidenceToJson(evidence), verified: verifyEvidence(evidence, genesis) }
 }

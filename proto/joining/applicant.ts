@@ -5,8 +5,9 @@
 // certified key of the bank has signed, and learns of no revocations. So a thief of a present or former key of the bank,
 // who also answers at the bank's address, can name its own IBAN to applicants until that key's certificate ends.
 import { bytesEqual, fromHex, toHex } from '../bytes.ts'
-import { type Certificate, checkIssuer, parseCertificate } from '../certificates.ts'
+import { type Certificate, parseCertificate } from '../certificates.ts'
 import { Epochs } from '../charter/epochs.ts'
+import type { Roots } from '../charter/roots.ts'
 import type { Digest } from '../crypto/hash.ts'
 import type { SigningKey } from '../crypto/keys.ts'
 import { MupibError } from '../errors.ts'
@@ -37,6 +38,7 @@ export type AskBank = (method: 'GET' | 'POST', path: string) => Promise<unknown>
 /** A bank, with the key that genesis or the ledger gives it. */
 export interface KnownBank extends BankOfNetwork {
   readonly genesis: Genesis
+  readonly epochs: Epochs
   readonly publicKey: Uint8Array
 }
 
@@ -58,11 +60,19 @@ export async function meetBank(ask: AskBank, network: Digest | undefined): Promi
     : genesis.members.find(({ certificate }) => certificate.fingerprint === fingerprint)
   if (member?.role !== 'bank' || member.certificate.notAfter < Date.now())
     throw new MupibError('not_admitted', 'whoever answers at this address has no valid certificate of a bank')
-  return { network: epochs.network, bank: member.name, genesis, publicKey: member.certificate.publicKey }
+  return { network: epochs.network, bank: member.name, genesis, epochs, publicKey: member.certificate.publicKey }
 }
 
 /** More charters than a bank sends at once. */
 const chartersMax = 64
+
+async function askCharters(ask: AskBank, epochs: Epochs): Promise<void> {
+  for (let known = -1; known < epochs.present.number; ) {
+    known = epochs.present.number
+    const page = new FieldReader(await ask('GET', `/charters?after=${known}`), 'the charters', 'malformed')
+    for (const charter of page.array('charters', chartersMax)) epochs.add(fromHex(String(charter)))
+  }
+}
 
 /** Returns the member that a record admits, if validators of the network have certified it. */
 async function admittedMember(
@@ -70,11 +80,7 @@ async function admittedMember(
   epochs: Epochs,
   admission: FieldReader,
 ): Promise<{ readonly name: string; readonly role: string; readonly certificate: CertificateFacts } | undefined> {
-  for (let known = -1; known < epochs.present.number; ) {
-    known = epochs.present.number
-    const page = new FieldReader(await ask('GET', `/charters?after=${known}`), 'the charters', 'malformed')
-    for (const charter of page.array('charters', chartersMax)) epochs.add(fromHex(String(charter)))
-  }
+  await askCharters(ask, epochs)
   const { record, digest } = decodeRecord(fromHex(admission.text('record')))
   const { verdict } = verifyAnswer(decodeRecordAnswer(fromHex(admission.text('answer'))), epochs.network, epochs)
   const isAccepted = verdict.record === digest && verdict.refusal === undefined
@@ -110,7 +116,7 @@ export async function apply(ask: AskBank, bank: KnownBank, wish: Wish, key: Sign
   const reference = paymentReference(bank.network, enrolment.key)
   const terms = { auditors, services, transfer: account && transferOrder(account, reference, currency) }
   if (enrolment.state === 'admitted') {
-    const certificate = ownCertificate(enrolment.certificate, bank.genesis, wish.role, key)
+    const certificate = await ownCertificate(ask, bank.epochs, enrolment.certificate, wish.role, key)
     return { state: 'admitted', name: certificate.name, certificate, ...terms }
   }
   const stored = enrolment.wish
@@ -123,29 +129,30 @@ export async function apply(ask: AskBank, bank: KnownBank, wish: Wish, key: Sign
 }
 
 /** Returns whether the bank's next round renews a certificate, or has done so. */
-export const isRenewalDue = ({ facts }: Certificate, now: number): boolean => facts.notAfter - now < renewalMs
+export const isRenewalDue = (certificate: Certificate, roots: Roots, now: number): boolean =>
+  certificate.facts.notAfter - now < renewalMs || roots.isFormer(certificate)
 
 /** A user or a vendor with a certificate, which may have expired. */
 export interface Customer extends BankOfNetwork {
-  readonly genesis: Genesis
+  /** A renewal adds the charters that it needs. */
+  readonly epochs: Epochs
   readonly key: SigningKey
   readonly certificate: Certificate
 }
 
 /**
- * Returns a certificate that lasts longer than the customer's, if its bank has one. The authority's signature is all
+ * Returns a certificate that replaces the customer's (AU4), if its bank has one. The authority's signature is all
  * that counts here, so a customer that has slept through a change of the bank's key gets it too. Throws like `apply`.
  */
 export async function fetchRenewal(ask: AskBank, customer: Customer): Promise<Certificate | undefined> {
-  const { genesis, key, certificate: present } = customer
+  const { epochs, key, certificate: present } = customer
   const wish = { purpose: 'renew', role: present.role as CustomerRole, name: present.name } as const
   const text = certificateIn(await send(ask, signApplication(customer, wish, key), newNonce()))
   if (text === undefined) return undefined
-  const renewed = ownCertificate(text, genesis, wish.role, key)
-  const { notBefore, notAfter } = renewed.facts
-  return renewed.name === present.name && notBefore <= Date.now() && notAfter > present.facts.notAfter
-    ? renewed
-    : undefined
+  const renewed = await ownCertificate(ask, epochs, text, wish.role, key)
+  const { roots } = epochs
+  const isUsable = renewed.facts.notBefore <= Date.now() && !roots.hasEnded(renewed, Date.now())
+  return renewed.name === present.name && isUsable && roots.replaces(renewed, present) ? renewed : undefined
 }
 
 /** A caller without a certificate cannot send a body, so the application is in the query. */
@@ -154,12 +161,16 @@ const send = (ask: AskBank, application: Application, nonce: string): Promise<un
 
 const newNonce = (): string => toHex(crypto.getRandomValues(new Uint8Array(nonceBytes)))
 
-function ownCertificate(text: string, genesis: Genesis, role: CustomerRole, key: SigningKey): Certificate {
+async function ownCertificate(
+  ask: AskBank,
+  epochs: Epochs,
+  text: string,
+  role: CustomerRole,
+  key: SigningKey,
+): Promise<Certificate> {
   const certificate = parseCertificate(certificateBytes(text))
-  checkIssuer(
-    certificate,
-    genesis.roots.map(({ der }) => parseCertificate(der)),
-  )
+  if (!epochs.roots.knows(certificate)) await askCharters(ask, epochs)
+  epochs.roots.checkIssued(certificate)
   if (certificate.role === role && bytesEqual(certificate.facts.publicKey, key.publicKey)) return certificate
   throw new MupibError('bad_certificate', `the bank has sent a certificate that is not this ${role}'s`)
 }

@@ -1,13 +1,17 @@
 // Charters for tests: signed by named keys, and certified as if a ledger had accepted them.
 import { toHex } from '../bytes.ts'
+import type { Certificate } from '../certificates.ts'
 import { createBlock, encodeHeader, outcomeOf, quorumOf, signVote } from '../chain.ts'
+import type { Annex } from '../charter/annex.ts'
 import { type Epoch, requirementsOf } from '../charter/approval.ts'
 import { type Charter, type NamedKey, type SignedCharter, signCharter, withSignatures } from '../charter/charter.ts'
 import { charterRecord } from '../charter/draft.ts'
 import { encodeCertifiedCharter } from '../charter/epochs.ts'
+import { Roots } from '../charter/roots.ts'
 import { zeroDigest } from '../crypto/hash.ts'
 import { merkleRoot } from '../crypto/merkle.ts'
 import { encodeFinality } from '../finality.ts'
+import { createRootCertificate } from '../issuing.ts'
 import type { SignedRecord } from '../records.ts'
 import { encodeRecordVerdict, type Refusal, recordLeafHash } from '../verdict.ts'
 import { firstViewOf } from '../views.ts'
@@ -70,4 +74,24 @@ export function answerBy(epoch: Epoch, { record, digest }: SignedRecord, options
 export function certifiedBy(epoch: Epoch, signed: SignedCharter, options?: Certifying): Uint8Array {
   const record = charterRecord(signed, digestOfName('bank'), keyOf('bank'))
   return encodeCertifiedCharter(record.bytes, answerBy(epoch, record, options))
+}
+
+/** Returns the roots of a network that has only this one. */
+export const rootsOf = ({ facts, der }: Certificate): Roots =>
+  new Roots({ authority: facts, roots: [{ ...facts, der }] })
+
+/** Returns the annex that makes a key the authority, under a root of this name. */
+export async function authorityNamed(
+  name: string,
+  formerUntil: number,
+  key = keyOf(name),
+): Promise<Required<Pick<Annex, 'authority'>>> {
+  const { der } = await createRootCertificate({
+    name,
+    key,
+    notBefore: start,
+    notAfter: start + 1e12,
+    serialNumber: '42',
+  })
+  return { authority: { root: der, publicKey: key.publicKey, formerUntil } }
 }

@@ -8,6 +8,8 @@ import type { Genesis } from '../genesis.ts'
 import { verifyProof } from '../proof.ts'
 import { readForm, type Verified, type VerifiedFile } from './format.ts'
 
+const doubt = 'a certificate in it is of an authority that was cut off, so a thief may have put this name on the key'
+
 /** Checks an evidence file. */
 export function verifyEvidenceFile(
   text: string,
@@ -25,6 +27,7 @@ export function verifyEvidenceFile(
     ['kind', verified.kind.replaceAll('_', ' ')],
     ['guilty', `${guilty.role} ${guilty.name}, key ${guilty.key}`],
     ['charged', charged ? 'yes' : 'no'],
+    ...(verified.doubtful ? [['doubtful', doubt] as const] : []),
   ] as const
   return { result: { holds: true, network: genesis.name, ...certified, ...verified }, lines }
 }

@@ -293,14 +293,14 @@ describe.skipIf(!chromium)(`the console in Chromium${chromiumNote}`, () => {
 
   test('shows the epoch and its standbys, and verifies an earlier token after a change of validators', async () => {
     await browser.goto(server.url)
-    await browser.until(`document.body.innerText.includes('Epoch 0, rules 3, standbys: none')`)
+    await browser.until(`document.body.innerText.includes('Epoch 0, rules 4, standbys: none')`)
     await browser.read(`document.querySelector('.validator[aria-label^="v4,"]').dispatchEvent(new Event('click'))`)
     await browser.until(shows('With v4'))
     for (const line of ['add-validator v5 --standby', 'remove-validator v4'])
       expect(await runProgram(['testnet', ...line.split(' '), '--dir', network.files.dir])).toMatchObject({
         exitCode: 0,
       })
-    await browser.until(`document.body.innerText.includes('Epoch 2, rules 3, standbys: v5')`)
+    await browser.until(`document.body.innerText.includes('Epoch 2, rules 4, standbys: v5')`)
     await browser.until(shows('Choose validators in the ring'))
     const saved = async () =>
       parseManifest((await ask<{ experiment: string }>(server, '/steps')).experiment, 'by-hand.yaml')

@@ -1,10 +1,13 @@
 // Takes one charter of a local network from its draft to its seal. All keys are in the network's folder, so one process
 // can play every role. It starts and stops no process, so it also works in a simulation.
+
+import { type AnnexEdits, annexOf } from '../../cli/charter/annex.ts'
 import type { Draft } from '../../cli/charter/charter-file.ts'
 import { createDraft, fetchEpochs } from '../../cli/charter/draft.ts'
 import { approve, signReady } from '../../cli/charter/sign.ts'
 import { openSubmitter, submitCharter } from '../../cli/charter/submit.ts'
 import { isEncryptedKey, openKey, publicKeyIn } from '../../cli/key/encrypted-key.ts'
+import { readCertificateFile } from '../../node/common/party/party-home.ts'
 import { statOf } from '../../node/common/runtime/files.ts'
 import { readGenesis } from '../../node/common/runtime/network-files.ts'
 import { readValidatorConfig } from '../../node/validator/config.ts'
@@ -127,4 +130,19 @@ export async function charterNetwork(
   const height = await submitCharter(signed, openSubmitter({ dir: network.dir }), limitMs)
   progress(`epoch ${draft.charter.epoch} begins at height ${height + 1}`)
   return epochOfCharter(draft.charter)
+}
+
+/** Names an authority by one charter, which the member in `submitter` hands in. Safe to repeat. Throws like `charterNetwork`. */
+export async function charterAuthority(
+  network: NetworkFiles,
+  edits: AnnexEdits & { readonly authority: string },
+  submitter: string,
+  { limitMs = 60_000, progress = () => {} }: CeremonyOptions = {},
+): Promise<void> {
+  const epochs = await epochsOfNetwork(network)
+  if (epochs.roots.knows(readCertificateFile(edits.authority))) return
+  const draft = createDraft(epochs, annexOf(epochs, edits), Date.now() + deadlineMs)
+  const signed = await withReadiness(network, { ...draft, ...withSignatures(draft, approvals(network, draft)) })
+  const height = await submitCharter(signed, openSubmitter({ dir: submitter }), limitMs)
+  progress(`charter ${draft.charter.epoch} names the authority from height ${height + 1}`)
 }

@@ -1,22 +1,25 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import Fastify from 'fastify'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
+import { createAuthority } from '../../cli/authority/create.ts'
 import { Browser, chromium, chromiumNote } from '../../cli/testing/browser.ts'
 import { mupib } from '../../cli/testing/programs.ts'
 import { createVendor } from '../../cli/till/create.ts'
 import { allowWalletPagesAtStandby } from '../../node/common/http/cors.ts'
 import { standbyHeader } from '../../node/common/http/failover.ts'
+import { readCertificateFile } from '../../node/common/party/party-home.ts'
 import { newestFormat } from '../../node/common/storage/format.ts'
 import { openTill } from '../../node/paywall/open-till.ts'
 import { paywall } from '../../node/paywall/paywall.ts'
 import { eventually } from '../../node/testing/waiting.ts'
 import { parseCertificate } from '../../proto/certificates.ts'
 import { blocksAt, openMarket } from '../load/market.ts'
+import { charterAuthority } from '../network/ceremony.ts'
 import { upNetwork } from '../network/network.ts'
 import { listProcesses } from '../network/process-table.ts'
 import { openShop, shopNetwork } from './shop.ts'
@@ -664,6 +667,36 @@ describe.skipIf(!chromium)(`a person in a browser${chromiumNote}`, { timeout: 12
     await run('bank', 'open', join(folder, 'new', 'certificate.pem'))
     await browser.goto(wallet)
     expect(cents(await reader.seesWallet(), 'In your account')).toBe(490)
+  })
+
+  it('pays with the same wallet after it has slept through two new authorities and a cut-off', async () => {
+    const run = async (...args) => expect(await mupib(...args, '--dir', files.dir)).toMatchObject({ exitCode: 0 })
+    await browser.goto(shop.wallet)
+    await browser.until('/Get a wallet|In this browser/.test(document.body.innerText)')
+    if (!(await browser.read('document.body.innerText')).includes('In this browser'))
+      await reader.clicks('Get a wallet')
+    await reader.seesWallet()
+    await buy(`${honest}/a/before`)
+    const [fresh, batch, certificates] = ['authority', 'batch.json', 'renewed.json'].map(name => join(folder, name))
+    for (const cutOff of [false, true]) {
+      const { name } = await createAuthority('authority', fresh)
+      await charterAuthority(files, { authority: join(fresh, 'certificate.pem'), cutOff }, files.bank.folder)
+      renameSync(files.authorityFolder, join(folder, name))
+      renameSync(fresh, files.authorityFolder)
+      await run('authority', 'take-over', join(folder, name))
+      for (const member of [files.bank, ...files.auditors])
+        await run('authority', 'renew', member.name, '--out', member.certificateFile)
+      await run('bank', 'applications', '--out', batch)
+      await run('authority', 'certify', batch, '--out', certificates)
+      await run('bank', 'admit', certificates)
+    }
+    const { issuer } = readCertificateFile(files.bank.certificateFile)
+    await soon(() =>
+      expect(readCertificateFile(join(files.dir, 'vendors/daily-cent/certificate.pem')).issuer).toBe(issuer),
+    )
+    await soon(() => run('auditor', 'books', '--reconcile'))
+    await buy(`${honest}/a/after`)
+    expect(sold('/a/after')).toEqual([2])
   })
 })
 

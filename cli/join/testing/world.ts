@@ -22,7 +22,7 @@ export async function joiningWorld(config: Record<string, unknown> = {}) {
   onTestFinished(() => world.close())
   const { net } = world
   const { certificate, roots } = world.bank.home
-  const issuer = { issuer: roots[0]!, issuerKey: keyOf('authority') }
+  const issuer = { issuer: roots.all[0]!, issuerKey: keyOf('authority') }
   admit(
     net,
     await renewCertificate(certificate, { ...certificate.facts, ...issuer, currency: { code: 'EUR', decimals: 2 } }),

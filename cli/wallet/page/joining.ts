@@ -19,7 +19,7 @@ import { nameOfKey, nameOfReference } from '../../../proto/joining/payment-refer
 import { certificateBytes } from '../../../proto/payment/certificate-text.ts'
 import { isName } from '../../../proto/records.ts'
 import { Trouble } from './sentences.ts'
-import { genesis, network, settings } from './settings.ts'
+import { epochs, network, settings } from './settings.ts'
 import { type Identity, type PageStore, peekAtStore, withStore } from './store.ts'
 
 export type Standing = Pick<Joined, 'state' | 'transfer'> & {
@@ -138,8 +138,8 @@ export const transferDetails = (): Promise<Standing['transfer']> =>
 /** Returns the newest certificate. A bank that does not answer delays an action only briefly. */
 export async function renewIfDue(store: PageStore, identity: Identity, der: Uint8Array): Promise<Uint8Array> {
   const certificate = parseCertificate(der)
-  if (!isRenewalDue(certificate, Date.now())) return der
-  const customer = { network, genesis, bank: identity.bank, key: signingKeyFromSeed(identity.seed), certificate }
+  if (!isRenewalDue(certificate, epochs.roots, Date.now())) return der
+  const customer = { network, epochs, bank: identity.bank, key: signingKeyFromSeed(identity.seed), certificate }
   const renewed = await fetchRenewal(askingAt(identity.bank, 3_000), customer).catch(() => undefined)
   if (renewed) await store.keep({ identity: { ...identity, certificate: renewed.der.slice() } })
   return renewed?.der ?? der

@@ -6,8 +6,12 @@
 // So a page that two browser tabs buy is paid once, and the next visit finishes the payment of a tab that was closed.
 // If the page is missing or fails, its price is set aside until the payment's deadline. The wallet talks only to its
 // bank, its auditor and the site that it pays.
+
+import { silentMs } from '../../../node/common/http/client.ts'
 import { CertificateChecks } from '../../../node/common/http/identity.ts'
 import { amountText } from '../../../node/common/party/currency.ts'
+import { withCharters } from '../../../node/common/party/members/charters.ts'
+import { serviceNamed } from '../../../node/common/party/services.ts'
 import { deadline } from '../../../node/common/runtime/deadline.ts'
 import { atMost } from '../../../node/common/runtime/timers.ts'
 import { isOpenEntry, type PaymentEntry } from '../../../node/wallet/entries.ts'
@@ -33,7 +37,7 @@ import { isPrivateLine } from '../addresses.ts'
 import { allowanceOf, dailyBudgetOf, isSmall, setAllowance, topUpOf, type Verdict, verdictOn } from './allowances.ts'
 import { Trouble, type TroubleKind } from './sentences.ts'
 import { isUnfinished, readClock, type Session, withWallet } from './session.ts'
-import { network, roots, settings } from './settings.ts'
+import { network, settings } from './settings.ts'
 import { answerOf, beginWait, silentParties } from './silence.ts'
 
 /** What a site asks for a page. */
@@ -100,12 +104,12 @@ async function offerAt(url: URL): Promise<Offer> {
   return offer
 }
 
-function checkVendor({ home }: WalletCore, { vendor, certificate }: Offer): void {
+async function checkVendor({ home }: WalletCore, { vendor, certificate }: Offer): Promise<void> {
+  const checks = new CertificateChecks(home.roots, home.members)
+  const bank = (): string => serviceNamed('', home.own.bank, 'bank').base
   try {
-    const { name } = new CertificateChecks(roots, home.members).check(
-      certificateBytes(certificate),
-      ['vendor'],
-      Date.now(),
+    const { name } = await withCharters(home.epochs, bank, { limitMs: silentMs }, () =>
+      checks.check(certificateBytes(certificate), ['vendor'], Date.now()),
     )
     if (name !== vendor) throw new MupibError('bad_signature', `the certificate is that of ${name}`)
   } catch (cause) {
@@ -224,7 +228,7 @@ function questionOf({ wallet, store }: Session, offer: Offer, number: number, gi
 /** Finishes the page's last payment, if it has one, and returns its pass if that still opens the page (U21). */
 async function look(session: Session, offer: Offer): Promise<Step> {
   const { wallet } = session
-  checkVendor(wallet, offer)
+  await checkVendor(wallet, offer)
   if (isUnfinished(wallet) || wallet.state.tokensIn('unchecked').length > 0) await wallet.recover(false)
   const number = nextNumber(wallet, offer)
   for (let earlier = number - 1; earlier >= 0; earlier--) {

@@ -10,13 +10,15 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { exchangeWithOwner } from '../../../node/common/http/failover.ts'
 import { CertificateChecks } from '../../../node/common/http/identity.ts'
 import { nonceBytes, timeRequest, verifyReply } from '../../../node/common/http/signed-http.ts'
+import { withCharters } from '../../../node/common/party/members/charters.ts'
+import { loadCharters } from '../../../node/common/party/members/member-registry.ts'
 import type { MemberRole } from '../../../node/common/party/party-home.ts'
 import { serviceNamed } from '../../../node/common/party/services.ts'
 import type { WalletHome } from '../../../node/wallet/home.ts'
 import { WalletCore } from '../../../node/wallet/wallet.ts'
 import { toHex } from '../../../proto/bytes.ts'
 import { parseCertificate } from '../../../proto/certificates.ts'
-import { Epochs } from '../../../proto/charter/epochs.ts'
+import { concernsRoot } from '../../../proto/charter/roots.ts'
 import { signingKeyFromSeed } from '../../../proto/crypto/keys.ts'
 import type { MupibError } from '../../../proto/errors.ts'
 import { FieldReader } from '../../../proto/field-reader.ts'
@@ -24,7 +26,7 @@ import { Members } from '../../../proto/payment/members.ts'
 import { agreedOrigin, deviceNow, type Reading, setOrigin } from './clock.ts'
 import { renewIfDue } from './joining.ts'
 import { Trouble } from './sentences.ts'
-import { genesis, network, roots, settings } from './settings.ts'
+import { epochs, genesis, network, roots, settings } from './settings.ts'
 import { givenUp, silentServices } from './silence.ts'
 import { type Identity, type PageStore, peekAtStore, withStore } from './store.ts'
 
@@ -54,7 +56,8 @@ export async function readClock(role: MemberRole, name: string, onTimeout?: () =
     const receivedAt = performance.now()
     const told = new FieldReader(JSON.parse(Buffer.from(reply.body).toString()), `the time of ${name}`, 'malformed')
     const time = told.integer('time', 0, Number.MAX_SAFE_INTEGER)
-    verifyReply(checks, peer, timeRequest(network, nonce), reply, time)
+    const verified = (): unknown => verifyReply(checks, peer, timeRequest(network, nonce), reply, time)
+    await withCharters(epochs, () => peer.base, { limitMs: timeLimitMs }, verified)
     return { earliest: time - receivedAt, latest: time - sentAt }
   } catch (error) {
     if ((error as MupibError).code === 'timeout') onTimeout?.()
@@ -89,7 +92,7 @@ function homeOf({ seed, bank }: Identity, der: Uint8Array): WalletHome {
   const certificate = parseCertificate(der)
   const { name, facts } = certificate
   const user = { role: 'user', name, seed, key: signingKeyFromSeed(seed), certificate } as const
-  const ofNetwork = { genesis, network, roots, members: new Members(genesis), epochs: new Epochs(genesis) }
+  const ofNetwork = { genesis, network, roots, members: new Members(genesis), epochs }
   const files = { dir: '', certificateFile: '', servicesFile: 'this page', store: "this browser's data" }
   return { ...user, ...ofNetwork, ...files, fingerprint: facts.fingerprint, own: { bank, auditor: settings.auditor } }
 }
@@ -104,7 +107,7 @@ export function shutOutBy(error: unknown, { certificate }: WalletHome): Trouble 
   // A service does not sign its answer to a dead certificate. Believing it costs nothing, because it is only shown.
   const { code, fields } = error as Partial<MupibError>
   if (code !== 'certificate_dead' && fields?.fault !== 'certificate_dead') return undefined
-  return new Trouble(Date.now() > certificate.facts.notAfter ? 'expired' : 'replaced')
+  return new Trouble(Date.now() > certificate.facts.notAfter || concernsRoot(error) ? 'expired' : 'replaced')
 }
 
 async function onWallet<T>(home: WalletHome, store: PageStore, work: (session: Session) => Promise<T>): Promise<T> {
@@ -122,6 +125,7 @@ export const withWallet = <T>(work: (session: Session) => Promise<T>): Promise<T
   withStore(async store => {
     const identity = identityIn(store)
     try {
+      await loadCharters(epochs, store)
       await setClock(store, identity.bank)
       const home = homeOf(identity, await renewIfDue(store, identity, identity.certificate))
       return await onWallet(home, store, session => catchUpWithHistory(session.wallet).then(() => work(session)))

@@ -1,11 +1,13 @@
 // The page's settings. `pageFiles` puts them at the head of the script, so the two cannot be of different ages in a cache.
-import { parseCertificate } from '../../../proto/certificates.ts'
-import { genesisHash, parseGenesis } from '../../../proto/genesis.ts'
+
+import { Epochs } from '../../../proto/charter/epochs.ts'
+import { parseGenesis } from '../../../proto/genesis.ts'
 import type { PageSettings } from '../page-files.ts'
 
 declare const bundledSettings: PageSettings
 
 export const settings: PageSettings = bundledSettings
 export const genesis = parseGenesis(settings.genesis)
-export const network = genesisHash(genesis)
-export const roots = genesis.roots.map(({ der }) => parseCertificate(der))
+/** Each action adds the stored charters, and those that it learns. */
+export const epochs = new Epochs(genesis)
+export const { network, roots } = epochs

@@ -328,7 +328,7 @@ it('also from a user who dates payments before its certificate', async () => {
   const { key, certificate, roots } = await openAccount(world.bank, world.net, 'user', 'alice', 3)
   const { tokens } = await world.bank.issueFinal({ holder: key.publicKey, count: 3 })
   await pause(1_100)
-  const issuer = { issuer: roots[0]!, issuerKey: keyOf('authority') }
+  const issuer = { issuer: roots.all[0]!, issuerKey: keyOf('authority') }
   const late = await renewCertificate(certificate, { ...issuer, ...certificate.facts, notBefore: Date.now() })
   const details = { vendor: 'kiosk', deadline: Date.now() + 5_000 }
   const payment = payWith(world.net.ledger.network, key, tokens, details, late.facts.notBefore - 1)

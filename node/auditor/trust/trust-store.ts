@@ -34,6 +34,8 @@ export interface Person {
   readonly name: string
   /** Public keys in hex. */
   readonly replacedKeys: readonly string[]
+  /** The epoch of the certificate's root. Absent for the roots of genesis. */
+  readonly rootEpoch?: number
 }
 
 export const writeTerms = (writer: Writer, { w0, model, rounding }: TrustTerms): Writer =>
@@ -65,17 +67,19 @@ const trustCodec: Codec<StoredTrust> = {
 }
 
 const personCodec: Codec<Person> = {
-  encode({ name, replacedKeys }) {
+  encode({ name, replacedKeys, rootEpoch }) {
     const writer = new Writer(64 + 32 * replacedKeys.length).text(name).u32(replacedKeys.length)
     for (const key of replacedKeys) writer.digest(key)
+    if (rootEpoch) writer.u16(rootEpoch)
     return writer.finish()
   },
   decode(row) {
     const reader = new Reader(row)
     const name = reader.text(limits.nameBytes)
     const replacedKeys = Array.from({ length: reader.count(row.length / 32) }, () => reader.digest())
+    const ofRoot = reader.remaining > 0 && { rootEpoch: reader.u16() }
     reader.end()
-    return { name, replacedKeys }
+    return { name, replacedKeys, ...ofRoot }
   },
 }
 

@@ -71,7 +71,7 @@ export class TrustTracker {
   }
 
   static async open(context: Context, client: LedgerClient): Promise<TrustTracker> {
-    const tracker = new TrustTracker(context, client, await People.open(context.trust))
+    const tracker = new TrustTracker(context, client, await People.open(context.trust, context.home.roots))
     tracker.#pardons = await context.trust.pardons()
     return tracker
   }

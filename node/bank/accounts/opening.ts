@@ -50,17 +50,14 @@ export async function openAccount(context: Context, certificate: Certificate): P
 }
 
 /**
- * Stores a certificate that lasts longer than the account's, so that its holder can fetch it. A revoked one stays, because
+ * Stores a certificate that replaces the account's (AU4), so that its holder can fetch it. A revoked one stays, because
  * it is what marks the key as revoked.
  */
-async function keepIfRenewed(
-  context: Context,
-  account: Account,
-  { facts, replacedKeys, der }: Certificate,
-): Promise<void> {
+async function keepIfRenewed(context: Context, account: Account, certificate: Certificate): Promise<void> {
+  const { replacedKeys, der } = certificate
   const stored = parseCertificate(account.certificate)
   const isRenewal =
-    facts.notAfter > stored.facts.notAfter && stored.replacedKeys.every(key => replacedKeys.includes(key))
+    context.home.roots.replaces(certificate, stored) && stored.replacedKeys.every(key => replacedKeys.includes(key))
   if (isRenewal && !context.home.members.isRevoked(stored.facts.fingerprint))
     await context.write([context.accounts.putCertificate(account, new Uint8Array(der)), ...putNote(context, der)])
 }

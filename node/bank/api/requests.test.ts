@@ -2,6 +2,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { createRootCertificate, issueCertificate } from '../../../proto/issuing.ts'
 import { limits } from '../../../proto/limits.ts'
 import { certificateToText } from '../../../proto/payment/certificate-text.ts'
+import { rootsOf } from '../../../proto/testing/charters.ts'
 import { keyOf } from '../../../proto/testing/fixtures.ts'
 import { call } from '../../common/http/client.ts'
 import type { Identity } from '../../common/http/identity.ts'
@@ -27,7 +28,7 @@ async function stranger(): Promise<Identity> {
   const key = userKey('stranger')
   const named = { name: 'stranger', role: 'user', publicKey: key.publicKey } as const
   const certificate = await issueCertificate({ issuer, issuerKey, ...named, notBefore, notAfter })
-  return { network: served.net.ledger.network, key, certificate, roots: [issuer] }
+  return { network: served.net.ledger.network, key, certificate, roots: rootsOf(issuer) }
 }
 
 /** Builds a request as it is sent. */

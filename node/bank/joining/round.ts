@@ -30,7 +30,7 @@ export interface Batch {
   readonly bank: string
   /** Of users who have paid, and of all vendors. */
   readonly applications: readonly Application[]
-  /** Certificates that end soon or have ended, in base64. */
+  /** Certificates that end soon, have ended or are of an earlier root, in base64. */
   readonly renewals: readonly string[]
   /** The vendors among the applications. The authority certifies only those that its operator names. */
   readonly vendors: readonly Undecided[]
@@ -83,12 +83,16 @@ const signedPart = (stored: StoredApplication): Application => ({
   signature: stored.signature,
 })
 
-/** Yields the accounts of users and vendors whose certificate ends before a time, unless it was revoked or replaced, or the account is closed. */
+/**
+ * Yields the accounts of users and vendors whose certificate ends before a time or is of an earlier root, unless it was
+ * revoked or replaced, or the account is closed.
+ */
 export async function* accountsEndingBefore(context: Context, time: number): AsyncIterable<Account> {
+  const isDue = (held: Certificate): boolean => held.facts.notAfter < time || context.home.roots.isFormer(held)
   for await (const account of context.accounts.eachAccount())
     if (
       account.role !== 'auditor' &&
-      parseCertificate(account.certificate).facts.notAfter < time &&
+      isDue(parseCertificate(account.certificate)) &&
       !isFormerKey(context, account.key) &&
       !context.acts.stateOf(account).closed
     )

@@ -1,5 +1,6 @@
 // Identity over HTTP: the own certificate with its key, and checks of everybody else's.
-import { type Certificate, checkIssuer, parseCertificate } from '../../../proto/certificates.ts'
+import { type Certificate, parseCertificate } from '../../../proto/certificates.ts'
+import type { Roots } from '../../../proto/charter/roots.ts'
 import { type Digest, sha256Hex } from '../../../proto/crypto/hash.ts'
 import type { SigningKey } from '../../../proto/crypto/keys.ts'
 import { MupibError } from '../../../proto/errors.ts'
@@ -11,7 +12,7 @@ export interface Identity {
   readonly network: Digest
   readonly key: SigningKey
   readonly certificate: Certificate
-  readonly roots: readonly Certificate[]
+  readonly roots: Roots
 }
 
 /** Checked certificates that are cached. A check costs about as much as ten signatures. */
@@ -22,25 +23,38 @@ const knownMax = 4_096
  * revocations.
  */
 export class CertificateChecks {
-  readonly #roots: readonly Certificate[]
+  readonly #roots: Roots | undefined
   readonly #members: Members | undefined
   readonly #known = new Map<Digest, Certificate>()
   /** The certificates under which services last answered, by role and name. */
   readonly #services = new Map<string, Certificate>()
 
-  /** Without `members`, every certificate issued by a root is valid until it expires. */
-  constructor(roots: readonly Certificate[], members?: Members) {
-    this.#roots = roots
+  /**
+   * Without `members`, every certificate is valid until it expires or its root ends. `any issuer` is for a caller that
+   * knows the very key that has to answer.
+   */
+  constructor(roots: Roots | 'any issuer', members?: Members) {
+    this.#roots = roots === 'any issuer' ? undefined : roots
     this.#members = members
   }
 
   /**
    * Returns the certificate if a root issued it for one of these roles and it is valid now; without `now`, at any
    * time. Throws `bad_certificate`, `wrong_role`, `certificate_dead`, `not_admitted`.
+   * @param own the certificate of the service that checks. Its operator can use that whatever has become of its root.
    */
-  check(der: Uint8Array, roles: readonly Role[], now: number | undefined): Certificate {
+  check(der: Uint8Array, roles: readonly Role[], now: number | undefined, own?: Certificate): Certificate {
     const fingerprint = sha256Hex(der)
-    return this.#valid(this.#known.get(fingerprint) ?? this.#parse(der, fingerprint), roles, now)
+    const isOwn = fingerprint === own?.facts.fingerprint
+    const certificate = this.#known.get(fingerprint) ?? (isOwn ? own : this.#parse(der, fingerprint))
+    this.#valid(certificate, roles, now)
+    if (now !== undefined) this.checkRoot(certificate, now, own)
+    return certificate
+  }
+
+  /** Throws `certificate_dead` if a certificate's root does not count any more. `own`: as for `check`. */
+  checkRoot(certificate: Certificate, now: number, own?: Certificate): void {
+    if (certificate.facts.fingerprint !== own?.facts.fingerprint) this.#roots?.checkCounts(certificate, now)
   }
 
   /** Returns whether a certificate, as `certificateToText` encodes it, has been read before and is cheap to check. */
@@ -79,6 +93,7 @@ export class CertificateChecks {
   lastOf(role: Role, name: string, now: number): Certificate | undefined {
     const last = this.#services.get(`${role}/${name}`)
     try {
+      if (last) this.checkRoot(last, now)
       return last && this.#valid(last, [role], now)
     } catch {
       return undefined
@@ -95,7 +110,8 @@ export class CertificateChecks {
   checkAlive(certificate: Certificate, admitted = this.#admitted(certificate) ?? []): void {
     const { role, name, facts } = certificate
     const members = this.#members
-    if (!members) return
+    // Only a charter ends a root. Its predecessor could otherwise revoke it in advance.
+    if (!members || role === 'authority') return
     // on the ledger, one certificate of a key speaks for all of them
     const ofKey = [facts, ...admitted.slice(0, 1)]
     if (ofKey.some(({ fingerprint }) => members.isDead(fingerprint)) || members.find(role, name)?.hasEnded)
@@ -104,7 +120,7 @@ export class CertificateChecks {
 
   #parse(der: Uint8Array, fingerprint: Digest): Certificate {
     const certificate = parseCertificate(der)
-    checkIssuer(certificate, this.#roots)
+    this.#roots?.checkIssued(certificate)
     if (this.#known.size >= knownMax) this.#known.clear()
     this.#known.set(fingerprint, certificate)
     return certificate

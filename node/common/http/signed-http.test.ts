@@ -10,6 +10,7 @@ import { MupibError } from '../../../proto/errors.ts'
 import { createRootCertificate, issueCertificate } from '../../../proto/issuing.ts'
 import { Members } from '../../../proto/payment/members.ts'
 import type { Role } from '../../../proto/records.ts'
+import { rootsOf } from '../../../proto/testing/charters.ts'
 import { digestOfName, keyOf } from '../../../proto/testing/fixtures.ts'
 import { ownService, signedCall } from './client.ts'
 import { CertificateChecks, type Identity } from './identity.ts'
@@ -26,7 +27,7 @@ let bank: Identity
 let alice: Identity
 let received = 0
 
-const roots = (): Certificate[] => [root]
+const roots = () => rootsOf(root)
 
 async function party(name: string, role: Exclude<Role, 'authority'>, days = 30, seed = name): Promise<Identity> {
   const key = keyOf(`${role} ${seed}`)

@@ -236,7 +236,7 @@ export function verifyRequest(
       field: signedHeaders.time,
       hint: 'set the clock',
     })
-  const caller = checks.check(certificate, Object.keys(roles) as Role[], now)
+  const caller = checks.check(certificate, Object.keys(roles) as Role[], now, own)
   const { publicKey } = caller.facts
   const isProved = hasCode
     ? isCodeOf('requestCode', digest, () => sharedKey(key, publicKey, own.facts.publicKey), proof)

@@ -49,26 +49,30 @@ export interface LedgerBudget {
 /** The purchase in which a budget is shown. The benchmarks use the same. */
 export const tokensOfPurchase = 5
 
+/** Returns a budget of so many bytes a day, with what was used of an earlier one. */
+function budgetOf(bytesPerDay: number, earlier?: Budget): Budget {
+  const budget = new Budget((bytesPerDay * 1_000) / dayMs, dayMs)
+  for (const [customer, bytes] of earlier?.summary() ?? []) budget.charge(customer, bytes)
+  return budget
+}
+
 export class LedgerShares {
-  readonly #bytesPerDay: number
+  #bytesPerDay: number
   readonly #database: Database
-  readonly #common: Budget
-  readonly #claims: Budget
+  #common: Budget
+  #claims: Budget
   /** Each record may be alone in its block. */
   readonly #blockBytes: number
-  readonly #unsavedMax: number
   #unsaved = 0
   #refusals = 0
 
   /** Goes on from what the store says was used, because the ledger remembers that too. */
   constructor({ limits, validators }: Pick<Genesis, 'limits' | 'validators'>, database: Database) {
-    const perSecond = (limits.clientBytesPerDay * 1_000) / dayMs
     this.#bytesPerDay = limits.clientBytesPerDay
     this.#database = database
-    this.#common = new Budget((1 - claimsPart) * perSecond, dayMs)
-    this.#claims = new Budget(claimsPart * perSecond, dayMs)
+    this.#common = budgetOf((1 - claimsPart) * this.#bytesPerDay)
+    this.#claims = budgetOf(claimsPart * this.#bytesPerDay)
     this.#blockBytes = blockCost(validators.length)
-    this.#unsavedMax = unsavedPart * limits.clientBytesPerDay
     const spent = ledgerSpent.get(database, [])
     if (!spent) return
     const { common, claims, time } = spent
@@ -77,6 +81,14 @@ export class LedgerShares {
     for (const [customer, bytes] of claims) this.#claims.charge(customer, left * bytes)
     // the clock was ahead, and every start would begin with all of it
     if (time > Date.now()) this.#save()
+  }
+
+  /** Takes the daily budget that a charter has set. */
+  resize(bytesPerDay: number): void {
+    if (bytesPerDay === this.#bytesPerDay) return
+    this.#bytesPerDay = bytesPerDay
+    this.#common = budgetOf((1 - claimsPart) * bytesPerDay, this.#common)
+    this.#claims = budgetOf(claimsPart * bytesPerDay, this.#claims)
   }
 
   /** Counts a record of about this many bytes against somebody's share. Throws `rate_limited`. */
@@ -134,7 +146,7 @@ export class LedgerShares {
   #charge(budget: Budget, customer: string, bytes: number): void {
     budget.charge(customer, bytes)
     this.#unsaved += bytes
-    if (this.#unsaved >= this.#unsavedMax) this.#save()
+    if (this.#unsaved >= unsavedPart * this.#bytesPerDay) this.#save()
   }
 
   #save(): void {

@@ -38,13 +38,16 @@ const lookEveryMs = 60_000
 type CustomerHome = PartyHome & { readonly own: { readonly bank: string } }
 
 /**
- * Asks the bank for a new certificate if the present one ends soon or has ended. Never throws: if that fails, the party
- * goes on with the one that it has, and `checkUnexpired` tells what to do once that has ended.
+ * Asks the bank for a new certificate if the present one ends soon, has ended, or is of an earlier root. Never throws: if
+ * that fails, the party goes on with the one that it has, and `checkUnexpired` tells what to do once that has ended.
  */
 export async function renewIfDue(home: CustomerHome): Promise<void> {
-  if (!isRenewalDue(home.certificate, Date.now())) return
+  if (isRenewalDue(home.certificate, home.roots, Date.now())) await renewAt(home.own.bank, home)
+}
+
+/** Does the same whether or not it is due. */
+export async function renewAt(bank: string, home: PartyHome): Promise<void> {
   try {
-    const { bank } = home.own
     const limitMs = waitMs[home.certificate.facts.notAfter < Date.now() ? 'expired' : 'valid']
     const ask = askingAt(serviceNamed(home.servicesFile, bank, 'bank').base, limitMs)
     const certificate = await fetchRenewal(ask, { ...home, bank })

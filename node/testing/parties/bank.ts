@@ -2,6 +2,7 @@
 
 import { toHex } from '../../../proto/bytes.ts'
 import { type Certificate, parseCertificate } from '../../../proto/certificates.ts'
+import { Roots } from '../../../proto/charter/roots.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'
 import type { SigningKey } from '../../../proto/crypto/keys.ts'
 import { issueCertificate } from '../../../proto/issuing.ts'
@@ -28,11 +29,11 @@ export async function identify(
   key: SigningKey = userKey(name),
   replacedKeys: readonly string[] = [],
 ): Promise<Identity> {
-  const roots = net.genesis.roots.map(({ der }) => parseCertificate(der))
-  const { notBefore, notAfter } = roots[0]!.facts
-  const issuer = { issuer: roots[0]!, issuerKey: keyOf('authority') }
+  const roots = new Roots(net.genesis)
+  const { notBefore, notAfter } = roots.all[0]!.facts
+  const issuer = { issuer: roots.all[0]!, issuerKey: keyOf('authority') }
   const named = { name, role, publicKey: key.publicKey, replacedKeys }
-  const about = `${roots[0]!.facts.fingerprint} ${role} ${name} ${toHex(key.publicKey)} ${replacedKeys}`
+  const about = `${roots.all[0]!.facts.fingerprint} ${role} ${name} ${toHex(key.publicKey)} ${replacedKeys}`
   const earlier = issued.get(about) ?? []
   const used = usedIn.get(net) ?? new Set()
   issued.set(about, earlier)

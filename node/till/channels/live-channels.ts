@@ -3,12 +3,12 @@
 
 import { setMaxListeners } from 'node:events'
 import { bytesEqual } from '../../../proto/bytes.ts'
+import type { Certificate } from '../../../proto/certificates.ts'
 import { decodeHeader } from '../../../proto/chain.ts'
 import { type ChannelClaim, signClose, verifyClose } from '../../../proto/channel/claims.ts'
 import { type ChannelTerms, channelDigest } from '../../../proto/channel/terms.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'
 import { MupibError } from '../../../proto/errors.ts'
-import type { CertificateFacts } from '../../../proto/records.ts'
 import { type ChannelStatus, channelStage } from '../../../proto/verdict.ts'
 import { channelLimits, hasLapsed } from '../../common/channel/limits.ts'
 import { ChannelLedger } from '../../common/channel/relays.ts'
@@ -158,11 +158,11 @@ export class LiveChannels {
    */
   async accept(
     kind: ChannelKind,
-    client: CertificateFacts,
+    client: Certificate,
     terms: ChannelTerms,
     signature: Uint8Array,
   ): Promise<Uint8Array> {
-    if (!bytesEqual(terms.client, client.publicKey))
+    if (!bytesEqual(terms.client, client.facts.publicKey))
       throw new MupibError('wrong_role', 'a client offers its own channels only', { field: 'terms' })
     const channel = channelDigest(terms)
     // One offer of a channel at a time. Otherwise a copy with a bad signature could remove the channel from `#live`
@@ -170,13 +170,7 @@ export class LiveChannels {
     return this.#offers.run(channel, () => this.#accept(kind, channel, client, terms, signature))
   }
 
-  async #accept(
-    kind: ChannelKind,
-    channel: Digest,
-    client: CertificateFacts,
-    terms: ChannelTerms,
-    signature: Uint8Array,
-  ) {
+  async #accept(kind: ChannelKind, channel: Digest, client: Certificate, terms: ChannelTerms, signature: Uint8Array) {
     // This wait comes before the channel enters `#live`. From then on, news of it may be handled, and must find the
     // channel stored.
     const server = await kind.ready()
@@ -199,7 +193,7 @@ export class LiveChannels {
     }
     try {
       const own = await server.sign(channel, terms, signature)
-      await this.failStop.guard(this.store.putCertificate(client))
+      await this.failStop.guard(this.store.putCertificate(client.facts, this.home.roots.epochOf(client)))
       // The till follows the ledger itself, because a client that shows the opening may have closed the channel since.
       this.watcher.follow(terms)
       return own
@@ -246,7 +240,15 @@ export class LiveChannels {
 
   isOfRevokedClient(live: Live): boolean {
     live.certificate ??= this.store.certificateOf(live.terms.client)
-    return live.certificate !== undefined && this.home.members.isDead(live.certificate)
+    return (
+      (live.certificate !== undefined && this.home.members.isDead(live.certificate)) || this.#hasRootEnded(live.terms)
+    )
+  }
+
+  /** Returns whether the root of the client's certificate has ended. A thief of that root may have made the client up. */
+  #hasRootEnded({ client }: ChannelTerms): boolean {
+    const { roots } = this.home
+    return roots.present.epoch > 0 && Date.now() >= roots.endOf(this.store.rootEpochOf(client))
   }
 
   /** Returns whether an offer was never opened and no longer can be. */
@@ -316,6 +318,7 @@ export class LiveChannels {
     const { client, bank } = terms
     const { members, fingerprint } = this.home
     return (
+      this.#hasRootEnded(terms) ||
       this.watcher.shutOutBy.has(this.#ledger.bankOf(terms).name) ||
       [bank, fingerprint, this.store.certificateOf(client)].some(party => party !== undefined && members.isDead(party))
     )

@@ -27,7 +27,7 @@ export function addChannelRoutes(server: FastifyInstance, channels: StreamChanne
     ),
     async request => {
       const [terms, signature] = [decodeTerms(fromHex(request.body.terms)), fromHex(request.body.client)]
-      return { vendor: toHex(await channels.accept(callerOf(request).facts, terms, signature)) }
+      return { vendor: toHex(await channels.accept(callerOf(request), terms, signature)) }
     },
   )
   server.post<{ Params: { channel: string }; Body: { answer: string } }>(

@@ -2,10 +2,10 @@
 // progress. vendor.ts handles the payments.
 
 import { bytesEqual, toHex } from '../../../proto/bytes.ts'
+import type { Certificate } from '../../../proto/certificates.ts'
 import type { ChannelTerms } from '../../../proto/channel/terms.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'
 import { MupibError } from '../../../proto/errors.ts'
-import type { CertificateFacts } from '../../../proto/records.ts'
 import type { ChannelState } from '../../../proto/verdict.ts'
 import { type MisconductJson, misconductToJson } from '../../common/channel/relays.ts'
 import type { ChannelStore, Consent, StoredChannel } from '../../common/channel/store.ts'
@@ -83,7 +83,7 @@ export class StreamChannels implements ChannelKind {
   }
 
   /** Signs and stores the terms that a client offers. Throws like `LiveChannels.accept`. */
-  accept(client: CertificateFacts, terms: ChannelTerms, signature: Uint8Array): Promise<Uint8Array> {
+  accept(client: Certificate, terms: ChannelTerms, signature: Uint8Array): Promise<Uint8Array> {
     return this.#channels.accept(this, client, terms, signature)
   }
 

@@ -90,9 +90,9 @@ export class TillTabs {
   async accept(certificate: Uint8Array, terms: ChannelTerms, signature: Uint8Array): Promise<Uint8Array> {
     if (this.#isClosed) throw stoppedError()
     if (!this.isOffered) throw new MupibError('refused', 'this seller offers no tabs')
-    const { facts } = this.#checks.check(certificate, ['user'], Date.now())
+    const client = this.#checks.check(certificate, ['user'], Date.now())
     const { live, tabs } = await this.openChannels()
-    return live.accept(tabs, facts, terms, signature)
+    return live.accept(tabs, client, terms, signature)
   }
 
   /** Takes the buyer's signature on a joint close at 0. Throws `not_found`, `bad_signature`. */

@@ -152,7 +152,7 @@ async function offering(
     const place = { name: 'kiosk', url: '' }
     const { channel, terms } = await draftChannel(store, options, key.publicKey, place)
     return (signature = signChannel(channel, 'client', key)) =>
-      pair.till.channels!.accept(certificate.facts, terms, signature)
+      pair.till.channels!.accept(certificate, terms, signature)
   }
 }
 
@@ -426,7 +426,7 @@ describe('a channel of a wallet', () => {
     await pair.restartTill()
     const till = pair.till.channels!
     const { terms, signatures } = channels.show(channel)
-    const offer = () => till.accept(certificate.facts, terms, signatures.client)
+    const offer = () => till.accept(certificate, terms, signatures.client)
     return { channel, till, store: resumed[0]!, tell, offer }
   }
 
@@ -1376,7 +1376,7 @@ describe('a channel of a wallet', () => {
     const { certificate, key } = openWalletHome(pair.dir)
     const offer = (changes: Partial<ChannelTerms>, signer = key): Promise<unknown> => {
       const other = { ...terms, ...changes }
-      return vendor.accept(certificate.facts, other, signChannel(channelDigest(other), 'client', signer))
+      return vendor.accept(certificate, other, signChannel(channelDigest(other), 'client', signer))
     }
     await expect(offer({ network: noItem })).rejects.toMatchObject({ code: 'wrong_network' })
     await expect(offer({ client: keyOf('bob').publicKey }, keyOf('bob'))).rejects.toMatchObject({ code: 'wrong_role' })
@@ -1429,9 +1429,9 @@ describe('a channel of a wallet', () => {
   it("is signed by its vendor only once the client's certificate is on disk", async () => {
     const offer = await (await offering(await Pair.start()))()
     const { promise: stalled, resolve } = withResolvers<Stall>()
-    vi.spyOn(ChannelStore.prototype, 'putCertificate').mockImplementationOnce(function (this: ChannelStore, client) {
+    vi.spyOn(ChannelStore.prototype, 'putCertificate').mockImplementationOnce(function (this: ChannelStore, ...client) {
       resolve(new Stall(this.database))
-      return this.putCertificate(client)
+      return this.putCertificate(...client)
     })
     const signing = offer()
     await (await stalled).holdsUp(signing)

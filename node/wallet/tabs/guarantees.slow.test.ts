@@ -117,7 +117,7 @@ describe('the seller delivers nothing that a stored word does not cover', () => 
       const signature = signChannel(channel, 'client', key)
       return {
         asTab: () => bar.served.tabs.accept(certificate.der, terms, signature),
-        asChannel: () => bar.served.channels!.accept(certificate.facts, terms, signature),
+        asChannel: () => bar.served.channels!.accept(certificate, terms, signature),
       }
     }
     for (const change of [

@@ -28,7 +28,7 @@ export async function bankWithRealAccount(decimals = 2) {
   const { net, bank } = await foundBank({ timing: { idleMs: 100 } }, { iban: bankIban, accountHolder: 'Tokens & Co' })
   onTestFinished(() => net.close())
   const { certificate, roots } = await identify(net, 'bank', 'bank', bank.home.key)
-  const renewal = { ...certificate.facts, issuer: roots[0]!, issuerKey: keyOf('authority') }
+  const renewal = { ...certificate.facts, issuer: roots.all[0]!, issuerKey: keyOf('authority') }
   admit(net, await renewCertificate(certificate, { ...renewal, currency: { code: 'EUR', decimals } }), 1n)
   await until(() => currencyIn(net.dir))
   await bank.close()

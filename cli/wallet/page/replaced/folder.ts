@@ -7,6 +7,9 @@ export const servicesIn = (): Record<string, unknown> => settings.services
 /** The note is for commands that open no store. */
 export function noteCurrency(): void {}
 
+/** The page renews its certificate before each action. */
+export async function renewAt(): Promise<void> {}
+
 export function openLevelDatabase(): never {
   throw new MupibError('bug', 'a wallet in a browser is opened with its store')
 }

@@ -6,6 +6,7 @@
 // one dishonest bank or auditor.
 import { fromHex } from '../../../../proto/bytes.ts'
 import { type Epochs, unknownEpochOf } from '../../../../proto/charter/epochs.ts'
+import { concernsRoot } from '../../../../proto/charter/roots.ts'
 import { FieldReader } from '../../../../proto/field-reader.ts'
 import { type CallLimits, readPage } from '../../http/client.ts'
 
@@ -21,7 +22,7 @@ export async function learnCharters(epochs: Epochs, base: string, limits: CallLi
       `the charters of ${base}`,
       'malformed',
     )
-    for (const charter of page.texts('charters', chartersPerPage)) epochs.add(fromHex(charter))
+    for (const charter of page.array('charters', chartersPerPage)) epochs.add(fromHex(String(charter)))
     if (epochs.present.number < after + chartersPerPage) return
   }
 }
@@ -36,7 +37,7 @@ export async function withCharters<T>(
   try {
     return check()
   } catch (error) {
-    if (unknownEpochOf(error) === undefined) throw error
+    if (unknownEpochOf(error) === undefined && !concernsRoot(error)) throw error
     await learnCharters(epochs, base(), limits)
     return check()
   }

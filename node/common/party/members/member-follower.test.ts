@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
-import { parseCertificate } from '../../../../proto/certificates.ts'
 import { newestRules } from '../../../../proto/charter/charter.ts'
+import { Roots } from '../../../../proto/charter/roots.ts'
 import { type Digest, zeroDigest } from '../../../../proto/crypto/hash.ts'
 import { Members } from '../../../../proto/payment/members.ts'
 import { type LedgerRecord, type Membership, type Revocation, signRecord } from '../../../../proto/records.ts'
@@ -188,10 +188,7 @@ describe('revocations', () => {
 describe('members', () => {
   it('that have ended stay out whichever of their certificates they show', async () => {
     const { members, close } = await open()
-    const checks = new CertificateChecks(
-      net.genesis.roots.map(({ der }) => parseCertificate(der)),
-      members,
-    )
+    const checks = new CertificateChecks(new Roots(net.genesis), members)
     // in the end, the ledger names the certificate of genesis; this one was issued for the same key later
     const renewed = await identify(net, 'auditor', 'auditor', keyOf('auditor'))
     const check = () => checks.check(renewed.certificate.der, ['auditor'], Date.now())

@@ -22,6 +22,7 @@ const blocksPerReport = 10_000
 interface Owner {
   readonly home: { readonly role: Role; readonly name: string; readonly fingerprint: Digest }
   readonly log: PartyLog
+  readonly shares?: { resize(bytesPerDay: number): void }
   stopOn(error: unknown): void
 }
 
@@ -51,6 +52,7 @@ export class MemberFollower {
     const height = await client.height()
     await book.keepCharters()
     requireRules(book.epochs.present.rules)
+    owner.shares?.resize(book.epochs.clientBytesPerDay)
     await follower.#catchUp(height + more)
     return follower
   }
@@ -59,6 +61,7 @@ export class MemberFollower {
     if (this.#closing.signal.aborted) return
     // A party that forgot a charter would believe retired keys again after its restart, so a failure stops the owner.
     this.#book.keepCharters().catch(error => this.#owner.stopOn(error))
+    this.#owner.shares?.resize(this.#book.epochs.clientBytesPerDay)
     try {
       // Under rules that this program lacks, the owner could misread a verdict and move the wrong amount.
       requireRules(this.#book.epochs.present.rules)

@@ -37,7 +37,7 @@ export function watchCertificate(home: PartyHome, log: ServerLog, options: Watch
     if (stamp === settled) return
     const certificate = readCertificateFile(home.certificateFile)
     const { fingerprint, notBefore, notAfter } = certificate.facts
-    if (notAfter > home.certificate.facts.notAfter) {
+    if (home.roots.replaces(certificate, home.certificate)) {
       checkRenewal(home, certificate)
       if (Date.now() < notBefore) throw new Error(`it is valid only from ${isoTime(notBefore)}`)
       if (!mayUse(certificate)) throw new Error('the ledger does not have it yet; "mupib authority admit" submits it')
@@ -61,6 +61,8 @@ export function watchCertificate(home: PartyHome, log: ServerLog, options: Watch
     const { notAfter } = home.certificate.facts
     const expired = expiryOf(home)
     if (expired) warnDaily('certificate_expired', `${expired.message}, so all payments fail (${expired.hint})`)
+    else if (home.roots.isFormer(home.certificate))
+      warnDaily('certificate_ending', `the certificate of ${home.name} is of an authority that was replaced; renew it`)
     else if (notAfter - Date.now() < warningMs)
       warnDaily('certificate_ending', `the certificate of ${home.name} expires at ${isoTime(notAfter)}; renew it`)
   }
