@@ -74,7 +74,7 @@ export class CheatingShopper extends Shopper {
     this.#auditors = auditors
     const { signal } = this.leaving
     const checks = new CertificateChecks(home.roots)
-    this.#caller = { identity: identityOf(home), checks, signal, replyBytesMax: replyBytes.long }
+    this.#caller = { identity: identityOf(home), checks, news, signal, replyBytesMax: replyBytes.long }
   }
 
   protected get free(): number {

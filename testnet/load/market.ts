@@ -163,7 +163,7 @@ export async function present(home: VendorHome, given: UserPayment, shown: objec
     auditor,
     holderSignature: payment.signature,
   }
-  const caller = { identity: identityOf(home), checks: new CertificateChecks(home.roots) }
+  const caller = { identity: identityOf(home), checks: new CertificateChecks('any issuer') }
   const body = {
     ...userPaymentToJson(given),
     ...shown,

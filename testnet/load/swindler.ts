@@ -36,7 +36,7 @@ export class Swindler {
     setMaxListeners(0, this.#ending.signal)
     this.#home = home
     this.#random = new SeededRandom(seed)
-    this.#server = createServer({ identity: identityOf(home), checks: new CertificateChecks(home.roots) })
+    this.#server = createServer({ identity: identityOf(home), checks: new CertificateChecks('any issuer') })
     const offer = { name, certificate: certificateToText(home.certificate), bank: home.own.bank, auditors, prices: {} }
     this.#server.get('/offer', { config: { access: 'anyone' } }, async () => offer)
     this.#server.post('/payments', { config: { access: ['user'] }, bodyLimit: bodyLimits.payment }, async ({ body }) =>

@@ -14,6 +14,7 @@ import {
   withOvertakenAnswers,
 } from './client-links.ts'
 import { withOtherLoad } from './loads.ts'
+import { newAuthoritiesFrom, withNewAuthority } from './new-authorities.ts'
 import { banksRestoredFrom, withRestoredBank } from './restored-banks.ts'
 import { slowDisksFrom, withSlowDisks } from './slow-disks.ts'
 import { inSlowMotion, slowMotionFrom } from './slow-motion.ts'
@@ -128,6 +129,7 @@ function drawPlain(seed: number): Plain {
 function withTheme(seed: number, { manifest, heavy, isComplete }: Plain): Manifest {
   if (isComplete) return manifest
   if (seed >= impostorsFrom) return withImpostor(seed, manifest)
+  if (seed >= newAuthoritiesFrom) return withNewAuthority(seed, manifest)
   if (seed >= banksRestoredFrom) return withRestoredBank(seed, manifest)
   if (seed >= bankTheftsFrom) return withBankTheft(seed, manifest)
   if (seed >= slowDisksFrom) return withSlowDisks(seed, manifest)

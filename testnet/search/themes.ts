@@ -3,6 +3,7 @@ import { writtenFrom } from './bugs/schedules.ts'
 import { changesFrom } from './changes.ts'
 import { clientLinksFrom, feignedLagFrom, overtakenAnswersFrom } from './client-links.ts'
 import { otherLoadsFrom } from './loads.ts'
+import { newAuthoritiesFrom } from './new-authorities.ts'
 import { banksRestoredFrom } from './restored-banks.ts'
 import { allDisksFrom, failingWalletsFrom, slowDisksFrom } from './slow-disks.ts'
 import { slowMotionFrom } from './slow-motion.ts'
@@ -63,6 +64,7 @@ const system: Themes = {
     range(failingWalletsFrom, "the usual faults, and the store of a user's wallet fails every few writes"),
     range(bankTheftsFrom, "a thief has the bank's key; the bank may also lose its store, or its next key"),
     range(banksRestoredFrom, 'the bank goes back to a random earlier copy, amid deposits, debits and refunds'),
+    range(newAuthoritiesFrom, 'the authority is replaced, perhaps cut off; on odd seeds the bank goes back too'),
     range(impostorsFrom, 'a thief answers in the place of the bank (even seeds) or the auditor'),
     withEvents(impostorsAndTwistsFrom, 'the same, while other parties have rare events'),
     range(slowMotionFrom, 'all ranges above again, events included, in slow motion: faults last for minutes'),

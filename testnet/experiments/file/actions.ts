@@ -234,6 +234,13 @@ export const actions = {
     remove: numberedValidators.prefault([]).describe('They keep running, but no rule expects them to catch up.'),
     rules: optional(rules, 'The version to which the rules are upgraded.'),
   }),
+  replaceAuthority: action(
+    'A charter names a new authority. It renews the members, and a round renews the customers.',
+    {
+      cutOff: flag.describe('Certificates of earlier authorities stop counting at once.'),
+      lost: flag.describe("The new authority has no copy of the earlier one's folder."),
+    },
+  ),
   prune: action('Validators stop, drop expired tokens, and start again. Spare one honest validator as an archive.', {
     nodes: numberedValidators.describe('Whose store is pruned.'),
     keep: duration.describe('How long after their expiry tokens stay. Only a short `tokenLife` lets any expire.'),

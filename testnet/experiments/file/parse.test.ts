@@ -426,6 +426,7 @@ test('an experiment written as a file reads as the same experiment', () => {
     join: '{member: auditor-2}',
     takeover: '{nodes: bank, by: pause}',
     changeValidators: '{add: v5, remove: v1}',
+    replaceAuthority: '{cutOff: true}',
     prune: '{nodes: v2, keep: 1500ms}',
     restore: '{nodes: v2, from: v3}',
     lostCalls: '{nodes: bank, rate: 0.1}',

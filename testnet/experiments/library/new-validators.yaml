@@ -9,7 +9,7 @@ load:
   cheats: { doubleSpend: 0.1 }
 phases: { warmUp: 4s, faults: 12s, settle: 4s }
 faults:
-  - { at: 1s, changeValidators: { add: v5, remove: v1, rules: 3 } }
+  - { at: 1s, changeValidators: { add: v5, remove: v1, rules: 4 } }
   - { at: 1050ms, for: 2s, kill: { nodes: v3 } }
   - { at: 7s, for: 3s, isolate: { nodes: v4 } }
   - { at: 7s, changeValidators: { add: v6, remove: v2 } }

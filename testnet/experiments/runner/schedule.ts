@@ -27,6 +27,7 @@ const momentary: ReadonlySet<ActionName> = new Set<ActionName>([
   'remove',
   'join',
   'changeValidators',
+  'replaceAuthority',
   'prune',
   'restore',
   'hideTransfers',

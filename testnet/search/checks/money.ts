@@ -289,7 +289,9 @@ const nothingDropped: Checker = run => {
  */
 const paidToTheEnd: Checker = run => {
   const inquiry = new Inquiry('F1', 'honest parties agree on a close only after the last payment')
-  const isCutShort = [...eventsOf(run, 'fault')].some(({ action }) => ['revoke', 'stealKey', 'renew'].includes(action))
+  const isCutShort = [...eventsOf(run, 'fault')].some(({ action }) =>
+    ['revoke', 'stealKey', 'renew', 'replaceAuthority'].includes(action),
+  )
   const ends = new Map([...eventsOf(run, 'channelStatus')].map(status => [status.channel, status]))
   for (const { channel, clientIs, tillIs, paymentsMax } of eventsOf(run, 'channel')) {
     const end = ends.get(channel)

@@ -35,7 +35,8 @@ class Clerk {
   async bookOne(): Promise<void> {
     const { random } = this.#context
     const step = this.#account ? random.pick(['deposit', 'debit', 'payOut', 'payOut', 'key'] as const) : 'key'
-    if (step === 'key') await this.#openForNewKey()
+    // A certificate must reach the bank before its authority is cut off.
+    if (step === 'key') await this.#context.field.certifying.run('savers', () => this.#openForNewKey())
     else if (step === 'payOut') await this.#payOut(random.pick(['vendor-1', 'vendor-1', 'auditor']))
     else if (step === 'deposit' || this.#balance === 0n) await this.#book(BigInt(random.between(1, 100)))
     else await this.#book(-BigInt(random.between(1, Number(this.#balance))))

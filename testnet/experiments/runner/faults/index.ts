@@ -11,6 +11,7 @@ import { type Begin, type Begun, type FaultContext, type SharedContext, Skipped 
 import * as floods from './floods.ts'
 import * as links from './links.ts'
 import * as moves from './moves.ts'
+import { replaceAuthority } from './new-authority.ts'
 import * as processes from './processes.ts'
 import * as stores from './stores.ts'
 import { takeover } from './takeovers.ts'
@@ -32,6 +33,7 @@ const begins: { readonly [Name in ActionName]: Begin<Name> } = {
   bookByHand,
   changeValidators,
   prune,
+  replaceAuthority,
   restore,
   takeover,
 }
