@@ -3,6 +3,7 @@ import * as fs from 'node:fs'
 import * as path from 'node:path'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { run as inProcess } from '../../cli/testing/in-process.ts'
+import { newestRules } from '../../proto/charter/charter.ts'
 import { addValidator, removeValidator } from '../network/validators.ts'
 import { type StoredNetwork, startStoredNetwork } from './stored-network.ts'
 import { serialOfAlice } from './visit.ts'
@@ -76,7 +77,7 @@ afterAll(() => stored?.close())
 
 it('runs on new validators and the newest rules, with the genesis file that it had', async () => {
   const charter = await run('charter show')
-  expect(charter).toMatchObject({ epoch: 14, rules: 3, threshold: 2 })
+  expect(charter).toMatchObject({ epoch: 14, rules: newestRules, threshold: 2 })
   expect(names(charter.validators)).toEqual(['w1', 'w2', 'w3', 'w4'])
   expect(await run('testnet status')).toMatchObject({
     epoch: 14,

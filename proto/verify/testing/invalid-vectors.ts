@@ -146,7 +146,7 @@ const cases: [check: number, name: string, words: string, how: Case][] = [
   [13, 'an index beyond the count', 'no such place', inPart('record', () => ({ index: 10 }))],
   [14, 'a byte after the record leaf', 'after the end', { recordLeaf: longer }],
   [14, 'an unknown kind of record', 'no record kind', { recordLeaf: withByte(32, 9) }],
-  [14, 'an unknown refusal', 'no refusal', { recordLeaf: withByte(73, 19) }],
+  [14, 'an unknown refusal', 'no refusal', { recordLeaf: withByte(73, 20) }],
   [14, 'a number of 2^53 or more', 'beyond 2^53', { recordLeaf: withByte(66, 0x20) }],
   [
     14,
