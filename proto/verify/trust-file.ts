@@ -11,7 +11,7 @@ import { decodeHeader } from '../chain.ts'
 import { type Epochs, epochsOf } from '../charter/epochs.ts'
 import { signatureBytes } from '../crypto/keys.ts'
 import { MupibError } from '../errors.ts'
-import { createVerifier, partyOf } from '../evidence/verifier.ts'
+import { createVerifier, isSameParty, partyOf } from '../evidence/verifier.ts'
 import type { Json } from '../formatting.ts'
 import type { Genesis } from '../genesis.ts'
 import { type JsonField, parseStrictJson } from '../json.ts'
@@ -90,6 +90,8 @@ export interface VerifiedTrust extends VerifiedFile {
   readonly gamma: number
   /** How much of γ does not count for W. Absent without a pardon. */
   readonly pardoned?: number
+  /** Only an authority that was cut off says that the signer of a pardon is this auditor. */
+  readonly doubtful?: true
   readonly trust: string
   readonly blockSize: number
   readonly history: ReturnType<typeof explain>
@@ -176,13 +178,16 @@ function firstBlock({ firstRecord, terms }: TrustFile, records: ReadonlySet<stri
   return record
 }
 
-/** Checks that the auditor with this certificate, under any of its keys, has signed each pardon for this history. */
+/**
+ * Checks that the auditor with this certificate, under any of its keys, has signed each pardon for this history. Returns
+ * the pardons that a thief of a root that was cut off could have made. The ledger vouches for the first record's key.
+ */
 function checkPardons(
   { network, user, terms, steps, pardons, certificates }: TrustFile,
   auditor: string,
   epochs: Epochs,
-): void {
-  if (pardons.length === 0) return
+): SignedPardon[] {
+  if (pardons.length === 0) return []
   const verifier = createVerifier(network, certificates, epochs)
   for (const [at, pardon] of pardons.entries()) {
     const { name, facts } = partyOf(verifier, pardon.signer, 'auditor')
@@ -191,6 +196,12 @@ function checkPardons(
     if (pardon.user !== user || !sameTerms(pardon.terms, terms) || pardon.sequence > steps.length)
       fail(`pardon ${at + 1} is for another user, other terms, or more blocks than the file has`)
   }
+  const { roots } = epochs
+  return pardons.filter(({ signer }) => {
+    const party = partyOf(verifier, signer, 'auditor')
+    const isCutOff = verifier.isDoubtful && roots.endOf(roots.epochOf(party)) === 0
+    return isCutOff && !isSameParty(party, partyOf(verifier, auditor, 'auditor'))
+  })
 }
 
 /** Checks a trust history. */
@@ -204,7 +215,7 @@ export function verifyTrustFile(text: string, file: string, known: Genesis | Epo
   const { signer } = firstBlock(trusted, records)
   const auditor =
     genesis.members.find(({ certificate }) => certificate.fingerprint === signer)?.name ?? signer.slice(0, 16)
-  checkPardons(trusted, signer, extended)
+  const doubted = checkPardons(trusted, signer, extended)
   const { user, terms, pardons } = trusted
   const sequences = pardons.map(({ sequence }) => sequence)
   const history = explain(terms, charges, sequences)
@@ -224,6 +235,13 @@ export function verifyTrustFile(text: string, file: string, known: Genesis | Epo
       ({ sequence, signer }) =>
         ['pardon', `after block ${sequence}; void if the key of certificate ${signer} is revoked`] as const,
     ),
+    ...doubted.map(
+      ({ sequence }) =>
+        [
+          'doubtful',
+          `a thief of an authority that was cut off may have made the pardon after block ${sequence}`,
+        ] as const,
+    ),
   ] as const
   const result = {
     holds: true,
@@ -235,6 +253,7 @@ export function verifyTrustFile(text: string, file: string, known: Genesis | Epo
     terms,
     gamma,
     ...(pardons.length > 0 && { pardoned }),
+    ...(doubted.length > 0 && { doubtful: true as const }),
     trust,
     blockSize,
     history,

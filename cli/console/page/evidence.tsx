@@ -62,6 +62,10 @@ export function EvidenceFileView({ id }: { id: string }) {
                       ),
                     ],
                     ['charged to the user', proved.charged ? 'yes' : 'no'],
+                    [
+                      'doubtful',
+                      proved.doubtful && 'the authority behind this name was cut off, so only the key is certain',
+                    ],
                   ]}
                 />
               </>

@@ -1,6 +1,7 @@
 import { afterEach, beforeEach, expect, it } from 'vitest'
 import { toHex } from '../../../proto/bytes.ts'
 import { short } from '../../../proto/formatting.ts'
+import { authorityNamed } from '../../../proto/testing/charters.ts'
 import { keyOf } from '../../../proto/testing/fixtures.ts'
 import { signPardon } from '../../../proto/trust/pardon.ts'
 import { verifyText } from '../../../proto/verify/verify.ts'
@@ -96,6 +97,27 @@ it("refuses a trust file whose pardon is altered, another user's, or another aud
     signed({ signer: certificate.facts.fingerprint }, keyOf('other')),
   ])
     expect(() => verify({ ...file, certificates, pardons: [bad] })).toThrow(/pardon 1 is/)
+})
+
+it("doubts a pardon under a key that only a root that was cut off has certified as the auditor's", async () => {
+  const user = await world.user(3)
+  await cheat(user, 3)
+  await pardon(user)
+  const file = await calls().trustFile({ user: user.key })
+  const { certificate, key } = await identify(world.net, 'auditor', 'auditor', keyOf('thief'))
+  const forged = {
+    ...file,
+    certificates: [...file.certificates, toHex(certificate.der)],
+    pardons: [signPardon(file.network, { ...file.pardons[0], signer: certificate.facts.fingerprint }, key)],
+  }
+  const checked = each =>
+    verifyText(JSON.stringify(each), auditor.home.genesis, { charters: world.net.ledger.epochs.charters })
+  await world.net.changeValidators({ rules: 4 })
+  expect(checked(forged).result).not.toHaveProperty('doubtful')
+  await world.net.changeValidators({ annex: await authorityNamed('second', 0) })
+  expect(checked(forged).result).toMatchObject({ doubtful: true })
+  expect(checked(forged).lines).toContainEqual(['doubtful', expect.stringContaining('after block 1')])
+  expect(checked({ ...forged, pardons: file.pardons }).result).not.toHaveProperty('doubtful')
 })
 
 it('AP2: forgives what replaced keys have passed on, and leaves those keys blocked', async () => {
