@@ -2,8 +2,8 @@
 // nothing in it is believed: each row needs its applicant's signature or this authority's own. A row gets a new name, or
 // its own name for its own key again. Replacing a key stays with `authority issue`.
 //
-// After a cut-off, the old root's signature proves nothing. Such a certificate is renewed only if the bank has it in its
-// batch and the register has it too, so a thief has to write to both.
+// An earlier root's signature proves nothing, because a key that seems lost may be stolen, and no later cut-off would end
+// the renewal. So its certificate is renewed only if the bank has it in its batch and the register has it too.
 //
 // Limit: An old copy of the authority's folder may not know that a key was revoked or replaced, and then renews that key's
 // certificate. The bank refuses this certificate, but other parties accept it from whoever gets the file.
@@ -28,7 +28,7 @@ export interface CertifyOptions {
   readonly days: number
   /** Payment references of the vendors that the operator approves. A name would not do: anybody can apply for it. */
   readonly vendor?: readonly string[]
-  /** Renews certificates of a root that has ended although the register lacks them. */
+  /** Renews certificates of an earlier root although the register lacks them. */
   readonly trustBatch?: boolean
 }
 
@@ -67,7 +67,7 @@ export async function certify(
   progress: (line: string) => void,
 ): Promise<Certified> {
   const home = openAuthorityHome(place)
-  const { bank, applications, renewals } = readBatch(file, home.network)
+  const { bank, applications, renewals, revoked: dead = [] } = readBatch(file, home.network)
   const skipped: Skipped[] = []
   const skipping = async <T>(row: string, work: () => T | Promise<T>): Promise<T | undefined> => {
     try {
@@ -89,6 +89,7 @@ export async function certify(
   const unapproved = dropUnapproved(home, subjects, approved)
 
   const revoked = revokedOrAboutToBe(home)
+  for (const [at, row] of dead.entries()) await skipping(`revoked[${at}]`, () => rememberRevoked(home, row, revoked))
   const issued = new Map<string, Certificate>()
   for (const [at, [row, subject]] of [...subjects].entries()) {
     const certificate = await skipping(row, () => certificateFor(home, subject, days, revoked))
@@ -128,9 +129,18 @@ function holderOf(home: AuthorityHome, row: unknown, trustBatch: boolean): Subje
   const { name, facts } = earlier
   const isRegistered = (): boolean =>
     issuedFor(home, role, name, facts.publicKey).some(known => known.facts.fingerprint === facts.fingerprint)
-  if (roots.hasEnded(earlier, Date.now()) && !trustBatch && !isRegistered())
-    throw new MupibError('refused', `the register lacks this certificate of ${role} ${name}, and its root has ended`)
+  if (roots.isFormer(earlier) && !trustBatch && !isRegistered())
+    throw new MupibError(
+      'refused',
+      `the register lacks this certificate of ${role} ${name}, which an earlier authority's key has signed`,
+    )
   return { role, name, key: facts.publicKey, earlier }
+}
+
+/** Stores a certificate that the ledger has revoked. The ledger names only its fingerprint, so `issue` could revive its key. */
+function rememberRevoked(home: AuthorityHome, row: unknown, revoked: ReadonlySet<Digest>): void {
+  const { earlier } = holderOf(home, row, true)
+  if (earlier && revoked.has(earlier.facts.fingerprint)) remember(home, earlier)
 }
 
 /** Removes the new vendors that the operator has not named, and counts them. Throws `not_found` for a name too many. */

@@ -153,7 +153,7 @@ function addCertify(authority: Command): void {
     )
     .requiredOption('--out <file>', 'where the certificates go, for "bank admit"', outputFile)
     .option('--vendor <reference>', 'approve the vendor with this payment reference; repeat it for more', references)
-    .option('--trust-batch', 'after a cut-off, also renew certificates that the register lacks')
+    .option('--trust-batch', "also renew an earlier authority's certificates that the register lacks")
     .option('--days <n>', 'how long they are valid', timeIn('d', 1, 36_500), 730)
     .examples('mupib authority certify applications.json --out certificates.json')
     .does(async (output, file: string, options: PlaceOptions & CertifyOptions) => {

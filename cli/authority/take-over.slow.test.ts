@@ -16,6 +16,7 @@ import { issueCertificate } from '../../proto/issuing.ts'
 import { fetchRenewal } from '../../proto/joining/applicant.ts'
 import { keyOf } from '../../proto/testing/fixtures.ts'
 import { joiningWorld } from '../join/testing/world.ts'
+import { run } from '../testing/in-process.ts'
 import { keepIssued } from './users.ts'
 
 const forever = { notBefore: 0, notAfter: Date.UTC(9999, 0) }
@@ -97,12 +98,38 @@ it('in good time: payments go on before and after the round, which renews everyb
     unknownRecords: [expect.stringMatching('admits the bank')],
   })
   expect(await pay(alice)).toBe('delivered')
-  expect(await round()).toMatchObject({ renewals: 2, certified: { renewed: 2, skipped: [] }, admitted: { renewed: 2 } })
+  // A thief of the key that seems lost could have signed any of them.
+  expect(await round()).toMatchObject({
+    certified: { renewed: 0, skipped: [{ code: 'refused' }, { code: 'refused' }] },
+  })
+  expect(await round('--trust-batch')).toMatchObject({
+    renewals: 2,
+    certified: { renewed: 2, skipped: [] },
+    admitted: { renewed: 2 },
+  })
   expect(await list()).toMatchObject({ renewals: 0 })
   await renewAt('bank', shop.till.home)
   await alice.close()
   const again = await world.openWallet(alice.home.dir)
   expect([await pay(again), isRenewed(again), isRenewed(shop.till)]).toEqual(['delivered', true, true])
+})
+
+it('after a lost register, the round tells the new authority which keys are revoked', async () => {
+  const { world, replace, round, file } = await start()
+  const { certificate, key } = await openAccount(world.bank, world.net, 'user', 'bob')
+  revoke(world.net, certificate.facts.fingerprint)
+  await replace({ isLost: true })
+  expect(await round('--trust-batch')).toMatchObject({ certified: { renewed: 2, skipped: [] } })
+  const bob = ['bob', '--role', 'user', '--public-key', toHex(key.publicKey), '--out', file('bob')]
+  const { errors } = await run('authority', 'issue', ...bob, '--dir', file('authority'))
+  expect(errors).toContain('the key of bob was revoked')
+})
+
+it('names the inner folder if the earlier one was moved into a folder that existed', async () => {
+  const { file } = await joiningWorld()
+  fs.mkdirSync(file('old/authority'), { recursive: true })
+  const { errors } = await run('authority', 'take-over', file('old'), '--dir', file('authority'))
+  expect(errors).toContain(`name ${file('old/authority')}`)
 })
 
 it('a running wallet buys from a till that shows a root of which the wallet has not heard', async () => {
@@ -251,16 +278,31 @@ it('at a cut-off, an auditor forgets that a forged certificate has replaced a ke
   expect([blockSize(), await pay(alice)]).toEqual([100, 'delivered'])
 })
 
-it('a cut-off ends the tabs of old certificates on both sides, and the seller is paid after the round', async () => {
-  const { world, registerAll, replace, round, tillRenews } = await start()
+it('an auditor learns no replaced key from a root whose time has run out', async () => {
+  const { state, alice, forge, seal, operate, file } = await start()
+  const key = toHex(alice.home.key.publicKey)
+  await operate('key', 'create', 'authority', '--role', 'authority', '--no-encrypt', '--out', file('new'))
+  await seal(file('new/certificate.pem'), Date.now() - 1)
+  state.auditor.queues.introduce((await forge('user', 'alice', { replacedKeys: [key] })).certificate)
+  expect(state.auditor.trustTracker.trustState(key).blockSize).toBe(100)
+})
+
+it('a cut-off ends the tabs of old certificates on both sides, and the seller is paid without waiting for the round', async () => {
+  const { world, registerAll, replace, round, tillRenews, forge } = await start()
   const bar = await Bar.start(world, { '/*': '2500000micro' })
   await bar.fetch()('/a')
   const { channel } = await bar.sellerTab()
   await registerAll()
   await replace({ cutOff: true })
+  await eventually(() => expect(bar.money().vendor).toBe(3n), 20_000)
+  const thief = await forge('vendor', bar.vendor, { replacedKeys: [toHex(bar.served.till.home.key.publicKey)] })
+  const caller = { identity: thief, checks: new CertificateChecks('any issuer') }
+  const bank = { name: 'bank', role: 'bank', base: world.urlOf('bank') }
+  await expect(signedCall(caller, bank, 'POST', `/channels/${channel}/close`, { claim: '00' })).rejects.toMatchObject({
+    fields: { root: 'ended' },
+  })
   expect(await round()).toMatchObject({ certified: { renewed: 4, skipped: [] }, admitted: { renewed: 4 } })
   await tillRenews(bar.served.till)
-  await eventually(() => expect(bar.money().vendor).toBe(3n), 20_000)
   await eventually(async () => expect((await bar.fetch()('/b')).status).toBe(200), 20_000)
   expect((await bar.sellerTab()).channel).not.toBe(channel)
 })

@@ -41,7 +41,9 @@ export async function takeOver(asking: Asking, earlier: string | undefined): Pro
   const folder = folderOf(asking.dir)
   if (earlier !== undefined && ![...registerFolders, 'certificate.pem'].some(part => isRegisterPart(earlier, part)))
     throw new MupibError('bad_config', `${earlier} is not the folder of an authority`, {
-      hint: 'name the folder with its certificate.pem, or no folder if all copies are lost',
+      hint: statOf(join(earlier, 'authority'))
+        ? `name ${join(earlier, 'authority')}`
+        : 'name the folder with its certificate.pem, or no folder if all copies are lost',
     })
   adopt(folder, 'genesis.json', asking.genesis ?? sharedFile(earlier ?? folder, 'genesis.json'))
   adopt(folder, 'peers.json', asking.peers ?? sharedFile(earlier ?? folder, 'peers.json'))

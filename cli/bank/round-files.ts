@@ -26,6 +26,7 @@ interface BatchFile {
   readonly bank: string
   readonly applications: readonly unknown[]
   readonly renewals: readonly unknown[]
+  readonly revoked?: readonly unknown[] | undefined
 }
 
 function open(file: string, kind: keyof typeof formats, network: Digest): FieldReader {
@@ -40,14 +41,15 @@ function open(file: string, kind: keyof typeof formats, network: Digest): FieldR
   return fields
 }
 
-export const writeBatch = (file: string, network: Digest, { bank, applications, renewals }: BatchFile): void =>
-  writePrivateOutput(file, `${toJson({ format: formats.batch, network, bank, applications, renewals }, 1)}\n`)
+export const writeBatch = (file: string, network: Digest, { bank, applications, renewals, revoked }: BatchFile): void =>
+  writePrivateOutput(file, `${toJson({ format: formats.batch, network, bank, applications, renewals, revoked }, 1)}\n`)
 
 /** Throws `bad_input`, `wrong_network`. */
 export function readBatch(file: string, network: Digest): BatchFile {
   const fields = open(file, 'batch', network)
   const rows = (name: string): readonly unknown[] => fields.array(name, Number.MAX_SAFE_INTEGER)
-  return { bank: fields.text('bank'), applications: rows('applications'), renewals: rows('renewals') }
+  const revoked = fields.has('revoked') ? rows('revoked') : undefined
+  return { bank: fields.text('bank'), applications: rows('applications'), renewals: rows('renewals'), revoked }
 }
 
 export const writeCertificates = (file: string, network: Digest, certificates: readonly Certificate[]): void =>

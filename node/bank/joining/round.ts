@@ -2,6 +2,7 @@
 // whom the authority has certified. Both can be repeated, and neither ever gives a name to another key.
 import { toBase64, toHex } from '../../../proto/bytes.ts'
 import { type Certificate, parseCertificate } from '../../../proto/certificates.ts'
+import { sha256Hex } from '../../../proto/crypto/hash.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import { type Application, customerRoles, renewalMs } from '../../../proto/joining/application.ts'
 import { certificateBytes } from '../../../proto/payment/certificate-text.ts'
@@ -32,6 +33,8 @@ export interface Batch {
   readonly applications: readonly Application[]
   /** Certificates that end soon, have ended or are of an earlier root, in base64. */
   readonly renewals: readonly string[]
+  /** Revoked certificates of earlier roots, in base64. A new authority without the old register knows their keys from nowhere else. */
+  readonly revoked?: readonly string[]
   /** The vendors among the applications. The authority certifies only those that its operator names. */
   readonly vendors: readonly Undecided[]
   /** Users whose sender has paid for too many others. */
@@ -74,7 +77,22 @@ export async function listBatch(context: Context, approved: readonly string[], n
   const renewals: string[] = []
   for await (const { certificate } of accountsEndingBefore(context, now + renewalMs))
     renewals.push(toBase64(certificate))
-  return { network: home.network, bank: home.name, applications, renewals, vendors, held, replacements, unpaid }
+  const revoked = await revokedOfFormerRoots(context)
+  const batch = { network: home.network, bank: home.name, applications, renewals, vendors, held, replacements, unpaid }
+  return revoked.length > 0 ? { ...batch, revoked } : batch
+}
+
+async function revokedOfFormerRoots({ accounts, home: { members, roots } }: Context): Promise<string[]> {
+  const revoked: string[] = []
+  if (roots.present.epoch === 0) return revoked
+  for await (const { role, certificate } of accounts.eachAccount())
+    if (
+      role !== 'auditor' &&
+      members.isRevoked(sha256Hex(certificate)) &&
+      roots.isFormer(parseCertificate(certificate))
+    )
+      revoked.push(toBase64(certificate))
+  return revoked
 }
 
 const signedPart = (stored: StoredApplication): Application => ({

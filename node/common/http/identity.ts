@@ -42,13 +42,20 @@ export class CertificateChecks {
    * Returns the certificate if a root issued it for one of these roles and it is valid now; without `now`, at any
    * time. Throws `bad_certificate`, `wrong_role`, `certificate_dead`, `not_admitted`.
    * @param own the certificate of the service that checks. Its operator can use that whatever has become of its root.
+   * @param outlivesRoot tells which other certificates count whatever has become of their root
    */
-  check(der: Uint8Array, roles: readonly Role[], now: number | undefined, own?: Certificate): Certificate {
+  check(
+    der: Uint8Array,
+    roles: readonly Role[],
+    now: number | undefined,
+    own?: Certificate,
+    outlivesRoot?: (certificate: Certificate) => boolean,
+  ): Certificate {
     const fingerprint = sha256Hex(der)
     const isOwn = fingerprint === own?.facts.fingerprint
     const certificate = this.#known.get(fingerprint) ?? (isOwn ? own : this.#parse(der, fingerprint))
     this.#valid(certificate, roles, now)
-    if (now !== undefined) this.checkRoot(certificate, now, own)
+    if (now !== undefined && !outlivesRoot?.(certificate)) this.checkRoot(certificate, now, own)
     return certificate
   }
 

@@ -225,6 +225,7 @@ export function verifyRequest(
   checks: CertificateChecks,
   { facts, certificate, digest, proof, hasCode }: ReceivedRequest,
   now: number,
+  outlivesRoot?: (caller: Certificate) => boolean,
 ): Certificate {
   const { peer, time } = facts
   if (peer.name !== own.name || peer.role !== own.role)
@@ -236,7 +237,7 @@ export function verifyRequest(
       field: signedHeaders.time,
       hint: 'set the clock',
     })
-  const caller = checks.check(certificate, Object.keys(roles) as Role[], now, own)
+  const caller = checks.check(certificate, Object.keys(roles) as Role[], now, own, outlivesRoot)
   const { publicKey } = caller.facts
   const isProved = hasCode
     ? isCodeOf('requestCode', digest, () => sharedKey(key, publicKey, own.facts.publicKey), proof)

@@ -21,6 +21,6 @@ export async function reachLedger(client: LedgerClient, limitMs: number): Promis
     })
   const found = `${connectedValidators(client)} after ${limitMs / 1_000} s`
   throw new MupibError('unreachable', `too few validators answer: ${found}`, {
-    hint: 'check that they run, that the peers file has their addresses, and that this key is admitted and not revoked, and its member not ended',
+    hint: 'check that they run, that the peers file has their addresses, and that this key is admitted, not revoked or replaced by a charter, and its member not ended',
   })
 }

@@ -16,6 +16,7 @@
 import type { ChannelClaim } from '../../../proto/channel/claims.ts'
 import type { Misconduct } from '../../../proto/channel/misconduct.ts'
 import type { ChannelTerms } from '../../../proto/channel/terms.ts'
+import { concernsRoot } from '../../../proto/charter/roots.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'
 import type { MupibError } from '../../../proto/errors.ts'
 import { windowPartMs } from '../../common/channel/limits.ts'
@@ -147,7 +148,10 @@ export class ChannelWatcher {
       })
       if (ending.aborted) return
       if (failure) log({ kind: 'news_failed', of: relay.name, code: failure.code, message: failure.message })
-      if (failure?.code === 'certificate_dead' && relay.role === 'bank') this.shutOutBy.add(relay.name)
+      // A renewal cures the end of a root. If that refusal counted, a renewed till would end each new tab until its next
+      // call returns, and wallets would block it for that.
+      const isShutOut = failure?.code === 'certificate_dead' && !concernsRoot(failure)
+      if (isShutOut && relay.role === 'bank') this.shutOutBy.add(relay.name)
       else this.shutOutBy.delete(relay.name)
       // Concurrently, or a client could delay the close that must be contested by putting many other closes before it.
       await Promise.all((news?.statuses ?? []).map(learn))

@@ -316,8 +316,9 @@ export class LiveChannels {
    */
   isRevoked(terms: ChannelTerms): boolean {
     const { client, bank } = terms
-    const { members, fingerprint } = this.home
+    const { members, fingerprint, roots, certificate } = this.home
     return (
+      roots.hasEnded(certificate, Date.now()) ||
       this.#hasRootEnded(terms) ||
       this.watcher.shutOutBy.has(this.#ledger.bankOf(terms).name) ||
       [bank, fingerprint, this.store.certificateOf(client)].some(party => party !== undefined && members.isDead(party))

@@ -2,11 +2,12 @@
 // claims submitted.
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import { fromHex, toHex } from '../../../../proto/bytes.ts'
-import { certifiedKeys } from '../../../../proto/certificates.ts'
+import { type Certificate, certifiedKeys } from '../../../../proto/certificates.ts'
 import { decodeClaim } from '../../../../proto/channel/claims.ts'
 import type { Epochs } from '../../../../proto/charter/epochs.ts'
 import type { Digest } from '../../../../proto/crypto/hash.ts'
 import { MupibError } from '../../../../proto/errors.ts'
+import { isDigest } from '../../../../proto/payment/payment.ts'
 import { type Access, hangUpOf } from '../../http/rate-limit.ts'
 import { bodyLimits, callerOf } from '../../http/server.ts'
 import { channelWork } from '../limits.ts'
@@ -49,9 +50,15 @@ export function addChannelTrackerRoutes(
       return channelToJson(shown)
     },
   )
+  // The dispute window runs on after a cut-off, so a till must be able to claim before its certificate is renewed. The
+  // ledger's terms name the vendor's key, so a certificate that a thief has made for another key gains nothing here.
+  const outlivesRoot = ({ params }: FastifyRequest, { role, facts }: Certificate): boolean => {
+    const { channel: named } = params as { readonly channel: string }
+    return role === 'vendor' && isDigest(named) && tracker.isVendorOf(named, facts.publicKey)
+  }
   server.post<{ Params: { channel: string }; Body: { claim: string } }>(
     '/channels/:channel/close',
-    { config: { access, work: () => channelWork.claim }, schema: close, bodyLimit: bodyLimits.payment },
+    { config: { access, work: () => channelWork.claim, outlivesRoot }, schema: close, bodyLimit: bodyLimits.payment },
     async (request, reply) => {
       const claim = decodeClaim(fromHex(request.body.claim))
       const { replacedKeys } = callerOf(request)
