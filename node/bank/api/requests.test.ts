@@ -137,6 +137,7 @@ describe('who may ask what', () => {
       [
         "/account",
         "/accounts",
+        "/acts",
         "/admissions",
         "/applications",
         "/books",
@@ -150,6 +151,8 @@ describe('who may ask what', () => {
         "/enrolments",
         "/expiry-credits/resume",
         "/issue",
+        "/journal",
+        "/journal/{after}/{last}",
         "/members",
         "/misconduct",
         "/missing",
