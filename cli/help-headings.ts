@@ -51,6 +51,11 @@ export const headings: Readonly<Record<string, Readonly<Record<string, string>>>
     'Payments by hand': 'submit flush',
     'After trouble at a bank': 'frozen wind-up',
   },
+  authority: {
+    Certificates: 'issue certify revoke',
+    'Banks and auditors': 'admit renew end',
+    'After a charter': 'take-over',
+  },
   experiment: {
     'Find and write': 'list show schema',
     Run: 'run endurance',

@@ -39,13 +39,13 @@ describe('withSettings', () => {
   const set = (...settings: string[]) => withSettings(experiment, settings.map(readSetting))
 
   it('changes what was named and nothing else', () => {
-    const changed = set('validators=7', 'delay=5ms', 'faults[0].delay.by=9ms', 'faults[1].throttle.links=all')
+    const changed = set('validators=7', 'delay=5ms', 'faults[0].delay.by=19ms', 'faults[1].throttle.links=all')
     const { manifest } = experiment
     expect(changed.manifest).toEqual({
       ...manifest,
       network: { ...manifest.network, validators: 7, delay: 5 },
       faults: [
-        { ...manifest.faults[0], by: 9 },
+        { ...manifest.faults[0], by: 19 },
         { ...manifest.faults[1], links: 'all' },
       ],
     })
@@ -100,9 +100,9 @@ describe('withSettings', () => {
 
 describe('a trial', () => {
   it('says how it is repeated, as a shell takes it', () => {
-    const settings = [readSetting('validators=7'), readSetting('faults[0].delay.by=9ms')]
+    const settings = [readSetting('validators=7'), readSetting('faults[0].delay.by=19ms')]
     expect(trialOf(findExperiment('slow-link'), settings, 'real', 5).command).toBe(
-      "mupib experiment run slow-link --set network.validators=7 --set 'faults[0].delay.by=9ms' --real --seed 5",
+      "mupib experiment run slow-link --set network.validators=7 --set 'faults[0].delay.by=19ms' --real --seed 5",
     )
   })
 
