@@ -102,10 +102,24 @@ class Rpc {
   }
 }
 
+/** Bytes of a transaction's key with its `=`. As a multiple of three, they can be joined to a value in base64. */
+const keyBytes = 30
+
+/**
+ * Returns values for transactions, in base64. Like our token blocks, they are made before the clock starts. They are random,
+ * because CometBFT's store would compress a pattern, which it could not do with signatures.
+ */
+const prepareValues = (): string[] =>
+  Array.from({ length: 4_096 }, () => {
+    const text = randomBytes(transactionBytes).toString('base64url')
+    return Buffer.from(text.slice(0, transactionBytes - keyBytes)).toString('base64')
+  })
+
 /** Keeps transactions in flight for one measurement, and notes how long each took to be in a block. */
 class PeerLoad {
   readonly #rpc: Rpc
   readonly #nodes: number
+  readonly #values: readonly string[]
   readonly #sent = new Map<string, number>()
   /** When each block was seen, by its height. */
   readonly #seenAt = new Map<string, number>()
@@ -113,16 +127,15 @@ class PeerLoad {
   #count = 0
   #isOver = false
 
-  constructor(rpc: Rpc, nodes: number) {
+  constructor(rpc: Rpc, nodes: number, values: readonly string[]) {
     this.#rpc = rpc
     this.#nodes = nodes
+    this.#values = values
   }
 
   async #submit(): Promise<void> {
-    const key = `key${this.#firstHeight}-${this.#count++}`
-    // Use random bytes: CometBFT's store would compress a pattern, which it could not do with signatures.
-    const value = randomBytes(Math.ceil((transactionBytes * 3) / 4)).toString('base64url')
-    const tx = Buffer.from(`${key}=${value}`.slice(0, transactionBytes)).toString('base64')
+    const key = `${this.#firstHeight}-${this.#count++}`.padStart(keyBytes - 1, 'k')
+    const tx = btoa(`${key}=`) + this.#values[this.#count % this.#values.length]
     this.#sent.set(key, performance.now())
     const host = hostOf(this.#count % this.#nodes)
     for (;;) {
@@ -167,10 +180,10 @@ class PeerLoad {
       const found = await this.#rpc.call<PeerBlock>(hostOf(0), 'block', { height })
       if (!found?.block) throw new MupibError('refused', `CometBFT does not give its block ${height}`)
       for (const tx of found.block.data.txs ?? []) {
-        const [key] = Buffer.from(tx.slice(0, 40), 'base64').toString().split('=')
-        const sentAt = this.#sent.get(key!)
+        const key = atob(tx.slice(0, (keyBytes * 4) / 3)).slice(0, -1)
+        const sentAt = this.#sent.get(key)
         // A transaction that is in two blocks counts once.
-        if (this.#sent.delete(key!)) latenciesMs.push(seenAt - sentAt!)
+        if (this.#sent.delete(key)) latenciesMs.push(seenAt - sentAt!)
       }
     }
     if (latenciesMs.length === 0) throw new MupibError('timeout', 'CometBFT has decided nothing')
@@ -229,6 +242,7 @@ const nodeEnded = (): MupibError =>
   })
 
 function contenderAt(rpc: Rpc, nodes: number, startMeasuring: () => () => Measured, signal: AbortSignal): Contender {
+  const values = prepareValues()
   const until = (holds: () => Promise<boolean>): Promise<boolean> =>
     holdsWithin(Number.POSITIVE_INFINITY, 50, () => {
       signal.throwIfAborted()
@@ -248,13 +262,13 @@ function contenderAt(rpc: Rpc, nodes: number, startMeasuring: () => () => Measur
     async warmUp(blocks, blocksInFlight) {
       await idle()
       const start = performance.now()
-      await new PeerLoad(rpc, nodes).run(blocksInFlight, signal, blocks)
+      await new PeerLoad(rpc, nodes, values).run(blocksInFlight, signal, blocks)
       signal.throwIfAborted()
       return (performance.now() - start) / 1_000
     },
     async measure({ seconds, warmUp, blocksInFlight }) {
       await idle()
-      const [load, stop] = [new PeerLoad(rpc, nodes), new AbortController()]
+      const [load, stop] = [new PeerLoad(rpc, nodes, values), new AbortController()]
       const running = load.run(blocksInFlight, stop.signal)
       try {
         await pause(warmUp * 1_000, signal)

@@ -179,7 +179,7 @@ export async function benchAgainstCometbft(
     // With one block in flight, a network decides less than a quarter of its full load.
     const fullLoads = sum(inFlight.map(count => Math.min(1, count / 4)))
     const loadSeconds = warmUp.blocks / preparedPerSecond + fullLoads * (rampSeconds + seconds)
-    // signing takes longer than a round, so all rounds get the same blocks
+    // Each round starts from the same state, so all get the same blocks.
     const blocks = await prepareBlocks(bench, loadSeconds, preparedPerSecond * tokensPerBlock, progress)
     const [own, theirs]: [Round[], Round[]] = [[], []]
     for (let round = 1; round <= rounds; round++) {
