@@ -263,6 +263,7 @@ describe('a bank does not start with', () => {
       bank = writeHome(net, 'bank', { peers: 'nobody.json' })
       expect(await refused()).toEqual([2, 'bad_config'])
       expect(failure(await mupib('bank', 'serve', '--dir', '/nowhere/at/all'))).toEqual([2, 'bad_config'])
+      bank = writeHome(net, 'bank')
       expect(failure(await run('bank', 'issue', 'nobody', '--count', '1'))).toEqual([2, 'bad_input'])
     },
     manyProcessesMs,

@@ -344,6 +344,8 @@ describe.skipIf(!chromium)(`a person in a browser${chromiumNote}`, { timeout: 12
   })
 
   it.for(['before', 'after'])('gets its money if the tab is closed %s a return', async moment => {
+    // Tokens that come back from an earlier test could pay the price exactly, and leave nothing to return.
+    await emptyWallet()
     const doomed = await newTab(stuckAt(moment, 'returns'))
     await buy(`${honest}/a/${moment}-return`)
     await doomed.tab.goto(shop.wallet)

@@ -175,7 +175,7 @@ const given = Object.values(faults).flatMap(group => group.flatMap(Object.keys))
 
 describe('every rule holds in spite of faults', () => {
   it('tries all that there are', () => {
-    // these need another network, and have a test below or in planted-bugs.slow.test.ts
+    // these need another network, and have a test below, in planted-bugs.slow.test.ts or in the library of experiments
     const elsewhere = [
       'join',
       'changeValidators',
@@ -190,6 +190,7 @@ describe('every rule holds in spite of faults', () => {
       'bookByHand',
       'copyStore',
       'failWallets',
+      'replaceAuthority',
     ]
     const notGiven = ['littleHeap', 'noDescriptors', 'takeover']
     expect([...given, ...elsewhere, ...notGiven].toSorted()).toEqual([...actionNames].toSorted())
