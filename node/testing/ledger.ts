@@ -24,6 +24,8 @@ export class TestLedger {
   readonly mempool = new Mempool()
   readonly executor: Executor
   readonly proposer: Proposer
+  /** Records that the proposer takes for not rehearsed. */
+  readonly deferred = new Set<Digest>()
   readonly #database: MemoryDatabase
   #head: { readonly block: Block; readonly outcome: Digest }
   #unfinalized: { readonly block: Block; readonly outcome: Digest }[] = []
@@ -49,6 +51,7 @@ export class TestLedger {
       validators: () => genesis.validators.length,
       perClient,
       withhold: () => {},
+      isDeferred: record => this.deferred.has(record),
     })
     this.#head = tip
   }

@@ -131,6 +131,20 @@ it('a record that needs new checks in every proposal gets in once its client has
   expect(proposals).toEqual([[], [], all, [], all])
 })
 
+it('a client cannot pay for the checks of a record that no voter has rehearsed', async () => {
+  const ledger = await TestLedger.open(genesis)
+  const all = await submit(ledger, ledger.publication(1))
+  const cost = vi.spyOn(Rehearsal.prototype, 'costOf').mockReturnValue({ checks: 100, open: Array(100).fill(() => {}) })
+  const after = (ms: number) => ledger.proposer.build(ledger.executor.tip.block.digest, genesis.time + ms)
+  const unearned = after(0)
+  ledger.deferred.add(all[0])
+  const deferred = after(400)
+  ledger.deferred.clear()
+  const rehearsed = after(400)
+  cost.mockRestore()
+  expect([unearned, deferred, rehearsed]).toEqual([[], [], all])
+})
+
 it('a record that costs more checks than was expected keeps no claim out of a proposal', async () => {
   const ledger = await TestLedger.open(genesis)
   await submit(ledger, ledger.publication(1))
