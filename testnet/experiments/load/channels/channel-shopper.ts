@@ -201,10 +201,12 @@ export class ChannelShopper {
 
   /** Submits the opening of a settled channel once more, through an auditor. */
   #replayOpening(channel: Digest): Promise<void> {
-    const home = this.#home
-    const caller = { identity: identityOf(home), checks: new CertificateChecks(home.roots), signal: this.#signal }
-    return this.#repeat(
-      async () => {
+    return this.#repeatWith(
+      async channels => {
+        // After a new authority, the client needs its renewed certificate and the new root.
+        await channels.hearNews()
+        const { home } = channels
+        const caller = { identity: identityOf(home), checks: new CertificateChecks(home.roots), signal: this.#signal }
         const auditor = serviceNamed(home.servicesFile, home.own.auditor, 'auditor')
         const bank = serviceNamed(home.servicesFile, home.own.bank, 'bank')
         const shown = await signedCall<Shown>(caller, bank, 'GET', `/channels/${channel}`)
