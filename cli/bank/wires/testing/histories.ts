@@ -30,7 +30,7 @@ export interface Download {
 }
 
 const total = (movements: readonly Movement[]): number => movements.reduce((sum, { entry }) => sum + entry.amount, 0)
-const dateOf = (day: number): string => `2027-01-${11 + day}`
+const dateOf = (day: number): string => `2027-01-${String(11 + day).padStart(2, '0')}`
 
 /** Returns the seeds of a list such as `1-300,728`. */
 export const seedsIn = (list: string): number[] =>
@@ -160,12 +160,12 @@ export class History {
 
   /** Moves the last entries of a day to the beginning of a later one. */
   #move({ customers }: Cast): void {
-    const { references, exportsAtNoon, arrival } = this.habits
+    const { references, exportsAtNoon, arrival, hasTimes } = this.habits
     const day = this.#random.below(this.#days - 1)
     let moved = this.movements.filter(of => of.day === day).slice(-this.#pick([1, 2]))
     // The inherent limit: if a statement has shown them without lasting references, and the day's own statement may not be
-    // there to lack them, no balance may fit by chance.
-    if (exportsAtNoon && references !== 'unique' && !(references === 'none' && arrival === 'in order')) {
+    // there to lack them, or not be known as the newer one, no balance may fit by chance.
+    if (exportsAtNoon && references !== 'unique' && !(references === 'none' && arrival === 'in order' && hasTimes)) {
       moved = [{ number: 99, day, entry: { amount: 700, text: this.#pick(customers) } }]
       this.movements.splice(this.movements.filter(of => of.day <= day).length, 0, ...moved)
     }

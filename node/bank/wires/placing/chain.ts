@@ -131,7 +131,9 @@ export class Chain {
     const { spans, newest } = this.day(span)
     const run = this.#runOf(day)
     // The day is complete without them, so the real bank has taken them back or moved them.
-    if (!run.includes(span) && !this.#isBroken(day) && this.#dayBefore(day)) return 'maybe_repeat'
+    // On the account's first day, a span that adds up to zero may also come before the others.
+    const mayBeginAccount = !this.#dayBefore(day) && span.opening === span.closing
+    if (!run.includes(span) && !this.#isBroken(day) && !mayBeginAccount) return 'maybe_repeat'
     if (day < this.#history.day || span !== newest) return 'late'
     const isInGap = !this.#dayBefore(day) || this.#history.gaps.some(({ to }) => to === day)
     const known = spans.filter(other => other !== span)

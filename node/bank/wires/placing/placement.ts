@@ -139,7 +139,12 @@ export function place(incoming: Incoming, history: History): Placement {
   const fresh = incoming.lines.filter(line => !twins.has(line))
   const { openingDate } = own.first
   const lacking = chain.lacking(paired)
-  const moved = movedFrom(fresh, lacking)
+  const doubts = new Map(chain.own.map(span => [span.day, chain.doubtOn(span)]))
+  // A line that waits anyway must not take the place of the one that has moved, unless the real bank's reference names it.
+  const named = new Set([...history.references.known.values()].map(({ id }) => id))
+  const unnamed = lacking.filter(({ id }) => !named.has(id))
+  const plain = fresh.filter(line => !rivals.has(line) && !doubts.get(line.day))
+  const moved = [...movedFrom(fresh, lacking), ...movedFrom(plain, unnamed)]
   // The statement may also lack the wires before a gap, and those of the day on which it dates its opening balance.
   const isAfterGap = chain.misfit() !== undefined
   const isNextNumber = head && head.sequence > 0 && incoming.first.sequence === head.sequence + 1
@@ -151,7 +156,6 @@ export function place(incoming: Incoming, history: History): Placement {
     if (!rivals.has(line)) rivals.set(line, id)
 
   const marks = new Map<Line, Mark>([...twins].map(([line, twin]) => [line, { twin, isGuess: guesses.has(line) }]))
-  const doubts = new Map(chain.own.map(span => [span.day, chain.doubtOn(span)]))
   for (const line of fresh) {
     const doubt = doubts.get(line.day)
     if (rivals.has(line)) marks.set(line, { doubt: 'maybe_repeat', rivals: rivals.get(line)! })
