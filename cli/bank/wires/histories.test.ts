@@ -11,7 +11,7 @@ import { inMemory } from './testing/in-memory.ts'
 import { bankWithRealAccount, payeeIban } from './testing/world.ts'
 
 const seeds = seedsIn(
-  process.env.HISTORY_SEEDS ?? '1-400,3569,4167,5493,6370,512438,513719,518185,521783,706689,717926,722597',
+  process.env.HISTORY_SEEDS ?? '1-400,3569,4167,5493,6370,512438,513719,518185,521783,706689,717926,722597,803443',
 )
 const sum = rows => rows.reduce((total, { amount }) => total + Number(amount), 0)
 

@@ -7,7 +7,7 @@ import type { StoredWire } from '../store.ts'
 import { firstDayOf, type Gap, hashOf, laterOf, type StatementHead, sumOf } from '../wire.ts'
 import type { History, Incoming } from './history.ts'
 import type { Booked, Line } from './pairing.ts'
-import { Day, isWhole, type Span, type Statement, spansOf } from './spans.ts'
+import { ageOf, Day, isWhole, type Span, type Statement, spansOf } from './spans.ts'
 
 /** What holds once a statement is booked. */
 export interface Ending {
@@ -155,18 +155,38 @@ export class Chain {
     const repeated = groupBy(paired, ({ day }) => day)
     const { booked, lacking } = this.#history
     const days = new Set(this.#touched())
-    const shown = new Set<string>()
-    for (const span of [...days].flatMap(day => this.#runOf(day)))
-      for (const { id, day, wire } of [
-        ...span.booked,
-        ...(this.own.includes(span) ? (repeated.get(span.day) ?? []) : []),
-      ]) {
-        shown.add(`${day} ${id}`)
-        // A wire that waits stands for the one of its day that it may repeat.
-        if (!wire.account) shown.add(`${day} ${wire.rivals}`)
-      }
-    const gone = booked.filter(({ id, day }) => days.has(day) && !shown.has(`${day} ${id}`))
-    return [...lacking.filter(({ day }) => !days.has(day)), ...gone].filter(({ wire }) => mayComeAgain(wire))
+    const goneFrom = (runs: readonly Span[]): Booked[] => {
+      const shown = new Set<string>()
+      for (const span of runs)
+        for (const { id, day, wire } of [
+          ...span.booked,
+          ...(this.own.includes(span) ? (repeated.get(span.day) ?? []) : []),
+        ]) {
+          shown.add(`${day} ${id}`)
+          // A wire that waits stands for the one of its day that it may repeat.
+          if (!wire.account) shown.add(`${day} ${wire.rivals}`)
+        }
+      const ofRuns = new Set(runs.map(({ day }) => day))
+      return booked.filter(({ id, day }) => ofRuns.has(day) && !shown.has(`${day} ${id}`))
+    }
+    const all = [
+      ...lacking.filter(({ day }) => !days.has(day)),
+      ...goneFrom([...days].flatMap(day => this.#runOf(day))),
+      ...goneFrom([...days].flatMap(day => this.#otherRunBefore(day))),
+    ]
+    return [...new Map(all.map(of => [of.id, of])).values()].filter(({ wire }) => mayComeAgain(wire))
+  }
+
+  /**
+   * Files without numbers and useful times hide their order. If a day opens where such a span of the day before closes,
+   * and not where the newest does, that span may be the true end. Returns the spans that lead to it.
+   */
+  #otherRunBefore(day: string): Span[] {
+    const before = this.#dayBefore(day)
+    if (!before || !this.#isBroken(day)) return []
+    const [ofDay, { opening }] = [this.#days.get(before)!, this.#runOf(day)[0]!]
+    const end = ofDay.spans.findLast(span => span.closing === opening && ageOf(span, ofDay.newest) === 0)
+    return end ? ofDay.run(this.openingOf(before), end) : []
   }
 
   /** `added` are the new wires. With `restarts`, the statement becomes the newest although later ones are booked. */
