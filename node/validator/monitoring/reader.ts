@@ -73,13 +73,14 @@ function showToken(executor: Executor, chain: ChainStore, text: string): Record<
   throw new MupibError('not_found', `no token ${text} was published`)
 }
 
-/** Shows a record's certified answer, decoded and with its proof. Throws `not_found`, `undecided`. */
+/** Returns the height of the final block with a digest. Throws `not_found`. */
 function showHeight(chain: ChainStore, digest: string): { readonly height: number } {
   const height = /^[0-9a-f]{64}$/.test(digest) ? chain.heightOf(digest) : undefined
   if (height === undefined) throw new MupibError('not_found', 'no final block has this digest')
   return { height }
 }
 
+/** Shows a record's certified answer, decoded and with its proof. Throws `not_found`, `undecided`. */
 function showRecord(executor: Executor, chain: ChainStore, digest: string): Record<string, unknown> {
   if (!/^[0-9a-f]{64}$/.test(digest)) throw new MupibError('usage', 'a record is named by 64 hex characters')
   const answer = answerTo(chain, digest)
