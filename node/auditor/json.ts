@@ -31,7 +31,7 @@ function transferToShow({ transfer, shownUnder, perhapsPaidAt }: Settlement): Se
 /** Returns an authorization as JSON, with the transfer that it caused. */
 export function answerJson(auditor: Auditor, authorization: SignedAuthorization): AnswerJson {
   const { payload, answer, reason, block } = authorization.statement
-  const settlement = answer === 'approved' ? auditor.context.money.settlement(payload) : undefined
+  const settlement = answer === 'approved' ? auditor.settlement(payload) : undefined
   const transfer = settlement && transferToShow(settlement)
   return {
     digest: payload,

@@ -57,6 +57,8 @@ export class Settlements {
   readonly #totals: Map<string, VendorTotals>
   /** Settlements that may be newer than those in the store. An ordinary one stays here until its block is booked. */
   readonly #recent = new Map<Digest, Settlement>()
+  /** Those of `#recent` that are on disk. */
+  readonly #written = new WeakSet<Settlement>()
   /** Two reports at once would both reverse the stale books of a block. */
   readonly #correcting = new Mutex()
 
@@ -95,6 +97,12 @@ export class Settlements {
     return this.#recent.get(payload) ?? this.#context.money.settlement(payload)
   }
 
+  /** Returns a payment's settlement as it is on disk. Only that may be shown to others. */
+  stored(payload: Digest): Settlement | undefined {
+    const recent = this.#recent.get(payload)
+    return recent && this.#written.has(recent) ? recent : this.#context.money.settlement(payload)
+  }
+
   totalsOf(vendor: string): VendorTotals {
     return this.#totals.get(vendor) ?? emptyTotals
   }
@@ -121,10 +129,13 @@ export class Settlements {
     const row = money.putSettlement(settlement)
     const operations: WriteOp[] = [booking(row, saleBooking(settlement), before && saleBooking(before))]
     if (totals) operations.push(this.putTotals(vendor, totals))
-    if (!isOpen) return { operations }
-    const number = this.#sender.next('transfer')
-    operations.push(money.putOpenTransfer(number, payload))
-    return { operations, done: () => this.#sender.addTransfer(number, settlement) }
+    const number = isOpen ? this.#sender.next('transfer') : undefined
+    if (number !== undefined) operations.push(money.putOpenTransfer(number, payload))
+    const done = (): void => {
+      this.#written.add(settlement)
+      if (number !== undefined) this.#sender.addTransfer(number, settlement)
+    }
+    return { operations, done }
   }
 
   /**
