@@ -15,6 +15,21 @@ describe('a fair queue', () => {
     expect(order.join('')).toBe('abcaba')
   })
 
+  it("runs a party's steps by rank, also ahead of one that has begun", async () => {
+    const queue = new FairQueue(1)
+    const order: string[] = []
+    const add = (name: string, rank: number) => queue.add('a', () => order.push(name) > 0, rank)
+    await new Promise<void>(resolve => {
+      const long = () => {
+        if (order.push('long') === 1) for (const rank of [2, 1]) add(`rank ${rank}`, rank)
+        else resolve()
+        return order.length > 1
+      }
+      queue.add('a', long, 3)
+    })
+    expect(order).toEqual(['long', 'rank 1', 'rank 2', 'long'])
+  })
+
   it('goes on with a long step in slices, between which the event loop comes', async () => {
     const queue = new FairQueue(2)
     let steps = 0

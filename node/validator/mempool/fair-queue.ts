@@ -7,12 +7,17 @@
  */
 export type Step = (end: number) => boolean
 
+interface Waiting {
+  readonly step: Step
+  readonly rank: number
+}
+
 export class FairQueue {
   readonly #sliceMs: number
   readonly #restShare: number
   /** By party, in order of turns. */
-  readonly #steps = new Map<string, Step[]>()
-  readonly #paused = new Map<string, Step[]>()
+  readonly #steps = new Map<string, Waiting[]>()
+  readonly #paused = new Map<string, Waiting[]>()
   #timer: NodeJS.Timeout | undefined
   #isAwake = false
   #restUntil = 0
@@ -37,10 +42,11 @@ export class FairQueue {
     return this.#steps.size > 0 || this.#paused.size > 0 || performance.now() - this.#ranAt < withinMs
   }
 
-  add(party: string, step: Step): void {
+  /** A party's steps run by their rank, lowest first, and then in the order in which they were added. */
+  add(party: string, step: Step, rank = 0): void {
     const steps = this.#steps.get(party) ?? this.#paused.get(party)
-    if (steps) steps.push(step)
-    else this.#steps.set(party, [step])
+    if (steps) steps.splice(steps.findLastIndex(other => other.rank <= rank) + 1, 0, { step, rank })
+    else this.#steps.set(party, [{ step, rank }])
     this.#wake()
   }
 
@@ -115,7 +121,8 @@ export class FairQueue {
     while (this.#steps.size > 0 && performance.now() < end) {
       const [party, steps] = this.#steps.entries().next().value!
       // The list stays in its place meanwhile, because a step may add to it.
-      if (steps[0]!(end)) steps.shift()
+      const first = steps[0]!
+      if (first.step(end)) steps.splice(steps.indexOf(first), 1)
       if (this.#steps.delete(party) && steps.length > 0) this.#steps.set(party, steps)
     }
     const now = performance.now()
