@@ -1,5 +1,5 @@
 # Build it in a folder that has only this file and the mupib-VERSION.tgz of `npm pack`. See docs/operating/containers.md.
-ARG BASE=node:22-bookworm-slim
+ARG BASE=node:26-slim
 FROM ${BASE}
 COPY mupib-*.tgz /opt/mupib.tgz
 RUN npm install --global --prefix /usr/local /opt/mupib.tgz && rm -rf ~/.npm \

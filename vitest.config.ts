@@ -29,18 +29,13 @@ const mounts = existsSync('/proc/mounts') ? readFileSync('/proc/mounts', 'utf8')
 const room = / \/dev\/shm tmpfs rw(?!\S*noexec)/.test(mounts) && statfsSync(memory)
 if (room && room.bavail * room.bsize > 2 ** 32) process.env.TMPDIR ??= memory
 
-// Optimizing takes a fifth of the tests' processor time, often for code that is done by then. Later versions lack the first flag.
-const lazyCompiler = process.version.startsWith('v20.')
-  ? ['--interrupt-budget=600000', '--max-inlined-bytecode-size-cumulative=100']
-  : []
-
 export default defineConfig({
   test: {
     sequence: { sequencer: SimulationsFirst },
     // Tests wait for clocks, disks and each other a third of the time, so this keeps two cores busy, and no more.
     maxWorkers: 3,
     // As in testnet/shared/worker-pool.ts: every core is busy, and most of what a test allocates is soon garbage.
-    execArgv: ['--single-threaded-gc', '--min-semi-space-size=64', '--max-semi-space-size=64', ...lazyCompiler],
+    execArgv: ['--single-threaded-gc', '--min-semi-space-size=64', '--max-semi-space-size=64'],
     // No file leaves anything behind in its process: what is loaded, libp2p and all, is loaded once for a worker and not for each of some 150 files.
     isolate: false,
     setupFiles: ['node/testing/leftovers.ts', 'node/testing/equal-bytes.ts'],

@@ -49,7 +49,7 @@ const diskFull = new MupibError('disk_full', 'full')
 
 /** Has a command's first file fail, then another command's second, and so on. Repeats each. Returns the names that they used. */
 async function failEachFile(command: (name: string) => string): Promise<string[]> {
-  for (const names: string[] = []; ; ) {
+  for (const names: string[] = []; ;) {
     const args = command(`n${names.length}`).split(' ')
     let left = names.push(`n${names.length}`)
     for (const name of ['renameSync', 'linkSync'] as const) {

@@ -2,7 +2,7 @@
 // The bin: runs the built program, or the sources where they changed since.
 import { writeSync } from 'node:fs'
 import { setDefaultAutoSelectFamilyAttemptTimeout } from 'node:net'
-import { freshBuild, needsLoader } from './built.js'
+import { freshBuild } from './built.js'
 
 // Windows cannot sync a folder, so no store would be safe. This comes before any library, which may not load there.
 if (process.platform === 'win32') {
@@ -18,9 +18,5 @@ setDefaultAutoSelectFamilyAttemptTimeout(2_500)
 
 const built = freshBuild('cli/main.ts')
 if (built && process.env.MUPIB_DEBUG) process.setSourceMapsEnabled(true)
-if (!built && needsLoader) {
-  const { register } = await import('tsx/esm/api')
-  register()
-}
 const { main } = await import(built ?? './main.ts')
 await main(process.argv)

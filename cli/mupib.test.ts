@@ -43,6 +43,6 @@ it('finds a library that is linked as pnpm links it, after it has looked at its 
     require('./first.js')
     outliveOutput()
     console.log(require('library'))`
-  const args = ['--import', 'tsx/esm', '--input-type=module', '--eval', source]
+  const args = ['--input-type=module', '--eval', source]
   expect(spawnSync(process.execPath, args, { cwd: root, encoding: 'utf8' })).toMatchObject({ stdout: 'found\n' })
 })

@@ -5,7 +5,6 @@ import { AuditorStore } from '../node/auditor/store.ts'
 import { Context as BankContext } from '../node/bank/context.ts'
 import { BankStore } from '../node/bank/tokens/store.ts'
 import { MemberNews } from '../node/common/party/members/member-news.ts'
-import { withResolvers } from '../node/common/runtime/with-resolvers.ts'
 import { returnWith, wipe } from '../node/testing/parties/homes.ts'
 import { PartyWorld } from '../node/testing/parties/party-world.ts'
 import { Stall } from '../node/testing/stall.ts'
@@ -92,7 +91,7 @@ it('a wallet’s backup has the tokens that are still being written', async () =
 
 it('an auditor reads its queues only after its recovery', async () => {
   await world.auditor(20)
-  const loading = withResolvers<void>()
+  const loading = Promise.withResolvers()
   vi.spyOn(Queues.prototype, 'load').mockImplementationOnce(async () => loading.resolve())
   const stall = Stall.after(AuditorStore.prototype, vi.spyOn(AuditorStore.prototype, 'putUncheckedSince'))
   await Promise.all([world.restartAuditor(wipe, true), stall.holdsUp(loading.promise)])

@@ -160,7 +160,7 @@ describe('application state ahead of the consensus journal', () => {
 describe('signing and persisting not atomic', () => {
   test('each step writes what it signs first of all, urgently, and a block with or before its Notarize', () => {
     const lone = new Lone()
-    for (let parent = genesis.block; lone.core.view < 30; ) {
+    for (let parent = genesis.block; lone.core.view < 30;) {
       const { view } = lone.core
       lone.work(view)
       const [own] = only(lone.log, 'build').some(effect => effect.view === view)

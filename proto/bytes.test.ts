@@ -1,5 +1,5 @@
 // The canonical primitives: what is written can be read again, and has only one encoding.
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { bytesEqual, bytesOfHex, concatBriefly, fromBase64, fromHex, Reader, toBase64, toHex, Writer } from './bytes.ts'
 import { MupibError } from './errors.ts'
@@ -79,7 +79,7 @@ describe('Writer', () => {
     expect(() => writer.text('\ud800')).toThrow(expect.objectContaining({ code: 'malformed' }))
   })
 
-  it('writes numbers in network order', () => {
+  it('writes numbers in network order', async () => {
     expect(
       toHex(
         new Writer()
@@ -90,7 +90,7 @@ describe('Writer', () => {
           .finish(),
       ),
     ).toBe('01000200000003001fffffffffffff')
-    fc.assert(
+    await fc.assert(
       fc.property(fc.maxSafeNat(), value => {
         const [asNumber, asBigint] = [new Writer().u64(value).finish(), new Writer().u64(BigInt(value)).finish()]
         expect(asNumber).toEqual(asBigint)
@@ -133,8 +133,8 @@ describe('Reader', () => {
   })
 })
 
-it('base64 goes both ways and has one form', () => {
-  fc.assert(
+it('base64 goes both ways and has one form', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array(), bytes => {
       expect(toBase64(bytes)).toBe(Buffer.from(bytes).toString('base64'))
       expect(fromBase64(toBase64(bytes))).toEqual(bytes)
@@ -143,8 +143,8 @@ it('base64 goes both ways and has one form', () => {
   for (const bad of ['A', 'AA', 'AB==', 'AA==\n', 'é===']) expect(() => fromBase64(bad)).toThrow(MupibError)
 })
 
-it('hex goes both ways and has one form', () => {
-  fc.assert(
+it('hex goes both ways and has one form', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array(), bytes => {
       expect(fromHex(toHex(bytes))).toEqual(bytes)
     }),

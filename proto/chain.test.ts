@@ -1,5 +1,5 @@
 // Quorums, votes, certificates, proposals and headers.
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import {
   type Ballot,
@@ -88,14 +88,18 @@ describe('encodings', () => {
     .tuple(arbitraryBallot, fc.nat(0xffff), arbitraryBytes(64))
     .map(([ballot, signer, signature]) => ({ ...ballot, signer, signature }))
 
-  const check = <T>(arbitrary: fc.Arbitrary<T>, encode: (value: T) => Uint8Array, decode: (bytes: Uint8Array) => T) => {
-    fc.assert(
+  const check = async <T>(
+    arbitrary: fc.Arbitrary<T>,
+    encode: (value: T) => Uint8Array,
+    decode: (bytes: Uint8Array) => T,
+  ) => {
+    await fc.assert(
       fc.property(arbitrary, value => {
         expect(decode(encode(value))).toEqual(value)
       }),
       { numRuns: 50 },
     )
-    for (const value of fc.sample(arbitrary, { numRuns: 3, seed: 3 })) {
+    for (const value of await fc.sample(arbitrary, { numRuns: 3, seed: 3 })) {
       expectCanonical(decode, encode, encode(value))
       expectNoPrefix(decode, encode(value))
     }

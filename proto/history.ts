@@ -43,7 +43,7 @@ type Completed = (size: number) => readonly Uint8Array[]
  */
 function subtrees(start: number, end: number, completed: Completed): Uint8Array[] {
   const found: Uint8Array[] = []
-  for (let at = start; at < end; ) {
+  for (let at = start; at < end;) {
     const level = Math.floor(Math.log2(end - at))
     at += 2 ** level
     found.push(completed(at)[level]!)

@@ -1,12 +1,12 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { limits } from './limits.ts'
 import { createAmount, formatAmount, multiplyAmount, parseAmount, parseCurrency } from './money.ts'
 
 const bad = expect.objectContaining({ code: 'bad_input' })
 
-it('amounts go through text unchanged', () => {
-  fc.assert(
+it('amounts go through text unchanged', async () => {
+  await fc.assert(
     fc.property(fc.bigInt(0n, limits.amount), value => {
       expect(parseAmount(String(createAmount(value)))).toBe(value)
     }),

@@ -1,6 +1,6 @@
 // Proofs: the genesis file is enough to verify a certified answer with a certificate for its block or a later one,
 // and no altered proof verifies.
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { beforeAll, describe, expect, it } from 'vitest'
 import { decodeHeader, encodeHeader } from './chain.ts'
 import type { Digest } from './crypto/hash.ts'
@@ -196,11 +196,11 @@ describe('tampering', () => {
     }
   })
 
-  it('with any bit of the bytes in it is refused or changes nothing', () => {
+  it('with any bit of the bytes in it is refused or changes nothing', async () => {
     const proof = proofOf({ blocksLater: 2 }, { transaction: 1 })
     const said = meaning(verifyProof(proof, genesis))
     const parts = (of: VerdictProof): Uint8Array[] => [of.header, of.record.leaf, of.transaction!.leaf, of.finality]
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat(), fc.nat(), (pick, bit) => {
         const bent = parseProof(proofToJson(proof))
         const target = parts(bent)[pick % parts(bent).length]!

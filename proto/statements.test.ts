@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { sha256Hex } from './crypto/hash.ts'
 import {
@@ -65,8 +65,8 @@ const arbitraryStatement: fc.Arbitrary<Statement> = fc.oneof(
 ) as fc.Arbitrary<Statement>
 
 describe('a statement', () => {
-  it('has one encoding, from which it is read again', () => {
-    fc.assert(
+  it('has one encoding, from which it is read again', async () => {
+    await fc.assert(
       fc.property(arbitraryStatement, statement => {
         const { content, signature } = signStatement(statement, key)
         const again = decodeStatement(statement.kind, content, signature)

@@ -1,5 +1,5 @@
 // The certified leaves: each verdict has one encoding, and impossible verdicts have none.
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { Reader, toHex, Writer } from './bytes.ts'
 import {
@@ -24,25 +24,25 @@ import {
   writeChannelStatus,
 } from './verdict.ts'
 
-it('transaction leaves', () => {
-  fc.assert(
+it('transaction leaves', async () => {
+  await fc.assert(
     fc.property(arbitraryTransactionVerdict, leaf => {
       expect(decodeTransactionVerdict(encodeTransactionVerdict(leaf))).toEqual(leaf)
     }),
   )
-  for (const leaf of fc.sample(arbitraryTransactionVerdict, { numRuns: 8, seed: 5 })) {
+  for (const leaf of await fc.sample(arbitraryTransactionVerdict, { numRuns: 8, seed: 5 })) {
     expectCanonical(decodeTransactionVerdict, encodeTransactionVerdict, encodeTransactionVerdict(leaf))
     expectNoPrefix(decodeTransactionVerdict, encodeTransactionVerdict(leaf))
   }
 })
 
-it('record leaves', () => {
-  fc.assert(
+it('record leaves', async () => {
+  await fc.assert(
     fc.property(arbitraryRecordVerdict, leaf => {
       expect(decodeRecordVerdict(encodeRecordVerdict(leaf))).toEqual(leaf)
     }),
   )
-  for (const leaf of fc.sample(arbitraryRecordVerdict, { numRuns: 8, seed: 5 })) {
+  for (const leaf of await fc.sample(arbitraryRecordVerdict, { numRuns: 8, seed: 5 })) {
     expectCanonical(decodeRecordVerdict, encodeRecordVerdict, encodeRecordVerdict(leaf))
     expectNoPrefix(decodeRecordVerdict, encodeRecordVerdict(leaf))
   }

@@ -14,7 +14,6 @@ import { syncPath } from '../../node/common/runtime/folders.ts'
 import { aborted, unlessAborted } from '../../node/common/runtime/interrupt.ts'
 import { abandon } from '../../node/common/runtime/shut-down.ts'
 import { atMost } from '../../node/common/runtime/timers.ts'
-import { withResolvers } from '../../node/common/runtime/with-resolvers.ts'
 import { ChannelClient, type Unit } from '../../node/wallet/channels/client.ts'
 import { noItem } from '../../node/wallet/channels/client-rules.ts'
 import { ChannelConnection } from '../../node/wallet/channels/connection.ts'
@@ -118,7 +117,7 @@ export async function payIn(
     let isComing = run.progress().paid === 0
     const ended = aborted(ending).then(() => false)
     while (isComing && !isServed()) {
-      const next = withResolvers<boolean>()
+      const next = Promise.withResolvers<boolean>()
       onUnit = () => next.resolve(true)
       isComing = (await atMost(lastUnitsMs, Promise.race([next.promise, ended]))) ?? false
     }
@@ -143,7 +142,7 @@ export async function closeWithVendor(
   signal: AbortSignal,
 ): Promise<ChannelClaim> {
   const { multiaddrs } = await channels.listening(channel)
-  const silent = withResolvers<never>()
+  const silent = Promise.withResolvers<never>()
   const hint = 'mupib channel close --alone ends the channel without it; if this wallet is an old copy, let it expire'
   const giveUp = (): void => silent.reject(new MupibError('timeout', 'the vendor does not answer', { hint }))
   let timer: NodeJS.Timeout | undefined
@@ -326,7 +325,7 @@ async function openUnits(
         if (buffer.some((byte, at) => byte !== 0 && byte !== content[at])) throw unfit(otherFile)
       }
       // A nearly full disk writes a part, and reports its error only when the rest is written.
-      for (let at = 0; at < content.length; )
+      for (let at = 0; at < content.length;)
         at += (await file.write(content, at, content.length - at, position + at)).bytesWritten
     }
     if (units.length > 0 && isOnDisk) await file.datasync()

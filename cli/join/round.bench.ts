@@ -1,7 +1,7 @@
 // Measures a round for several numbers of applicants, each at a new running bank: they apply, a statement has ten credits
 // for each, and the batch is listed, certified and admitted. Gives the processor time of each step, with the bank's, and
 // the peak memory of any process. Needs Linux.
-// Run: npx tsx cli/join/round.bench.ts 1000 10000
+// Run: node cli/join/round.bench.ts 1000 10000
 //
 // On the machine of docs/performance.md: 10,000 applicants and 100,000 entries took 146 s of processor time, and the
 // bank's memory peaked at 423 MiB.

@@ -53,7 +53,7 @@ it.each([
 
 it.each([
   [404, '', 'unreachable'],
-  [200, 'x'.repeat(1024 * 1024 + 1), 'too_large'],
+  [200, `data: ${'x'.repeat(1024 * 1024 + 1)}`, 'too_large'],
 ])('a listener refuses what is no stream of events (%i)', async (status, body, code) => {
   const server = createServer((_request, response) => response.writeHead(status).end(body))
   await new Promise<void>(resolve => server.listen(0, '127.0.0.1', resolve))

@@ -4,7 +4,6 @@ import Fastify from 'fastify'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { runService } from '../../node/common/http/server.ts'
 import type { ServiceHome } from '../../node/common/party/party-home.ts'
-import { withResolvers } from '../../node/common/runtime/with-resolvers.ts'
 import { withTempFolder } from '../../node/testing/storage/temp-folder.ts'
 import { MupibError } from '../../proto/errors.ts'
 import { askingLedger, logBugs, serveParty } from './serve.ts'
@@ -79,7 +78,7 @@ it('does not wait for validators with a certificate that has expired', async () 
 
 it('reports why a service ended, although stopping it fails as well', () =>
   withTempFolder(async folder => {
-    const failure = withResolvers<never>()
+    const failure = Promise.withResolvers<never>()
     const service = { server: Fastify(), peerId: '', failed: failure.promise, close: vi.fn(async () => {}) }
     const runFile = join(folder, 'run.json')
     const ran = runService(service, { http: { host: '127.0.0.1', port: 0 }, runFile }, () => {

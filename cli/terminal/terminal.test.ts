@@ -6,7 +6,7 @@ import { expect, it } from 'vitest'
 const hasScript = spawnSync('script', ['--version']).status === 0
 
 it.skipIf(!hasScript)('a command exits normally after its terminal was closed', async () => {
-  const command = `trap '' HUP; ulimit -c 0; "${process.execPath}" --import tsx terminal.fixture.ts; echo $? >&3`
+  const command = `trap '' HUP; ulimit -c 0; "${process.execPath}" terminal.fixture.ts; echo $? >&3`
   const terminal = spawn('script', ['-qc', command, '/dev/null'], {
     cwd: import.meta.dirname,
     env: { ...process.env, SHELL: '/bin/sh' },

@@ -1,4 +1,4 @@
-// Cost of executing valid tokens, in microseconds of CPU for each: `npx tsx node/ledger/execute.bench.ts [tokens]`,
+// Cost of executing valid tokens, in microseconds of CPU for each: `node node/ledger/execute.bench.ts [tokens]`,
 // by hand. State is in memory and has no root, so that only the rules are measured.
 import { type Digest, zeroDigest } from '../../proto/crypto/hash.ts'
 import { decodeRecord, type SignedRecord } from '../../proto/records.ts'

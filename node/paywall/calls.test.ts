@@ -5,7 +5,6 @@ import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished, v
 import { MupibError } from '../../proto/errors.ts'
 import { encodeHeader, headerNames } from '../../proto/x402/headers.ts'
 import { itemOf } from '../../proto/x402/item.ts'
-import { withResolvers } from '../common/runtime/with-resolvers.ts'
 import { createMemoryDatabase } from '../common/storage/memory-database.ts'
 import { dyingAt, kept } from '../testing/parties/stores.ts'
 import { eventually, until } from '../testing/waiting.ts'
@@ -258,7 +257,7 @@ describe('a paid call', () => {
   it('is stored and presented although its buyer has left', async () => {
     const kiosk = await seller()
     const leaving = new AbortController()
-    const sale = withResolvers()
+    const sale = Promise.withResolvers()
     kiosk.till.once('sale', sale.resolve)
     kiosk.work = request => new Promise(resolve => leaving.abort(request.socket.once('close', () => resolve(200))))
     const { send } = await shop.prepare(`${kiosk.url}/a`)
@@ -269,11 +268,11 @@ describe('a paid call', () => {
 
   it('that settles first keeps its run for a buyer who left before the verdict', async () => {
     const kiosk = await seller()
-    const [leaving, closed, { wall }] = [new AbortController(), withResolvers(), kiosk]
+    const [leaving, closed, { wall }] = [new AbortController(), Promise.withResolvers(), kiosk]
     const { send } = await shop.prepare(`${kiosk.url}/first`, { method: 'POST', body: 'asked' })
     kiosk.wall = (request, response, next) => wall(request, response.once('close', closed.resolve), next)
     kiosk.work = async request => ((await text(request)) === 'asked' ? 200 : 400)
-    const presented = withResolvers()
+    const presented = Promise.withResolvers()
     shop.auditor.script = digest => {
       presented.resolve(digest)
       return 'pending'

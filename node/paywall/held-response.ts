@@ -2,7 +2,6 @@
 
 import type { EventEmitter } from 'node:events'
 import type { OutgoingHttpHeaders, ServerResponse } from 'node:http'
-import { withResolvers } from '../common/runtime/with-resolvers.ts'
 import type { StoredResponse } from './call-store.ts'
 import type { Produced } from './calls.ts'
 import { finishHeaders, hopHeaders, setHeaders } from './sending.ts'
@@ -49,7 +48,7 @@ export class HeldResponse {
   /** The methods as they were. Middleware that comes later wraps the replacements, so those stay for good. */
   readonly #real = {} as Record<HeldMethod, Method>
   readonly #headersBefore: OutgoingHttpHeaders
-  readonly #produced = withResolvers<Produced>()
+  readonly #produced = Promise.withResolvers<Produced>()
   readonly #unwanted = new AbortController()
   #mode: 'holding' | 'passing' | 'dropping' = 'holding'
   #chunks: Buffer[] = []

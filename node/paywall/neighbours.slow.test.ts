@@ -8,7 +8,6 @@ import { Hono } from 'hono'
 import { stream } from 'hono/streaming'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { headerTokensMax } from '../../proto/x402/payload.ts'
-import { withResolvers } from '../common/runtime/with-resolvers.ts'
 import { paywall } from './paywall.ts'
 import { proxyTo, upstreamOf } from './proxy.ts'
 import { hasNginx, startNginx } from './testing/nginx.ts'
@@ -148,7 +147,7 @@ describe.each(['before', 'after'])('with compression %s the paywall', order => {
 })
 
 describe('around Hono', () => {
-  const last = withResolvers()
+  const last = Promise.withResolvers()
   let url: string
   beforeAll(async () => {
     const app = new Hono()

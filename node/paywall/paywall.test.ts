@@ -6,7 +6,6 @@ import Fastify from 'fastify'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { headerNames } from '../../proto/x402/headers.ts'
 import { headerBytesMax, headerTokensMax } from '../../proto/x402/payload.ts'
-import { withResolvers } from '../common/runtime/with-resolvers.ts'
 import { atOneMoment, eventually } from '../testing/waiting.ts'
 import { paywall } from './paywall.ts'
 import { paymentOf, Shop, summaryOf } from './testing/shop.ts'
@@ -266,7 +265,7 @@ describe('a paywall', () => {
   it.each(['text/event-stream', 'text/plain'])(
     'settles a stream of %s on its status line, and cannot repeat it',
     async type => {
-      const last = withResolvers()
+      const last = Promise.withResolvers()
       const url = await serve({ '/a': 1 }, async (_, response) => {
         response.writeHead(200, { 'content-type': type }).write('first')
         await last.promise
@@ -290,7 +289,7 @@ describe('a paywall', () => {
   })
 
   it('does not charge for half a response that Express cuts off', async () => {
-    const { promise, resolve } = withResolvers()
+    const { promise, resolve } = Promise.withResolvers()
     const app = express().use(paywall(till, { '/a': 1 }), async (request, response) => {
       request.payment.signal.addEventListener('abort', () => resolve(request.payment.payment))
       response.write('half')

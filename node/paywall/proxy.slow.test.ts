@@ -3,7 +3,7 @@
 import { connect } from 'node:net'
 import { buffer } from 'node:stream/consumers'
 import { gzipSync } from 'node:zlib'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { paywall } from './paywall.ts'
 import { proxyTo, upstreamOf } from './proxy.ts'
@@ -151,9 +151,9 @@ async function exchange(url, { method, bytes }) {
   return { status, statusLine, headers: comparable(lines.map(line => /^(.*?): (.*)$/s.exec(line).slice(1))), body }
 }
 
-it('a free route gives the upstream the same request, and the client the same response, as without the proxy', () =>
-  fc.assert(
-    fc.asyncProperty(requests, answers, async (request, answer) => {
+it('a free route gives the upstream the same request, and the client the same response, as without the proxy', async () =>
+  await fc.assert(
+    fc.property(requests, answers, async (request, answer) => {
       upstream.bytes = bytesOf(answer, request.method)
       const direct = { response: await exchange(upstreamUrl, request), seen: upstream.seen }
       expect(direct.response.status).toBe(answer.status)
@@ -163,33 +163,27 @@ it('a free route gives the upstream the same request, and the client the same re
     { seed, numRuns: 300 },
   ))
 
-it('no hang-up of the upstream or of a client ends the proxy, or makes a part of a response look whole', () =>
-  fc.assert(
-    fc.asyncProperty(
-      requests,
-      answers,
-      fc.nat(400),
-      fc.nat(200),
-      async (request, answer, answerBytes, requestBytes) => {
-        const whole = bytesOf(answer, request.method)
-        upstream.bytes = whole.slice(0, answerBytes % whole.length)
-        const leaving = connect(Number(new URL(proxyUrl).port), '127.0.0.1').on('error', () => {})
-        const begun = request.bytes.replace(/ \S+/, ' /abandoned').slice(0, requestBytes)
-        await new Promise(resolve => leaving.write(begun, 'latin1', resolve))
-        leaving.resetAndDestroy()
-        const [direct, proxied] = [await exchange(upstreamUrl, request), await exchange(proxyUrl, request)]
-        if (direct !== 'broken' && proxied !== 'broken') expect(proxied).toEqual(direct)
-        else if (direct === 'broken') expect(proxied.status ?? proxied).toBeOneOf(['broken', 502])
-        // Only the line that ends a chunked body is missing, which the parser of these tests does not wait for.
-        else expect(upstream.bytes).toMatch(/0\r\n\r?$/)
-      },
-    ),
+it('no hang-up of the upstream or of a client ends the proxy, or makes a part of a response look whole', async () =>
+  await fc.assert(
+    fc.property(requests, answers, fc.nat(400), fc.nat(200), async (request, answer, answerBytes, requestBytes) => {
+      const whole = bytesOf(answer, request.method)
+      upstream.bytes = whole.slice(0, answerBytes % whole.length)
+      const leaving = connect(Number(new URL(proxyUrl).port), '127.0.0.1').on('error', () => {})
+      const begun = request.bytes.replace(/ \S+/, ' /abandoned').slice(0, requestBytes)
+      await new Promise(resolve => leaving.write(begun, 'latin1', resolve))
+      leaving.resetAndDestroy()
+      const [direct, proxied] = [await exchange(upstreamUrl, request), await exchange(proxyUrl, request)]
+      if (direct !== 'broken' && proxied !== 'broken') expect(proxied).toEqual(direct)
+      else if (direct === 'broken') expect(proxied.status ?? proxied).toBeOneOf(['broken', 502])
+      // Only the line that ends a chunked body is missing, which the parser of these tests does not wait for.
+      else expect(upstream.bytes).toMatch(/0\r\n\r?$/)
+    }),
     { seed, numRuns: 200 },
   ))
 
-it('a paid response and its repeat are what the upstream gives', () =>
-  fc.assert(
-    fc.asyncProperty(answersWith(fc.constantFrom(200, 204, 206, 302, 304)), fc.boolean(), async (answer, isStream) => {
+it('a paid response and its repeat are what the upstream gives', async () =>
+  await fc.assert(
+    fc.property(answersWith(fc.constantFrom(200, 204, 206, 302, 304)), fc.boolean(), async (answer, isStream) => {
       const lines = isStream ? [['Content-Type', 'text/event-stream'], ...answer.lines] : answer.lines
       upstream.bytes = bytesOf({ ...answer, lines }, 'GET')
       const { header } = await shop.prepare(`${proxyUrl}/paid`)

@@ -2,7 +2,6 @@ import { request as send } from 'node:http'
 import { connect } from 'node:net'
 import { json, text } from 'node:stream/consumers'
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import { withResolvers } from '../common/runtime/with-resolvers.ts'
 import { until } from '../testing/waiting.ts'
 import { paywall } from './paywall.ts'
 import { proxyTo, upstreamOf } from './proxy.ts'
@@ -70,7 +69,7 @@ it('passes on the path that it has priced, and keeps a body framed', async () =>
 })
 
 it.each(['/free', '/api'])('streams %s, and hangs up on the upstream when the client leaves', async path => {
-  const closed = withResolvers()
+  const closed = Promise.withResolvers()
   const url = await proxyFor((_, response) => response.on('close', closed.resolve).write('first'))
   const response = await (path === '/free' ? fetch(url + path) : shop.pay(url + path))
   const chunks = response.body.pipeThrough(new TextDecoderStream()).getReader()

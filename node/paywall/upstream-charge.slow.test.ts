@@ -4,7 +4,6 @@ import { readFileSync } from 'node:fs'
 import compression from 'compression'
 import express from 'express'
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
-import { withResolvers } from '../common/runtime/with-resolvers.ts'
 import type { PartyWorld } from '../testing/parties/party-world.ts'
 import { eventually } from '../testing/waiting.ts'
 import { Bar, startWorld } from '../wallet/tabs/testing/bar.ts'
@@ -80,7 +79,7 @@ it('charges what the header or the trailer says, and shows the buyer neither', {
 it('reads on for the trailer after a hang-up, but not for ever, and not after a final header', {
   timeout,
 }, async () => {
-  let [head, upstream] = [announced, withResolvers()]
+  let [head, upstream] = [announced, Promise.withResolvers()]
   const { pay, costs } = await proxied(
     (_, response) => {
       response.writeHead(200, head).write('data: first\n\n')
@@ -89,7 +88,7 @@ it('reads on for the trailer after a hang-up, but not for ever, and not after a 
     { timeoutSeconds: 5 },
   )
   async function hangUp() {
-    upstream = withResolvers()
+    upstream = Promise.withResolvers()
     const reader = (await pay('/chat')).body.getReader()
     await reader.read()
     await reader.cancel()
@@ -143,7 +142,7 @@ it.skipIf(!hasNginx).for(Object.keys(blocks))('a stream runs through nginx with 
     ['/feed', 1_000 * 10_000],
     ['/chat', 5_000_000],
   ]) {
-    isRead = withResolvers()
+    isRead = Promise.withResolvers()
     let bytes = 0
     for await (const chunk of (await bar.fetch()(path)).body) {
       bytes += chunk.length

@@ -7,7 +7,6 @@ import express from 'express'
 import { Hono } from 'hono'
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
 import { asset, headerNames } from '../../proto/x402/headers.ts'
-import { withResolvers } from '../common/runtime/with-resolvers.ts'
 import { createMemoryDatabase } from '../common/storage/memory-database.ts'
 import { kept } from '../testing/parties/stores.ts'
 import { clientScheme, publicWallet } from '../wallet/http/open-wallet.ts'
@@ -155,7 +154,7 @@ describe.each(['express', 'hono'])('@x402/%s with our facilitator and scheme', k
     let app = servers[kind](first.till)
     const url = await shop.listen((request, response) => app(request, response))
     const { send, header } = await shop.prepare(`${url}/ask`, post('why'))
-    const presented = withResolvers()
+    const presented = Promise.withResolvers()
     shop.auditor.script = digest => {
       presented.resolve(digest)
       return 'pending'

@@ -30,7 +30,6 @@ import { createLinks, type Links } from '../common/p2p/links.ts'
 import { createRedialer, type Redialer } from '../common/p2p/redial.ts'
 import { createRequests, type Requests } from '../common/p2p/requests.ts'
 import { type ClientSession, openSession } from '../common/p2p/sessions.ts'
-import { withResolvers } from '../common/runtime/with-resolvers.ts'
 import { topics } from '../validator/sync/announcements.ts'
 import type { RunningValidator } from '../validator/validator.ts'
 import { keyOf, type TestNetwork } from './network.ts'
@@ -152,7 +151,7 @@ export class EvilValidator {
   readonly heard: { readonly from: string; readonly frame: ConsensusFrame }[] = []
   readonly asked: FetchRequest[] = []
   #answer: Answering = nothing
-  #changed = withResolvers()
+  #changed = Promise.withResolvers<void>()
 
   readonly #redialer: Redialer
   readonly #linksLost: ReadonlyMap<string, number>
@@ -214,7 +213,7 @@ export class EvilValidator {
   set answer(answering: Answering) {
     this.#answer = answering
     this.#changed.resolve()
-    this.#changed = withResolvers()
+    this.#changed = Promise.withResolvers<void>()
   }
 
   async #answerTo(request: FetchRequest, from: string): Promise<Exclude<Answer, 'silence'>> {

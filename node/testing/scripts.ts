@@ -11,7 +11,7 @@ export function startScript(
   args: readonly string[] = [],
   shell?: string,
 ): ChildProcessByStdio<null, Readable, null> {
-  const node = [process.execPath, '--import', 'tsx', fileURLToPath(file), ...args]
+  const node = [process.execPath, fileURLToPath(file), ...args]
   const [command, ...rest] = shell === undefined ? node : ['sh', '-c', `${shell}; exec "$@"`, 'sh', ...node]
   return spawn(command!, rest, { stdio: ['ignore', 'pipe', 'inherit'] })
 }

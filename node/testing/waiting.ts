@@ -14,7 +14,7 @@ const lateMsMost = 100
  * `limitMs`. A fake clock moves on by `everyMs` before each check.
  */
 export async function eventually<T>(check: () => T | Promise<T>, limitMs = 1_000, everyMs = 50): Promise<T> {
-  for (let leftMs = limitMs; ; ) {
+  for (let leftMs = limitMs; ;) {
     const since = now()
     if (process.env.VITEST && vi.isFakeTimers()) vi.advanceTimersByTime(everyMs)
     try {

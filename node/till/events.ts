@@ -45,7 +45,7 @@ export async function* readEvents(
     signal,
   }: EventsStart & { readonly follow?: boolean | undefined; readonly signal: AbortSignal },
 ): AsyncGenerator<EventRow> {
-  for (let start: EventsStart = { after, from }; !signal.aborted; ) {
+  for (let start: EventsStart = { after, from }; !signal.aborted;) {
     const rows = await page(start)
     for (const row of rows) {
       if (signal.aborted) return

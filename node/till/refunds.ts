@@ -103,7 +103,7 @@ export class Refunds {
   async #noteListed(begun: number): Promise<void> {
     const { home, signal } = this.#till
     const bank = callerTo(home, 'bank', home.own.bank, { signal, limitMs: silentMs, replyBytesMax: pageBytesMax })
-    for (let isFull = true; isFull; ) {
+    for (let isFull = true; isFull;) {
       const page = refundsFromJson(await bank('GET', `/refunds?after=${this.#listedUpTo}`))
       for (const refund of page) await this.#ofSale.run(refund.payment, () => this.#noteIfNew(refund))
       const last = page.at(-1)?.entry ?? 0

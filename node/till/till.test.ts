@@ -10,7 +10,6 @@ import { call, ownService, signedCall } from '../common/http/client.ts'
 import { CertificateChecks } from '../common/http/identity.ts'
 import { identityOf } from '../common/party/party-home.ts'
 import { UnpaidStorage } from '../common/party/unpaid-storage.ts'
-import { withResolvers } from '../common/runtime/with-resolvers.ts'
 import { createMemoryDatabase } from '../common/storage/memory-database.ts'
 import { endMember, identify, openAccount } from '../testing/parties/bank.ts'
 import { altered, payWith, userKey, weighNextRefusal } from '../testing/parties/homes.ts'
@@ -215,7 +214,7 @@ describe('a till', () => {
     const { world, auditor, tokens, pay } = await setUp()
     const { till } = await world.till('kiosk', { trustFloor: 10 })
     const untrusted = { blockSize: 9 }
-    const first = withResolvers<object>()
+    const first = Promise.withResolvers<object>()
     const asked = vi.fn((): object => untrusted).mockReturnValueOnce(first.promise)
     Object.defineProperty(auditor, 'trust', { get: asked })
     const payments = await Promise.all(tokens.map(token => pay([token])))

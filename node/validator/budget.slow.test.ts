@@ -7,7 +7,6 @@ import { createGenesis, defaultLimits } from '../../proto/genesis.ts'
 import { limits } from '../../proto/limits.ts'
 import { type ChannelClose, type Membership, type Publication, signRecord, unnumbered } from '../../proto/records.ts'
 import { digestOfName, genesisContent } from '../../proto/testing/fixtures.ts'
-import { withResolvers } from '../common/runtime/with-resolvers.ts'
 import { budgetSpent, chargeBudgets } from '../ledger/budget.ts'
 import { answerOf } from '../ledger/leaves.ts'
 import { TestLedger } from '../testing/ledger.ts'
@@ -47,7 +46,7 @@ it.each([4, 31])(
     const size = () => home.database.approximateSize()
     const before = await size()
     let blockBytes = 0
-    for (let parent = home.tip.block.digest; ; ) {
+    for (let parent = home.tip.block.digest; ;) {
       const last = await size()
       const next = ledger.publication(1)
       await ledger.hold([next])
@@ -137,7 +136,7 @@ it("a key that spends its budget does not hold up the next record of its member'
 
   // the next record arrives while the block that spends the old key's budget is being written
   const { commit } = Executor.prototype
-  const arrival = withResolvers()
+  const arrival = Promise.withResolvers()
   const committing = vi.spyOn(Executor.prototype, 'commit').mockImplementation(function (this: Executor, ...given) {
     const result = commit.apply(this, given)
     if (this.final.budgetPause(old.fingerprint) === 0) return result

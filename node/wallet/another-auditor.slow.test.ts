@@ -10,7 +10,6 @@ import { signStatement } from '../../proto/statements.ts'
 import type { Auditor } from '../auditor/auditor.ts'
 import { transactionsOf } from '../auditor/store.ts'
 import * as timers from '../common/runtime/timers.ts'
-import { withResolvers } from '../common/runtime/with-resolvers.ts'
 import { openLevelDatabase } from '../common/storage/level-database.ts'
 import { rekey } from '../testing/parties/auditor.ts'
 import { endMember, openAccount } from '../testing/parties/bank.ts'
@@ -78,7 +77,7 @@ it('has its payment presented there again while the till still waits for the fir
     return kiosk.till.take({ certificate: certificate.der, payment })
   }
   const away = new MupibError('unreachable', 'away')
-  const silence = withResolvers()
+  const silence = Promise.withResolvers()
   const present = vi
     .spyOn(Auditors.prototype, 'present')
     .mockRejectedValueOnce(away)
@@ -282,7 +281,7 @@ it('an old copy frees no tokens that arrive while it writes down that it is old'
   await original.close()
   restoreCopy(wallet.home.store)
   // the bank's reply arrives while the wallet is writing
-  const doubting = withResolvers()
+  const doubting = Promise.withResolvers()
   const { putRestoration, write } = WalletStore.prototype
   vi.spyOn(WalletStore.prototype, 'putRestoration').mockImplementation(function (this: WalletStore, restoration) {
     doubting.resolve()

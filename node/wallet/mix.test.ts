@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { denominationsOf } from '../../proto/payment/denominations.ts'
 import { chooseTokens } from './choice.ts'
@@ -28,9 +28,9 @@ function exchanged(held: readonly OwnToken[], price: bigint, offered = values): 
   return exchange.isPartial ? exchanged(next, price, offered) : next
 }
 
-it('a withdrawn mix adds up to its amount, and pays every price up to that (U2)', () => {
+it('a withdrawn mix adds up to its amount, and pays every price up to that (U2)', async () => {
   const amounts = fc.bigInt(1n, 3_000_000n)
-  fc.assert(
+  await fc.assert(
     fc.property(amounts, amounts, fc.constantFrom(1n, 5n), (amount, drawn, base) => {
       const held = tokensOf(mixFor(amount * base, [], { values: denominationsOf(base), price: 0n }))
       const price = ((drawn % amount) + 1n) * base
@@ -40,9 +40,9 @@ it('a withdrawn mix adds up to its amount, and pays every price up to that (U2)'
   )
 })
 
-it('after an exchange, any tokens pay any price up to their worth with the fewest possible (U13)', () => {
+it('after an exchange, any tokens pay any price up to their worth with the fewest possible (U13)', async () => {
   const lot = fc.record({ value: fc.constantFrom(...values), count: fc.integer({ min: 1, max: 20 }) })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(lot, { minLength: 1, maxLength: 5 }), fc.bigInt(0n, 2n ** 20n - 1n), (lots, drawn) => {
       const held = tokensOf(lots)
       const price = (drawn % worthOf(held)) + 1n
@@ -65,7 +65,7 @@ it('a large token is changed into the smaller values that its bank still issues'
 it.for([1_000n, 4_000n, 5_000n, 10_000n, 20_000n, 1_000_000n])(
   'with withdrawals of %i, at most one random price in ten needs change',
   async (amount, { annotate }) => {
-    const prices = fc.sample(fc.noBias(fc.bigInt(1n, 1_000n)), { numRuns: 1_000, seed: 1 })
+    const prices = await fc.sample(fc.noBias(fc.bigInt(1n, 1_000n)), { numRuns: 1_000, seed: 1 })
     let held: readonly OwnToken[] = []
     let waits = 0
     for (const price of prices) {

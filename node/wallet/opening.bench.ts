@@ -1,5 +1,5 @@
 // Measures the processor time of opening and closing a wallet, in all threads, by the number of its past payments.
-// Run: npx tsx node/wallet/opening.bench.ts 200 20000
+// Run: node node/wallet/opening.bench.ts 200 20000
 //
 // On the machine of docs/performance.md: 13 ms with 200 past payments, and 17 ms with 20,000.
 import { PartyWorld } from '../testing/parties/party-world.ts'

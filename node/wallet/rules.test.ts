@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { digestOfName } from '../../proto/testing/fixtures.ts'
 import type { LooseToken } from '../../proto/token.ts'
@@ -59,8 +59,8 @@ const arbitraryStep = fc.record({
 })
 
 describe('tokens', () => {
-  it('are in one state each, and none comes from nowhere or vanishes (U1)', () => {
-    fc.assert(
+  it('are in one state each, and none comes from nowhere or vanishes (U1)', async () => {
+    await fc.assert(
       fc.property(fc.array(arbitraryStep, { maxLength: 60 }), steps => {
         const wallet = new Memory()
         let serial = 0
@@ -129,8 +129,8 @@ describe('choosing tokens (U2)', () => {
   const hold = (...parts: LooseToken[][]): OwnToken[] =>
     parts.flat().map((token, i) => ({ ...token, state: i % 7 === 6 ? { kind: 'pledged', to: 'x' } : { kind: 'free' } }))
 
-  it('takes exactly the price, first those that run out first, and none that runs out before the deadline', () => {
-    fc.assert(
+  it('takes exactly the price, first those that run out first, and none that runs out before the deadline', async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: 1, max: 12 }), fc.integer({ min: 0, max: 45 }), (count, deadline) => {
         const held = hold(issue(4, 5), issue(1, 5), issue(3, 5), issue(2, 5))
         const fit = held.filter(({ state, group }) => state.kind === 'free' && group.payBy > deadline)

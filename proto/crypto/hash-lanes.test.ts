@@ -1,6 +1,6 @@
 // The lanes give the digests of node:crypto, really run, and give way to it where they cannot be trusted.
 import { createHash } from 'node:crypto'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterEach, expect, it, vi } from 'vitest'
 import { concatBytes, toHex } from '../bytes.ts'
 import { nodeCrypto } from '../platform.ts'
@@ -42,13 +42,16 @@ it('equals node:crypto for every length up to 320 bytes, in batches of up to nin
       expectDigestsOfNode(Array.from({ length: count }, (_, n) => noise(length, 10 * length + n)))
 })
 
-it('equals node:crypto for batches of mixed lengths', () => {
+it('equals node:crypto for batches of mixed lengths', async () => {
   const length = fc.oneof({ arbitrary: fc.nat(260), weight: 20 }, { arbitrary: fc.nat(70_000), weight: 1 })
   const messages = fc.array(
     fc.tuple(length, fc.nat()).map(drawn => noise(...drawn)),
     { maxLength: 80, size: 'max' },
   )
-  fc.assert(fc.property(messages, fc.integer({ min: 32, max: 96 }), expectDigestsOfNode), { seed: 1_804, numRuns: 200 })
+  await fc.assert(fc.property(messages, fc.integer({ min: 32, max: 96 }), expectDigestsOfNode), {
+    seed: 1_804,
+    numRuns: 200,
+  })
   expectDigestsOfNode(Array.from({ length: 5_000 }, (_, n) => noise(n % 251, n)))
 })
 

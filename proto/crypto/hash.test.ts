@@ -1,6 +1,6 @@
 // Domains separate what is hashed and signed for different purposes, and all implementations of SHA-256 agree.
 import { sha256 as nobleSha256 } from '@noble/hashes/sha2.js'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { toHex } from '../bytes.ts'
 import { type Domain, digestOf, domainPrefix, domains, hashParts, sha256, sha256Hex } from './hash.ts'
@@ -12,9 +12,9 @@ it('no domain prefix begins another', () => {
   for (const prefix of prefixes) expect(prefix.endsWith('00')).toBe(true)
 })
 
-it('is SHA-256', () => {
+it('is SHA-256', async () => {
   expect(sha256Hex(Buffer.from('abc'))).toBe('ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad')
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 300 }), bytes => {
       const expected = toHex(nobleSha256(bytes))
       expect([toHex(sha256(bytes)), sha256Hex(bytes)]).toEqual([expected, expected])

@@ -2,7 +2,7 @@
 // which their libraries differ.
 import * as crypto from 'node:crypto'
 import { ed25519 } from '@noble/curves/ed25519.js'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { bytesOfHex, concatBytes, toHex } from '../bytes.ts'
 import { keyOf } from '../testing/fixtures.ts'
@@ -62,9 +62,9 @@ describe('both verifiers', () => {
     expect(ed25519.verify(bytesOfHex(signature), bytesOfHex(message), key.publicKey, { zip215: false })).toBe(true)
   })
 
-  it('agree on generated signatures, true and damaged', () => {
+  it('agree on generated signatures, true and damaged', async () => {
     const flip = fc.record({ of: fc.constantFrom('none', 'message', 'key', 'signature'), bit: fc.nat(8 * 64 - 1) })
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.uint8Array({ minLength: 32, maxLength: 32 }),
         fc.uint8Array({ minLength: 64, maxLength: 64 }),

@@ -67,7 +67,7 @@ export async function meetBank(ask: AskBank, network: Digest | undefined): Promi
 const chartersMax = 64
 
 async function askCharters(ask: AskBank, epochs: Epochs): Promise<void> {
-  for (let known = -1; known < epochs.present.number; ) {
+  for (let known = -1; known < epochs.present.number;) {
     known = epochs.present.number
     const page = new FieldReader(await ask('GET', `/charters?after=${known}`), 'the charters', 'malformed')
     for (const charter of page.array('charters', chartersMax)) epochs.add(fromHex(String(charter)))

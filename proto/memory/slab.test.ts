@@ -1,9 +1,9 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { Slab, slabBytes } from './slab.ts'
 
-it('gives zeros that overlap with nothing else', () => {
-  fc.assert(
+it('gives zeros that overlap with nothing else', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.oneof(fc.nat(200), fc.nat(20_000)), { maxLength: 60, size: 'max' }), lengths => {
       const slab = new Slab()
       const taken = lengths.map((length, n) => {

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { keyOf } from '../testing/fixtures.ts'
 import { createMeter } from './meter.ts'
@@ -46,7 +46,7 @@ describe('a meter', () => {
     expect(meter.take(Buffer.from('{}\r\n\n{}\n{}\n'), 20n)).toBe(8)
   })
 
-  it('lets as many bytes pass as the maximum pays for, and no more', () => {
+  it('lets as many bytes pass as the maximum pays for, and no more', async () => {
     const amount = fc.bigInt(1n, 10n ** 9n)
     const check = (rate: bigint, max: bigint, lengths: number[]) => {
       const meter = createMeter({ kind: 'perMiB', amount: rate })
@@ -55,7 +55,7 @@ describe('a meter', () => {
       expect(meter.cost <= max).toBe(true)
       if (passed < lengths.reduce((sum, length) => sum + length, 0)) expect(meter.nextCost > max).toBe(true)
     }
-    fc.assert(fc.property(amount, fc.bigInt(0n, 10n ** 7n), fc.array(fc.nat(70_000)), check))
+    await fc.assert(fc.property(amount, fc.bigInt(0n, 10n ** 7n), fc.array(fc.nat(70_000)), check))
   })
 })
 

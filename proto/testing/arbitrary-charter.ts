@@ -1,5 +1,5 @@
 // Random charter records, for tests of their encoding.
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { toHex } from '../bytes.ts'
 import { unnumbered } from '../records.ts'
 import { arbitraryBytes, arbitraryDigest, safe } from './arbitrary.ts'

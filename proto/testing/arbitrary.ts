@@ -1,5 +1,5 @@
 // Building blocks of arbitrary values, for tests.
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { toHex } from '../bytes.ts'
 import type { Digest } from '../crypto/hash.ts'
 import { limits } from '../limits.ts'

@@ -1,5 +1,5 @@
 // Channels with known keys and chains, claims on them, and arbitrary ones, for tests.
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { bytesOfHex } from '../bytes.ts'
 import type { ChannelClaim } from '../channel/claims.ts'
 import { signClose } from '../channel/claims.ts'

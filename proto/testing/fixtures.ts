@@ -1,6 +1,6 @@
 // Values for tests: keys, arbitrary records, votes and verdicts, a certified answer, and checks that every decoder
 // must pass.
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect } from 'vitest'
 import { bytesEqual, toHex } from '../bytes.ts'
 import {

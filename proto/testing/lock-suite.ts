@@ -1,5 +1,5 @@
 // What every lock suite has to do, also the one that stands in for BLS in simulated worlds.
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { concatBytes, toHex } from '../bytes.ts'
 import { sha256 } from '../crypto/hash.ts'
@@ -59,7 +59,7 @@ function testOpening({ suite, verifier, signed, first, links }: Chain, numRuns: 
     expect(openChain(suite, verifier, first, links, new Uint8Array(suite.signatureBytes), true)).toEqual([])
   })
 
-  it('has one signature of a message, of fixed length, and takes no other bytes for it', () => {
+  it('has one signature of a message, of fixed length, and takes no other bytes for it', async () => {
     const { message, commitment, signature } = signed[1]!
     expect([commitment.length, links[0]!.lock.length, signature.length]).toEqual([
       suite.commitmentBytes,
@@ -72,7 +72,7 @@ function testOpening({ suite, verifier, signed, first, links }: Chain, numRuns: 
     expect(verifier.verify({ message, commitment: concatBytes(commitment, Uint8Array.of(1)) }, signature)).toBe(false)
     expect(suite.verifier(new Uint8Array(32))).toBeUndefined()
     expect(suite.verifier(new Uint8Array(48))).toBeUndefined()
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat(suite.signatureBytes * 8 - 1), bit => {
         expect(verifier.verify({ message, commitment }, flipped(signature, bit))).toBe(false)
       }),
@@ -90,10 +90,10 @@ function testArrival(chain: Chain, numRuns: number): void {
   const { suite, verifier, first, links } = chain
   const previous = [first, ...links]
 
-  it('finds any tampering with lock, commitment, message or order, alone and in a batch, and names the link', () => {
+  it('finds any tampering with lock, commitment, message or order, alone and in a batch, and names the link', async () => {
     const kinds =
       suite.commitmentBytes === 0 ? (['lock', 'message'] as const) : (['lock', 'message', 'commitment'] as const)
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat(links.length - 1), fc.constantFrom(...kinds), fc.nat(2000), (at, kind, bit) => {
         const bad = { ...links[at]!, [kind]: flipped(links[at]![kind], bit) }
         expect(verifier.verifyLock(previous[at]!, bad, bad.lock)).toBe(false)

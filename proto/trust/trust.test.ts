@@ -1,5 +1,5 @@
 import { Decimal } from 'decimal.js'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { type Rounding, roundings, type TrustModel, type TrustTerms, trustModels } from '../records.ts'
 import { applyBlock, explain, initialTrust, type TrustState, trustOf, xOf } from './trust.ts'
@@ -168,8 +168,8 @@ const anyCharges = fc.array(fc.oneof(fc.constant(0), fc.integer({ min: 1, max: 4
 })
 
 describe('proposition 1', () => {
-  it('trust falls with every charged token, from (W0 + 1)/(W0 + 2) to 1/(W0 + 2), and is then 0', () => {
-    fc.assert(
+  it('trust falls with every charged token, from (W0 + 1)/(W0 + 2) to 1/(W0 + 2), and is then 0', async () => {
+    await fc.assert(
       fc.property(anyTerms, terms => {
         const trusts = Array.from({ length: terms.w0 + 2 }, (_, gamma) => trustOf(terms, gamma, 20))
         const part = (numerator: number): string => new Reference(numerator).div(terms.w0 + 2).toFixed(20)
@@ -180,8 +180,8 @@ describe('proposition 1', () => {
     )
   })
 
-  it('a pessimistic trust is convex and below the neutral one, an optimistic one concave and above', () => {
-    fc.assert(
+  it('a pessimistic trust is convex and below the neutral one, an optimistic one concave and above', async () => {
+    await fc.assert(
       fc.property(w0s, w0 => {
         const [low, line, high] = (['pessimistic', 'neutral', 'optimistic'] as const).map(model =>
           Array.from({ length: w0 + 1 }, (_, gamma) => BigInt(trustOf(termsOf(w0, model), gamma, 20).replace('.', ''))),
@@ -196,8 +196,8 @@ describe('proposition 1', () => {
     )
   })
 
-  it('W never rises, stays where nothing is charged, and stays 0; γ adds up all the same', () => {
-    fc.assert(
+  it('W never rises, stays where nothing is charged, and stays 0; γ adds up all the same', async () => {
+    await fc.assert(
       fc.property(anyTerms, anyCharges, (terms, charges) => {
         let before = initialTrust(terms)
         for (const [at, after] of fold(terms, charges).entries()) {
@@ -211,8 +211,8 @@ describe('proposition 1', () => {
     )
   })
 
-  it('with floor, each block with an invalid token lowers W, so that W0 of them end it', () => {
-    fc.assert(
+  it('with floor, each block with an invalid token lowers W, so that W0 of them end it', async () => {
+    await fc.assert(
       fc.property(anyTerms, anyCharges, ({ w0, model }, charges) => {
         let last = w0
         for (const size of sizes(
@@ -227,8 +227,8 @@ describe('proposition 1', () => {
     )
   })
 
-  it('at the same charges W is smallest in the pessimistic model, which ends first, and largest in the optimistic', () => {
-    fc.assert(
+  it('at the same charges W is smallest in the pessimistic model, which ends first, and largest in the optimistic', async () => {
+    await fc.assert(
       fc.property(anyTerms, anyCharges, ({ w0, rounding }, charges) => {
         const [low, middle, high] = (['pessimistic', 'neutral', 'optimistic'] as const).map(model =>
           sizes(termsOf(w0, model, rounding), charges),
@@ -254,8 +254,8 @@ describe('proposition 1', () => {
     return { blocks, tokens: trustState.gamma }
   }
 
-  it('the pessimistic model ends first in tokens, if a share of each block is invalid', () => {
-    fc.assert(
+  it('the pessimistic model ends first in tokens, if a share of each block is invalid', async () => {
+    await fc.assert(
       fc.property(w0s, fc.integer({ min: 1, max: 30 }), (w0, oneIn) => {
         const [low, middle, high] = (['pessimistic', 'neutral', 'optimistic'] as const).map(
           model => endOf(model, w0, oneIn).tokens,
@@ -276,8 +276,8 @@ describe('proposition 1', () => {
   })
 })
 
-it('repeated floors make the optimistic model the neutral one at a token a block; carry does not', () => {
-  fc.assert(
+it('repeated floors make the optimistic model the neutral one at a token a block; carry does not', async () => {
+  await fc.assert(
     fc.property(fc.integer({ min: 3, max: 200 }), w0 => {
       const [neutral, optimistic] = (['neutral', 'optimistic'] as const).map(model =>
         sizes(termsOf(w0, model), times(w0, 1)),

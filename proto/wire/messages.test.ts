@@ -1,6 +1,6 @@
 // The envelopes: decoding reads exactly what encoding writes, refuses oversized input in time, and throws only
 // MupibErrors.
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import protobuf from 'protobufjs'
 import { describe, expect, it } from 'vitest'
 import { bytesOfHex, concatBytes, toHex } from '../bytes.ts'
@@ -138,8 +138,8 @@ const varint = (value: number): number[] => (value < 128 ? [value] : [128 | (val
 describe.each(envelopes)('$name', ({ name, arbitrary, encode, decode }) => {
   const schema = protobuf.loadSync(new URL('mupib.proto', import.meta.url).pathname).lookupType(`mupib.${name}`)
 
-  it('reads what was written', () => {
-    fc.assert(
+  it('reads what was written', async () => {
+    await fc.assert(
       fc.property(arbitrary, value => {
         const bytes = encode(value)
         expect(decode(bytes)).toEqual(value)
@@ -151,16 +151,16 @@ describe.each(envelopes)('$name', ({ name, arbitrary, encode, decode }) => {
     )
   })
 
-  it('has one encoding', () => {
-    for (const value of fc.sample(arbitrary, { numRuns: name === 'RecordAnswer' ? 1 : 12, seed: 11 })) {
+  it('has one encoding', async () => {
+    for (const value of await fc.sample(arbitrary, { numRuns: name === 'RecordAnswer' ? 1 : 12, seed: 11 })) {
       // unknown error codes are read as `refused`, and so are lists of kinds; nothing else is lost in reading
       if ((value as { type?: string }).type === 'error') continue
       expectCanonical(decode, encode, encode(value))
     }
   })
 
-  it('refuses unknown fields, other wire types, numbers that are not minimal, and fields that stand twice', () => {
-    for (const value of fc.sample(arbitrary, { numRuns: 20, seed: 12 })) {
+  it('refuses unknown fields, other wire types, numbers that are not minimal, and fields that stand twice', async () => {
+    for (const value of await fc.sample(arbitrary, { numRuns: 20, seed: 12 })) {
       const bytes = encode(value)
       const refused = (bent: Uint8Array) => expect(decoded(decode, bent), toHex(bent)).toHaveProperty('code')
       for (const wire of [0, 1, 2, 5])
@@ -175,8 +175,8 @@ describe.each(envelopes)('$name', ({ name, arbitrary, encode, decode }) => {
     }
   })
 
-  it('reads or refuses random bytes', () => {
-    fc.assert(
+  it('reads or refuses random bytes', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 60 }), bytes => {
         const read = decoded(decode, bytes)
         if ('value' in read && (read.value as { type?: string }).type !== 'error')
@@ -211,8 +211,8 @@ describe('limits', () => {
     expect(decoded(decodeClientFrame, encodeClientFrame({ id: 1, type: 'record', record }))).toEqual(tooLarge)
   })
 
-  it('leave room for the largest that may be sent', () => {
-    const [certificate] = fc.sample(arbitraryCertificate, { numRuns: 1, seed: 1 })
+  it('leave room for the largest that may be sent', async () => {
+    const [certificate] = await fc.sample(arbitraryCertificate, { numRuns: 1, seed: 1 })
     const signatures = Array.from({ length: limits.validators }, (_, signer) => ({
       signer,
       signature: new Uint8Array(64),

@@ -153,7 +153,7 @@ class PeerLoad {
   async run(inFlight: number, signal: AbortSignal, most = Number.POSITIVE_INFINITY): Promise<void> {
     this.#firstHeight = ((await this.#rpc.height()) ?? 0) + 1
     const submitting = Array.from({ length: inFlight }, () => this.#submit())
-    for (let next = this.#firstHeight; !signal.aborted && this.#count - inFlight < most; ) {
+    for (let next = this.#firstHeight; !signal.aborted && this.#count - inFlight < most;) {
       const height = String(next)
       const found = await this.#rpc.call<Blockchain>(hostOf(0), 'blockchain', { minHeight: height, maxHeight: height })
       const count = found?.block_metas[0]?.num_txs

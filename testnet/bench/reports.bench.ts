@@ -1,7 +1,7 @@
 // Measures what answers cost after many sales. It makes one purchase on a local network, stops the services, copies that
 // sale into their stores so many times, and asks the restarted services. Gives each service's processor time for a
 // command, and its slowest reply to a probe meanwhile. Needs Linux.
-// Run: npx tsx testnet/bench/reports.bench.ts 20000 200000
+// Run: node testnet/bench/reports.bench.ts 20000 200000
 import { spawn } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'

@@ -1,7 +1,7 @@
 // Measures how soon each service serves with a store of 64 MiB and with a larger one, which take turns. The history is rows
 // of 1 kB under random keys, to which nothing refers.
 //
-//   npm run build && npx tsx testnet/network/start.bench.ts [MiB of the larger store]
+//   npm run build && node testnet/network/start.bench.ts [MiB of the larger store]
 //
 // With 1 GiB, a till, an auditor, a bank or a validator is ready after 1.1 to 1.2 times the time that it takes with
 // 64 MiB (medians of five starts, on two busy cores, with the files in the system's cache).

@@ -64,7 +64,7 @@ async function install(name, source) {
   expect(installed).toContainEqual(expect.stringMatching(/^level@/))
   expect(installed.length).toBeLessThanOrEqual(60)
   // npm warns of each package that asks for a later Node than the user has.
-  const oldestNode = ':semver(20.19.0, :attr(engines, [node]), satisfies)'
+  const oldestNode = ':semver(26.0.0, :attr(engines, [node]), satisfies)'
   expect(await query(`:root :attr(engines, [node]):not(${oldestNode})`)).toEqual([])
   return project
 }
@@ -126,7 +126,7 @@ openTill('no-such-folder').then(
 `
 
 /** TypeScript 5 resolves packages in the old way under `commonjs`, and imports no ES module under `node16`. */
-const commonJsTools = ['typescript@5.9.3', '@types/node@20.19.43', 'express@5.3.0', '@types/express@5.0.6']
+const commonJsTools = ['typescript@5.9.3', '@types/node@26.6.13', 'express@5.3.0', '@types/express@5.0.6']
 
 async function expectToWorkFromCommonJs(project) {
   fs.writeFileSync(path.join(project, 'server.cts'), commonJsApplication)

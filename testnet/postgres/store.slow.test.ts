@@ -14,7 +14,6 @@ import { openPartyStore } from '../../node/common/party/party-store.ts'
 import { Connection } from '../../node/common/postgres/connection.ts'
 import { Follower } from '../../node/common/postgres/follower.ts'
 import { exportStore, importStore, ownStore } from '../../node/common/postgres/ownership.ts'
-import { withResolvers } from '../../node/common/runtime/with-resolvers.ts'
 import { formatKey, newestFormat } from '../../node/common/storage/format.ts'
 import { prefixes } from '../../node/common/storage/keys.ts'
 import { describeDatabase, rowsOf } from '../../node/testing/storage/database-suite.ts'
@@ -198,7 +197,7 @@ describe.skipIf(!postgresPrograms())('a store in PostgreSQL', () => {
     await former.write([put(1, 1)])
     const service = Fastify()
     onTestFinished(() => service.close())
-    const [asked, decided] = [withResolvers(), withResolvers()]
+    const [asked, decided] = [Promise.withResolvers(), Promise.withResolvers<void>()]
     service.get('/payment', async () => {
       asked.resolve()
       await decided.promise

@@ -4,25 +4,18 @@ import * as os from 'node:os'
 import { fileURLToPath } from 'node:url'
 import { inspect } from 'node:util'
 import { Tinypool } from 'tinypool'
-import { freshBuild, needsLoader } from '../../cli/built.js'
+import { freshBuild } from '../../cli/built.js'
 import { unlessAborted } from '../../node/common/runtime/interrupt.ts'
 import { MupibError } from '../../proto/errors.ts'
 
 const root = new URL('../..', import.meta.url)
 
-/** Returns the file that Node has to run for a TypeScript file, with its flags. That is the file's build, if it is up to date. */
-function runnable(file: URL): { filename: string; flags: string[] } {
-  const built = freshBuild(file.href.slice(root.href.length))
-  return {
-    filename: fileURLToPath(built ?? file),
-    flags: !built && needsLoader ? ['--import', import.meta.resolve('tsx')] : [],
-  }
-}
+/** Returns the file that Node has to run for a TypeScript file. That is the file's build, if it is up to date. */
+const runnable = (file: URL): string => fileURLToPath(freshBuild(file.href.slice(root.href.length)) ?? file)
 
 /** Forks a TypeScript file with an IPC channel. */
 export function forkTypeScript(file: URL, args: readonly string[], options: ForkOptions): ChildProcess {
-  const { filename, flags } = runnable(file)
-  return fork(filename, args, { ...options, execArgv: flags })
+  return fork(runnable(file), args, { ...options, execArgv: [] })
 }
 
 // Flags for workers. All cores are busy, so GC helper threads would only compete for them. With a large young
@@ -55,12 +48,11 @@ export interface CoreWork<Order, Answer> {
 export async function streamOnCores<Order, Answer>(file: URL, work: CoreWork<Order, Answer>): Promise<void> {
   const { jobs = os.availableParallelism(), signal } = work
   signal?.throwIfAborted()
-  const { filename, flags } = runnable(file)
   const pool = new Tinypool({
-    filename,
+    filename: runnable(file),
     runtime: 'child_process',
     serialization: 'advanced',
-    execArgv: [...workerFlags, ...flags],
+    execArgv: workerFlags,
     env: process.env as Record<string, string>,
     minThreads: 0,
     maxThreads: jobs,

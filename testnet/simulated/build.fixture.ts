@@ -38,15 +38,6 @@ export async function wander(): Promise<unknown[]> {
   return [new Date().toISOString(), performance.now() - elapsed, reason, new Date(0) instanceof Date, chance, bytes]
 }
 
-/** Requests a response that is written in two parts, and reports the bytes that arrive. */
-export function streamTwoParts(onBytes: (bytes: Buffer) => void): void {
-  const at = { port: 8080 }
-  createServer({}, (_, response) => {
-    response.write('a')
-    response.write('b')
-  }).listen(at, () => connect(at).on('data', onBytes).write('GET / HTTP/1.1\r\nHost: a\r\n\r\n'))
-}
-
 /** Writes one megabyte at a time to a server that keeps reading. */
 export function sendMegabytes(count: number, onBytes: (bytes: Buffer) => void): void {
   const at = { port: 8080 }

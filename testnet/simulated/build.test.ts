@@ -42,12 +42,6 @@ describe('the simulated build', () => {
     expect(await play(2)).not.toEqual(seen)
   })
 
-  it('sends the same HTTP chunks on every version of Node', async () => {
-    const received: Buffer[] = []
-    await inWorld(({ streamTwoParts }) => streamTwoParts(bytes => received.push(bytes)))
-    expect(received.join('')).toContain('1\r\na\r\n1\r\nb\r\n')
-  })
-
   it('lets a writer go on once its peer has read what was on the way', async () => {
     const received: Buffer[] = []
     await inWorld(({ sendMegabytes }) => sendMegabytes(5, bytes => received.push(bytes)))

@@ -336,7 +336,7 @@ export class Scheduler {
     if (running) throw new Error('another simulated world is running')
     running = this
     try {
-      for (let ran = 0; !isDone(); ) {
+      for (let ran = 0; !isDone();) {
         if (ran >= eventsMax) return 'events'
         const event = this.#queue.next(until)
         if (!event) {

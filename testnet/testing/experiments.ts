@@ -163,7 +163,7 @@ function writeChain(writer: Writer): void {
   const reached = new Map(honest.map(node => [node, 0]))
   let view = 0
   let last = 200
-  for (let at = 300; at < 19_600; ) {
+  for (let at = 300; at < 19_600;) {
     if (at >= splitMs[0] && at < splitMs[1]) at = splitMs[1] + 840
     view += 1
     const skips = random.fraction() < (at > 4_000 && at < 8_400 ? 0.24 : 0.04)

@@ -1,7 +1,7 @@
 // Measures `bank import` of statements of several sizes, each at a new running bank: processor time and peak memory of
 // the command and of the bank. One entry in ten waits, and the others go to the vendors. Needs Linux.
 // A size is a number of entries, or DAYSxENTRIES for a ZIP of daily statements. PROGRAM may name another cli/mupib.js.
-// Run: npm run build && npx tsx cli/bank/wires/import.bench.ts 100000 900x20
+// Run: npm run build && node cli/bank/wires/import.bench.ts 100000 900x20
 import { execFileSync, spawnSync } from 'node:child_process'
 import * as fs from 'node:fs'
 import { tmpdir } from 'node:os'

@@ -1,7 +1,7 @@
 // Reads large XML files piece by piece, and writes XML. The reader takes no document type, and so expands no entities.
 //
 // A statement of 100,000 entries has up to some hundred megabytes, and a parser that builds its whole tree needs a
-// multiple of that. `saxes` reads a stream, refuses XML that is not well-formed, and runs on Node 20. It has had no
+// multiple of that. `saxes` reads a stream and refuses XML that is not well-formed. It has had no
 // release since 6.0.0 and sets no limits itself, so this file limits size, depth and texts.
 import { closeSync, openSync, readFileSync, readSync } from 'node:fs'
 import { join } from 'node:path'

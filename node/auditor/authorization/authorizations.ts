@@ -3,7 +3,6 @@
 
 import type { Digest } from '../../../proto/crypto/hash.ts'
 import { type AnswerName, type Authorization, type SignedStatement, signStatement } from '../../../proto/statements.ts'
-import { withResolvers } from '../../common/runtime/with-resolvers.ts'
 import type { Change, Context } from '../context.ts'
 
 export type SignedAuthorization = SignedStatement<Authorization>
@@ -58,7 +57,7 @@ export class Authorizations {
   /** Like `sign`, for an authorization that is signed already, such as one from a lost store. */
   put(authorization: SignedAuthorization): Change {
     const { payload, answer } = authorization.statement
-    const { promise: stored, resolve: isStored } = withResolvers()
+    const { promise: stored, resolve: isStored } = Promise.withResolvers<void>()
     this.#recent.set(payload, { authorization, stored })
     const done = (): void => {
       if (this.#recent.get(payload)?.stored === stored) this.#recent.delete(payload)

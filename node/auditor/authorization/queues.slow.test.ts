@@ -7,7 +7,6 @@ import { signStatement, statementToJson } from '../../../proto/statements.ts'
 import * as connecting from '../../common/party/connect-member.ts'
 import * as decidedRecords from '../../common/party/decided-records.ts'
 import * as timers from '../../common/runtime/timers.ts'
-import { withResolvers } from '../../common/runtime/with-resolvers.ts'
 import type { Database } from '../../common/storage/database.ts'
 import { createMemoryDatabase } from '../../common/storage/memory-database.ts'
 import { auditBooks } from '../../testing/parties/audit.ts'
@@ -267,7 +266,7 @@ it('a flush waits for a lost block that is being taken up', async () => {
   await closeBlock()
   const auditor = await recoverWith(createMemoryDatabase())
   await world.buy(auditor, user, user.tokens.slice(6, 7))
-  const { promise: isSetAside, resolve } = withResolvers<{ flushed: Promise<number> }>()
+  const { promise: isSetAside, resolve } = Promise.withResolvers<{ flushed: Promise<number> }>()
   const { store } = auditor.context
   const openPayments = store.openPayments.bind(store)
   vi.spyOn(store, 'openPayments').mockImplementationOnce(name => {
@@ -288,7 +287,7 @@ it('a sale that comes back just before its lost block leaves the queue, however 
   const lostBlocks = context.store.lostBlocks.bind(context.store)
   const write = empty.write.bind(empty)
   vi.spyOn(context.store, 'lostBlocks').mockImplementationOnce(async () => {
-    const disk = withResolvers()
+    const disk = Promise.withResolvers()
     vi.spyOn(empty, 'write').mockImplementation((...batch) => disk.promise.then(() => write(...batch)))
     void intake.present(world.presented(user, payment), world.vendor.certificate)
     await until(() => queues.state(user.key)?.queuedTokens === 5)
@@ -554,7 +553,7 @@ it('a user gets no credit while a lost block is being taken up, and its queue co
   await closeBlock()
   const auditor = await recoverWith(createMemoryDatabase())
   await world.buy(auditor, user, user.tokens.slice(6, 7))
-  const { promise: meanwhile, resolve } = withResolvers<{ bought: Promise<Bought> }>()
+  const { promise: meanwhile, resolve } = Promise.withResolvers<{ bought: Promise<Bought> }>()
   const { store } = auditor.context
   const openPayments = store.openPayments.bind(store)
   vi.spyOn(store, 'openPayments').mockImplementationOnce(name => {

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { zeroDigest } from '../../../proto/crypto/hash.ts'
 import { limits } from '../../../proto/limits.ts'
@@ -467,8 +467,8 @@ function play(
 }
 
 describe('in any history', () => {
-  it('no payload is decided by two blocks, and none changes its final answer', () => {
-    fc.assert(
+  it('no payload is decided by two blocks, and none changes its final answer', async () => {
+    await fc.assert(
       fc.property(moves, history => {
         const decidedBy = new Map<string, number>()
         const final = new Map<string, Answer>()
@@ -488,8 +488,8 @@ describe('in any history', () => {
     )
   })
 
-  it('payments keep their order through queue, blocks and holding', () => {
-    fc.assert(
+  it('payments keep their order through queue, blocks and holding', async () => {
+    await fc.assert(
       fc.property(moves, history => {
         const order: number[] = []
         play(history, (event, before, after) => {
@@ -502,8 +502,8 @@ describe('in any history', () => {
     )
   })
 
-  it('only a last payment is pending, and a block without it stays below W', () => {
-    fc.assert(
+  it('only a last payment is pending, and a block without it stays below W', async () => {
+    await fc.assert(
       fc.property(moves, history => {
         play(history, (_event, before, after, effects) => {
           for (const effect of effects) {
@@ -520,8 +520,8 @@ describe('in any history', () => {
     )
   })
 
-  it('nobody waits while what was delivered since the last verdict stays below W', () => {
-    fc.assert(
+  it('nobody waits while what was delivered since the last verdict stays below W', async () => {
+    await fc.assert(
       fc.property(moves, fc.option(fc.integer({ min: 1, max: 10_000 }), { nil: undefined }), (history, shareBp) => {
         play(
           history,
@@ -538,9 +538,9 @@ describe('in any history', () => {
     )
   })
 
-  it('what is delivered and not verified stays below W and below the limit of the user', () => {
+  it('what is delivered and not verified stays below W and below the limit of the user', async () => {
     const shares = fc.option(fc.integer({ min: 1, max: 10_000 }), { nil: undefined })
-    fc.assert(
+    await fc.assert(
       fc.property(moves, shares, fc.bigInt({ min: 1n, max: 9n }), (history, shareBp, value) => {
         play(
           history.filter(({ move }) => move !== 'refuse'),
@@ -557,8 +557,8 @@ describe('in any history', () => {
     )
   })
 
-  it('numbers follow one another, and each block names the one before', () => {
-    fc.assert(
+  it('numbers follow one another, and each block names the one before', async () => {
+    await fc.assert(
       fc.property(moves, history => {
         play(history, (event, before, after, effects) => {
           for (const effect of effects)
@@ -570,8 +570,8 @@ describe('in any history', () => {
     )
   })
 
-  it('what is kept is what is open: the store can put the state together again after any step', () => {
-    fc.assert(
+  it('what is kept is what is open: the store can put the state together again after any step', async () => {
+    await fc.assert(
       fc.property(moves, history => {
         const kept = new Map<string, number>()
         const answers = new Map<string, Answer>()
@@ -592,8 +592,8 @@ describe('in any history', () => {
     )
   })
 
-  it('after a flush and the verdicts nothing is open', () => {
-    fc.assert(
+  it('after a flush and the verdicts nothing is open', async () => {
+    await fc.assert(
       fc.property(moves, history => {
         let state = play(history, () => {})
         state = step(state, { type: 'flush', now: 1_000 }).state

@@ -11,7 +11,6 @@ import { keyOf } from '../../../proto/testing/fixtures.ts'
 import { Bank } from '../../bank/bank.ts'
 import { BankStore } from '../../bank/tokens/store.ts'
 import { writeRunFile } from '../../common/runtime/run-file.ts'
-import { withResolvers } from '../../common/runtime/with-resolvers.ts'
 import { reconcileBooks } from '../../testing/parties/audit.ts'
 import { rekey } from '../../testing/parties/auditor.ts'
 import { admit, endMember, identify, openAccount, revoke } from '../../testing/parties/bank.ts'
@@ -389,7 +388,7 @@ it('a till brings back its newest sales first, several at once, and after a fail
   await wallet.withdraw(3)
   await buy(wallet, 1n, 1n, 1n)
   const presented: number[] = []
-  const { promise: allUnderWay, resolve } = withResolvers()
+  const { promise: allUnderWay, resolve } = Promise.withResolvers()
   const { present } = Auditors.prototype
   const spy = vi.spyOn(Auditors.prototype, 'present').mockImplementation(async function (this: Auditors, sale) {
     const nth = presented.push(sale.number)

@@ -13,7 +13,6 @@ import { signedCall } from '../../common/http/client.ts'
 import type { Identity } from '../../common/http/identity.ts'
 import { createServer } from '../../common/http/server.ts'
 import { identityOf } from '../../common/party/party-home.ts'
-import { withResolvers } from '../../common/runtime/with-resolvers.ts'
 import type { Database } from '../../common/storage/database.ts'
 import { createMemoryDatabase } from '../../common/storage/memory-database.ts'
 import { auditBooks } from '../../testing/parties/audit.ts'
@@ -384,7 +383,7 @@ describe('money', () => {
     await started()
     const auditor = await open({ withholding: 0 })
     await auditor.outbox.askBanks()
-    const late = withResolvers<void>()
+    const late = Promise.withResolvers()
     const reply = { results: [], balance: 0n, startedAt: world.bank.startedAt }
     const asked = vi.spyOn(world.bank, 'transfer').mockImplementationOnce(() => late.promise.then(() => reply))
     const asking = auditor.outbox.askBanks()

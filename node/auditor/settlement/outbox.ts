@@ -262,7 +262,7 @@ export class Outbox implements Sender {
     let isAwaited = true
     const settle = async (): Promise<void> => {
       await first
-      for (let known = -1; isAwaited && known !== this.#reopenings; ) {
+      for (let known = -1; isAwaited && known !== this.#reopenings;) {
         known = this.#reopenings
         await this.#redemptions.settled()
         await this.#transfers.settled()

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { limits } from '../../../proto/limits.ts'
 import { blockBooks, emptyTotals, settlePayment } from './rules.ts'
@@ -23,10 +23,10 @@ describe('settlement', () => {
     expect(transfers([1n, 7n, limits.amount], 10_000)).toEqual([0n, 0n, 0n])
   })
 
-  it('pays ⌊S/10000⌋ in all, none of it more than its payment is worth, whatever ρ becomes', () => {
+  it('pays ⌊S/10000⌋ in all, none of it more than its payment is worth, whatever ρ becomes', async () => {
     const amount = fc.bigInt({ min: 1n, max: limits.amount })
     const payment = fc.record({ worth: amount, withholdingBp: fc.integer({ min: 0, max: 10_000 }) })
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(payment), payments => {
         let totals = emptyTotals
         for (const { worth, withholdingBp } of payments) {
@@ -49,10 +49,10 @@ describe('the books of a block', () => {
     expect(books).toEqual({ paid: 76n, margin: 19n, received: 89n, covered: 6n })
   })
 
-  it('balance to the unit', () => {
+  it('balance to the unit', async () => {
     const amount = fc.bigInt({ min: 1n, max: limits.amount })
     const payment = fc.tuple(amount, amount).map(([consumed, lost]) => ({ worth: consumed + lost, consumed }))
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(payment), fc.integer({ min: 0, max: 10_000 }), (payments, withholdingBp) => {
         const paid = transfers(
           payments.map(({ worth }) => worth),

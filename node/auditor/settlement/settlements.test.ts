@@ -1,5 +1,4 @@
 import { expect, it, onTestFinished, vi } from 'vitest'
-import { withResolvers } from '../../common/runtime/with-resolvers.ts'
 import { AuditorWorld } from '../../testing/parties/auditor.ts'
 import { until } from '../../testing/waiting.ts'
 
@@ -10,7 +9,7 @@ it('shows a settlement only once it is on disk, and then without reading it back
   world.onClose(() => auditor.close())
   const user = await world.user(5)
   const { store, money } = auditor.context
-  const disk = withResolvers()
+  const disk = Promise.withResolvers()
   const write = store.write.bind(store)
   vi.spyOn(store, 'write').mockImplementation(rows => disk.promise.then(() => write(rows)))
   const put = vi.spyOn(money, 'putSettlement')

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { limits } from '../../../proto/limits.ts'
 import { createAmount } from '../../../proto/money.ts'
@@ -62,8 +62,8 @@ const arbitraryEvent: fc.Arbitrary<BookedEvent> = fc.oneof(
 )
 
 describe('the journal', () => {
-  it('sums to 0 and keeps every balance in range, whatever is booked (BA1, BA2, BA3)', () => {
-    fc.assert(
+  it('sums to 0 and keeps every balance in range, whatever is booked (BA1, BA2, BA3)', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.array(arbitraryEvent, { minLength: 1, maxLength: 3 }), { maxLength: 30 }), writes => {
         const books = new MemoryBooks(parties)
         for (const events of writes) {
@@ -87,8 +87,8 @@ describe('the journal', () => {
     )
   })
 
-  it('books an event once; a repeat changes nothing (BA4)', () => {
-    fc.assert(
+  it('books an event once; a repeat changes nothing (BA4)', async () => {
+    await fc.assert(
       fc.property(fc.array(arbitraryEvent, { maxLength: 20 }), events => {
         const once = new MemoryBooks(parties)
         const twice = new MemoryBooks(parties)
@@ -133,7 +133,7 @@ describe('the journal', () => {
 })
 
 describe('tokens', () => {
-  it('are used once, and what is outstanding never goes below zero (BT1, BT2, BT3)', () => {
+  it('are used once, and what is outstanding never goes below zero (BT1, BT2, BT3)', async () => {
     const step = fc.oneof(
       fc.record({
         indices: fc.array(fc.nat(12), { minLength: 1, maxLength: 4 }),
@@ -141,7 +141,7 @@ describe('tokens', () => {
       }),
       fc.constant('expire' as const),
     )
-    fc.assert(
+    await fc.assert(
       fc.property(fc.integer({ min: 1, max: 10 }), fc.array(step, { maxLength: 12 }), (issued, steps) => {
         let use = createTokenUse(issued, { bank: '', value: 1n, expiry: 0 })
         const used = new Set<number>()

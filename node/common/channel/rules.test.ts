@@ -1,5 +1,5 @@
 // Rules CC1 to CC8 and CV1 to CV8, without wire, clock or store.
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it, vi } from 'vitest'
 import { signClose, verifyClaim } from '../../../proto/channel/claims.ts'
 import {
@@ -374,14 +374,14 @@ describe('a vendor', () => {
     expect(refusals(take(full, { ...full.vendor.last!, index: 3, amount: 15n }))).toEqual(['too_many'])
   })
 
-  it('takes what is good however it falls into turns with what is refused (CV2)', () => {
+  it('takes what is good however it falls into turns with what is refused (CV2)', async () => {
     const { made } = payments(6, { suite: 'xor' })
     const other = pairOf({ suite: 'xor', seed: 'another channel' }).pay(2).clientStored[2]!
     const offered = fc.oneof(
       fc.integer({ min: 1, max: 6 }).map(index => made[index]!),
       fc.constantFrom(other, { ...made[3]!, amount: 6n }, { ...made[2]!, signature: made[3]!.signature }),
     )
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(offered, { maxLength: 12 }), fc.array(fc.nat(11)), (list, cuts) => {
         const [together, apart] = [pairOf({ suite: 'xor' }), pairOf({ suite: 'xor' })]
         const ends = [...new Set(cuts), list.length].filter(end => end <= list.length).sort((a, b) => a - b)
@@ -657,12 +657,12 @@ it('a message of the other side, or a refusal without a known reason, is malform
 })
 
 describe('both together', () => {
-  it('lose at most one unit, whatever is cut and whoever crashes, and end at the same index', () => {
+  it('lose at most one unit, whatever is cut and whoever crashes, and end at the same index', async () => {
     const steps = fc.array(fc.constantFrom('pay', 'cut', 'connect', 'client_crash', 'vendor_crash', 'lose_answer'), {
       minLength: 5,
       maxLength: 60,
     })
-    fc.assert(
+    await fc.assert(
       fc.property(steps, fc.constantFrom(1, 8), (script, lockBatch) => {
         const pair = pairOf({ suite: 'xor', lockBatch, paymentsMax: 70 })
         const { client: context, vendor } = pair.channel

@@ -105,7 +105,7 @@ export class BudgetQueue {
   async #serve(): Promise<void> {
     this.#isServing = true
     clearTimeout(this.#timer)
-    for (let since = performance.now(); ; ) {
+    for (let since = performance.now(); ;) {
       if (performance.now() - since > servingMsMost) since = await nextRound().then(() => performance.now())
       // not before the last one has done what it can without waiting, and was charged for that
       await new Promise(resolve => queueMicrotask(() => process.nextTick(resolve)))

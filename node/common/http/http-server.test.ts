@@ -82,8 +82,7 @@ it.each([
   [
     'chunks announced after a thousand other headers',
     `POST / HTTP/1.1\r\nhost: a\r\n${'a:\r\n'.repeat(1_100)}transfer-encoding: chunked\r\n\r\n`,
-    // some later Node refuses it before it is a request; 26 does
-    [process.version.startsWith('v20.') ? 1 : expect.toBeOneOf([0, 1]), 0],
+    [0, 0],
   ],
   ['many headers', `GET / HTTP/1.1\r\nhost: a\r\n${'a:\r\n'.repeat(99)}\r\n`, [1, 0]],
   ['an unknown expectation', 'GET / HTTP/1.1\r\nhost: a\r\nexpect: more\r\n\r\n', [1, 0]],

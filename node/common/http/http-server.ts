@@ -85,7 +85,7 @@ function checkParser(): void {
   socket.destroy()
   if (isKnown) return
   throw new MupibError('bug', `the HTTP parser of Node ${process.versions.node} is not as mupib's limits need it`, {
-    hint: 'use a version of Node that README names',
+    hint: 'use Node 26',
   })
 }
 checkParser()

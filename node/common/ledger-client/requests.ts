@@ -4,7 +4,6 @@ import type { Digest } from '../../../proto/crypto/hash.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import type { ClientFrame, RecordAnswer } from '../../../proto/wire/client-messages.ts'
 import { type Backoff, createBackoff } from '../runtime/backoff.ts'
-import { withResolvers } from '../runtime/with-resolvers.ts'
 import { clientSettings } from './settings.ts'
 import type { VerifiedAnswer } from './types.ts'
 import type { ValidatorLink } from './validator-link.ts'
@@ -126,7 +125,7 @@ export class Retries {
 /** A request with one result. By default it begins again at a validator whose pause is over. */
 export abstract class Question<T> implements Request {
   readonly id: number
-  readonly #answer = withResolvers<T>()
+  readonly #answer = Promise.withResolvers<T>()
   readonly answered = this.#answer.promise
   protected readonly context: RequestContext
   protected readonly retries: Retries

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { encodeFrames, FrameDecoder, frameBytesAhead } from './frames.ts'
 
@@ -34,8 +34,8 @@ describe('frames of libp2p', () => {
 })
 
 describe('frames', () => {
-  it('come out as they went in, however the bytes are cut', () => {
-    fc.assert(
+  it('come out as they went in, however the bytes are cut', async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.uint8Array({ minLength: 1, maxLength: 300 }), { maxLength: 30 }),
         fc.array(fc.integer({ min: 1, max: 50 }), { minLength: 1 }),

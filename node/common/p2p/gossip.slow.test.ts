@@ -15,7 +15,6 @@ import {
   workFor,
 } from '../../testing/p2p.ts'
 import { until } from '../../testing/waiting.ts'
-import { withResolvers } from '../runtime/with-resolvers.ts'
 import { FrameDecoder } from './frames.ts'
 import { createGossip, type Gossip, type GossipOptions } from './gossip.ts'
 import { networkLimits } from './limits.ts'
@@ -174,7 +173,7 @@ describe('gossip', () => {
     withoutTimeShares()
     const [a, b, { seenCache }] = await openPair()
     const seen = vi.spyOn(seenCache, 'put')
-    const { promise: checked, resolve } = withResolvers<'accept'>()
+    const { promise: checked, resolve } = Promise.withResolvers<'accept'>()
     const bytes = 1024 * 1024
     const most = networkLimits.gossipValidatingBytes / bytes
     let waiting = 0

@@ -13,7 +13,6 @@
 //
 // Cost: Records arrive in two ways, and each record can cost n² announcements of 32 bytes.
 
-import '../runtime/with-resolvers.ts'
 import { createHash } from 'node:crypto'
 import { type GossipSub, type GossipsubOpts, gossipsub, TopicValidatorResult } from '@chainsafe/libp2p-gossipsub'
 import { type Connection, type Stream, start, stop } from '@libp2p/interface'

@@ -1,7 +1,6 @@
 // The libp2p host of a validator or a client: who may connect (decided by key, before any protocol runs), streams by
 // role, and penalties.
-import { deadline } from '../runtime/deadline.ts'
-import '../runtime/with-resolvers.ts'
+
 import { noise } from '@chainsafe/libp2p-noise'
 import { yamux } from '@chainsafe/libp2p-yamux'
 import { privateKeyFromRaw, publicKeyFromRaw } from '@libp2p/crypto/keys'
@@ -14,6 +13,7 @@ import { concatBytes } from '../../../proto/bytes.ts'
 import { signingKeyFromSeed } from '../../../proto/crypto/keys.ts'
 import { MupibError } from '../../../proto/errors.ts'
 import { connectionsMax } from '../runtime/connections-max.ts'
+import { deadline } from '../runtime/deadline.ts'
 import { withoutPeerId } from './address-book.ts'
 import { MuxerGuard } from './guarded-muxer.ts'
 import { admitSocket, guardSocket, Strangers } from './guarded-sockets.ts'

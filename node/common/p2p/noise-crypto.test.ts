@@ -1,6 +1,6 @@
 // Against another implementation, because a node that differs from the standard would still understand its own kind.
 import { pureJsCrypto as other } from '@chainsafe/libp2p-noise'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { toHex } from '../../../proto/bytes.ts'
 import { noiseCrypto } from './noise-crypto.ts'
@@ -15,7 +15,7 @@ it('agrees on keys, and on none with a point of small order', () => {
   expect(() => noiseCrypto.generateX25519SharedKey(own.privateKey, new Uint8Array(32))).toThrow()
 })
 
-it('seals and opens packets, and refuses one that is changed or cut short', () => {
+it('seals and opens packets, and refuses one that is changed or cut short', async () => {
   const text = fc.uint8Array({ maxLength: 5_000, size: 'max' })
   const property = fc.property(text, bytes(12), fc.uint8Array(), bytes(32), fc.nat(), (plain, nonce, data, key, at) => {
     const open = (packet: Uint8Array) => noiseCrypto.chaCha20Poly1305Decrypt(packet, nonce, data, key).subarray()
@@ -29,5 +29,7 @@ it('seals and opens packets, and refuses one that is changed or cut short', () =
     sealed[at % sealed.length]! ^= 1
     expect(() => open(sealed)).toThrow()
   })
-  fc.assert(property, { examples: [[new Uint8Array(0), new Uint8Array(12), new Uint8Array(0), new Uint8Array(32), 0]] })
+  await fc.assert(property, {
+    examples: [[new Uint8Array(0), new Uint8Array(12), new Uint8Array(0), new Uint8Array(32), 0]],
+  })
 })

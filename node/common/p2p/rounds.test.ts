@@ -1,12 +1,11 @@
 import { expect, it } from 'vitest'
-import { withResolvers } from '../runtime/with-resolvers.ts'
 import { networkLimits } from './limits.ts'
 import { Rounds } from './rounds.ts'
 
 it('resumes in turns the connection that has waited longest and the one with the fewest bytes', async () => {
   const rounds = new Rounds()
   const resumed: number[] = []
-  const all = withResolvers()
+  const all = Promise.withResolvers()
   for (const readBufferLength of [500, 400, 300, 200, 100])
     rounds.resumeLater({
       readBufferLength,

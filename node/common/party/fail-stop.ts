@@ -1,9 +1,8 @@
 // Stops a party that cannot continue safely. After a failed write, its memory may be ahead of its disk, so it must not
 // answer anything more. Whoever runs the party waits for `failed`, and then closes it.
-import { withResolvers } from '../runtime/with-resolvers.ts'
 
 export class FailStop {
-  readonly #failure = withResolvers<never>()
+  readonly #failure = Promise.withResolvers<never>()
   /** Rejects with the first failure, unless the party was already closing. */
   readonly failed: Promise<never> = this.#failure.promise
   #hasFailed = false

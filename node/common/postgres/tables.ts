@@ -189,7 +189,7 @@ export class Tables {
    */
   async *rowsAfter({ id }: Head, batch: number, pageBytes: number): AsyncGenerator<Page> {
     const pages = this.#pagesAfter(id, batch, pageBytes)
-    for (let next = pages.next(); ; ) {
+    for (let next = pages.next(); ;) {
       const page: Page = (await next).value
       if (page.isLast) return yield page
       // The server reads the next page while the caller stores this one. A failure is thrown where it is awaited.
@@ -210,7 +210,7 @@ export class Tables {
     )
     const count = Math.ceil(pageBytes / smallBytes)
     const byKey = 'SELECT key, value FROM mupib_rows WHERE store = $1 AND key = ANY($2::bytea[])'
-    for (let isLast = false; !isLast; ) {
+    for (let isLast = false; !isLast;) {
       const listed = await this.connection.query<ListedRow>(`FETCH ${count} FROM later`)
       let rows: Row[] = listed.filter(({ bytes }) => bytes <= smallBytes)
       for (const [at, keys] of keysOfLarge(listed, pageBytes).entries()) {
@@ -228,7 +228,7 @@ export class Tables {
     const remove = `WITH gone AS (DELETE FROM mupib_rows WHERE store = $1 AND key IN (${some}) RETURNING key)
       SELECT key FROM gone ORDER BY key DESC LIMIT 1`
     // in parts, each of which stays within the time limit of a query
-    for (let last: Uint8Array | undefined = Buffer.alloc(0); last; )
+    for (let last: Uint8Array | undefined = Buffer.alloc(0); last;)
       last = (await this.connection.query<Row>(remove, [head.id, last]))[0]?.key
     const insert =
       'INSERT INTO mupib_rows SELECT $1, key, value, $2 FROM unnest($3::bytea[], $4::bytea[]) AS row (key, value)'

@@ -1,13 +1,13 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { parseBounded } from './bounded-json.ts'
 
 const parse = (text: string, valuesMax = 100): unknown => parseBounded(Buffer.from(text), valuesMax)
 const tooLarge = expect.objectContaining({ code: 'too_large' })
 
-it('reads what JSON.parse reads', () => {
+it('reads what JSON.parse reads', async () => {
   const texts = fc.json({ maxDepth: 5, stringUnit: 'binary' }).filter(text => !text.includes('"toString":'))
-  fc.assert(fc.property(texts, text => void expect(parse(text, text.length)).toEqual(JSON.parse(text))))
+  await fc.assert(fc.property(texts, text => void expect(parse(text, text.length)).toEqual(JSON.parse(text))))
   expect(() => parse('{"open')).toThrow(SyntaxError)
 })
 

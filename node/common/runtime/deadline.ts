@@ -1,5 +1,4 @@
-// Deadlines as abort signals. Do not use `AbortSignal.timeout` for them: if only `AbortSignal.any` refers to such a
-// signal, Node 20 may collect it as garbage, and it never fires.
+// Deadlines as abort signals. `AbortSignal.timeout` takes no more than 25 days, and ignores the clock of a simulation.
 import { setMaxListeners } from 'node:events'
 
 /** A timer that is set for longer, some 25 days, fires at once. */
@@ -20,10 +19,7 @@ export function deadline(ms: number, ...others: readonly AbortSignal[]): AbortSi
   return others.length === 0 ? over.signal : AbortSignal.any([...others, over.signal])
 }
 
-/**
- * Returns a controller that also aborts with a signal. Once aborted it leaves nothing behind there, whereas Node 20 keeps
- * an entry for every `AbortSignal.any`.
- */
+/** Returns a controller that also aborts with a signal. Once aborted, it leaves nothing behind on that signal. */
 export function following(signal: AbortSignal): AbortController {
   const controller = new AbortController()
   const abort = (): void => controller.abort(signal.reason)

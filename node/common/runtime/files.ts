@@ -167,7 +167,7 @@ function writeBeside(
     const handle = openSync(beside, 'wx', mode)
     try {
       const bytes = typeof content === 'string' ? Buffer.from(content, 'utf8') : content
-      for (let at = 0; at < bytes.length; ) at += writeSync(handle, bytes, at)
+      for (let at = 0; at < bytes.length;) at += writeSync(handle, bytes, at)
       fsyncSync(handle)
     } finally {
       closeSync(handle)

@@ -6,14 +6,6 @@ export function sum(values: Iterable<number>): number {
   return total
 }
 
-/** Groups items by a key, both in their order. Node 20 lacks `Map.groupBy`. */
-export function groupBy<T, Key>(items: Iterable<T>, keyOf: (item: T) => Key): Map<Key, [T, ...T[]]> {
-  const groups = new Map<Key, [T, ...T[]]>()
-  for (const item of items) {
-    const key = keyOf(item)
-    const group = groups.get(key)
-    if (group) group.push(item)
-    else groups.set(key, [item])
-  }
-  return groups
-}
+/** `Map.groupBy`, with a type that says that no group is empty. */
+export const groupBy = <T, Key>(items: Iterable<T>, keyOf: (item: T) => Key): Map<Key, [T, ...T[]]> =>
+  Map.groupBy(items, item => keyOf(item)) as Map<Key, [T, ...T[]]>

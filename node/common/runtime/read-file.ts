@@ -30,7 +30,7 @@ export function readAtMost(file: string, bytesMax: number, code: ErrorCode): Uin
 export function readToEnd(handle: number, file: string, bytesMax: number, code: ErrorCode): Uint8Array {
   const buffer = Buffer.alloc(64 * 1024)
   const pieces: Buffer[] = []
-  for (let total = 0; total <= bytesMax; ) {
+  for (let total = 0; total <= bytesMax;) {
     const length = readSync(handle, buffer, 0, buffer.length, null)
     if (length === 0) return Buffer.concat(pieces)
     pieces.push(Buffer.from(buffer.subarray(0, length)))

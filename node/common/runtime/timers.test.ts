@@ -1,7 +1,6 @@
 // Alarms, and waits with a limit.
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { Alarm, atMost, inTurns } from './timers.ts'
-import { withResolvers } from './with-resolvers.ts'
 
 test('a limit gives way to what is in time and to failures', async () => {
   expect(await atMost(5_000, Promise.resolve(1))).toBe(1)
@@ -12,7 +11,7 @@ test('a limit gives way to what is in time and to failures', async () => {
 test('an alarm rings once at its time, although an earlier look that found nothing ends last', async () => {
   vi.useFakeTimers({ now: 0 })
   onTestFinished(() => void vi.useRealTimers())
-  const slow = withResolvers<undefined>()
+  const slow = Promise.withResolvers<undefined>()
   const rung: number[] = []
   const next = vi.fn(async () => (rung.length === 0 ? 5_000 : undefined)).mockReturnValueOnce(slow.promise)
   const alarm = new Alarm({
@@ -29,7 +28,7 @@ test('an alarm rings once at its time, although an earlier look that found nothi
 })
 
 test('an alarm reports what fails when it rings', async () => {
-  const failed = withResolvers<unknown>()
+  const failed = Promise.withResolvers<unknown>()
   await new Alarm({ next: async () => 0, ring: () => Promise.reject('no disk'), onFailure: failed.resolve }).set()
   expect(await failed.promise).toBe('no disk')
 })

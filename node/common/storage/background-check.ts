@@ -86,7 +86,7 @@ function* patrol(location: string, values: ValueLog, onDamaged: (file: string) =
       closeSync(descriptor)
     }
   }
-  for (let end = values.length; end > 0; ) {
+  for (let end = values.length; end > 0;) {
     const bytes = values.verifyChunkBefore(end)
     end -= bytes
     yield bytes
@@ -96,7 +96,7 @@ function* patrol(location: string, values: ValueLog, onDamaged: (file: string) =
 /** Takes a patrol's next steps. Returns false if its round is over. Throws only if a file is damaged. */
 function verifySlice(round: Generator<number>): boolean {
   try {
-    for (let bytes = 0; bytes < storeLimits.bytesVerifiedAtOnce; ) {
+    for (let bytes = 0; bytes < storeLimits.bytesVerifiedAtOnce;) {
       const step = round.next()
       if (step.done) return false
       bytes += step.value

@@ -2,7 +2,7 @@
 
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { withTempFolder } from '../../testing/storage/temp-folder.ts'
 import { crc32c, unmaskCrc32c } from './crc32c.ts'
@@ -60,9 +60,9 @@ test('CRC-32C is that of RFC 3720, and the mask is undone', () => {
   expect(unmaskCrc32c((((0xe3069283 >>> 15) | (0xe3069283 << 17)) + 0xa282ead8) >>> 0)).toBe(0xe3069283)
 })
 
-test('records of any size come back as they were written', () => {
+test('records of any size come back as they were written', async () => {
   const lengths = fc.oneof(fc.nat(60), fc.integer({ min: 32_740, max: 32_780 }), fc.nat(100_000))
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(lengths, { maxLength: 8 }), lengths => {
       const records = lengths.map((length, i) => recordOf(length, i + 1))
       const { found, tornAt } = scanned(writeLog(records))

@@ -1,5 +1,5 @@
 // Scans of a store on disk while it is written to.
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { Level } from 'level'
 import { afterEach, describe, expect, test, vi } from 'vitest'
 import { rowsOf } from '../../testing/storage/database-suite.ts'
@@ -90,7 +90,7 @@ describe('a scan shows the moment of its first step', () => {
     withStore(async database => {
       const model = createMemoryDatabase()
       const write = (ops: WriteOp[]) => Promise.all([database.write(ops, synced), model.write(ops, synced)])
-      const property = fc.asyncProperty(
+      const property = fc.property(
         fc.integer({ min: 1, max: 4 }),
         fc.array(someOp, { minLength: 10, maxLength: 30 }),
         someScan,

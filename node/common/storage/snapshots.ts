@@ -88,7 +88,7 @@ export class Snapshots {
     const iterator = this.#level.iterator({ ...options, highWaterMarkBytes: readAheadBytes, snapshot })
     try {
       const rows: StoredRow[] = []
-      for (let bytes = 0; rows.length < options.limit && bytes < readAheadBytes; ) {
+      for (let bytes = 0; rows.length < options.limit && bytes < readAheadBytes;) {
         const more = await iterator.nextv(options.limit - rows.length)
         if (more.length === 0) return { rows, isLast: true }
         for (const [key, stored] of more) bytes += key.length + stored.length

@@ -1,4 +1,4 @@
-// Measures the state tree over LevelDB: microseconds per updated row by size of the state. Run: npx tsx
+// Measures the state tree over LevelDB: microseconds per updated row by size of the state. Run: node
 // node/common/storage/state-tree.bench.ts 10000 100000 1000000
 import { createHash } from 'node:crypto'
 import { mkdtemp, rm } from 'node:fs/promises'

@@ -1,6 +1,6 @@
 // Compares the state tree with plain maps and a simple root, and tests it with a database that returns wrong data.
 import { createHash } from 'node:crypto'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test, vi } from 'vitest'
 import { bytesEqual } from '../../../proto/bytes.ts'
 import { rowsOf } from '../../testing/storage/database-suite.ts'
@@ -79,9 +79,9 @@ describe('root', () => {
     `)
   })
 
-  test('equals the naive one, in any order, in any number of blocks, and after a restart', () =>
-    fc.assert(
-      fc.asyncProperty(fc.array(anyRows, { maxLength: 4 }), fc.boolean(), async (blocks, commits) => {
+  test('equals the naive one, in any order, in any number of blocks, and after a restart', async () =>
+    await fc.assert(
+      fc.property(fc.array(anyRows, { maxLength: 4 }), fc.boolean(), async (blocks, commits) => {
         const { database, tree } = newTree()
         let view: StateView = tree.final
         for (const block of blocks) {
@@ -101,8 +101,8 @@ describe('root', () => {
       { numRuns: 25 },
     ))
 
-  test('can be asked for between puts', () =>
-    fc.assert(
+  test('can be asked for between puts', async () =>
+    await fc.assert(
       fc.property(fc.array(anyRows, { minLength: 1, maxLength: 3 }), parts => {
         const draft = newTree().tree.final.fork()
         const rows = new Map<number, number>()
@@ -129,9 +129,9 @@ describe('overlays', () => {
     late: fc.boolean(),
   })
 
-  test('each view answers as a plain map does, whatever becomes final, and with caches of any size', () =>
-    fc.assert(
-      fc.asyncProperty(fc.array(step, { maxLength: 12 }), fc.constantFrom(1, 3, 1000), async (steps, cached) => {
+  test('each view answers as a plain map does, whatever becomes final, and with caches of any size', async () =>
+    await fc.assert(
+      fc.property(fc.array(step, { maxLength: 12 }), fc.constantFrom(1, 3, 1000), async (steps, cached) => {
         const database = createMemoryDatabase()
         const options = { pageBytesCached: 300 * cached, rowBytesCached: 300 * cached, deferredBytes: 20_000 * cached }
         const tree = createStateTree(database, emptyStateRoot, options)
@@ -182,9 +182,9 @@ describe('deferred pages', () => {
   const rowsIn = (database: MemoryDatabase, prefix: 'statePage' | 'stateNote') =>
     rowsOf(database, rangeOf(prefixes[prefix]))
 
-  test('after a crash at any commit, the state has every row and page, and goes on to the same roots', () =>
-    fc.assert(
-      fc.asyncProperty(
+  test('after a crash at any commit, the state has every row and page, and goes on to the same roots', async () =>
+    await fc.assert(
+      fc.property(
         fc.array(fc.tuple(anyRows, fc.boolean()), { maxLength: 8 }),
         fc.nat(200_000),
         async (blocks, deferredBytes) => {

@@ -58,7 +58,7 @@ export class PageUpdate {
       return this.#build(number, depth, merged, 0, merged.length)
     }
     const inner = copyInner(page)
-    for (let from = start; from < end; ) {
+    for (let from = start; from < end;) {
       const nibble = nibbleAt(entries[from]!.keyHash, depth)
       const to = endOfNibble(entries, from, end, depth)
       const child = childNumber(number, nibble)
@@ -77,7 +77,7 @@ export class PageUpdate {
       return this.#keep(number, makeBucket(depth, entries, start, end))
     }
     const inner = emptyInner(depth, entries[start]!.keyHash)
-    for (let from = start; from < end; ) {
+    for (let from = start; from < end;) {
       const nibble = nibbleAt(entries[from]!.keyHash, depth)
       const to = endOfNibble(entries, from, end, depth)
       setChild(inner, nibble, this.#build(childNumber(number, nibble), depth + 1, entries, from, to))

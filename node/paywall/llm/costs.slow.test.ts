@@ -1,6 +1,5 @@
 // What a call costs with `--per-token`: for each API, streamed or not, each way of reporting usage, and each way to end.
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import { withResolvers } from '../../common/runtime/with-resolvers.ts'
 import { until } from '../../testing/waiting.ts'
 import { startWorld } from '../../wallet/tabs/testing/bar.ts'
 import { eventsOf } from '../testing/llm-answers.ts'
@@ -113,7 +112,7 @@ function partsOf(api, stream, { counts, running }) {
 
 /** Makes one call that ends as a row says. Returns what the buyer has seen, unless it has left. */
 async function call({ llm, post }, path, stream, parts, end) {
-  const [asked, stop] = [withResolvers(), new AbortController()]
+  const [asked, stop] = [Promise.withResolvers(), new AbortController()]
   llm.answer = asked.resolve
   const answered = post(path, { ...asking, stream, stream_options: { include_usage: true } }, stop.signal)
   answered.catch(() => {})
@@ -125,7 +124,7 @@ async function call({ llm, post }, path, stream, parts, end) {
   let reader
   if (stream && sent && end.cutBy) {
     reader = (await answered).body.getReader()
-    for (let bytes = 0; bytes < sent.length; ) bytes += (await reader.read()).value.length
+    for (let bytes = 0; bytes < sent.length;) bytes += (await reader.read()).value.length
     reader.releaseLock()
   }
   const error = { error: { message: 'overloaded' } }

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { answers, eventsOf } from '../testing/llm-answers.ts'
 import { EventReader } from './event-reader.ts'
@@ -23,7 +23,7 @@ function readEvents(text, { places = [], withholds = false, isWhole = true } = {
 
 const anyPlaces = fc.array(fc.nat(), { maxLength: 200 })
 
-it('scans the same strings and numbers as JSON.parse, however the text is cut', () => {
+it('scans the same strings and numbers as JSON.parse, however the text is cut', async () => {
   const scalarsOf = (value, path = []) => {
     if (Array.isArray(value)) return value.flatMap(each => scalarsOf(each, [...path, '']))
     if (value instanceof Object) return Object.entries(value).flatMap(([key, each]) => scalarsOf(each, [...path, key]))
@@ -37,7 +37,7 @@ it('scans the same strings and numbers as JSON.parse, however the text is cut', 
       fc.dictionary(fc.stringMatching(/^[a-c:,{]+$/), tie('value'), { noNullPrototype: true }),
     ),
   }))
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(value), anyPlaces, fc.nat(2), (json, places, indent) => {
       const found = []
       const scanner = new JsonScanner(({ path, start, bytes, isString }) =>
@@ -59,8 +59,8 @@ describe.for(Object.keys(answers))('the usage of %s', api => {
     expect(usage.reported(true)).toEqual(tokens)
   })
 
-  it.skipIf(!events)('is read from a stream with any line ends, however that is cut', () => {
-    fc.assert(
+  it.skipIf(!events)('is read from a stream with any line ends, however that is cut', async () => {
+    await fc.assert(
       fc.property(
         anyPlaces,
         fc.constantFrom('\n', '\r\n', '\r'),
@@ -89,10 +89,10 @@ describe.for(Object.keys(answers))('the usage of %s', api => {
   })
 })
 
-it('withholds only the event that has a usage and no choices', () => {
+it('withholds only the event that has a usage and no choices', async () => {
   const kept = [{ choices: [], prompt_filter_results: [] }, ...answers.chat.events.filter(({ usage }) => !usage)]
   const extra = answers.chat.events.find(({ usage }) => usage)
-  fc.assert(
+  await fc.assert(
     fc.property(anyPlaces, places => {
       const { passed, input } = readEvents(eventsOf(kept.toSpliced(-1, 0, extra)), { places, withholds: true })
       expect([passed, input]).toEqual([eventsOf(kept), answers.chat.tokens.input])

@@ -3,7 +3,6 @@
 import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest'
-import { withResolvers } from '../../common/runtime/with-resolvers.ts'
 import { eventually, until } from '../../testing/waiting.ts'
 import { Bar, startWorld } from '../../wallet/tabs/testing/bar.ts'
 import { proxyTo, upstreamOf } from '../proxy.ts'
@@ -87,7 +86,7 @@ async function sell(way, { begins, timeoutSeconds = 30 }) {
   const bar = await Bar.start(world, prices, { timeoutSeconds })
   const [calls, sockets] = [[], {}]
   function serve({ url, payment }, response) {
-    const failure = withResolvers()
+    const failure = Promise.withResolvers()
     const isCharging = url === '/charged'
     if (isCharging) payment?.charge('300micro')
     const head = { 'content-type': 'text/event-stream', ...(isCharging && { 'mupib-charge': '300micro' }) }

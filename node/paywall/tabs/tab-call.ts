@@ -17,7 +17,6 @@ import { isMetered, minorText, type TabPrice } from '../../../proto/tabs/price.t
 import { callName, reportHeader, type TabPayment, type TabReport } from '../../../proto/tabs/wire.ts'
 import { headerNames } from '../../../proto/x402/headers.ts'
 import { currencyOf } from '../../common/party/currency.ts'
-import { withResolvers } from '../../common/runtime/with-resolvers.ts'
 import type { AdmittedCall, CallListener, Side } from '../../till/tabs/tab.ts'
 import { type Demand, errorAnswer, goneAnswer, privateHeader, termsHeader } from '../answers.ts'
 import type { StoredResponse } from '../call-store.ts'
@@ -48,7 +47,7 @@ export class TabCall implements CallListener {
   readonly #payment: TabPayment
   readonly #price: TabPrice
   /** The handler's response, or what takes its place: an answer of the paywall, or nothing if the buyer has left. */
-  readonly #outcome = withResolvers<Produced | { readonly instead: StoredResponse | undefined }>()
+  readonly #outcome = Promise.withResolvers<Produced | { readonly instead: StoredResponse | undefined }>()
   #call: AdmittedCall | undefined
   #gate: Gate | undefined
   #held: HeldResponse | undefined

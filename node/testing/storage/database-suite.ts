@@ -1,5 +1,5 @@
 // Tests that every implementation of the storage port must pass.
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { type Database, type IterateOptions, type WriteOp, wholeRange } from '../../common/storage/database.ts'
 import { prefixes, rangeOf } from '../../common/storage/keys.ts'
@@ -62,7 +62,7 @@ export function describeDatabase(
       const text = (key: Uint8Array): string => Buffer.from(key).toString('latin1')
       const shortKey = fc.uint8Array({ maxLength: 3 }).map(suffix => key(...suffix))
       await fc.assert(
-        fc.asyncProperty(
+        fc.property(
           fc.array(shortKey, { maxLength: 20 }),
           fc.record({ gte: shortKey, lt: shortKey, reverse: fc.boolean(), limit: fc.integer({ min: 1, max: 8 }) }),
           async (keys, options) => {

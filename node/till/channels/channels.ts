@@ -4,7 +4,6 @@
 import { type ChannelStore, openChannelStore } from '../../common/channel/store.ts'
 import type { PartyLog } from '../../common/party/party-log.ts'
 import { abandon, shutDown } from '../../common/runtime/shut-down.ts'
-import { withResolvers } from '../../common/runtime/with-resolvers.ts'
 import type { VendorHome } from '../home.ts'
 import { TabChannels } from '../tabs/tab-channels.ts'
 import { tabOffer } from './channel-offers.ts'
@@ -48,7 +47,7 @@ export class VendorChannels {
   static async open(options: VendorChannelsOptions): Promise<VendorChannels> {
     const { home, settings } = options
     const goods = settings && (await Goods.open(home.dir, settings))
-    const damage = withResolvers<unknown>()
+    const damage = Promise.withResolvers<unknown>()
     const channels = new VendorChannels(options, await openChannelStore(home, damage.resolve), goods)
     const { live, streams, tabs } = channels
     void damage.promise.then(live.failStop.stop)

@@ -7,7 +7,6 @@ import { type AnswerName, signStatement, statementToJson } from '../../../proto/
 import { keyOf } from '../../../proto/testing/fixtures.ts'
 import type { Auditor } from '../../auditor/auditor.ts'
 import type { AuditorHome } from '../../auditor/home.ts'
-import { withResolvers } from '../../common/runtime/with-resolvers.ts'
 import { rekey } from '../../testing/parties/auditor.ts'
 import { openAccount } from '../../testing/parties/bank.ts'
 import { PartyWorld, type ServedTill } from '../../testing/parties/party-world.ts'
@@ -151,7 +150,7 @@ it('has the operator of the auditor decide on what only the thief has approved',
 
 it("does not overlook a thief's answer that is still being written", async () => {
   const { store } = kiosk.till
-  const disk = withResolvers()
+  const disk = Promise.withResolvers()
   const putStatus = vi.spyOn(store, 'putStatus')
   putStatus.mockImplementationOnce(sale => disk.promise.then(() => store.putStatus(sale)))
   const buying = buy('approved')

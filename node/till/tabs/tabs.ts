@@ -8,7 +8,6 @@ import type { ChannelState } from '../../../proto/verdict.ts'
 import type { ChannelStore } from '../../common/channel/store.ts'
 import { CertificateChecks } from '../../common/http/identity.ts'
 import { stoppedError } from '../../common/runtime/mutex.ts'
-import { withResolvers } from '../../common/runtime/with-resolvers.ts'
 import type { VendorChannels } from '../channels/channels.ts'
 import type { VendorHome } from '../home.ts'
 import type { SellerRow, SellerTab } from './tab.ts'
@@ -57,7 +56,7 @@ export async function showTabs(
 export class TillTabs {
   /** Set by a paywall that offers tabs. Until then, the till only finishes those that it has. */
   isOffered = false
-  readonly #failure = withResolvers<never>()
+  readonly #failure = Promise.withResolvers<never>()
   /** Rejects if the channel store fails. */
   readonly failed: Promise<never> = this.#failure.promise
   readonly #checks: CertificateChecks

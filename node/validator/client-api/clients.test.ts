@@ -7,7 +7,6 @@ import { testGenesis } from '../../../proto/testing/fixtures.ts'
 import { type ClientMessage, decodeClientFrame, encodeClientFrame } from '../../../proto/wire/client-messages.ts'
 import { networkLimits } from '../../common/p2p/limits.ts'
 import type { Session } from '../../common/p2p/sessions.ts'
-import { withResolvers } from '../../common/runtime/with-resolvers.ts'
 import { TestLedger } from '../../testing/ledger.ts'
 import { FairQueue } from '../mempool/fair-queue.ts'
 import { Clients, type ClientsPorts } from './clients.ts'
@@ -28,7 +27,7 @@ function recordServer(answerBytes = 0) {
   const clients = new Clients({ inbox: new FairQueue(5), chain } as unknown as ClientsPorts)
   const served: string[] = []
   const open = (peerId: string) => {
-    const read = withResolvers<void>()
+    const read = Promise.withResolvers()
     const send = (frame: Uint8Array) => {
       served.push(`${peerId} ${decodeClientFrame(frame).id}`)
       session.bufferedBytes += answerBytes
@@ -98,7 +97,7 @@ it('names no head of a sequence whose record it would deny, because that is stil
   const head = () => ask(1, { type: 'querySequence', kind: 'publication', signer: record.signer, user: undefined })
   expect(await head()).toMatchObject([{ number: 0 }])
   await ledger.extend([signed])
-  const disk = withResolvers<void>()
+  const disk = Promise.withResolvers()
   const { database } = ledger.home
   const write = database.write.bind(database)
   vi.spyOn(database, 'write').mockImplementationOnce((...batch) => disk.promise.then(() => write(...batch)))
@@ -194,7 +193,7 @@ it('reads no more of a block for a follower that has hung up', async () => {
   await ledger.finalize()
   const { chain } = ledger.home
   const answer = vi.spyOn(chain, 'answer')
-  const [sent, drained] = [withResolvers(), withResolvers()]
+  const [sent, drained] = [Promise.withResolvers(), Promise.withResolvers<void>()]
   const session = {
     peerId: 'mallory',
     isOpen: true,

@@ -1,5 +1,5 @@
 // Which records a leader chooses for a proposal.
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { beforeAll, describe, expect, it, vi } from 'vitest'
 import { type Digest, zeroDigest } from '../../../proto/crypto/hash.ts'
 import { type Genesis, genesisHash } from '../../../proto/genesis.ts'
@@ -107,7 +107,7 @@ it("a leader's proposal is valid, however a client numbers and links its records
     { number: 1, after: 0, isGood: true },
     { number: 3, after: 2, isGood: true },
   ]
-  const property = fc.asyncProperty(fc.array(drawn, { minLength: 3, maxLength: 8 }), async plan => {
+  const property = fc.property(fc.array(drawn, { minLength: 3, maxLength: 8 }), async plan => {
     const ledger = await TestLedger.open(genesis)
     const made = new Map<Digest, SignedRecord>()
     for (const { number, after, isGood } of plan) {

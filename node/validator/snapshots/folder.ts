@@ -120,7 +120,7 @@ export class SnapshotFolder {
       const chunk = readBytes(file, 'bad_snapshot', chunkBytesMax, copyHint)
       if (sha256Hex(chunk) !== digest)
         throw new MupibError('bad_snapshot', `${file} is damaged: it fails its checksum`, { hint: copyHint, file })
-      for (const reader = new Reader(chunk); reader.remaining > 0; )
+      for (const reader = new Reader(chunk); reader.remaining > 0;)
         yield [reader.bytes(chunkBytesMax), reader.bytes(chunkBytesMax)]
     }
   }

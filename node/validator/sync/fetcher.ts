@@ -175,7 +175,7 @@ export class Fetcher {
     only: number | undefined,
   ): Promise<void> {
     const paces = new Paces()
-    for (let pauseMs = pauseMsFirst; ; ) {
+    for (let pauseMs = pauseMsFirst; ;) {
       let hasProgress = false
       const peers = this.#order(preferred, only)
       for (const peer of paces.beginRound(peers)) {

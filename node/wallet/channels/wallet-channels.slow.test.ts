@@ -44,7 +44,6 @@ import { identityOf } from '../../common/party/party-home.ts'
 import { writeKeyFile } from '../../common/runtime/files.ts'
 import { writeRunFile } from '../../common/runtime/run-file.ts'
 import * as timers from '../../common/runtime/timers.ts'
-import { withResolvers } from '../../common/runtime/with-resolvers.ts'
 import { createMemoryDatabase } from '../../common/storage/memory-database.ts'
 import { endMember, identify, openAccount, revoke } from '../../testing/parties/bank.ts'
 import { PartyWorld, type ServedTill, writePartyHome } from '../../testing/parties/party-world.ts'
@@ -417,7 +416,7 @@ describe('a channel of a wallet', () => {
     await store.drop(channel)
     await store.database.write([tables.certified.delete([channel])], { sync: true })
     await store.close()
-    const { promise: told, resolve: tell } = withResolvers()
+    const { promise: told, resolve: tell } = Promise.withResolvers()
     const { news } = ChannelLedger.prototype
     vi.spyOn(ChannelLedger.prototype, 'news').mockImplementation(function (this: ChannelLedger, ...asked) {
       return told.then(() => news.apply(this, asked))
@@ -465,7 +464,7 @@ describe('a channel of a wallet', () => {
     const [client, terms, signature] = accepting.mock.calls[0]!
     vi.useFakeTimers({ toFake: ['Date'], now: terms.openBy + 10_000, shouldAdvanceTime: true })
     const { drop } = ChannelStore.prototype
-    const repeated = withResolvers<unknown>()
+    const repeated = Promise.withResolvers<unknown>()
     vi.spyOn(ChannelStore.prototype, 'drop').mockImplementationOnce(async function (this: ChannelStore, channel) {
       const repeat = vendor.accept(client, terms, signature)
       repeated.resolve(repeat)
@@ -1008,7 +1007,7 @@ describe('a channel of a wallet', () => {
   it('is asked about although nobody answers for another one', async () => {
     const pair = await Pair.start()
     for (const payments of [1, 2]) await pair.open(payments)
-    const { promise: second, resolve } = withResolvers()
+    const { promise: second, resolve } = Promise.withResolvers()
     vi.spyOn(WalletChannels.prototype, 'ask')
       .mockReturnValueOnce(second as never)
       .mockImplementationOnce(async () => resolve() as never)
@@ -1073,7 +1072,7 @@ describe('a channel of a wallet', () => {
     const { key } = openWalletHome(pair.dir)
     for (const each of [other, channel])
       await channels.close(each, { form: 'client', index: 0, client: signClose(each, 'client', 0, key) })
-    const slow = withResolvers()
+    const slow = Promise.withResolvers()
     const { putCertified } = ChannelStore.prototype
     vi.spyOn(ChannelStore.prototype, 'putCertified').mockImplementation(async function (this: ChannelStore, ...given) {
       if (given[0] === other) await slow.promise
@@ -1428,7 +1427,7 @@ describe('a channel of a wallet', () => {
 
   it("is signed by its vendor only once the client's certificate is on disk", async () => {
     const offer = await (await offering(await Pair.start()))()
-    const { promise: stalled, resolve } = withResolvers<Stall>()
+    const { promise: stalled, resolve } = Promise.withResolvers<Stall>()
     vi.spyOn(ChannelStore.prototype, 'putCertificate').mockImplementationOnce(function (this: ChannelStore, ...client) {
       resolve(new Stall(this.database))
       return this.putCertificate(...client)
@@ -1442,7 +1441,7 @@ describe('a channel of a wallet', () => {
     const offer = await offering(pair)
     const [first, last, ...others] = await Promise.all(Array.from({ length: 17 }, () => offer()))
     for (const each of others) await each()
-    const { promise: written, resolve: write } = withResolvers()
+    const { promise: written, resolve: write } = Promise.withResolvers()
     const { create } = ChannelStore.prototype
     const held = vi.spyOn(ChannelStore.prototype, 'create').mockImplementationOnce(function (
       this: ChannelStore,

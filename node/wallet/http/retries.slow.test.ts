@@ -1,6 +1,5 @@
 import OpenAI, { toFile } from 'openai'
 import { describe, expect, it } from 'vitest'
-import { withResolvers } from '../../common/runtime/with-resolvers.ts'
 import { until } from '../../testing/waiting.ts'
 import { publicWallet } from './open-wallet.ts'
 import { Market, skipTime } from './testing/market.ts'
@@ -14,7 +13,7 @@ async function start() {
 
   /** Makes a call, and aborts it while its handler runs. Resolves with the function that lets the handler answer. */
   async function abandon(init = {}, body: string | Buffer = 'abandoned', status = 200) {
-    const [usual, caller, running] = [market.handler, new AbortController(), withResolvers<() => void>()]
+    const [usual, caller, running] = [market.handler, new AbortController(), Promise.withResolvers<() => void>()]
     market.handler = (_, response) => running.resolve(() => response.writeHead(status).end(body))
     pay(market.url, { ...init, signal: caller.signal }).catch(() => {})
     const answer = await running.promise
@@ -161,7 +160,7 @@ describe('the unmodified OpenAI package', () => {
     async name => {
       const { market, pay } = await start()
       // The handler answers once the package has timed out and tried again.
-      const retried = withResolvers<void>()
+      const retried = Promise.withResolvers()
       market.handler = async (_, response) => {
         await retried.promise
         response.writeHead(200, { 'content-type': 'application/json' }).end('{"id":"slow"}')

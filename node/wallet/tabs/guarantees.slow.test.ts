@@ -6,7 +6,6 @@ import { MupibError } from '../../../proto/errors.ts'
 import { readVoucher, signVoucher } from '../../../proto/tabs/voucher.ts'
 import { ChannelLedger } from '../../common/channel/relays.ts'
 import { ChannelStore } from '../../common/channel/store.ts'
-import { withResolvers } from '../../common/runtime/with-resolvers.ts'
 import { createMemoryDatabase } from '../../common/storage/memory-database.ts'
 import { revoke } from '../../testing/parties/bank.ts'
 import { keepCopy, restoreCopy, wipe } from '../../testing/parties/homes.ts'
@@ -53,7 +52,7 @@ describe('the seller delivers nothing that a stored word does not cover', () => 
     const bar = await Bar.start(world, { '/*': 3 }, { tabs: true })
     const pay = bar.fetch()
     await pay('/a')
-    const [asked, written] = [withResolvers(), withResolvers()]
+    const [asked, written] = [Promise.withResolvers(), Promise.withResolvers<void>()]
     const { putTab } = ChannelStore.prototype
     vi.spyOn(ChannelStore.prototype, 'putTab').mockImplementation(function (channel, row, progress) {
       if (!('spent' in row) || row.index <= 4) return putTab.call(this, channel, row, progress)
@@ -143,7 +142,7 @@ describe('a voucher runs a handler at most once', () => {
     const bar = await Bar.start(world, { '/*': '1micro' })
     const pay = bar.fetch()
     await pay('/a')
-    const running = withResolvers()
+    const running = Promise.withResolvers()
     bar.handler = () => running.resolve()
     const lost = pay('/a').catch(error => error)
     await running.promise
@@ -262,7 +261,7 @@ describe('a crash or a lost store', () => {
 
   it('TB4: of the buyer in the middle of a call costs no new credit, and no reputation', async () => {
     const bar = await Bar.start(world, { '/*': { upTo: 5 } })
-    const [running, go] = [withResolvers(), withResolvers()]
+    const [running, go] = [Promise.withResolvers(), Promise.withResolvers<void>()]
     bar.handler = async ({ url, payment }, response) => {
       if (url === '/slow') await Promise.all([running.resolve(), go.promise])
       response.end(payment.charge('700000micro'))
@@ -285,7 +284,7 @@ describe('a crash or a lost store', () => {
 
   it.for(['call', 'close'])("of the buyer before it hears the bank's answer loses no deposit: %s", async next => {
     const bar = await Bar.start(world, { '/*': '1micro' })
-    const opened = withResolvers()
+    const opened = Promise.withResolvers()
     const { open } = ChannelLedger.prototype
     vi.spyOn(ChannelLedger.prototype, 'open').mockImplementationOnce(async function (...given) {
       opened.resolve(await open.apply(this, given))
@@ -396,7 +395,7 @@ describe('a dishonest seller', () => {
     const bar = await Bar.start(world, { '/*': '1500000micro' })
     const options = { budget: { amount: 10, per: 'day' }, tab: { deposit: 500, ahead: 3 } } as const
     const pay = bar.fetch(options)
-    const arrived = withResolvers()
+    const arrived = Promise.withResolvers()
     bar.handler = () => arrived.resolve()
     void pay('/a').catch(() => {})
     await arrived.promise

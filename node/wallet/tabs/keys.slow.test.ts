@@ -1,5 +1,4 @@
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest'
-import { withResolvers } from '../../common/runtime/with-resolvers.ts'
 import { until } from '../../testing/waiting.ts'
 import { Bar, startWorld } from './testing/bar.ts'
 
@@ -34,7 +33,7 @@ it.each([
 
 it('a retry waits for the call that its buyer has left, and tokens do not pay for it again (TC6, PW8)', async () => {
   const bar = await Bar.start(world, { '/a': 20 }, { tabs: true })
-  const [caller, finishing] = [new AbortController(), withResolvers()]
+  const [caller, finishing] = [new AbortController(), Promise.withResolvers()]
   bar.handler = (_, response) => {
     caller.abort()
     void finishing.promise.then(() => response.end('done'))

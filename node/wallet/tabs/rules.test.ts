@@ -1,5 +1,5 @@
 // The books of both sides against each other, with reordered and lost messages, and crashes.
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { checkClaim } from '../../../proto/channel/payword.ts'
 import { PaywordChain } from '../../../proto/channel/payword-chain.ts'
@@ -48,7 +48,7 @@ describe("a seller's books", () => {
     expect(begin(seller, 3)).toMatchObject({ max: 1n })
   })
 
-  it('TS3: take each call number once, in any order, and only in its run', () => {
+  it('TS3: take each call number once, in any order, and only in its run', async () => {
     const numbers = fc.array(
       fc.oneof(
         fc.integer({ min: 1, max: 20 }),
@@ -56,7 +56,7 @@ describe("a seller's books", () => {
         fc.integer({ min: 1, max: 300_000 }),
       ),
     )
-    fc.assert(
+    await fc.assert(
       fc.property(numbers, calls => {
         const seller = sellerWith(1)
         const seen = new Set<number>()
@@ -162,7 +162,7 @@ describe("a buyer's books", () => {
   })
 })
 
-it('TB1, TB5: honest sides agree, whatever is reordered, lost or killed', () => {
+it('TB1, TB5: honest sides agree, whatever is reordered, lost or killed', async () => {
   const kinds = [
     'send',
     'send',
@@ -231,5 +231,5 @@ it('TB1, TB5: honest sides agree, whatever is reordered, lost or killed', () => 
     expect(seller.spent >= buyer.acknowledged && seller.spent <= charged).toBe(true)
     if (!hasCrashed) expect(BigInt(index)).toBe(unitsFor(charged, terms.unit))
   }
-  fc.assert(fc.property(steps, play), { numRuns: 200 })
+  await fc.assert(fc.property(steps, play), { numRuns: 200 })
 })

@@ -9,7 +9,6 @@ import compression from 'compression'
 import express from 'express'
 import Fastify from 'fastify'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
-import { withResolvers } from '../../common/runtime/with-resolvers.ts'
 import { paywall } from '../../paywall/paywall.ts'
 import type { PartyWorld } from '../../testing/parties/party-world.ts'
 import { eventually, until } from '../../testing/waiting.ts'
@@ -217,7 +216,7 @@ describe('a stream with a price upTo', () => {
   /** Streams one event, and then does what the test says. */
   async function chat(then: (payment, response) => unknown) {
     const bar = await Bar.start(world, { '/*': { upTo: 5, timeoutSeconds: 1 } })
-    const go = withResolvers()
+    const go = Promise.withResolvers()
     bar.handler = async ({ payment }, response) => {
       response.writeHead(200, sse).write(event)
       await Promise.race([go.promise, once(payment.signal, 'abort')])
@@ -335,7 +334,7 @@ describe('a stream with a price upTo', () => {
 
   it('charges no maximum if the till stops before the handler has had its time (TC5)', async () => {
     const bar = await Bar.start(world, { '/*': { upTo: 5, timeoutSeconds: 600 } })
-    const left = withResolvers()
+    const left = Promise.withResolvers()
     bar.handler = ({ payment }, response) => {
       payment.signal.addEventListener('abort', left.resolve)
       response.writeHead(200, sse).write(event)

@@ -1,5 +1,5 @@
 // Compares the L1 checker with a brute-force search over all orders.
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import type { HistoryEvent, Run, TokenSpent } from '../history.ts'
 import { isLinearizable, type Spend, spendsLinearizable } from './linearizability.ts'
@@ -27,9 +27,9 @@ const drawn = fc.record({
   firstUse: fc.constantFrom(undefined, undefined, 'r0', 'r1', 'r2'),
 })
 
-test('an order is found exactly if there is one', () => {
+test('an order is found exactly if there is one', async () => {
   const seen = { true: 0, false: 0 }
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(drawn, { maxLength: 5 }), all => {
       const spends = all.map(
         ({ lastsMs, ...one }, at): Spend => ({

@@ -51,7 +51,7 @@ export async function bundle(kind: keyof typeof kinds, name: string, folder: str
       bundle: true,
       platform: 'node',
       alias,
-      target: 'node20',
+      target: 'node26',
       format: 'iife',
       globalName: exportsName,
       define: { [metaUrl]: urlName },

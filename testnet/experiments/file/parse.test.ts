@@ -378,9 +378,9 @@ expect: {verdicts: {01: 3, 11: 4}}
     expect(told('network: {byzantine: {v3: twin, v4: twin}}\nexpect: {broken: [I1]}')).toEqual([])
   })
 
-  it('never ends in anything but an experiment or bad_input', () => {
+  it('never ends in anything but an experiment or bad_input', async () => {
     const piece = fc.constantFrom('name', 'title', ': ', '\n', '  ', '- ', '{', '}', '[', ']', 'v1', '5s', ',', '&a', '*a', '"', '1', '~', 'faults', 'kill', 'nodes', 'links', 'network', 'byzantine', '__proto__') // biome-ignore format: one line
-    void fc.assert(
+    await fc.assert(
       fc.property(fc.array(piece, { maxLength: 40 }), pieces => {
         problemsOf(pieces.join(''))
       }),

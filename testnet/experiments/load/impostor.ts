@@ -12,7 +12,6 @@ import { isSigned, readRequest, signReply } from '../../../node/common/http/sign
 import { identityOf, type PartyHome } from '../../../node/common/party/party-home.ts'
 import { serviceNamed } from '../../../node/common/party/services.ts'
 import { unlessAborted } from '../../../node/common/runtime/interrupt.ts'
-import { withResolvers } from '../../../node/common/runtime/with-resolvers.ts'
 import { fromHex, toHex } from '../../../proto/bytes.ts'
 import { channelDigest, decodeTerms, signChannel } from '../../../proto/channel/terms.ts'
 import type { Digest } from '../../../proto/crypto/hash.ts'
@@ -143,7 +142,7 @@ export async function impersonate(imposture: Imposture): Promise<void> {
   const home = (owner.kind === 'bank' ? openBankHome : openAuditorHome)(owner.folder)
   const { base } = serviceNamed(home.servicesFile, home.name, home.certificate.role)
   const answer = answering(home, base, imposture)
-  const bug = withResolvers<never>()
+  const bug = Promise.withResolvers<never>()
   const server = createServer({}, (request, response) => {
     const chunks: Buffer[] = []
     const reply = async (): Promise<void> => {

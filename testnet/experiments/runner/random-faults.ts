@@ -42,7 +42,7 @@ function drawAction(validators: readonly string[], random: SeededRandom): Action
 export function randomNetworkFaults(validators: number, phaseMs: number, random: SeededRandom): Fault[] {
   const names = validatorNames(validators)
   const faults: Fault[] = []
-  for (let at = random.between(quietMs.least, quietMs.most); at < phaseMs; ) {
+  for (let at = random.between(quietMs.least, quietMs.most); at < phaseMs;) {
     const action = drawAction(names, random)
     const lasts = action.action === 'reset' ? undefined : random.between(lastsMs.least, lastsMs.most)
     faults.push({ at, lasts, every: undefined, ...action } as Fault)

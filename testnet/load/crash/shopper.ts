@@ -53,4 +53,4 @@ const report: ShopperReport = {
 }
 process.send!(report)
 await shopper.close()
-process.disconnect()
+process.disconnect!()

@@ -48,10 +48,10 @@ export async function shrink(
     }
     return false
   }
-  for (let hasShrunk = true; hasShrunk; ) {
+  for (let hasShrunk = true; hasShrunk;) {
     hasShrunk = false
     let variants = smallerThan(smallest.scenario)
-    for (let index = 0; index < variants.length && runs < runsMax; ) {
+    for (let index = 0; index < variants.length && runs < runsMax;) {
       if (await stillFails(variants[index]!)) {
         hasShrunk = true
         variants = smallerThan(smallest.scenario)

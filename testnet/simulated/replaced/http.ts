@@ -73,19 +73,6 @@ class SimulatedAgent extends (real.Agent as unknown as new (settings: real.Agent
 
 export const globalAgent = new Agent({ keepAlive: true })
 
-/** Corks the socket as Node up to 24 does. Node 26 would join the chunks of one tick, and so change a seed's run. */
-function keepChunksApart(response: real.ServerResponse): void {
-  const write = response.write.bind(response) as (...parts: unknown[]) => boolean
-  response.write = (...parts: unknown[]) => {
-    const { socket } = response
-    if (socket && !socket.writableCorked) {
-      socket.cork()
-      process.nextTick(() => socket.uncork())
-    }
-    return write(...parts)
-  }
-}
-
 /**
  * Has a server close its connections in the order in which they came. Node sorts idle ones by the address of their
  * parser in memory, which no seed decides.
@@ -111,7 +98,6 @@ export function createServer(options: real.ServerOptions, listener?: real.Reques
   // Disable Node's check for slow senders. It runs in real time, so the machine's speed would decide which connections
   // are cut.
   const server = real.createServer({ ...options, connectionsCheckingInterval: 2 ** 31 - 1 }, listener)
-  server.prependListener('request', (_, response) => keepChunksApart(response))
   closeInOrder(server)
   const accepting = net.createServer({ allowHalfOpen: true }, socket => server.emit('connection', tracked(socket)))
   const close = server.close.bind(server)

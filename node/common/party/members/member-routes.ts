@@ -8,7 +8,6 @@ import { limits } from '../../../../proto/limits.ts'
 import { encodeRecordAnswer } from '../../../../proto/wire/client-messages.ts'
 import { anyHex, count, countText, hex, list, object, route } from '../../http/schemas.ts'
 import { atMost } from '../../runtime/timers.ts'
-import { withResolvers } from '../../runtime/with-resolvers.ts'
 import { chartersPerPage } from './charters.ts'
 import { authorityKinds, type MemberRegistry, pageMax } from './member-registry.ts'
 
@@ -84,7 +83,7 @@ export function addMemberRoutes(server: FastifyInstance, book: MemberRegistry, l
       const hasCharter = query.epoch !== undefined && book.epochs.present.number > Number(query.epoch)
       const hasRecord = authorityKinds.some(kind => book.head(kind).number > Number(query[kind]))
       if (query.wait === '1' && !(hasRecord || hasCharter || hasLoss())) {
-        const { promise: woken, resolve: wake } = withResolvers()
+        const { promise: woken, resolve: wake } = Promise.withResolvers<void>()
         const forget = book.onChange(wake)
         reply.raw.once('close', wake)
         await atMost(waitMs, woken)

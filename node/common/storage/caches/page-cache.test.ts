@@ -1,15 +1,15 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { chunkBytes, PageCache } from './page-cache.ts'
 
 const largest = chunkBytes - 2
 
-it('returns the newest page under a number or none, and changes no page that it has returned under another', () => {
+it('returns the newest page under a number or none, and changes no page that it has returned under another', async () => {
   // some of these share a slot
   const numbers = [1, 2, 3, 513, 1_025, 16 ** 12 + 1, 16 ** 12 + 4]
   const lengths = fc.constantFrom(65, 513, chunkBytes / 2 - 2, 40_000, largest, largest + 1)
   const sets = fc.array(fc.tuple(fc.constantFrom(...numbers), lengths), { minLength: 20, maxLength: 40 })
-  fc.assert(
+  await fc.assert(
     fc.property(sets, pages => {
       const cache = new PageCache(2 * chunkBytes)
       const newest = new Map<number, { page: Buffer; returned: Buffer | undefined }>()

@@ -1,13 +1,13 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { passing, slabBytes } from '../../../../proto/memory/slab.ts'
 import { RowCache } from './row-cache.ts'
 
 const rowOf = (value: number) => ({ row: passing.take(1_000).fill(value), keyHash: '' })
 
-it('returns the last row of a key or nothing, never an earlier one', () => {
+it('returns the last row of a key or nothing, never an earlier one', async () => {
   const step = fc.tuple(fc.constantFrom('set', 'get', 'delete'), fc.constantFrom(...'abcdef'), fc.nat(255))
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 200, size: 'max' }), steps => {
       const cache = new RowCache(5_000)
       const last = new Map<string, number>()

@@ -9,7 +9,6 @@ import { CertificateChecks } from '../../../../node/common/http/identity.ts'
 import { identityOf } from '../../../../node/common/party/party-home.ts'
 import { serviceNamed } from '../../../../node/common/party/services.ts'
 import { following } from '../../../../node/common/runtime/deadline.ts'
-import { withResolvers } from '../../../../node/common/runtime/with-resolvers.ts'
 import { type ClientRule, stepClient } from '../../../../node/wallet/channels/client-rules.ts'
 import type { ClientChannelShown, WalletChannels } from '../../../../node/wallet/channels/wallet-channels.ts'
 import type { WalletHome } from '../../../../node/wallet/home.ts'
@@ -70,7 +69,7 @@ export class ChannelShopper {
   readonly #see: (seen: ChannelSeen) => void
   readonly #signal: AbortSignal
   /** Resolves with the claim by which a dishonest client ends its current channel. */
-  #cheated = withResolvers<ChannelClaim>()
+  #cheated = Promise.withResolvers<ChannelClaim>()
 
   constructor(home: WalletHome, order: ChannelOrder, see: (seen: ChannelSeen) => void, signal: AbortSignal) {
     this.#home = home
@@ -167,7 +166,7 @@ export class ChannelShopper {
     const { rate, ahead } = this.#order.load
     const options = { rate, ahead, count: undefined, seconds: undefined, out: undefined }
     const over = following(this.#signal)
-    this.#cheated = withResolvers()
+    this.#cheated = Promise.withResolvers()
     const paying = payIn(channels, channel, options, over.signal, () => {}).then(() => undefined)
     try {
       const claim = await Promise.race([this.#cheated.promise, paying])

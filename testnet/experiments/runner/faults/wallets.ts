@@ -5,7 +5,6 @@ import * as path from 'node:path'
 import { restoreWallet } from '../../../../cli/wallet/operations.ts'
 import { unlessAborted } from '../../../../node/common/runtime/interrupt.ts'
 import { atMost } from '../../../../node/common/runtime/timers.ts'
-import { withResolvers } from '../../../../node/common/runtime/with-resolvers.ts'
 import { copyStore } from '../../../../node/common/storage/level-database.ts'
 import { byAge, tokenName } from '../../../../node/wallet/rules.ts'
 import type { WalletStore } from '../../../../node/wallet/store.ts'
@@ -39,7 +38,7 @@ const failingMs = 50
 function failSoon(store: WalletStore, random: SeededRandom): Promise<void> {
   const write = store.write.bind(store)
   const isKept = random.fraction() < 0.5
-  const failed = withResolvers()
+  const failed = Promise.withResolvers<void>()
   let left = random.between(0, goodWritesMax)
   let failing: Promise<void> | undefined
   const fail: typeof write = async operations => {
