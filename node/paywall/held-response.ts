@@ -220,7 +220,9 @@ export class HeldResponse {
     finishHeaders(response, this.#status, this.#hasEnded ? body.length : undefined)
     this.#real.writeHead(this.#status)
     if (this.#hasEnded) return void this.#real.end(body)
-    // In this order, because `flushHeaders` would encode the head's bytes beyond ASCII a second time.
+    // An empty write sends the head at once, whereas Node holds a chunk until the next tick. If `flushHeaders` found the
+    // head unsent, it would encode its bytes beyond ASCII a second time.
+    this.#real.write(Buffer.alloc(0))
     const hasRoom = this.#real.write(body)
     this.#real.flushHeaders()
     // `compression` adds this method, which did nothing if the handler called it for the events that were held.

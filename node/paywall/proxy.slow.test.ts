@@ -181,6 +181,16 @@ it('no hang-up of the upstream or of a client ends the proxy, or makes a part of
     { seed, numRuns: 200 },
   ))
 
+/** Its head has a byte beyond ASCII, and is sent before the upstream has finished. */
+const longStream = {
+  status: 200,
+  reason: 'OK',
+  interim: '',
+  lines: [['ETag', '\xfe']],
+  content: { body: 'a'.repeat(1_000_000), about: [] },
+  framing: 'chunked',
+}
+
 it('a paid response and its repeat are what the upstream gives', async () =>
   await fc.assert(
     fc.property(answersWith(fc.constantFrom(200, 204, 206, 302, 304)), fc.boolean(), async (answer, isStream) => {
@@ -200,5 +210,5 @@ it('a paid response and its repeat are what the upstream gives', async () =>
       const mayBeStream = isStream || answer.framing !== 'length'
       if (repeat.status !== 410 || !mayBeStream) expect(essenceOf(repeat)).toEqual(direct)
     }),
-    { seed, numRuns: 50, endOnFailure: true },
+    { seed, numRuns: 50, endOnFailure: true, examples: [[longStream, true]] },
   ))
