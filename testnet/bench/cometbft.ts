@@ -197,7 +197,7 @@ export async function runCometbft(...args: string[]): Promise<void> {
     await promisify(execFile)('cometbft', args)
   } catch (error) {
     throw new MupibError('usage', 'cometbft does not run here', {
-      hint: 'put version 0.38 on the PATH: go install github.com/cometbft/cometbft/cmd/cometbft@v0.38.25',
+      hint: 'put it on the PATH: go install github.com/cometbft/cometbft/cmd/cometbft@v0.40.1',
       cause: error,
     })
   }
