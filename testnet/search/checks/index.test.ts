@@ -276,6 +276,30 @@ const edges: readonly [string, string, (isOver: boolean) => readonly (Seen | His
     ],
   ],
   [
+    'comes to its end',
+    'unless an operator has paid for a thief’s late approval',
+    isOver => [
+      alice,
+      fault('stealKey', 'auditor'),
+      healed,
+      { ...payment({ tokens: 1, latencyMs: 1 }), at: 1_000 },
+      { type: 'doubted', payment: isOver ? 'another' : 'p' },
+      {
+        type: 'money',
+        money: {
+          issued: 1,
+          held: 0,
+          queued: 1,
+          consumedUnredeemed: 0,
+          redeemed: 0,
+          takenBack: 0,
+          expiredUnspent: 0,
+          books: [],
+        },
+      },
+    ],
+  ],
+  [
     'every record is decided as soon',
     'after the first',
     isOver => [

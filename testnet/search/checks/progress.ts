@@ -46,6 +46,8 @@ const allFinished: Checker = run => {
   // what a revoked user has pledged, or a removed auditor has queued, never comes to the ledger
   const isAllTold = !isRemoved && ![...eventsOf(run, 'revoked')].some(({ party }) => party === 'user-1')
   const doubted = doubtedIn(run)
+  // A thief approves until the tills hear of the revocation, which may be after the other faults have stopped.
+  const paidByHand = new Set([...eventsOf(run, 'doubted')].map(({ payment }) => payment))
   let pledged = 0
   for (const { at, latencyMs, user, vendor, payment, outcome, reason = '', tokens } of eventsOf(run, 'payment')) {
     const mayBeLost = at - latencyMs <= healedAt
@@ -53,7 +55,8 @@ const allFinished: Checker = run => {
     // A till cannot know whether its lost store had delivered. The user keeps the approval as proof of payment.
     const isClaim = reason === noReceipt && mayBeLost && harmed.has(vendor)
     const isOpen = outcome === 'unknown' && reason !== notInBackup && !isClaim
-    if (isOpen || (isLost && mayBeLost && honest.has(user) && isGivenUp)) pledged += tokens
+    const isUnsent = (mayBeLost && isGivenUp) || paidByHand.has(payment ?? '')
+    if (isOpen || (isLost && honest.has(user) && isUnsent)) pledged += tokens
     if (!isOpen) continue
     // a revoked till gives no receipts
     if (reason === noReceipt && revokedIn(run).includes(vendor)) continue
