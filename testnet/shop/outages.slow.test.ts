@@ -45,6 +45,8 @@ describe.skipIf(!chromium)(`the wallet's page${chromiumNote}`, { timeout: 180_00
   const ends = [() => rmSync(folder, { recursive: true, force: true })]
   const servers = { paywall: [], site: [] }
   const sales = []
+  /** The paths of past outages. The payer has agreed to pay for them, so such a sale may follow when the party is back. */
+  const over = new Set()
   const unanswered = []
   let files, browser, joiner, payer, reader, looker, hanging
   let attempts = 0
@@ -97,7 +99,10 @@ describe.skipIf(!chromium)(`the wallet's page${chromiumNote}`, { timeout: 180_00
     const vendor = await createVendor({ dir: files.dir, json: true, progress() {} }, 'news')
     const till = await openTill(vendor.folder, { onWarning() {} })
     ends.push(() => till.close())
-    till.on('sale', ({ item }) => sales.push(item.split(' ')[1]))
+    till.on('sale', ({ item }) => {
+      const path = item.split(' ')[1]
+      if (!over.has(path)) sales.push(path)
+    })
     const upstream = new URL(await serve('site', page))
     browser = await Browser.open()
     ends.push(() => browser.close())
@@ -159,7 +164,11 @@ describe.skipIf(!chromium)(`the wallet's page${chromiumNote}`, { timeout: 180_00
       await joiner.opens(id)
       await payer.opens(id)
       await payer.isAsked()
-      onTestFinished(await takeAway(party, how))
+      const bringBack = await takeAway(party, how)
+      onTestFinished(() => {
+        over.add(`/${id}`)
+        return bringBack()
+      })
       browser.complaints.length = unanswered.length = 0
       const activities = {
         joining: [joiner, () => joiner.clicks('Open an account')],

@@ -275,7 +275,9 @@ describe('a channel of a wallet', () => {
     const home = openWalletHome(pair.dir)
     const client = { identity: identityOf(home), checks: new CertificateChecks(home.roots) }
     const kiosk = { base: pair.till.url, name: 'kiosk', role: 'vendor' } as const
-    await expect(signedCall(client, kiosk, 'POST', `/channels/${channel}/opening`, {})).rejects.toThrow(/answer/)
+    // the body has to pass the schema, or the route's work is not charged
+    const shown = signedCall(client, kiosk, 'POST', `/channels/${channel}/opening`, { answer: '00' })
+    await expect(shown).rejects.toMatchObject({ code: 'malformed' })
     await closeChannel(pair.whose, channel, { alone: true, wait: false })
     const charges = spent.mock.calls.flatMap(([caller, units]) => (caller === home.fingerprint ? [units] : []))
     expect(charges).toEqual(expect.arrayContaining(Object.values(channelWork)))
