@@ -46,7 +46,8 @@ const allFinished: Checker = run => {
   // what a revoked user has pledged, or a removed auditor has queued, never comes to the ledger
   const isAllTold = !isRemoved && ![...eventsOf(run, 'revoked')].some(({ party }) => party === 'user-1')
   const doubted = doubtedIn(run)
-  // A thief approves until the tills hear of the revocation, which may be after the other faults have stopped.
+  // If an operator has paid for a thief's approval, its tokens go into no block. Such a payment may begin after the
+  // other faults have stopped, because tills believe the thief until they hear of the revocation.
   const paidByHand = new Set([...eventsOf(run, 'doubted')].map(({ payment }) => payment))
   let pledged = 0
   for (const { at, latencyMs, user, vendor, payment, outcome, reason = '', tokens } of eventsOf(run, 'payment')) {
