@@ -123,7 +123,7 @@ it('has the event of a refund that the bank booked just before the till crashed'
     { reference: 'heard' },
     { reference: 'unheard', amount: '1' },
   ])
-  expect(shop.served.till.brief(payment)).toMatchObject({ refunded: '3' })
+  expect(shop.served.till.sale(payment).refunds).toMatchObject({ total: '3' })
 })
 
 it('gives the sales and refunds of a store without events theirs, once', async () => {
@@ -143,7 +143,7 @@ it('gives the sales and refunds of a store without events theirs, once', async (
   expect(named).toEqual(['1 sale tea', '2 refund tea', '3 sale cake', '4 sale new'])
 })
 
-it('sums a statement up to its closing balance, and reads only its own sales, without their evidence', async () => {
+it('sums a statement up to its closing balance, and reads only its own sales', async () => {
   const shop = await openShop('stated')
   const payments = [await shop.buy('tea', 10n), await shop.buy('cake', 20n)]
   await shop.served.till.refund(payments[1], { amount: 7n, reference: 'dry' })
@@ -159,13 +159,12 @@ it('sums a statement up to its closing balance, and reads only its own sales, wi
   expect(sums.slice(0, -1).reduce((sum, [, amount]) => sum + Number(amount), 0)).toBe(Number(sums.at(-1)[1]))
 
   const whole = saleToJson(shop.served.till.sale(payments[1]))
-  const [brief, evidence] = [vi.spyOn(VendorStore.prototype, 'brief'), vi.spyOn(VendorStore.prototype, 'sale')]
+  const reads = vi.spyOn(VendorStore.prototype, 'sale')
   await shop.buy('later', 5n)
   await until(async () => (await rows()).length === 5)
   const { time } = (await rows()).at(-1)
-  for (const spy of [brief, evidence]) spy.mockClear()
+  reads.mockClear()
   expect(await rows('--from', time)).toMatchObject([{ item: 'later' }])
-  expect(brief).toHaveBeenCalledOnce()
+  expect(reads).toHaveBeenCalledOnce()
   expect(JSON.parse((await shop.command('sales')).output)[1]).toEqual({ ...whole, price: '20' })
-  expect(evidence).not.toHaveBeenCalled()
 })

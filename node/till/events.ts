@@ -4,6 +4,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { isoTime } from '../../proto/time.ts'
 import { inTurns } from '../common/runtime/timers.ts'
 import type { EventsStart } from './event-log.ts'
+import { saleToJson } from './json.ts'
 import type { VendorStore } from './store.ts'
 
 /** `amount` is in minor units: the price of a sale, or what a refund has given back. */
@@ -28,7 +29,7 @@ export const pollMs = 250
 export async function eventsPage(store: VendorStore, start: EventsStart): Promise<EventRow[]> {
   const rows: EventRow[] = []
   for await (const { event, cursor, time, payment, refund } of inTurns(await store.events.page(start, eventsPerPage))) {
-    const { user, item, price } = store.brief(payment)!
+    const { user, item, price } = saleToJson(store.sale(payment)!)
     const type = refund ? 'refund' : 'sale'
     rows.push({ event, cursor, type, time: isoTime(time), payment, user, item, amount: String(price), ...refund })
   }

@@ -34,10 +34,7 @@ const digests = (): string[] => Array.from({ length: atOnce }, () => randomBytes
 /** Adds `atOnce` sales `times` times to each store. The bank gets as many deposits on the vendor's account. */
 async function fill(dir: string, times: number): Promise<void> {
   const home = openVendorHome(dir, vendor)
-  const till = new VendorStore(
-    await openLevelDatabase(home.store, { genesisHash: bytesOfHex(home.network) }),
-    home.network,
-  )
+  const till = new VendorStore(await openLevelDatabase(home.store, { genesisHash: bytesOfHex(home.network) }))
   const auditor = new Context(openAuditorHome(dir), await openPartyStore(openAuditorHome(dir)), () => {})
   await auditor.journal.load()
   const sale = (await till.newest(1))[0]!

@@ -6,6 +6,7 @@ import { limits } from '../../../proto/limits.ts'
 import { statementFromJson } from '../../../proto/payment/authorization.ts'
 import type { SignedStatement, StatementJson, Transfer } from '../../../proto/statements.ts'
 import { statementToJson } from '../../../proto/statements.ts'
+import { part, signedRow } from '../../common/party/signed-rows.ts'
 import { type Codec, type Column, codec, column, packed, table } from '../../common/party/table.ts'
 import type { VendorTotals } from './rules.ts'
 
@@ -103,18 +104,27 @@ type AsJson<T> = { readonly [Field in keyof T]: T[Field] extends bigint ? string
 
 type SettlementRow = Omit<Settlement, 'payload'>
 
-const settlementCodec = codec.json<
-  SettlementRow,
-  AsJson<Omit<SettlementRow, 'transfer'>> & { transfer?: StatementJson }
->({
-  to: ({ transfer, ...rest }) => ({ ...rest, transfer: transfer && statementToJson(transfer) }),
-  from: ({ worth, due, transfer, ...rest }) => ({
-    ...rest,
-    worth: BigInt(worth),
-    due: BigInt(due),
-    transfer: transfer && statementFromJson('transfer', transfer),
-  }),
+type SettlementTerms = Omit<SettlementRow, 'vendor' | 'transfer'>
+
+const amountsOf = ({ worth, due }: AsJson<SettlementTerms>): Pick<Settlement, 'worth' | 'due'> => ({
+  worth: BigInt(worth),
+  due: BigInt(due),
 })
+
+const settlementCodec = signedRow<SettlementRow, 'vendor' | 'transfer'>(
+  { vendor: part.hex, transfer: part.statement('transfer') },
+  codec.json<SettlementTerms, AsJson<SettlementTerms>>({
+    to: row => ({ ...row, worth: String(row.worth), due: String(row.due), vendor: undefined, transfer: undefined }),
+    from: json => ({ ...json, ...amountsOf(json) }),
+  }),
+  codec.json<SettlementRow, AsJson<Omit<SettlementRow, 'transfer'>> & { transfer?: StatementJson }>({
+    from: json => ({
+      ...json,
+      ...amountsOf(json),
+      transfer: json.transfer && statementFromJson('transfer', json.transfer),
+    }),
+  }),
+)
 
 const transferCodec = codec.json<SignedStatement<Transfer>, StatementJson>({
   to: statementToJson,

@@ -127,7 +127,7 @@ export async function readPromises(run: RealRun, name: string): Promise<void> {
     .filter(({ vendor, payment }) => name === (kind === 'vendor' ? vendor.name : payment.auditor))
     .map(entry => (liedAbout.has(entry.digest) ? { ...entry, authorization: undefined } : entry))
   const lacking = await reading(field.storeOf(name), network, database => {
-    const [till, auditor] = [new VendorStore(database, network), new PaymentStore(database)]
+    const [till, auditor] = [new VendorStore(database), new PaymentStore(database)]
     return own.flatMap(entry => (kind === 'vendor' ? lackingAtTill(till, entry) : lackingAtAuditor(auditor, entry)))
   })
   if (!lacking) return

@@ -252,7 +252,7 @@ export const oldSnapshot: Begin<'oldSnapshot'> = async (context, { nodes, rejoin
 
 async function dropTransfers(folder: string): Promise<void> {
   const { store, network } = openVendorHome(folder)
-  const sales = new VendorStore(await openLevelDatabase(store, { genesisHash: bytesOfHex(network) }), network)
+  const sales = new VendorStore(await openLevelDatabase(store, { genesisHash: bytesOfHex(network) }))
   try {
     for await (const sale of sales.sales()) await sales.putStatus({ ...sale, transfer: undefined })
   } finally {
